@@ -2,7 +2,7 @@
 import { required, resolveOptions } from '../config/config.js';
 import type { Given, Options } from '../config/config.js';
 import { exitCodes } from '../process/exit-codes.js';
-import { natsAccess } from '../options/nats-options.js';
+import { followedNatsAccess } from '../options/current-credentials.js';
 import { clusterOptions, inboxOptions, natsOptions, serveOptions } from '../options/node-options.js';
 import { openLogger } from '../process/logger.js';
 import { onStop, surviveHangup } from '../process/process-control.js';
@@ -45,11 +45,12 @@ export async function gateway(given: Given): Promise<number> {
   }
   warnOfEmptyConfig(values['config-file'], Object.keys(gatewayOptions), logger);
   warnOfVariables(given.environment, Object.keys(gatewayOptions), logger);
+  const access = followedNatsAccess(values, () => resolveOptions(gatewayOptions, given), logger);
   const { openEtcdApi } = await import('../etcd-api/server.js');
   const api = await openEtcdApi({
     listeners,
     http: httpSettings(values),
-    access: { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] },
+    access: { ...access, inbox_prefix: values['inbox-prefix'] },
     clusterName,
     own: null,
     wrap: (cluster) => nameGateway(cluster, ownUrls),

@@ -7,7 +7,7 @@ import { ConfigError } from '../config/config.js';
 import type { Values } from '../config/config.js';
 import type { clusterOptions } from './node-options.js';
 
-type AccessValues = Pick<
+export type AccessValues = Pick<
   Values<typeof clusterOptions>,
   'nats-user' | 'nats-password' | 'nats-token' | 'nats-nkey' | 'nats-creds' | 'cacert' | 'cert' | 'key'
 > & { readonly 'ignore-announced-servers'?: boolean | undefined };

@@ -7,17 +7,17 @@ import { fromText } from '../../common/base/bytes.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
 import { SocketLock } from '../../store/engine/directory-lock.js';
 import { ReplicaStore } from '../../store/replica/replica-store.js';
-import { connectLinkOrWait } from '../../transport/nats/link.js';
+import { type ConnectionOptions, connectLinkOrWait } from '../../transport/nats/link.js';
 import { openClusterClient } from '../cluster-client/cluster-client.js';
 import { type Given, required, resolveOptions } from '../config/config.js';
 import { quoted } from '../config/spellings.js';
 import { type EtcdApi, serveEtcdApi } from '../etcd-api/server.js';
 import { nameGateway } from '../gateway/gateway-members.js';
 import { listen } from '../metrics/listener.js';
+import { followedNatsAccess } from '../options/current-credentials.js';
 import { defaultDirectory, prepareDirectory } from '../options/data-directory.js';
 import { explainOwner } from '../options/file-owners.js';
 import { advertisedUrls, etcdApiListeners, httpSettings, metricsTls } from '../options/listeners.js';
-import { natsAccess } from '../options/nats-options.js';
 import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfVariables } from '../options/startup-warnings.js';
 import { pause, realClock } from '../process/clock.js';
 import { exitCodes } from '../process/exit-codes.js';
@@ -46,6 +46,7 @@ interface Closable {
 interface Setup {
   readonly name: string;
   readonly values: ReplicaValues;
+  readonly access: ConnectionOptions;
   readonly logger: Logger;
   /** Registers a part to be closed at the end. Parts are closed in the reverse order of their opening. */
   readonly keep: <Part extends Closable>(part: Part) => Part;
@@ -63,6 +64,8 @@ export async function runReplica(given: Given): Promise<number> {
     logger.warn('--stale-reads: linearizable reads may return stale values while this replica is cut off');
   if (values['allow-anonymous-reads'])
     logger.warn('--allow-anonymous-reads: anyone who reaches this replica can read its prefixes');
+  const followed = followedNatsAccess(values, () => resolveOptions(replicaOptions, given), logger);
+  const access = { ...followed, inbox_prefix: values['inbox-prefix'] };
   const parts: Closable[] = [];
   const keep: Setup['keep'] = (part) => {
     parts.unshift(part);
@@ -75,7 +78,7 @@ export async function runReplica(given: Given): Promise<number> {
   });
   const run = async (): Promise<void> => {
     try {
-      await serveUntilStopped({ name, values, logger, keep }, stop.signal);
+      await serveUntilStopped({ name, values, access, logger, keep }, stop.signal);
     } catch (error) {
       if (!stop.signal.aborted || !isError(error, 'Canceled')) throw error;
     } finally {
@@ -96,10 +99,9 @@ async function giveUpAfter(stop: AbortSignal): Promise<void> {
 
 /** Rejects as canceled at the stop. That waits for work on the disk, but not for NATS. */
 async function serveUntilStopped(setup: Setup, stopped: AbortSignal): Promise<void> {
-  const { name, values, logger, keep } = setup;
+  const { name, values, access, logger, keep } = setup;
   const cluster_name = values['cluster-name'];
   const clock = realClock;
-  const access = { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] };
   const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(name), (text) => logger.warn(text));
   const prefixes = (values.prefix ?? []).map(fromText);
 

@@ -15,7 +15,8 @@ import { errorText } from '../process/error-text.js';
 import { adviceAfter, exitCodeOf, exitCodes } from '../process/exit-codes.js';
 import type { Checks } from '../metrics/health.js';
 import { listen } from '../metrics/listener.js';
-import { isOpenToOthers, natsAccess } from '../options/nats-options.js';
+import { followedNatsAccess } from '../options/current-credentials.js';
+import { isOpenToOthers } from '../options/nats-options.js';
 import { nodeSettings, serveOptions, type ServeValues } from '../options/node-options.js';
 import { limitGarbage } from '../process/memory-pressure.js';
 import { openLogger } from '../process/logger.js';
@@ -70,7 +71,7 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   const flagged = nodeSettings(values);
   let logger = openLogger(flagged.name, values['log-level'], values['log-format'], values['log-outputs']);
   const plan = planOwnNats(values, flagged.peer_urls, collectTexts(serveOptions, given).has('servers'));
-  const outside = natsAccess(values, values.servers);
+  const outside = followedNatsAccess(values, () => resolveOptions(serveOptions, given), logger);
   const jwt = openJwt(values['auth-token'], logger);
   const limits = values['limits-file'] ? new LimitsFile(values['limits-file'], logger).follow() : undefined;
   const keyFile = values['peer-key-file'];

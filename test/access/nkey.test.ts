@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as nats from 'nats';
-import { accessOptions } from '../../transport/nats/credentials.js';
+import { loginOptions } from '../../transport/nats/credentials.js';
 import { credsAuthenticator, nkeyAuthenticator } from '../../transport/nats/nkey.js';
 import { newOperator, newUserKey } from './operator.js';
 
@@ -12,7 +12,7 @@ test('a seed gives the key and signature that nats.js gives, without its slow ar
   const expected = nats.nkeyAuthenticator(Buffer.from(seed))('nonce');
   // That arithmetic is done in arrays of this type.
   const slow = t.mock.method(globalThis, 'Float64Array');
-  const { authenticator } = accessOptions({ servers: [], nkey_seed: seed });
+  const { authenticator } = loginOptions({ nkey_seed: seed });
   assert.deepEqual((authenticator as nats.Authenticator)('nonce'), expected);
   assert.equal(slow.mock.callCount(), 0);
 });

@@ -14,7 +14,7 @@ import { serveOptions } from '../../server/options/node-options.js';
 import { up } from '../../cli/up/up.js';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
 import { shownSetting } from '../../cli/quoratectl/globals.js';
-import { type ConnectionOptions, accessOptions } from '../../transport/nats/credentials.js';
+import { type ConnectionOptions, accessOptions, loginOptions } from '../../transport/nats/credentials.js';
 import { newAuthority } from '../access/certificates.js';
 import { newOperator, newUserKey } from '../access/operator.js';
 
@@ -124,7 +124,7 @@ describe('files are read as people save them', () => {
   ];
   /** The credentials that are sent to a server. */
   const output = (flags: Flags) =>
-    [accessOptions(accessOf(flags)).authenticator].flat()[0]?.('') as unknown as Record<string, string>;
+    [loginOptions(accessOf(flags)).authenticator].flat()[0]?.('') as unknown as Record<string, string>;
   /** Whose certificates Node.js is given. */
   const subjects = (flags: Flags) => {
     const { ca: theirs, cert: own, key: secret } = accessOptions(accessOf(flags)).tls as Record<string, string>;
@@ -160,8 +160,19 @@ describe('files are read as people save them', () => {
     const { tls } = accessOptions(accessOf({ cacert: renewed }));
     writeFileSync(renewed, other.certificate);
     assert.equal((tls as Record<string, string>)['ca'], other.certificate);
+    writeFileSync(renewed, '');
+    assert.equal((tls as Record<string, string>)['ca'], other.certificate);
     rmSync(renewed);
     assert.equal((tls as Record<string, string>)['ca'], other.certificate);
+  });
+
+  test('a renewed certificate counts only once its key is there too', () => {
+    const files = { cert: file('pair.pem', one.certificate), key: file('pair.key', one.key) };
+    const { tls } = accessOptions(accessOf(files));
+    writeFileSync(files.cert, other.certificate);
+    assert.deepEqual({ ...tls }, { cert: one.certificate, key: one.key });
+    writeFileSync(files.key, other.key);
+    assert.deepEqual({ ...tls }, { cert: other.certificate, key: other.key });
   });
 });
 
@@ -180,7 +191,7 @@ describe('content is taken in place of a path', () => {
     'in base64, after a byte order mark': (content) => Buffer.from(`\ufeff${content}`).toString('base64'),
     'in base64, with its own line ends written out': (content) => btoa(content).replace(/.{76}/g, '$&\\n'),
   };
-  const login = (access: ConnectionOptions) => [accessOptions(access).authenticator].flat()[0]?.('nonce');
+  const login = (access: ConnectionOptions) => [loginOptions(access).authenticator].flat()[0]?.('nonce');
   for (const [how, form] of Object.entries(forms)) {
     test(how, () => {
       const fromVariable = (name: string, path: string) => accessOf({}, { [name]: form(text(path)) });

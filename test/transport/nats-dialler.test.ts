@@ -39,3 +39,25 @@ test('bytes that are not the NATS protocol end the connection, and not the proce
   socket.push('HTTP/1.1 400 Bad Request\r\n');
   assert.match(String(await nats.closed()), /parse error/);
 });
+
+test('while a password changes, a dial succeeds at a server that has the old one or the new one', async (t) => {
+  const accepting = (password: string) => ({ config: `authorization { user: node, password: ${password} }` });
+  const server = await startNatsServer(accepting('old'));
+  t.after(() => server.stop());
+  let current = { user: 'node', password: 'old' };
+  const dialler = new Dialler({ servers: [server.url], ...current, currentCredentials: () => current }, 'test');
+  const steps = [
+    { inFile: 'mistyped', atServer: 'old' },
+    { inFile: 'new', atServer: 'old' },
+    { inFile: 'new', atServer: 'new' },
+    { inFile: 'new', atServer: 'old' },
+  ];
+  for (const { inFile, atServer } of steps) {
+    current = { user: 'node', password: inFile };
+    await server.reload(accepting(atServer));
+    await (await dialler.dial(t.signal)).nats.close();
+  }
+  current = { user: 'renamed', password: 'new' };
+  await server.reload(accepting('other'));
+  await assert.rejects(dialler.dial(t.signal), /rejected user "renamed" or its password/);
+});

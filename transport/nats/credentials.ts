@@ -3,6 +3,7 @@
  * options, never their secrets.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import type { Authenticator, ConnectionOptions as NatsOptions } from 'nats';
 import { isNatsUserName } from '../subjects.js';
 import { credentialsOf, PATH_OR_CONTENT, pemOf, readPathOrContent, seedIn, whyUnreadable } from './access-files.js';
@@ -10,16 +11,21 @@ import { isContent, shownSource } from './given-content.js';
 import { credsAuthenticator, nkeyAuthenticator } from './nkey.js';
 import { isAddress, readAddress, secretsIn, withoutSecrets } from './server-urls.js';
 
-/** The addresses and credentials for a NATS connection. */
-export interface ConnectionOptions {
-  /** May carry `user:password@` or `token@`; `tls://` demands TLS. */
-  readonly servers: readonly string[];
+export interface Credentials {
   readonly user?: string | undefined;
   readonly password?: string | undefined;
   readonly token?: string | undefined;
   readonly nkey_seed?: string | undefined;
   /** This and each of the TLS files is a path, or the content itself. */
   readonly credentials_file?: string | undefined;
+}
+
+/** The addresses and credentials for a NATS connection. */
+export interface ConnectionOptions extends Credentials {
+  /** May carry `user:password@` or `token@`; `tls://` demands TLS. */
+  readonly servers: readonly string[];
+  /** Called before each login. Its result has passed `wrongAccess`, and replaces the credentials of the start. */
+  readonly currentCredentials?: () => Credentials;
   readonly tls?: TlsFiles | undefined;
   /** Answers come to subjects below it; default `_INBOX`. */
   readonly inbox_prefix?: string | undefined;
@@ -37,13 +43,7 @@ interface TlsFiles {
 }
 
 /** What callers call these options: flags on a command line, fields in code. */
-export type AccessNames = Readonly<
-  Record<
-    | Exclude<keyof ConnectionOptions, 'tls' | 'dial_timeout_ms' | 'refusal_retries' | 'ignores_announced'>
-    | keyof TlsFiles,
-    string
-  >
->;
+export type AccessNames = Readonly<Record<keyof Credentials | keyof TlsFiles | 'servers' | 'inbox_prefix', string>>;
 
 /** The names in the client's API. */
 export const optionNames: AccessNames = {
@@ -152,6 +152,8 @@ function contentOf(file: string, name: string): { readonly bytes: Uint8Array } |
   }
 }
 
+const certificateIn = (pem: string): X509Certificate => new X509Certificate(pem);
+
 function wrongTls({ ca_file, cert_file, key_file }: TlsFiles, names: AccessNames): readonly string[] {
   const wrong: string[] = [];
   const read = <T>(file: string | undefined, name: string, takes: string, make: (pem: string) => T) => {
@@ -168,9 +170,8 @@ function wrongTls({ ca_file, cert_file, key_file }: TlsFiles, names: AccessNames
       return undefined;
     }
   };
-  const certificate = (pem: string): X509Certificate => new X509Certificate(pem);
-  read(ca_file, names.ca_file, 'a certificate in PEM form', certificate);
-  const own = read(cert_file, names.cert_file, 'a certificate in PEM form', certificate);
+  read(ca_file, names.ca_file, 'a certificate in PEM form', certificateIn);
+  const own = read(cert_file, names.cert_file, 'a certificate in PEM form', certificateIn);
   const key = read<KeyObject>(
     key_file,
     names.key_file,
@@ -186,31 +187,45 @@ function wrongTls({ ca_file, cert_file, key_file }: TlsFiles, names: AccessNames
 
 /* ---- conversion to nats.js options ------------------------------------------------------------------------------ */
 
-/** The address, credential and TLS options for nats.js. `options` must have passed `wrongAccess`. */
+/** Also those in the addresses. */
+export function credentialsIn(options: ConnectionOptions): Credentials {
+  const { user, password, token, nkey_seed, credentials_file } = { ...options, ...secretsIn(options.servers) };
+  return { user, password, token, nkey_seed, credentials_file };
+}
+
+/** The address and TLS options for nats.js. `options` must have passed `wrongAccess`. */
 export function accessOptions(options: ConnectionOptions): NatsOptions {
   const addresses = options.servers.map(readAddress).filter((each) => each !== undefined);
-  const { user, password, token } = { ...options, ...secretsIn(options.servers) };
   const given: NatsOptions = { servers: addresses.map(({ bare }) => bare) };
-  if (user !== undefined) given.user = user;
-  if (password !== undefined) given.pass = password;
-  if (token !== undefined) given.token = token;
   if (options.inbox_prefix !== undefined) given.inboxPrefix = options.inbox_prefix;
-  if (options.nkey_seed !== undefined) given.authenticator = seedAuthenticator(options.nkey_seed);
-  if (options.credentials_file !== undefined) {
-    given.authenticator = credsAuthenticator(renewed(options.credentials_file, credentialsOf));
-  }
   if (options.tls !== undefined || addresses.some(({ tls }) => tls)) given.tls = tlsOptions(options.tls ?? {});
   return given;
 }
 
-/** Rereads the file at each dial, to pick up renewals. If that fails, the previous content is used. */
-function renewed<T>(file: string, read: (bytes: Uint8Array) => T): () => T {
-  let content = read(readPathOrContent(file));
+/** The credential options for nats.js. */
+export function loginOptions({ user, password, token, nkey_seed, credentials_file }: Credentials): NatsOptions {
+  const given: NatsOptions = {};
+  if (user !== undefined) given.user = user;
+  if (password !== undefined) given.pass = password;
+  if (token !== undefined) given.token = token;
+  if (nkey_seed !== undefined) given.authenticator = seedAuthenticator(nkey_seed);
+  if (credentials_file !== undefined) {
+    const read = (): Uint8Array => credentialsOf(readPathOrContent(credentials_file));
+    given.authenticator = credsAuthenticator(renewed(read, (bytes) => credsAuthenticator(() => bytes)('')));
+  }
+  return given;
+}
+
+/** Reads again at each dial, to pick up renewals. If `read` or `check` throws, the previous content is used. */
+function renewed<T>(read: () => T, check: (content: T) => unknown): () => T {
+  let content = read();
   return () => {
     try {
-      content = read(readPathOrContent(file));
+      const next = read();
+      if (!isDeepStrictEqual(next, content)) check(next);
+      content = next;
     } catch {
-      // The file may be in the middle of being replaced.
+      // A file may be in the middle of being replaced.
     }
     return content;
   };
@@ -219,8 +234,21 @@ function renewed<T>(file: string, read: (bytes: Uint8Array) => T): () => T {
 /** Each property is read at each dial. */
 function tlsOptions({ ca_file, cert_file, key_file }: TlsFiles): NonNullable<NatsOptions['tls']> {
   const options = {};
-  for (const [name, file] of Object.entries({ ca: ca_file, cert: cert_file, key: key_file })) {
-    if (file !== undefined) Object.defineProperty(options, name, { enumerable: true, get: renewed(file, pemOf) });
+  const define = (name: string, get: () => string) => Object.defineProperty(options, name, { enumerable: true, get });
+  const pemIn = (file: string): string => pemOf(readPathOrContent(file));
+  if (ca_file !== undefined) {
+    const authorities = renewed(() => pemIn(ca_file), certificateIn);
+    define('ca', authorities);
+  }
+  if (cert_file !== undefined && key_file !== undefined) {
+    // The two are replaced one after the other, and count only once they match.
+    const pair = renewed(() => ({ cert: pemIn(cert_file), key: pemIn(key_file) }), checkPair);
+    define('cert', () => pair().cert);
+    define('key', () => pair().key);
   }
   return options;
+}
+
+function checkPair({ cert, key }: { readonly cert: string; readonly key: string }): void {
+  if (!certificateIn(cert).checkPrivateKey(createPrivateKey(key))) throw new Error('the key does not match');
 }

@@ -89,6 +89,8 @@ export function reportFailedDial(error: unknown, report: Refused): void {
 export const isLoss = (error: unknown): boolean =>
   error instanceof LinkError || (error instanceof Error && error.name === 'NatsError');
 
+export const isLoginRejected = (error: unknown): boolean => /authorization violation/i.test(messageOf(error));
+
 export const isTimeout = (error: unknown): boolean => codeOf(error).includes('TIMEOUT');
 
 function codeOf(error: unknown): string {

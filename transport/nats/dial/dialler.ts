@@ -4,9 +4,10 @@ import { type ConnectionOptions as NatsOptions, ErrorCode, NatsError } from 'nat
 import type { Failure } from '../../../machines/nats/backoff.js';
 import type { Server } from '../../../machines/nats/connection.machine.js';
 import { accessOptions, type ConnectionOptions, optionNames, wrongAccess } from '../credentials.js';
-import { classifyDialError, DialError, isTimeout, LoginEnded } from '../errors.js';
+import { classifyDialError, DialError, isLoginRejected, isTimeout, LoginEnded } from '../errors.js';
 import { withoutSecrets } from '../server-urls.js';
 import { childOf } from './attempts.js';
+import { CredentialChoice } from './credential-choice.js';
 import { type Login, logIn } from './login.js';
 import { type Dial, GREETING_TIMEOUT_MS, poolOf, type Reached, type ServerPool } from './server-pool.js';
 
@@ -28,6 +29,7 @@ export type Choice = Server | { readonly own: Server | undefined; readonly visit
 export class Dialler {
   readonly pool: ServerPool;
   #natsOptions: NatsOptions | undefined;
+  #credentials: CredentialChoice | undefined;
   #isUrgent = false;
   /** The logins of this outage that were repeated early. */
   #repeats = 0;
@@ -53,7 +55,9 @@ export class Dialler {
     try {
       reached = await this.#reach(attempt.signal, (dial) => this.pool.dial(dial));
       slow = AbortSignal.timeout(SLOW_LOGIN_MS);
-      const login = await this.#logInPatiently(reached, attempt.signal);
+      const login = await this.#tryCredentials(reached, attempt.signal, (each, options) =>
+        this.#logInPatiently(each, options, attempt.signal),
+      );
       this.#repeats = 0;
       return login;
     } catch (error) {
@@ -70,7 +74,9 @@ export class Dialler {
       const reached = await this.#reach(attempt.signal, (dial) =>
         'visited' in choice ? this.pool.reachNext(choice.own, choice.visited, dial) : this.pool.reach(choice, dial),
       );
-      const login = await logIn(reached, { ...this.#natsOptions, name });
+      const login = await this.#tryCredentials(reached, attempt.signal, (each, options) =>
+        logIn(each, { ...options, name }),
+      );
       void login.nats.closed().then(() => attempt.abort());
       return login;
     } catch (error) {
@@ -92,6 +98,7 @@ export class Dialler {
     const timeout = options.dial_timeout_ms ?? LOGIN_TIMEOUT_MS;
     const pings = { pingInterval: 5_000, maxPingOut: 2 };
     this.#natsOptions = { ...accessOptions(options), ...pings, name, timeout, noAsyncTraces: true };
+    this.#credentials = new CredentialChoice(options);
   }
 
   async #reach(signal: AbortSignal, reach: (dial: Dial) => Promise<Reached>): Promise<Reached> {
@@ -112,8 +119,27 @@ export class Dialler {
     });
   }
 
+  /** A server that rejects the credentials is dialled again with the next. The first rejection is the one reported. */
+  async #tryCredentials(first: Reached, signal: AbortSignal, attempt: typeof logIn): Promise<Login> {
+    const credentials = this.#credentials as CredentialChoice;
+    const again = (): Promise<Reached> => this.#reach(signal, (dial) => this.pool.reach(first.server, dial));
+    let rejection: unknown;
+    for (const choice of credentials.inOrder()) {
+      const reached = rejection === undefined ? first : await again();
+      try {
+        const login = await attempt(reached, { ...this.#natsOptions, ...choice.options });
+        credentials.noteAccepted(choice);
+        return login;
+      } catch (error) {
+        if (!isLoginRejected(error)) throw error;
+        rejection ??= error;
+      }
+    }
+    throw rejection;
+  }
+
   /** The first login and its repeats race. Only the first reports a failure: a repeat may exceed a limit. */
-  async #logInPatiently(first: Reached, signal: AbortSignal): Promise<Login> {
+  async #logInPatiently(first: Reached, options: NatsOptions, signal: AbortSignal): Promise<Login> {
     const waiting = childOf(signal);
     const sockets = new Set([first.socket]);
     try {
@@ -122,9 +148,9 @@ export class Dialler {
           const reached = await this.pool.dial(this.dialWith(signal));
           sockets.add(reached.socket);
           if (waiting.signal.aborted) reached.socket.destroy();
-          else resolve(await logIn(reached, { ...this.#natsOptions }));
+          else resolve(await logIn(reached, options));
         };
-        logIn(first, { ...this.#natsOptions }).then(resolve, reject);
+        logIn(first, options).then(resolve, reject);
         whileWaiting(REPEAT_LOGIN_MS, waiting.signal, () => this.#takeRepeat() && repeat());
         whileWaiting(SLOW_LOGIN_MS, waiting.signal, () => this.pool.size > 1 && this.#leaveIfFrozen(first, waiting));
       });
@@ -152,7 +178,7 @@ export class Dialler {
 
   #explain(error: unknown, hasGreeted: boolean, wasSlow: boolean): DialError {
     const { servers, dial_timeout_ms, refusal_retries = 0 } = this.options;
-    const { reason, why } = classifyDialError(error, this.options);
+    const { reason, why } = classifyDialError(error, { ...this.options, ...this.#credentials?.newest });
     const isRefused = reason === 'refused' || (error instanceof LoginEnded && error.isRefusal);
     const isOverloaded = wasSlow && (isRefused || isTimeout(error));
     let failure: Failure = isRefused ? 'refused' : 'unreachable';
