@@ -180,14 +180,23 @@ export async function syncPath(fullPath: string): Promise<void> {
   }
 }
 
-/** Not durable. Node.js's recursive mkdir reports EIO, EROFS and EDQUOT as ENOENT, so a plain one finds the cause. */
+/** Not durable. Node.js's recursive mkdir reports EIO, EROFS and EDQUOT as ENOENT, and never returns below /proc. */
 export async function makeDirectories(fullPath: string): Promise<void> {
   try {
-    await mkdir(fullPath, { recursive: true, mode: 0o700 });
+    await makeDirectory(fullPath);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || dirname(fullPath) === fullPath) throw error;
     await makeDirectories(dirname(fullPath));
+    await makeDirectory(fullPath);
+  }
+}
+
+async function makeDirectory(fullPath: string): Promise<void> {
+  try {
     await mkdir(fullPath, { mode: 0o700 });
+  } catch (error) {
+    const existing = await stat(fullPath).catch(() => undefined);
+    if (existing?.isDirectory() !== true) throw error;
   }
 }
 
