@@ -33,7 +33,7 @@ export const commands: Readonly<Record<string, Subcommand>> = {
     },
   },
   init: {
-    description: 'Write the configuration, keys and users of a production cluster into a new folder',
+    description: 'Write the configuration, keys and users of a production cluster into a folder, or change them',
     argument: '<folder>',
     examples: [
       [
@@ -44,6 +44,9 @@ export const commands: Readonly<Record<string, Subcommand>> = {
         'For nodes that run their own NATS servers',
         'prod --initial-cluster n1=https://a:2380,n2=https://b:2380,n3=https://c:2380',
       ],
+      ['Later, add an application', 'prod --add-app billing'],
+      ['Give it a new password, and keep the old one valid for now', 'prod --new-password billing'],
+      ['Renew the certificates for NATS', 'prod --cert certs/{name}.crt --key certs/{name}.key'],
     ],
     essential: ['initial-members', 'servers', 'initial-cluster', 'apps', 'operator'],
     load: async () => {

@@ -1,20 +1,27 @@
-/** What clients need: a context for `quoratectl`, and the options of `connect()` for each application. */
+/** What clients need: contexts for `quoratectl` and `nats`, and the options of `connect()` for each application. */
 import { join, resolve } from 'node:path';
 import { loadYaml } from '../../server/config/config-file.js';
 import { resolveOptions } from '../../server/config/config.js';
 import { natsAccess } from '../../server/options/nats-options.js';
 import { natsOptions } from '../../server/options/node-options.js';
-import { hostAndPort } from '../../server/options/own-nats-options.js';
 import { peerKeyOf } from '../../server/options/peer-key.js';
 import { Secrets } from '../../server/own-nats/secrets.js';
 import { APP_INBOX } from '../../server/own-nats/server-config.js';
-import { listenAddressOf } from '../../server/process/listen.js';
 import { pemOf, readPathOrContent } from '../../transport/nats/access-files.js';
-import type { File } from './folder.js';
+import { isContent } from '../../transport/nats/given-content.js';
+import { jsonFile } from './folder/draft.js';
+import type { File } from './folder/writing.js';
+import { ADMIN, type ClientLogin } from './logins.js';
 import { credsOfClient } from './nats-users.js';
-import { directories, LOCAL_ETCD_URL, ports } from './options.js';
-import type { ClientLogin, Plan } from './plan.js';
-import { CONTEXT_FILE } from './scripts.js';
+import { directories, tlsFileNames } from './options.js';
+import type { Cluster, Flags } from './plan.js';
+
+export const CONTEXT_FILE = 'context.yaml';
+export const appPath = (name: string): string => `apps/${name}.json`;
+
+/** The flags for TLS to NATS, and their names in an application's file. */
+export const clientTls = { cacert: 'ca', cert: 'cert', key: 'key' } as const;
+export const CLIENT_TLS_FLAGS = ['cacert', 'cert', 'key'] as const;
 
 /** Has the names of the options of `connect()`. */
 interface NatsLogin {
@@ -26,24 +33,29 @@ interface NatsLogin {
   readonly tls?: Readonly<Partial<Record<'ca' | 'cert' | 'key', string>>>;
 }
 
-/** Nodes with their own servers open a NATS port only if they have a certificate for it. */
-export const hasNatsPort = (plan: Plan): boolean => plan.nats !== 'own' || 'cert-file' in plan.flagsFor('');
-
-export function clientFiles(plan: Plan): readonly File[] {
-  const appFile = (app: ClientLogin): File => {
-    const place = hasNatsPort(plan)
-      ? { ...natsLogin(plan, app), clusterName: plan.cluster }
-      : { etcdEndpoint: plan.flagsFor('')['listen-client-urls'] ?? LOCAL_ETCD_URL };
-    const options = { ...place, username: app.name, userPassword: app.password };
-    return { path: `apps/${app.name}.json`, content: `${JSON.stringify(options, null, 2)}\n` };
-  };
-  const context = { ...contextPlace(plan), 'cluster-name': plan.cluster, user: 'root', password: plan.admin.password };
-  return [{ path: CONTEXT_FILE, content: loadYaml().stringify(context, { lineWidth: 0 }) }, ...plan.apps.map(appFile)];
+export interface AppOptions extends Partial<NatsLogin> {
+  readonly username: string;
+  readonly userPassword: string;
 }
 
-function contextPlace(plan: Plan): object {
-  if (!hasNatsPort(plan)) return { 'data-dir': join(directories.data, plan.members[0] ?? '') };
-  const { servers, inboxPrefix, user, password, creds, tls } = natsLogin(plan, plan.admin);
+/** `flags` name the client's TLS files. */
+export function appFile(cluster: Cluster, app: ClientLogin, flags: Flags): File {
+  const place =
+    cluster.servers.length > 0
+      ? { ...natsLogin(cluster, app, flags), clusterName: cluster.name }
+      : { etcdEndpoint: cluster.etcdEndpoint };
+  return jsonFile(appPath(app.name), { ...place, username: app.user, userPassword: app.password });
+}
+
+export function contextFile(cluster: Cluster, admin: ClientLogin, flags: Flags): File {
+  const place = contextPlace(cluster, admin, flags);
+  const context = { ...place, 'cluster-name': cluster.name, user: admin.user, password: admin.password };
+  return { path: CONTEXT_FILE, content: loadYaml().stringify(context, { lineWidth: 0 }) };
+}
+
+function contextPlace(cluster: Cluster, admin: ClientLogin, flags: Flags): object {
+  if (cluster.servers.length === 0) return { 'data-dir': join(directories.data, cluster.members[0] ?? '') };
+  const { servers, inboxPrefix, user, password, creds, tls } = natsLogin(cluster, admin, flags);
   return {
     servers: servers.join(),
     'inbox-prefix': inboxPrefix,
@@ -56,25 +68,56 @@ function contextPlace(plan: Plan): object {
   };
 }
 
-function natsLogin(plan: Plan, { name, natsUser, natsPassword, inboxPrefix }: ClientLogin): NatsLogin {
-  if (plan.nats === 'own') {
-    const hosts = [...plan.peerUrls.values()].map(([url = '']) => listenAddressOf(url).host);
-    const servers = hosts.map((host) => `tls://${hostAndPort({ host, port: ports.nats })}`);
-    const { appPassword } = new Secrets(peerKeyOf(plan.peerKey, plan.cluster), '', plan.cluster);
-    return { servers, inboxPrefix: APP_INBOX, user: 'app', password: appPassword, ...tlsOf(plan, name) };
+/** The administrator's login for the `nats` CLI, which takes certificates only as files. */
+export function natsContextFiles(folder: string, context: Flags): readonly File[] {
+  if (context['servers'] === undefined) return [];
+  const files: File[] = [];
+  const settings: Record<string, string | undefined> = {
+    description: `Written by quorate init from ${CONTEXT_FILE}`,
+    url: context['servers'],
+    inbox_prefix: context['inbox-prefix'],
+    user: context['nats-user'],
+    password: context['nats-password'],
+    creds: context['nats-creds'],
+  };
+  for (const flag of CLIENT_TLS_FLAGS) {
+    const value = context[flag];
+    settings[clientTls[flag]] = value;
+    if (value === undefined || !isContent(value)) continue;
+    const path = `${ADMIN}-${tlsFileNames[flag]}`;
+    files.push({ path, content: value });
+    settings[clientTls[flag]] = resolve(folder, path);
   }
-  const login =
-    plan.nats === 'operator'
-      ? { creds: resolve(plan.folder, credsOfClient(name)) }
-      : { user: natsUser, password: natsPassword };
-  return { servers: plan.servers, inboxPrefix, ...login, ...tlsOf(plan, name) };
+  return [...files, jsonFile('nats-context.json', settings)];
+}
+
+/** All clients of the nodes' own servers share one NATS user. */
+export const ownServerPassword = (peerKey: string, cluster: string): string =>
+  new Secrets(peerKeyOf(peerKey, cluster), '', cluster).appPassword;
+
+function natsLogin(cluster: Cluster, login: ClientLogin, flags: Flags): NatsLogin {
+  const { servers } = cluster;
+  const tls = tlsOf(flags, servers);
+  if (cluster.nats !== 'own')
+    return { servers, inboxPrefix: login.inboxPrefix, ...credentialsOf(cluster, login), ...tls };
+  const password = ownServerPassword(cluster.peerKey, cluster.name);
+  return { servers, inboxPrefix: APP_INBOX, user: 'app', password, ...tls };
+}
+
+/** What a client has of its own to log in to NATS. */
+export function credentialsOf(cluster: Cluster, login: ClientLogin): Pick<NatsLogin, 'user' | 'password' | 'creds'> {
+  if (cluster.nats === 'own') return {};
+  if (cluster.nats === 'operator') return { creds: resolve(cluster.folder, credsOfClient(login)) };
+  return { user: login.natsUser, password: login.natsPassword };
 }
 
 /** It has the content of the files, so that a client needs nothing else. */
-function tlsOf(plan: Plan, name: string): Pick<NatsLogin, 'tls'> {
-  const values = resolveOptions(natsOptions, { flags: plan.flagsFor(name), environment: {} });
-  if (natsAccess(values, plan.servers).tls === undefined) return {};
-  const sources = Object.entries({ ca: values.cacert, cert: values.cert, key: values.key });
-  const contents = sources.flatMap(([option, file]) => (file ? [[option, pemOf(readPathOrContent(file))]] : []));
+function tlsOf(flags: Flags, servers: readonly string[]): Pick<NatsLogin, 'tls'> {
+  const values = resolveOptions(natsOptions, { flags, environment: {} });
+  if (natsAccess(values, servers).tls === undefined) return {};
+  const contents = CLIENT_TLS_FLAGS.flatMap((flag) => {
+    const file = values[flag];
+    return file ? [[clientTls[flag], pemOf(readPathOrContent(file))]] : [];
+  });
   return { tls: Object.fromEntries(contents) as Record<string, string> };
 }

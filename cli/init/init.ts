@@ -1,88 +1,58 @@
-/** `quorate init`: writes all that a production cluster needs into a folder, and prints the next commands. */
-import { join } from 'node:path';
-import type { Given } from '../../server/config/config.js';
-import { quoted } from '../../server/config/spellings.js';
+/** `quorate init`: writes or changes the folder of a production cluster, and prints the next steps. */
+import { createHash } from 'node:crypto';
+import { ConfigError, type Given, resolveOptions } from '../../server/config/config.js';
+import { readPath } from '../../server/config/spellings.js';
 import { exitCodes } from '../../server/process/exit-codes.js';
-import { clientFiles, hasNatsPort } from './client-files.js';
-import { writeFolder } from './folder.js';
-import { nscCommands, USERS_FILE, usersFile } from './nats-users.js';
-import { nodeFiles } from './node-files.js';
-import { makePlan, type Plan } from './plan.js';
-import { setupScript } from './scripts.js';
+import { change, chosenFlags } from './changes/change.js';
+import { creation } from './create.js';
+import { isOwnFolder } from './existing.js';
+import { changeFolder, createFolder, hasUnfinishedRun, unfinishedRun, whileLocked } from './folder/writing.js';
+import { changeOptions } from './options.js';
+import { makePlan } from './plan.js';
 
-/** An instruction, and its commands. */
-type Step = readonly [text: string, ...commands: string[]];
-
-const STEPS_FILE = 'README.txt';
-
-export async function init(given: Given, [folder = '']: readonly string[]): Promise<number> {
+export async function init(given: Given, [word = '']: readonly string[]): Promise<number> {
+  if (word.trim() === '') throw new ConfigError('the name of the folder is empty: use one such as prod');
+  const folder = readPath(word);
+  const id = createHash('sha256').update(JSON.stringify(given.flags)).digest('hex');
+  if (hasUnfinishedRun(folder) || isOwnFolder(folder)) return whileLocked(folder, () => revisit(given, folder, id));
+  const [flag] = chosenFlags(resolveOptions(changeOptions, given));
+  if (flag !== undefined) {
+    throw new ConfigError(
+      `--${flag} needs a folder that quorate init has written, but there is no nodes/NAME/NAME.yaml in ${folder}. ` +
+        'If the folder is lost, see docs/operating.md',
+    );
+  }
   const plan = makePlan(given, folder);
-  const steps = nextSteps(plan);
-  await writeFolder(plan.folder, [
-    ...plan.members.flatMap((name) => nodeFiles(plan, name)),
-    ...clientFiles(plan),
-    ...(plan.nats === 'passwords' ? [await usersFile(plan)] : []),
-    { path: 'setup.sh', content: setupScript(plan) },
-    { path: STEPS_FILE, content: steps },
-  ]);
+  const run = { id, ...(await creation(plan)) };
+  await createFolder(folder, run);
   const { length } = plan.members;
   if (length % 2 === 0) {
     process.stderr.write(`Warning: ${length} members tolerate no more failures than ${length - 1}.\n`);
   }
-  const summary = `Created ${plan.folder}. It holds the cluster's secrets, so keep it safe.`;
-  await new Promise((written) =>
-    process.stdout.write(`${summary} ${STEPS_FILE} has these steps:\n\n${steps}`, written),
-  );
+  return print(run.output);
+}
+
+async function revisit(given: Given, folder: string, id: string): Promise<number> {
+  const unfinished = unfinishedRun(folder);
+  if (unfinished !== undefined) {
+    await changeFolder(folder, unfinished);
+    await print(unfinished.output);
+    // A run without output has left no steps to the operator.
+    if (unfinished.output !== '' && unfinished.id === id) return exitCodes.stopped;
+    if (unfinished.output !== '') {
+      throw new ConfigError('finished an interrupted run instead. Follow its steps above, then run this command again');
+    }
+  }
+  if (resolveOptions(changeOptions, given).setup) {
+    const { setUp } = await import('./setup/setup.js');
+    return setUp(given, folder);
+  }
+  const run = { id, ...(await change(given, folder)) };
+  if (run.files.length > 0) await changeFolder(folder, run);
+  return print(run.output);
+}
+
+async function print(output: string): Promise<number> {
+  await new Promise((written) => process.stdout.write(output, written));
   return exitCodes.stopped;
-}
-
-function nextSteps(plan: Plan): string {
-  const inFolder = (path: string): string => quoted(join(plan.folder, path));
-  const [first = ''] = plan.members;
-  const ctl = `quoratectl --context ${plan.context}`;
-  const move: Step = [`Move ${quoted(plan.folder)} to the machine of ${first}, and continue there as root.`];
-  const steps: readonly Step[] = [
-    ...natsSteps(plan),
-    [
-      "Install Quorate on each member's machine, and copy the member's folder to it:",
-      ...plan.members.map((name) => `scp -r ${inFolder(join('nodes', name))} root@HOST:`),
-    ],
-    [
-      "Run each member's script as root on its machine. The scripts wait for each other.",
-      ...plan.members.map((name) => `sh ${name}/install.sh`),
-    ],
-    ...(hasNatsPort(plan) ? [] : [move]),
-    ['Save the context for quoratectl, add the users, and enable authentication:', `sh ${inFolder('setup.sh')}`],
-    ['Check the cluster, and save a first backup:', `${ctl} doctor`, `${ctl} snapshot save first.db`],
-    ...appSteps(plan),
-  ];
-  const shown = ([text, ...commands]: Step, at: number): string =>
-    [`${at + 1}. ${text}`, ...commands.map((command) => `     ${command}`), ''].join('\n');
-  return steps.map(shown).join('\n');
-}
-
-function natsSteps(plan: Plan): readonly Step[] {
-  if (plan.nats === 'own') return [];
-  if (plan.nats === 'operator') return [['Create the NATS account and its users:', ...nscCommands(plan)]];
-  const file = quoted(join(plan.folder, USERS_FILE));
-  return [
-    [
-      `Copy ${file} beside the configuration of each NATS server. Then add what fits the server:\n` +
-        `   - If its applications are in accounts, add this to its accounts block:  include "${USERS_FILE}"\n` +
-        `   - If it has a list of users, and no JetStream, add this line:  accounts { include "${USERS_FILE}" }\n` +
-        '   - Otherwise, follow "A server without accounts" in docs/reference/access.md.\n' +
-        '     A first account would turn off JetStream, or lock out your clients.',
-    ],
-    [
-      "Check each NATS server's configuration, and reload it:",
-      'nats-server -t -c /etc/nats/nats.conf && nats-server --signal reload',
-    ],
-  ];
-}
-
-function appSteps(plan: Plan): readonly Step[] {
-  if (plan.apps.length === 0) return [];
-  const login = `Give each application its login, which is in ${quoted(join(plan.folder, 'apps'))}.`;
-  if (hasNatsPort(plan)) return [[login]];
-  return [[`${login}\n   Without --cert-file, the nodes serve only etcd clients on their own machines.`]];
 }

@@ -1,17 +1,21 @@
-/** The NATS users of a new cluster, with the permissions of docs/access.md: as a file to include, or for `nsc`. */
+/** The cluster's NATS users, with the permissions of docs/access.md: as a file to include, or for `nsc`. */
 import { join } from 'node:path';
 import { openSecrets } from '../../server/auth/secrets.js';
 import { quoted } from '../../server/config/spellings.js';
 import { natsString } from '../../server/nats-server/config.js';
-import type { File } from './folder.js';
-import type { ClientLogin, Login, Plan } from './plan.js';
+import type { File } from './folder/writing.js';
+import { ADMIN, type Login, NODE, stampOf } from './logins.js';
+import type { Cluster, Plan } from './plan.js';
 
 export const USERS_FILE = 'quorate-users.conf';
 
 /** The passwords are random and long, so a higher cost would only slow down each login. */
 const BCRYPT_COST = 4;
+const secrets = openSecrets(null, BCRYPT_COST);
 
-interface NatsUser extends Login {
+export const hashOf = (password: string): Promise<string> => secrets.hash(password);
+
+interface Permissions {
   readonly publish: readonly string[];
   readonly neverPublish: readonly string[];
   readonly subscribe: readonly string[];
@@ -19,73 +23,82 @@ interface NatsUser extends Login {
 
 /** Within the folder. `nsc` writes these files. */
 export const credsOfNode = (name: string): string => join('nodes', name, `${name}.creds`);
-export const credsOfClient = (name: string): string => (name === 'admin' ? 'admin.creds' : `apps/${name}.creds`);
+export const credsOfClient = ({ name, natsUser }: Login): string =>
+  `${name === ADMIN ? '' : 'apps/'}${name}${stampOf(natsUser)}.creds`;
 
-function usersOf({ cluster, node, admin, apps }: Plan): readonly NatsUser[] {
+const FIND_MEMBERS = '$SRV.INFO.quorate';
+/** What `nats micro` sends. */
+const FIND_SERVICES = '$SRV.>';
+
+function permissionsOf(cluster: string, name: string): Permissions {
   const shared = [`_quorate.${cluster}.>`, `${cluster}.>`];
-  const client = (login: ClientLogin, events: string): NatsUser => ({
-    ...login,
-    publish: [`${cluster}.>`, '$SRV.INFO.quorate'],
+  if (name === NODE) {
+    return { publish: [...shared, FIND_MEMBERS, '_INBOX.>'], neverPublish: [], subscribe: [...shared, FIND_SERVICES] };
+  }
+  const events = name === ADMIN ? '>' : `%.${name}.>`;
+  return {
+    publish: [`${cluster}.>`, name === ADMIN ? FIND_SERVICES : FIND_MEMBERS],
     neverPublish: [`${cluster}.events.>`, `${cluster}.beat`],
-    subscribe: [`${login.inboxPrefix}.>`, `${cluster}.events.${events}`, `${cluster}.beat`],
-  });
-  return [
-    {
-      ...node,
-      publish: [...shared, '$SRV.INFO.quorate', '_INBOX.>'],
-      neverPublish: [],
-      subscribe: [...shared, '$SRV.>'],
-    },
-    client(admin, '>'),
-    ...apps.map((app) => client(app, `%.${app.name}.>`)),
-  ];
+    subscribe: [`_INBOX.${cluster}.${name}.>`, `${cluster}.events.${events}`, `${cluster}.beat`],
+  };
 }
 
+/** Version 0.6.0 let the administrator find only the members. */
+export const withServiceDiscovery = (entry: string): string =>
+  entry.replace(natsString(FIND_MEMBERS), () => natsString(FIND_SERVICES));
+
 /** One entry of an `accounts` block. A second such block would silently replace the operator's accounts. */
-export async function usersFile(plan: Plan): Promise<File> {
-  const secrets = openSecrets(null, BCRYPT_COST);
-  const own = [`${plan.cluster}.>`, `_quorate.${plan.cluster}.>`, `_INBOX.${plan.cluster}.>`];
+export async function usersFile({ name: cluster, node, admin, apps }: Plan): Promise<File> {
+  const own = [`${cluster}.>`, `_quorate.${cluster}.>`, `_INBOX.${cluster}.>`];
   const lines = [
-    `# The NATS account of the Quorate cluster "${plan.cluster}". The passwords are bcrypt hashes.`,
+    `# The NATS account of the Quorate cluster "${cluster}". The passwords are bcrypt hashes.`,
     '# Step 3 of docs/running.md shows how to add it to the configuration of a NATS server.',
     `# If these users share an account with yours, deny these subjects to yours: ${listed(own)}`,
-    `${natsString(plan.cluster)}: {`,
+    `${natsString(cluster)}: {`,
     '  users: [',
   ];
-  for (const user of usersOf(plan)) lines.push(...userEntry(user, await secrets.hash(user.natsPassword)));
-  return { path: USERS_FILE, content: [...lines, '  ]', '}', ''].join('\n'), isPublic: true };
+  for (const login of [node, admin, ...apps]) lines.push(`    ${await userEntry(cluster, login)}`);
+  // It holds only hashes, and NATS runs as another user.
+  return { path: USERS_FILE, content: [...lines, '  ]', '}', ''].join('\n'), mode: 0o644 };
 }
 
 const listed = (subjects: readonly string[]): string => `[${subjects.map(natsString).join(', ')}]`;
 
-function userEntry({ natsUser, publish, neverPublish, subscribe }: NatsUser, hash: string): readonly string[] {
+export async function userEntry(cluster: string, { name, natsUser, natsPassword }: Login): Promise<string> {
+  const { publish, neverPublish, subscribe } = permissionsOf(cluster, name);
   const allowed = listed(publish);
   const publishing = neverPublish.length === 0 ? allowed : `{ allow: ${allowed}, deny: ${listed(neverPublish)} }`;
   return [
-    '    {',
-    `      user: ${natsString(natsUser)}, password: ${natsString(hash)}`,
+    '{',
+    `      user: ${natsString(natsUser)}, password: ${natsString(await hashOf(natsPassword))}`,
     '      permissions: {',
     `        publish:   ${publishing}`,
     `        subscribe: ${listed(subscribe)}`,
     '      }',
     '    }',
+  ].join('\n');
+}
+
+/** The commands that add a user, and write its credentials where nodes and clients expect them. */
+export function nscAdd(cluster: Cluster, login: Login): readonly string[] {
+  const user = `--account=${cluster.name} --name=${login.natsUser}`;
+  const { publish, neverPublish, subscribe } = permissionsOf(cluster.name, login.name);
+  const lists = Object.entries({ 'allow-pub': publish, 'deny-pub': neverPublish, 'allow-sub': subscribe });
+  const flags = lists.flatMap(([flag, subjects]) => (subjects.length > 0 ? [`--${flag}`, subjects.join()] : []));
+  const files = login.name === NODE ? cluster.members.map(credsOfNode) : [credsOfClient(login)];
+  const paths = files.map((file) => quoted(join(cluster.folder, file)));
+  // `nsc` overwrites no file.
+  const removal = login.name === NODE && stampOf(login.natsUser) !== '' ? [`rm -f ${paths.join(' ')}`] : [];
+  return [
+    `nsc add user ${user} ${flags.map(quoted).join(' ')}`,
+    ...removal,
+    ...paths.map((path) => `nsc generate creds ${user} --output-file ${path}`),
   ];
 }
 
-export function nscCommands(plan: Plan): readonly string[] {
-  const account = `--account=${plan.cluster}`;
-  const add = ({ natsUser, publish, neverPublish, subscribe }: NatsUser): string => {
-    const lists = Object.entries({ 'allow-pub': publish, 'deny-pub': neverPublish, 'allow-sub': subscribe });
-    const flags = lists.flatMap(([flag, subjects]) => (subjects.length > 0 ? [`--${flag}`, subjects.join()] : []));
-    return `nsc add user ${account} --name=${natsUser} ${flags.map(quoted).join(' ')}`;
-  };
-  const generate = (user: string, path: string): string =>
-    `nsc generate creds ${account} --name=${user} --output-file ${quoted(join(plan.folder, path))}`;
-  return [
-    `nsc add account --name=${plan.cluster}`,
-    ...usersOf(plan).map(add),
-    ...plan.members.map((name) => generate(plan.node.natsUser, credsOfNode(name))),
-    ...[plan.admin, ...plan.apps].map(({ name, natsUser }) => generate(natsUser, credsOfClient(name))),
-    `nsc push ${account}`,
-  ];
-}
+export const nscPush = (cluster: string): string => `nsc push --account=${cluster}`;
+
+export const nscRevoke = (cluster: string, users: readonly string[]): readonly string[] => [
+  ...users.map((user) => `nsc delete user --account=${cluster} --name=${user} --revoke`),
+  nscPush(cluster),
+];

@@ -1,5 +1,4 @@
 /** The folder of one node: its configuration, its keys, the systemd unit, and the script that installs them. */
-import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { isLoopback, isUnspecified } from '../../common/base/hosts.js';
 import { loadYaml } from '../../server/config/config-file.js';
@@ -8,53 +7,53 @@ import { etcdApiListeners } from '../../server/options/listeners.js';
 import { natsAccess } from '../../server/options/nats-options.js';
 import { nodeSettings, serveOptions, type ServeValues } from '../../server/options/node-options.js';
 import { hostAndPort, planOwnNats } from '../../server/options/own-nats-options.js';
-import { listenAddressOf, socketPathOf } from '../../server/process/listen.js';
+import { type ListenAddress, listenAddressOf, socketPathOf } from '../../server/process/listen.js';
 import { readPathOrContent } from '../../transport/nats/access-files.js';
-import type { File } from './folder.js';
+import type { File } from './folder/writing.js';
+import { limitsFileName, limitsText } from './limits.js';
 import { credsOfNode } from './nats-users.js';
-import { directories, LOCAL_ETCD_URL, ports, tlsFileNames } from './options.js';
-import type { Flags, Plan } from './plan.js';
-import { installScript, UNIT } from './scripts.js';
+import { directories, LOCAL_ETCD_URL, ports, TLS_FLAGS, tlsFileNames } from './options.js';
+import { type Flags, peerList, type Plan } from './plan.js';
+import { installFiles } from './scripts.js';
+
+/** A file that a flag names, and that is installed beside the node's configuration. */
+interface NamedFile extends File {
+  readonly flag: string;
+}
 
 export function nodeFiles(plan: Plan, name: string): readonly File[] {
   const flags = nodeFlags(plan, name);
-  const values = checked(flags, plan);
-  checkListeners(flags, plan, name);
-  const copies = Object.entries(tlsFileNames).flatMap(([flag, ending]) => {
-    const source = values[flag as keyof typeof tlsFileNames];
-    return source === undefined ? [] : [{ flag, path: `${name}-${ending}`, content: readPathOrContent(source) }];
-  });
-  const named = [
-    ...copies.map(({ flag, path }) => [flag, path] as const),
-    ...(plan.nats === 'operator' ? [['nats-creds', basename(credsOfNode(name))] as const] : []),
-    ['peer-key-file', 'peer.key'] as const,
-  ];
-  const paths = Object.fromEntries(named.map(([flag, file]) => [flag, join(directories.config, file)]));
+  const named = namedFiles(plan, name, checked(plan, name));
+  const paths = Object.fromEntries(named.map(({ flag, path }) => [flag, join(directories.config, path)]));
+  if (plan.nats === 'operator') paths['nats-creds'] = join(directories.config, basename(credsOfNode(name)));
   const heading = `# The flags of quorate serve for ${name}. docs/reference/flags.md lists them all.\n`;
-  const files = [
-    { path: `${name}.yaml`, content: heading + loadYaml().stringify({ ...flags, ...paths }, { lineWidth: 0 }) },
-    { path: 'peer.key', content: `${plan.peerKey}\n` },
-    ...copies,
-    { path: UNIT, content: readFileSync(new URL(`../../../deploy/systemd/${UNIT}`, import.meta.url)) },
-    {
-      path: 'install.sh',
-      content: installScript(
-        name,
-        named.map(([, file]) => file),
-      ),
-    },
-  ];
+  const config = {
+    path: `${name}.yaml`,
+    content: heading + loadYaml().stringify({ ...flags, ...paths }, { lineWidth: 0 }),
+  };
+  const files = [config, ...named, ...installFiles(name)];
   return files.map(({ path, content }) => ({ path: join('nodes', name, path), content }));
+}
+
+function namedFiles({ peerKey, space_bytes }: Plan, name: string, values: ServeValues): readonly NamedFile[] {
+  const files: NamedFile[] = [{ flag: 'peer-key-file', path: 'peer.key', content: `${peerKey}\n` }];
+  for (const flag of TLS_FLAGS) {
+    const source = values[flag];
+    if (source === undefined) continue;
+    files.push({ flag, path: `${name}-${tlsFileNames[flag]}`, content: readPathOrContent(source) });
+  }
+  if (space_bytes === undefined) return files;
+  return [...files, { flag: 'limits-file', path: limitsFileName(name), content: limitsText(space_bytes) }];
 }
 
 /** TLS files still have the paths that were given. */
 function nodeFlags(plan: Plan, name: string): Flags {
   const given = plan.flagsFor(name);
-  const listed = [...plan.peerUrls].flatMap(([member, urls]) => urls.map((url) => `${member}=${url}`));
+  const listed = peerList(plan.peerUrls);
   const common = {
     name,
-    'cluster-name': plan.cluster,
-    ...(listed.length > 0 ? { 'initial-cluster': listed.join() } : { 'initial-members': plan.members.join() }),
+    'cluster-name': plan.name,
+    ...(listed !== '' ? { 'initial-cluster': listed } : { 'initial-members': plan.members.join() }),
     'initial-cluster-state': 'new',
     'data-dir': join(directories.data, name),
     'backup-dir': directories.backups,
@@ -89,33 +88,56 @@ function ownNatsFlags(plan: Plan, name: string): Flags {
 }
 
 /** Throws the ConfigError with which the node would refuse to start. */
-function checked(flags: Flags, plan: Plan): ServeValues {
-  const values = resolveOptions(serveOptions, { flags: { ...flags, 'peer-key-file': 'peer.key' }, environment: {} });
+function checked(plan: Plan, name: string): ServeValues {
+  const values = valuesOf(nodeFlags(plan, name));
   const settings = nodeSettings(values);
   planOwnNats(values, settings.peer_urls, plan.nats !== 'own');
   etcdApiListeners(values);
   natsAccess(values, values.servers);
+  const other = plan.members.find((member) => member !== name);
+  checkListeners(values, other === undefined ? undefined : valuesOf(nodeFlags(plan, other)));
   return values;
 }
 
-/** A node would notice these mistakes only when it opens its ports. */
-function checkListeners(flags: Flags, plan: Plan, name: string): void {
-  const taken = new Map<number, string>();
-  const other = plan.members.find((member) => member !== name);
-  for (const [flag, urls] of Object.entries(flags)) {
-    if (!flag.startsWith('listen-')) continue;
-    for (const url of urls.split(',')) {
-      if (socketPathOf(url) !== undefined) continue;
-      const { host, port } = listenAddressOf(url);
-      const rival = taken.get(port) ?? flag;
-      if (rival !== flag) {
-        throw new ConfigError(`${name} would use the port ${port} for both ${rival} and ${flag}: choose another port`);
-      }
-      taken.set(port, flag);
-      const isShared = other !== undefined && plan.flagsFor(other)[flag]?.split(',').includes(url) === true;
-      if (isShared && !isLoopback(host) && !isUnspecified(host)) {
-        throw new ConfigError(`--${flag}: only one machine can listen at ${url}: use {name} or 0.0.0.0 as the host`);
-      }
+export const valuesOf = (flags: Flags): ServeValues =>
+  resolveOptions(serveOptions, { flags: { ...flags, 'peer-key-file': 'peer.key' }, environment: {} });
+
+interface Listener extends ListenAddress {
+  readonly flag: string;
+  readonly url: string;
+}
+
+const LISTEN_FLAGS = ['listen-metrics-urls', 'listen-peer-urls', 'listen-nats-urls', 'listen-client-urls'] as const;
+
+const listenersOf = (values: ServeValues): readonly Listener[] =>
+  LISTEN_FLAGS.flatMap((flag) =>
+    [values[flag] ?? []]
+      .flat()
+      .filter((url) => socketPathOf(url) === undefined)
+      .map((url) => ({ flag, url, ...listenAddressOf(url) })),
+  );
+
+function overlap(one: ListenAddress, other: ListenAddress): boolean {
+  const hosts = [one.host, other.host];
+  const mayBeOneHost =
+    one.host === other.host || hosts.some(isUnspecified) || (hosts.includes('localhost') && hosts.every(isLoopback));
+  return one.port === other.port && one.port !== 0 && mayBeOneHost;
+}
+
+/** A node would notice these mistakes only when it opens its ports. `other` is any other member. */
+export function checkListeners(values: ServeValues, other: ServeValues | undefined): void {
+  const listeners = listenersOf(values);
+  const others = other === undefined ? [] : listenersOf(other);
+  for (const listener of listeners) {
+    const { flag, url, host, port } = listener;
+    const rival = listeners.find((each) => each.flag !== flag && overlap(each, listener));
+    if (rival !== undefined) {
+      throw new ConfigError(
+        `${values.name} would use the port ${port} for both ${flag} and ${rival.flag}: choose another port`,
+      );
+    }
+    if (others.some((each) => each.url === url) && !isLoopback(host) && !isUnspecified(host)) {
+      throw new ConfigError(`--${flag}: only one machine can listen at ${url}: use {name} or 0.0.0.0 as the host`);
     }
   }
 }

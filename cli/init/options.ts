@@ -1,6 +1,6 @@
 /** The flags of `quorate init`. Most are those of `quorate serve`, and go into the file of each node. */
-import type { Options } from '../../server/config/config.js';
-import { listOf, token, yesOrNo } from '../../server/config/flag-types.js';
+import type { Options, Values } from '../../server/config/config.js';
+import { type Kind, listOf, memberName, size, token, yesOrNo } from '../../server/config/flag-types.js';
 import { serveOptions } from '../../server/options/node-options.js';
 
 /** As in the systemd unit, which lets a node write nowhere else. */
@@ -22,6 +22,10 @@ export const tlsFileNames = {
   'peer-cert-key-file': 'peer-tls.key',
   'peer-trusted-ca-file': 'peer-ca.crt',
 } as const;
+export type TlsFlag = keyof typeof tlsFileNames;
+export const TLS_FLAGS = Object.keys(tlsFileNames) as readonly TlsFlag[];
+
+const names = listOf(token(32), 256);
 
 const withHelp = <Flag extends keyof typeof serveOptions>(flag: Flag, help: string) => ({
   help,
@@ -34,7 +38,7 @@ export const planOptions = {
   servers: withHelp('servers', 'Your NATS servers, comma-separated'),
   'initial-cluster': withHelp('initial-cluster', 'Members and their peer URLs, for nodes with their own NATS servers'),
   'cluster-name': serveOptions['cluster-name'],
-  apps: { help: 'Applications that each get a user, and the keys below /NAME/', kind: listOf(token(32), 256) },
+  apps: { help: 'Applications that each get a user, and the keys below /NAME/', kind: names },
   operator: { help: 'NATS runs in operator mode: print nsc commands for its users', kind: yesOrNo, preset: false },
 } satisfies Options;
 
@@ -42,6 +46,7 @@ export const planOptions = {
 export const perNodeOptions = {
   'listen-client-urls': withHelp('listen-client-urls', 'Where to serve the etcd API; {name} is the name of a member'),
   'advertise-client-urls': serveOptions['advertise-client-urls'],
+  'insecure-listen': { help: serveOptions['insecure-listen'].help, kind: yesOrNo },
   'listen-metrics-urls': withHelp('listen-metrics-urls', 'Where to serve /metrics (default: http://127.0.0.1:2381)'),
   'auto-compaction-retention': withHelp('auto-compaction-retention', 'History to keep; 0 keeps all (default: 1h)'),
   cacert: serveOptions.cacert,
@@ -55,4 +60,41 @@ export const perNodeOptions = {
   'peer-trusted-ca-file': serveOptions['peer-trusted-ca-file'],
 } satisfies Options;
 
-export const initOptions = { ...planOptions, ...perNodeOptions } satisfies Options;
+export const limitOptions = {
+  'app-space': {
+    help: 'How much each application may store (default: 500MiB for up to two, less for more)',
+    kind: size(2 ** 20, 2 ** 50),
+  },
+} satisfies Options;
+
+export interface NewMember {
+  readonly name: string;
+  readonly peerUrl?: string | undefined;
+}
+
+const newMember: Kind<NewMember> = {
+  placeholder: 'name[=url]',
+  takes: 'one name such as n4, or n4=https://d:2380 for a node with its own NATS server',
+  read: (text) => {
+    const name = memberName.read(text);
+    if (name !== undefined) return { name };
+    const [first, second] = serveOptions['initial-cluster'].kind.read(text) ?? [];
+    return first?.[1].length === 1 && second === undefined ? { name: first[0], peerUrl: first[1][0] } : undefined;
+  },
+};
+
+/** These need a folder that exists. */
+export const changeOptions = {
+  'add-app': { help: 'Add applications', kind: names },
+  'remove-app': { help: 'Remove the logins of applications, but not their keys', kind: names },
+  'add-member': { help: 'Add a member, with the settings of the others', kind: newMember },
+  'remove-member': { help: 'Remove a member', kind: memberName },
+  'new-password': { help: 'Generate new passwords for applications, for root, or for node (all nodes)', kind: names },
+  'drop-old-password': { help: 'Revoke the earlier passwords of applications, or of root', kind: names },
+  'new-peer-key': { help: 'Generate a new peer key, for which all nodes must stop', kind: yesOrNo },
+  'drop-old-ca': { help: 'Trust only the given CA files, instead of adding them to the earlier ones', kind: yesOrNo },
+  setup: { help: "Give the running cluster the folder's users; setup.sh runs this", kind: yesOrNo },
+} satisfies Options;
+export type ChangeValues = Values<typeof changeOptions & typeof limitOptions>;
+
+export const initOptions = { ...planOptions, ...perNodeOptions, ...limitOptions, ...changeOptions } satisfies Options;

@@ -1,90 +1,100 @@
 /** Checks the arguments of `quorate init` against each other, and generates the cluster's secrets. */
-import { randomBytes } from 'node:crypto';
 import { basename, resolve } from 'node:path';
-import { isUnspecified } from '../../common/base/hosts.js';
+import { ROOT } from '../../common/auth/accounts.js';
+import { isLoopback, isUnspecified } from '../../common/base/hosts.js';
 import { collectTexts, ConfigError, type Given, resolveOptions, type Values } from '../../server/config/config.js';
-import { readPath } from '../../server/config/spellings.js';
-import { isRoutable } from '../../server/options/own-nats-options.js';
+import { hostAndPort, isRoutable } from '../../server/options/own-nats-options.js';
 import { listenAddressOf } from '../../server/process/listen.js';
 import { secretsIn } from '../../transport/nats/server-urls.js';
-import { perNodeOptions, planOptions } from './options.js';
+import { defaultSpace } from './limits.js';
+import { checkAppNames, type ClientLogin, type Login, newClient, newLogin, newPeerKey, NODE } from './logins.js';
+import { limitOptions, LOCAL_ETCD_URL, perNodeOptions, planOptions, ports } from './options.js';
 
 /** Texts by flag. */
 export type Flags = Readonly<Record<string, string>>;
 
-export interface Login {
-  readonly name: string;
-  /** It begins with the cluster's name, because a NATS server does not start if two of its users have one name. */
-  readonly natsUser: string;
-  readonly natsPassword: string;
-}
+/** The given values of `perNodeOptions`, with this name in place of `{name}`. */
+export type FlagsFor = (name: string) => Flags;
 
-/** A client. `password` is that of its user in the cluster. */
-export interface ClientLogin extends Login {
-  readonly password: string;
-  readonly inboxPrefix: string;
-}
+export type PeerUrls = ReadonlyMap<string, readonly string[]>;
 
-export interface Plan {
+/** What is known of a new cluster and of an existing one. */
+export interface Cluster {
   readonly folder: string;
-  readonly context: string;
-  readonly cluster: string;
+  readonly name: string;
   /** How nodes and clients get into NATS: by generated passwords, by files from `nsc`, or at the nodes' own servers. */
   readonly nats: 'passwords' | 'operator' | 'own';
+  /** For clients. Empty if the nodes run their own servers, and have no certificate with which to open a port. */
   readonly servers: readonly string[];
+  /** For clients, if there are no `servers`. */
+  readonly etcdEndpoint: string;
   readonly members: readonly string[];
   /** Empty with `--initial-members`. */
-  readonly peerUrls: ReadonlyMap<string, readonly string[]>;
+  readonly peerUrls: PeerUrls;
   readonly peerKey: string;
+}
+
+export interface Plan extends Cluster {
+  readonly context: string;
   readonly node: Login;
   readonly admin: ClientLogin;
   readonly apps: readonly ClientLogin[];
-  /** The given values of `perNodeOptions`, with this name in place of `{name}`. */
-  flagsFor(name: string): Flags;
+  /** What each application may store. Without applications there is no limit, unless one is given. */
+  readonly space_bytes: number | undefined;
+  readonly flagsFor: FlagsFor;
 }
 
 type PlanValues = Values<typeof planOptions>;
 
-const RESERVED_NAMES = ['node', 'admin', 'root'];
 /** It leaves room in the names of files and of the systemd unit. */
 const NAME_LENGTH_MAX = 200;
 
-export function makePlan(given: Given, folderWord: string): Plan {
-  if (folderWord.trim() === '') throw new ConfigError('the name of the folder is empty: use one such as prod');
-  const folder = readPath(folderWord);
-  const values = resolveOptions(planOptions, given);
-  const texts = [...collectTexts(perNodeOptions, given)].filter(([, { text }]) => text !== '');
-  const cluster = values['cluster-name'];
-  const folderName = basename(resolve(folder));
+export function makePlan(given: Given, folder: string): Plan {
+  const values = resolveOptions({ ...planOptions, ...limitOptions }, given);
+  const { 'cluster-name': name, apps = [], 'initial-cluster': peerUrls = new Map() } = values;
+  const flagsFor = perNodeFlags(given);
+  const shared = flagsFor('');
+  const members = membersOf(values);
+  const nats = natsOf(values);
+  checkAppNames('apps', apps);
+  checkTlsFlags(shared, nats);
   return {
     folder,
-    context: /^\w[\w.-]{0,99}$/.test(folderName) ? folderName : 'quorate',
-    cluster,
-    members: membersOf(values),
-    nats: natsOf(values),
-    servers: values.servers ?? [],
-    peerUrls: values['initial-cluster'] ?? new Map(),
-    peerKey: randomBytes(32).toString('hex'),
-    node: newLogin(cluster, 'node'),
-    admin: newClient(cluster, 'admin'),
-    apps: appsOf(values).map((name) => newClient(cluster, name)),
-    flagsFor: (name) => Object.fromEntries(texts.map(([flag, { text }]) => [flag, text.replaceAll('{name}', name)])),
+    context: contextNameOf(folder),
+    name,
+    members,
+    nats,
+    servers: values.servers ?? ('cert-file' in shared ? ownServers(peerUrls) : []),
+    etcdEndpoint: shared['listen-client-urls'] ?? LOCAL_ETCD_URL,
+    peerUrls,
+    peerKey: newPeerKey(),
+    node: newLogin(name, NODE),
+    admin: newClient(name, ROOT),
+    apps: apps.map((app) => newClient(name, app)),
+    space_bytes: values['app-space'] ?? (apps.length > 0 ? defaultSpace(apps.length) : undefined),
+    flagsFor,
   };
 }
 
-const newPassword = (): string => randomBytes(24).toString('hex');
+export function perNodeFlags(given: Given): FlagsFor {
+  const texts = [...collectTexts(perNodeOptions, given)].filter(([, { text }]) => text !== '');
+  return (name) => Object.fromEntries(texts.map(([flag, { text }]) => [flag, text.replaceAll('{name}', name)]));
+}
 
-const newLogin = (cluster: string, name: string): Login => ({
-  name,
-  natsUser: `${cluster}-${name}`,
-  natsPassword: newPassword(),
-});
+export function contextNameOf(folder: string): string {
+  const name = basename(resolve(folder));
+  return /^\w[\w.-]{0,99}$/.test(name) ? name : 'quorate';
+}
 
-const newClient = (cluster: string, name: string): ClientLogin => ({
-  ...newLogin(cluster, name),
-  password: newPassword(),
-  inboxPrefix: `_INBOX.${cluster}.${name}`,
-});
+export const hostOf = ([url = '']: readonly string[]): string => listenAddressOf(url).host;
+
+/** Where clients reach the nodes' own NATS servers. */
+export const ownServers = (peerUrls: PeerUrls): readonly string[] =>
+  [...peerUrls.values()].map((urls) => `tls://${hostAndPort({ host: hostOf(urls), port: ports.nats })}`);
+
+/** The value of `initial-cluster`. */
+export const peerList = (peerUrls: PeerUrls): string =>
+  [...peerUrls].flatMap(([member, urls]) => urls.map((url) => `${member}=${url}`)).join();
 
 function membersOf({ 'initial-members': names, 'initial-cluster': listed }: PlanValues): readonly string[] {
   if (names !== undefined && listed !== undefined) {
@@ -97,9 +107,13 @@ function membersOf({ 'initial-members': names, 'initial-cluster': listed }: Plan
         '--initial-cluster n1=https://a:2380,n2=https://b:2380,n3=https://c:2380',
     );
   }
-  const long = members.find((name) => name.length > NAME_LENGTH_MAX);
-  if (long === undefined) return members;
-  throw new ConfigError(`the name ${long} is too long for a systemd unit: use up to ${NAME_LENGTH_MAX} characters`);
+  members.forEach(checkMemberName);
+  return members;
+}
+
+export function checkMemberName(name: string): void {
+  if (name.length <= NAME_LENGTH_MAX) return;
+  throw new ConfigError(`the name ${name} is too long for a systemd unit: use up to ${NAME_LENGTH_MAX} characters`);
 }
 
 function natsOf({ servers, operator, 'initial-cluster': listed }: PlanValues): Plan['nats'] {
@@ -110,31 +124,41 @@ function natsOf({ servers, operator, 'initial-cluster': listed }: PlanValues): P
   if (listed === undefined || operator) {
     throw new ConfigError('--servers is required: list your NATS servers, such as nats://a:4222,nats://b:4222');
   }
-  requireOwnMachines(listed);
+  requireOwnMachines('initial-cluster', listed);
   return 'own';
 }
 
 /** All nodes get the same ports for clients and metrics. */
-function requireOwnMachines(listed: Plan['peerUrls']): void {
+export function requireOwnMachines(flag: string, listed: PeerUrls): void {
   const owners = new Map<string, string>();
   for (const [name, [url = '']] of listed) {
     if (!isRoutable(url) || isUnspecified(listenAddressOf(url).host)) {
-      throw new ConfigError(`--initial-cluster: members cannot connect to ${url}: use a URL such as https://a:2380`);
+      throw new ConfigError(`--${flag}: members cannot connect to ${url}: use a URL such as https://a:2380`);
     }
     const { host } = listenAddressOf(url);
     if (owners.has(host)) {
       throw new ConfigError(
-        `--initial-cluster: ${owners.get(host)} and ${name} are both on ${host}: give each member its own machine. ` +
+        `--${flag}: ${owners.get(host)} and ${name} are both on ${host}: give each member its own machine. ` +
           'For a cluster on one machine, use quorate up',
       );
     }
     owners.set(host, name);
   }
+  const local = [...owners.keys()].find(isLoopback);
+  if (local === undefined || [...owners.keys()].every(isLoopback)) return;
+  throw new ConfigError(
+    `--${flag}: the other machines cannot reach ${owners.get(local)} at ${local}: use the address of its machine`,
+  );
 }
 
-function appsOf({ apps = [] }: PlanValues): readonly string[] {
-  const wrong = apps.find((name) => RESERVED_NAMES.includes(name) || name.startsWith('-'));
-  if (wrong === undefined) return apps;
-  const rule = `a name must not begin with "-", or be one of ${RESERVED_NAMES.join(', ')}`;
-  throw new ConfigError(`--apps: invalid name ${JSON.stringify(wrong)}: ${rule}`);
+/** A node would refuse these too, but with advice about flags that `quorate init` does not have. */
+function checkTlsFlags(flags: Flags, nats: Cluster['nats']): void {
+  const isOwn = nats === 'own';
+  const wrong = Object.keys(flags).find((flag) => (isOwn ? ['cert', 'key'].includes(flag) : flag.startsWith('peer-')));
+  if (wrong === undefined) return;
+  throw new ConfigError(
+    isOwn
+      ? `--${wrong} is for NATS servers that you run: add --servers, or use --cert-file and --key-file`
+      : `--${wrong} is for nodes with their own NATS servers: remove it, or use --initial-cluster without --servers`,
+  );
 }

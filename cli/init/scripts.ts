@@ -1,107 +1,163 @@
-/** The two shell scripts that `quorate init` writes. Both overwrite nothing, and can be run again. */
+/** The two shell scripts that `quorate init` writes. They hold no settings, so changes leave them alone. */
+import { readFileSync } from 'node:fs';
+import type { File } from './folder/writing.js';
 import { directories } from './options.js';
-import type { ClientLogin, Plan } from './plan.js';
 
-export const UNIT = 'quorate@.service';
-export const CONTEXT_FILE = 'context.yaml';
+const UNIT = 'quorate@.service';
+export const INSTALL_SCRIPT = 'install.sh';
 
-/** The argument of `sed` that marks the cluster as existing in a node's file. */
-const SETTLE = `'s/^initial-cluster-state: new$/initial-cluster-state: existing/'`;
+/** The scripts of version 0.6.0 lack this line. They hold the settings of their day, and must be replaced. */
+export const SCRIPT_MARK = '# Written by quorate init, script format 2.';
 
-/** `keys` go to the configuration directory, beside the node's file. Their names, like a member's, need no quotes. */
-export const installScript = (name: string, keys: readonly string[]): string => `#!/bin/sh
-# Installs a node on this machine, and starts it with systemd. Run it as root. It overwrites nothing.
+export const setupScript: File = {
+  path: 'setup.sh',
+  content: `#!/bin/sh
+# Saves the context for quoratectl, gives the cluster the users of this folder, and enables authentication.
+# Run it again whenever quorate init says so.
+${SCRIPT_MARK}
+set -eu
+quorate init --setup=true -- "$(dirname -- "$0")"
+`,
+};
+
+/** Within the folder of the node. */
+export const installFiles = (name: string): readonly File[] => [
+  { path: UNIT, content: readFileSync(new URL(`../../../deploy/systemd/${UNIT}`, import.meta.url)) },
+  { path: INSTALL_SCRIPT, content: [heading(name), CHECKS, INSTALL, RESTORE, START].join('\n') },
+];
+
+/** A member's name needs no quotes. */
+const heading = (name: string): string => `#!/bin/sh
+# Installs a node on this machine, and starts it with systemd. Run it as root.
+# On an installed node, it applies the new lines of NAME.changes, and overwrites nothing else.
+# With a backup file as its argument, it replaces the node's data.
+${SCRIPT_MARK}
 name=${name}
 set -eu
-cd -- "$(dirname -- "$0")"
-PATH=$PATH:/usr/sbin:/sbin
-files="${keys.join(' ')} $name.yaml"
-config=${directories.config}/$name.yaml
 fail() { echo "install.sh: $1" >&2; exit 1; }
+[ $# -le 1 ] || fail "give no argument, or one backup file"
+[ $# = 0 ] || [ -f "$1" ] || fail "there is no backup file $1"
+backup=\${1:+$(realpath -- "$1")}
+cd -- "$(dirname -- "$0")"
+umask 077
+PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin
+etc=${directories.config}
+data=${directories.data}/$name
+config=$etc/$name.yaml
 has_systemd() { [ -d /run/systemd/system ]; }
-is_installed() { [ -e "${directories.config}/$1" ]; }
-is_same() { is_installed "$1" && [ "$(cat "./$1")" = "$(cat "${directories.config}/$1")" ]; }
+is_running() { has_systemd && systemctl show --value -p ActiveState "quorate@$name" | grep -qvx -e inactive -e failed; }
+is_installed() { [ -e "$etc/$1" ]; }
+is_same() { is_installed "$1" && [ "$(cat "./$1")" = "$(cat "$etc/$1")" ]; }
+enable_unit() {
+  [ -e /etc/systemd/system/${UNIT} ] || install -m 644 ${UNIT} /etc/systemd/system/
+  systemctl daemon-reload
+  systemctl enable --quiet "quorate@$name"
+}
+`;
 
-[ "$(id -u)" = 0 ] || fail "run this as root"
+const CHECKS = `[ "$(id -u)" = 0 ] || fail "run this as root"
 ! has_systemd || [ -x /usr/local/bin/quorate ] || fail "/usr/local/bin/quorate is missing: install Quorate first"
-for file in $files; do
-  [ -f "./$file" ] || fail "$file is missing in $PWD"
-  if is_installed "$file" && ! is_same "$file"; then
-    is_same peer.key ||
-      fail "${directories.config}/$file already exists, with other content. If no node uses it, move it away"
-    echo "Keeping ${directories.config}/$file, although the file in this folder differs."
-  fi
-done
+[ -f "./$name.yaml" ] || fail "$name.yaml is missing in $PWD"
+# The node's configuration, and the files in $etc that it names.
+files="$(tr -d '\\r"\\047' <"./$name.yaml" |
+  awk -v etc="$etc/" '/^[a-z]/ && sub("^" etc, "", $2) && $2 !~ "/" { print $2 }')"
+files="$files $name.yaml"
 
-id quorate >/dev/null 2>&1 ||
+# Each line is a time, then "file NAME DIGEST_BEFORE" or "setting KEY".
+changes=$(cat "./$name.changes" 2>/dev/null || true)
+! is_installed "$name.changes" || changes=$(echo "$changes" | grep -vxFf "$etc/$name.changes" || true)
+changed() { echo "$changes" | awk -v kind="$1" '$2 == kind { print $3 }' | sort -u; }
+is_changed() { changed "$1" | grep -qxF -- "$2"; }
+has_earlier_key() { is_installed peer.key && echo "$changes" | grep -q "$(sha256sum <"$etc/peer.key" | cut -c -64)"; }
+
+for file in $files; do
+  [ -f "./$file" ] || { is_installed "$file" && ! is_changed file "$file"; } || fail "$file is missing in $PWD"
+  [ -f "./$file" ] && is_installed "$file" && ! is_same "$file" || continue
+  is_same peer.key || has_earlier_key ||
+    fail "$etc/$file already exists, with other content. If no node uses it, move it away"
+  [ -n "$changes" ] || echo "Keeping $etc/$file, although the file in this folder differs."
+done
+if is_running; then
+  [ -z "$backup" ] || fail "$name is running. Before a restore, stop all nodes: systemctl stop quorate@$name"
+  is_same peer.key || fail "$name is running. Before the peer key changes, stop all nodes: systemctl stop quorate@$name"
+fi
+if is_changed setting nats-password; then
+  ! grep -qs '^ *QUORATE_NATS_PASSWORD=' "$etc/$name.env" ||
+    fail "QUORATE_NATS_PASSWORD in $etc/$name.env would override the new password: remove it, and restart the node"
+  ! is_running || quorate init --help | grep -q -e --new-password ||
+    fail "this version of Quorate cannot take a new password while it runs: upgrade the nodes first"
+fi
+`;
+
+const INSTALL = `id quorate >/dev/null 2>&1 ||
   useradd --system --user-group --home-dir ${directories.data} --shell /usr/sbin/nologin quorate
-[ -d ${directories.config} ] || install -d -m 755 ${directories.config}
-install -d -o quorate -m 700 "${directories.data}/$name" ${directories.backups}
-for file in $files; do
-  is_installed "$file" || install -o quorate -m 600 "./$file" ${directories.config}/
-done
+for directory in "$etc" ${directories.data}; do [ -d "$directory" ] || install -d -m 755 "$directory"; done
+install -d -o quorate -m 700 "$data" ${directories.backups}
 
-if ! has_systemd; then
-  echo "The files are installed, but systemd is not running. Start this command as the user quorate:"
+# A running node never sees half a file.
+put() { cat >"$1.new"; chown quorate "$1.new"; sync "$1.new"; mv "$1.new" "$1"; }
+# Prints the installed settings, with this one as it is in the folder.
+with_setting() {
+  awk -v key="$1" '
+    /^[^ \\t#-]/ { name = tolower($1); gsub(/_/, "-", name); gsub(/["\\047]|:.*/, "", name); is_key = name == key }
+    /^(#|$)/ { if (NR != FNR) print; next }
+    NR == FNR { if (is_key) setting = setting $0 "\\n"; next }
+    is_key { printf "%s", setting; setting = ""; next }
+    { print }
+    END { printf "%s", setting }' "./$name.yaml" "$config"
+}
+for file in $files; do
+  if is_installed "$file"; then
+    is_changed file "$file" && ! is_same "$file" || continue
+    echo "Replacing $etc/$file."
+  fi
+  put "$etc/$file" <"./$file"
+done
+for key in $(changed setting); do
+  settings=$(with_setting "$key")
+  [ "$settings" != "$(cat "$config")" ] || continue
+  echo "Setting $key in $config."
+  printf '%s\\n' "$settings" | put "$config"
+done
+if [ -n "$changes" ]; then
+  applied=$(cat "$etc/$name.changes" 2>/dev/null || true; echo "$changes")
+  echo "$applied" | put "$etc/$name.changes"
+fi
+`;
+
+const RESTORE = `if [ -n "$backup" ]; then
+  old=$data.before-$(date -u +%Y%m%d-%H%M%S)
+  mv -T "$data" "$old" || fail "cannot move $data away: follow docs/disaster-recovery.md instead"
+  undo() { rm -rf "$data" "$data.db"; mv -T "$old" "$data"; echo "Nothing was restored, and $data is as it was." >&2; }
+  trap undo EXIT
+  trap 'exit 1' INT TERM HUP
+  install -d -o quorate -m 700 "$data"
+  install -o quorate -m 600 "$backup" "$data.db"
+  (cd / && runuser -u quorate -- "$(command -v quorate)" restore "$data.db" --config-file "$config")
+  trap - EXIT
+  rm "$data.db"
+  rmdir "$old" 2>/dev/null || echo "The earlier data is in $old."
+  ! has_systemd || enable_unit
+  echo "If every machine has printed the same state digest, run: systemctl start --no-block quorate@$name"
+  exit
+fi
+`;
+
+const START = `if ! has_systemd; then
+  echo "The files are installed, but systemd is not running. Unless the node runs, start this as the user quorate:"
   echo "  quorate serve --config-file $config"
   echo "When it prints ready:, set initial-cluster-state to existing in that file."
   exit
 fi
-[ -e /etc/systemd/system/${UNIT} ] || install -m 644 ${UNIT} /etc/systemd/system/
-systemctl daemon-reload
 unfinished() { fail "the installation of $name is not finished. Run this script again, even if the node starts later"; }
 trap unfinished INT TERM
-echo "Starting $name. It waits for NATS and the other members. To see its log, run: journalctl -fu quorate@$name"
-systemctl enable --quiet "quorate@$name"
-# A node that is still starting may have settings that were corrected since.
-systemctl is-active --quiet "quorate@$name" || systemctl restart "quorate@$name" || unfinished
+enable_unit
+if ! systemctl is-active --quiet "quorate@$name"; then
+  echo "Starting $name. It waits for NATS and the other members. To see its log, run: journalctl -fu quorate@$name"
+  # A node that is still starting may have settings that were corrected since.
+  systemctl restart "quorate@$name" || unfinished
+fi
 # From now on, a node that has lost its disk never creates a second, empty cluster.
-sed -i ${SETTLE} "$config"
+sed -i 's/^initial-cluster-state: new$/initial-cluster-state: existing/' "$config"
 echo "$name is ready. If $PWD is only a copy, delete it, because it holds secrets."
-`;
-
-export const setupScript = ({ context, admin, apps }: Plan): string => `#!/bin/sh
-# Saves the context ${context} for quoratectl, adds the cluster's users, and enables authentication.
-set -eu
-cd -- "$(dirname -- "$0")"
-umask 077
-contexts=\${XDG_CONFIG_HOME:-$HOME/.config}/quorate/context
-saved=$contexts/${context}.yaml
-if [ -e "$saved" ] && [ "$(cat ${CONTEXT_FILE})" != "$(cat "$saved")" ]; then
-  echo "setup.sh: another context named ${context} already exists. Rename or delete $saved" >&2
-  exit 1
-fi
-mkdir -p "$contexts"
-cp ${CONTEXT_FILE} "$saved"
-
-# Variables would override the context, and could lead to another cluster.
-for variable in $(env | sed -n 's/^\\(QUORATECTL_[A-Z_]*\\)=.*/\\1/p'); do unset "$variable"; done
-ctl() { quoratectl --context ${context} --dial-timeout 20s --command-timeout 30s "$@"; }
-has() { ctl "$1" get "$2" >/dev/null 2>&1; }
-
-ctl endpoint health
-# The cluster exists, so a node that is installed again from this folder must not create another.
-for file in nodes/*/*.yaml; do
-  [ -f "$file" ] || continue
-  sed ${SETTLE} "$file" >"$file.new"
-  mv "$file.new" "$file"
-done
-
-# Otherwise a second run would bring back the users and permissions that were removed since the first.
-if ctl auth status | grep -q 'Status: true'; then
-  echo "Authentication is already enabled, so the users are left as they are."
-  exit
-fi
-${addUser({ ...admin, name: 'root' })}
-${apps.map(addApp).join('')}ctl auth enable
-`;
-
-/** `echo` is built into the shell, so the password is on no command line. */
-const addUser = ({ name, password }: ClientLogin): string =>
-  `has user ${name} || echo ${password} | ctl user add ${name} --interactive=false`;
-
-const addApp = (app: ClientLogin): string => `${addUser(app)}
-has role ${app.name} || ctl role add ${app.name}
-ctl role grant-permission ${app.name} readwrite /${app.name}/ --prefix
-ctl user grant-role ${app.name} ${app.name}
 `;

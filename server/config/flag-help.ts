@@ -4,6 +4,7 @@ import { type Row, section, withDefault } from './help-page.js';
 
 /** A flag is listed under the first heading that matches its name. */
 const subjects: Readonly<Record<string, RegExp>> = {
+  'Changing an existing folder': /^(add-|remove-|new-|drop-old-|setup$)/,
   'Membership and elections': /^(initial-|force-new-cluster|max-learners|heartbeat-|election-)/,
   'Connection to NATS':
     /^(servers|ignore-announced-.*|cluster-name|inbox-prefix|nats-(user|password|token|nkey|creds)|cacert|cert|key)$/,
@@ -13,7 +14,7 @@ const subjects: Readonly<Record<string, RegExp>> = {
   Authentication: /^(auth-|bcrypt-|user$|password|discard-auth|allow-anonymous-)/,
   'Restoring to a point in time': /^(to-|cluster-id|older-than)/,
   "Restoring from etcd's files": /^(mark-compacted|skip-hash-check|wal-dir)/,
-  'Limits, leases and watches': /^(quota-|limits-file|max-|min-lease-|watch-|event-feed)/,
+  'Limits, leases and watches': /^(quota-|limits-file|app-space|max-|min-lease-|watch-|event-feed)/,
   Storage: /^(auto-compaction-|snapshot-count|corrupt-check-|rocksdb-)/,
   Backups: /^(backup-|archive)/,
   'Logging and diagnostics': /^(log-|listen-metrics-|drill|debug)/,

@@ -61,7 +61,7 @@ function users({ cluster_name: cluster, node_password, direct_password, replica_
     {
       user: "app", password: ${quoted(direct_password)}
       permissions: {
-        publish: { allow: ${listed([`${cluster}.>`, '$SRV.INFO.quorate'])}, deny: ${listed(unpublished)} }
+        publish: { allow: ${listed([`${cluster}.>`, '$SRV.>'])}, deny: ${listed(unpublished)} }
         subscribe: { allow: ${listed([`${APP_INBOX}.>`, ...feed])}, deny: ["${APP_INBOX}.> ${DENIED_QUEUE}"] }
       }
     }

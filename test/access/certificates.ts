@@ -3,7 +3,9 @@
  * machine has neither openssl nor fixtures that will not expire.
  */
 import { generateKeyPairSync, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
+import { join } from 'node:path';
 
 export interface Certified {
   /** PEM. */
@@ -39,6 +41,22 @@ export function newAuthority(name: string, parent?: Issuer, years?: number): Aut
       return { certificate: certificate(subject, pair.publicKey, issuer, extensions), key: pemOf(pair.privateKey) };
     },
   };
+}
+
+/** Writes ca.crt, and NAME.crt and NAME.key for each name. */
+export function writeCertificates(
+  directory: string,
+  authority: Authority,
+  names: readonly string[],
+  hosts: readonly string[],
+): void {
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, 'ca.crt'), authority.certificate);
+  for (const name of names) {
+    const { certificate, key } = authority.issue(name, hosts);
+    writeFileSync(join(directory, `${name}.crt`), certificate);
+    writeFileSync(join(directory, `${name}.key`), key);
+  }
 }
 
 const pemOf = (key: KeyObject): string => key.export({ type: 'pkcs8', format: 'pem' }) as string;

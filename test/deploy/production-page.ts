@@ -14,12 +14,12 @@ export const [includeLine = ''] = /accounts \{ include .*? \}/.exec(readFileSync
 export const [application = ''] = blocks('js');
 export const [routePings = ''] = /(?<=cluster \{\n)[^}]+/.exec(blocks('text').join()) ?? [];
 
-const HOSTS = ['a', 'b', 'c'];
+export const HOSTS = ['a', 'b', 'c', 'd'];
 export const hostsFile = `127.0.0.1 localhost\n${HOSTS.map((name, at) => `10.0.0.${at + 1} ${name}\n`).join('')}`;
 
 /** A step that the page shows for n1 on `a`, for the machine with this number. */
 export const onMachine = (host: number, step: string): string =>
-  step.replaceAll('n1', `n${host}`).replaceAll('@a:', `@${HOSTS[host - 1]}:`);
+  step.replaceAll('n1', `n${host}`).replace(/@a\b/g, `@${HOSTS[host - 1]}`);
 
 /** Its users have names that Quorate must leave to them. */
 export const natsConfig = (host: number, forRoutes: string): string => `listen: "10.0.0.${host}:4222"

@@ -22,10 +22,16 @@ test('the page has at most eight different commands', () => {
   assert.ok(commands.size <= 8, [...commands].join('\n'));
 });
 
-test('docs/running.md leads to production on three hosts', { skip }, async () => {
-  const inside = fileURLToPath(new URL('production-hosts.js', import.meta.url));
+async function runInNamespaces(file: string): Promise<void> {
+  const inside = fileURLToPath(new URL(file, import.meta.url));
   const child = spawn('unshare', [...namespaces, process.execPath, '--test-reporter=spec', inside], { env });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += String(text)));
   assert.deepEqual(await once(child, 'close'), [0, null], output);
-});
+}
+
+test('docs/running.md leads to production on three hosts', { skip }, () => runInNamespaces('production-hosts.js'));
+
+test('the tasks of docs/operating.md fail no call of a running application', { skip }, () =>
+  runInNamespaces('operating-hosts.js'),
+);

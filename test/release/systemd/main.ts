@@ -16,7 +16,6 @@ import type { Container } from '../containers.js';
 const debian = process.argv[2] || assert.fail('there is no Debian root: see root.mjs');
 const tarball = releasedFile(`linux-${process.arch}.tar.gz`);
 const [initOwn = ''] = blocksOf('docs/own-nats.md', {})('sh');
-const [restore = ''] = blocksOf('docs/systemd.md', {})('sh');
 const COPY_NODE = 'scp -r prod/nodes/n1 root@a:';
 
 const installQuorate = `tar -xzf quorate-*.tar.gz -C /opt; ln -s /opt/quorate-*/bin/* /usr/local/bin/`;
@@ -147,23 +146,43 @@ test('a machine that has lost everything is replaced from its folder', async () 
   assert.equal(n1.ctl('get greeting --print-value-only'), 'hello');
 });
 
-test('a backup is restored as docs/systemd.md says', async () => {
+test('a running node takes a new password, but neither a backup nor a new peer key', async () => {
+  const pids = machines.map((machine) => machine.show('MainPID'));
+  n1.sh('quorate init prod --new-password node');
+  for (const machine of machines) {
+    copyFiles(page.copy, machine);
+    assert.match(machine.sh('sh $NAME/install.sh'), /Setting nats-password/);
+  }
+  for (const machine of machines) machine.sh('systemctl reload nats-server');
+  n1.ctl('put greeting hello --command-timeout 30s');
+  assert.deepEqual(
+    machines.map((machine) => machine.show('MainPID')),
+    pids,
+  );
+  assert.throws(() => n1.sh('sh n1/install.sh first.db'), /n1 is running/);
+  n1.sh('quorate init prod --new-peer-key');
+  assert.throws(() => n1.sh('sh prod/nodes/n1/install.sh'), /n1 is running/);
+});
+
+test('a backup is restored as docs/operating.md says, here with the new peer key', async () => {
   n1.ctl('snapshot save saved.db');
   n1.ctl('put greeting later');
-  for (const machine of machines) machine.systemctl('stop');
+  for (const machine of machines) machine.sh("systemctl stop 'quorate@*'");
   for (const machine of machines) {
     copyFileSync(join(n1.root, 'root/saved.db'), join(machine.root, 'root/backup.db'));
-    machine.sh(onMachine(machine.host, restore));
+    copyFiles(COPY_NODE, machine);
+    machine.sh('sh $NAME/install.sh backup.db');
   }
   for (const machine of machines) machine.systemctl('start --no-block');
   for (const machine of machines) await machine.reaches('ActiveState', 'active');
+  n1.sh(page.setup);
   assert.equal(n1.ctl('get greeting --print-value-only'), 'hello');
 });
 
-test('a renamed copy of a folder adds a member', async () => {
-  n2.sh(`cp -r n2 n4; cd n4; mv n2.yaml n4.yaml; sed -i 's/^name=n2/name=n4/' install.sh
-    sed -i -e '/^name:/s/n2/n4/' -e '/^data-dir:/s/n2/n4/' -e 's/:2381/:2382/' n4.yaml; echo 'join: true' >>n4.yaml
-    rm ../install.log; sh install.sh >../install.log 2>&1 &`);
+test('--add-member writes the folder of a node that joins', async () => {
+  n1.sh('quorate init prod --add-member n4 --listen-metrics-urls http://127.0.0.1:2382');
+  copyFiles(COPY_NODE.replace('n1', 'n4'), n2);
+  n2.sh('rm install.log; sh n4/install.sh >install.log 2>&1 &');
   await scriptEnds(n2);
   assert.match(n1.ctl('member list'), /started, n4/);
 });

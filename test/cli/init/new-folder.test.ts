@@ -1,41 +1,13 @@
 /** `quorate init`: what it refuses, and that its files work. `deploy/production.test.ts` installs them on hosts. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import { connect as connectRaw } from 'nats';
-import { parse } from 'yaml';
-import { writeFolder } from '../../cli/init/folder.js';
-import { connect, type ConnectOptions } from '../../client/index.js';
-import { newAuthority } from '../access/certificates.js';
-import { blocksOf, openShells } from '../access/guide-shell.js';
-import { freePorts } from '../process/support/ports.js';
-
-const MEMBERS = '--initial-members n1,n2,n3 --servers nats://a:4222';
-const OWN = '--initial-cluster n1=https://a:2380,n2=https://b:2380,n3=https://[fd00::3]:2390';
-
-function workplace(t: TestContext) {
-  const shells = openShells(t);
-  const read = (path: string): string => readFileSync(join(shells.cwd, path), 'utf8');
-  const write = (path: string, text: string): void => writeFileSync(join(shells.cwd, path), text);
-  write('secrets.env', '');
-  const authority = newAuthority('authority');
-  write('ca.crt', authority.certificate);
-  for (const name of ['n1', 'n2', 'n3', 'admin', 'orders', 'nats']) {
-    const { certificate, key } = authority.issue(name, ['127.0.0.1', 'localhost']);
-    write(`${name}.crt`, certificate);
-    write(`${name}.key`, key);
-  }
-  const flagsOf = (name: string) => parse(read(`prod/nodes/${name}/${name}.yaml`)) as Record<string, string>;
-  const optionsOf = (name: string) => JSON.parse(read(`prod/apps/${name}.json`)) as ConnectOptions;
-  /** Starts n1 in its folder, and not in /etc and /var. */
-  const startNode = () => {
-    const installed = read('prod/nodes/n1/n1.yaml').replaceAll('/etc/quorate/', 'prod/nodes/n1/');
-    write('n1.yaml', installed.replaceAll(' /var/', ' var/'));
-    return shells.start(`quorate serve --config-file n1.yaml --listen-metrics-urls= --bcrypt-cost 4`, /^ready/m);
-  };
-  return { ...shells, read, write, flagsOf, optionsOf, startNode };
-}
+import { createFolder } from '../../../cli/init/folder/writing.js';
+import { blocksOf, openShells } from '../../access/guide-shell.js';
+import { freePorts } from '../../process/support/ports.js';
+import { assertOnlyItsPrefix, MEMBERS, OWN, workplace } from './workplace.js';
 
 test('a bad argument writes nothing', async (t) => {
   const { cwd, shell } = workplace(t);
@@ -52,21 +24,28 @@ test('a bad argument writes nothing', async (t) => {
     [`${MEMBERS} --auto-compaction-retention soon`, /--auto-compaction-retention: invalid value/],
     [`${MEMBERS} --listen-client-urls http://10.0.0.1:2379`, /has no TLS/],
     [`${MEMBERS} --listen-metrics-urls http://10.0.0.1:2381`, /only one machine can listen at/],
+    ['--initial-cluster n1=https://localhost:2380,n2=https://b:2380', /cannot reach n1 at localhost/],
+    [`${OWN} --cert n1.crt --key n1.key`, /--cert is for NATS servers that you run: add --servers/],
+    [`${MEMBERS} --peer-trusted-ca-file ca.crt`, /is for nodes with their own NATS servers/],
+    [`${MEMBERS} --apps a,b,c --app-space 1GiB`, /use --app-space 666MiB or less/],
+    ['--add-app orders', /needs a folder that quorate init has written/],
     ['--initial-cluster n1=https://a:2379', /port 2379 for both/],
     [`${MEMBERS} --cert {name}.crt --key {name}.key --apps billing`, /billing\.crt/],
     [`${OWN} --cert-file {name}.crt --key-file n1.key`, /does not match --cert-file "n2.crt"/],
   ];
   for (const [flags, stderr] of refusals)
     await assert.rejects(shell(`quorate init prod ${flags}`), { code: 2, stderr });
+  await assert.rejects(shell(`quorate init /proc/prod ${MEMBERS}`), { code: 2, stderr: /cannot write \/proc\/prod/ });
   assert.deepEqual(readdirSync(cwd), before);
 });
 
 test('a failure while writing leaves nothing behind', async (t) => {
   const { cwd } = openShells(t);
   const files = ['a', 'b/c', 'a/d'].map((path) => ({ path, content: '' }));
-  await assert.rejects(writeFolder(join(cwd, 'new/prod'), files), /cannot write/);
+  const run = { id: '', files, output: '' };
+  await assert.rejects(createFolder(join(cwd, 'new/prod'), run), /cannot write/);
   mkdirSync(join(cwd, 'empty'));
-  await assert.rejects(writeFolder(join(cwd, 'empty'), files), /cannot write/);
+  await assert.rejects(createFolder(join(cwd, 'empty'), run), /cannot write/);
   assert.deepEqual(readdirSync(cwd, { recursive: true }), ['empty']);
 });
 
@@ -104,21 +83,12 @@ test("without a certificate, a node's own server is open only to members", async
   const { shell, read, flagsOf } = workplace(t);
   await shell(`quorate init prod ${OWN} --apps orders`);
   await shell(`quorate init sockets ${MEMBERS} --listen-client-urls unix:///run/quorate.sock`);
+  await shell(`quorate init hosts --initial-members n1 --servers a --listen-client-urls http://127.0.0.2:2381`);
   assert.match(read('prod/apps/orders.json'), /"etcdEndpoint": "http:\/\/127.0.0.1:2379"/);
   const listening = Object.entries(flagsOf('n3')).flatMap(([flag, url]) => (flag.startsWith('listen-') ? [url] : []));
   assert.deepEqual(listening.sort(), ['http://127.0.0.1:2379', 'http://127.0.0.1:2381', 'https://[::]:2390']);
   assert.match(read('prod/context.yaml'), /^data-dir: \/var\/lib\/quorate\/n1$/m);
 });
-
-async function assertOnlyItsPrefix(options: ConnectOptions): Promise<void> {
-  const client = await connect({ ...options, timeoutMs: 30_000 });
-  try {
-    await client.kv.put('/orders/1', 'two apples');
-    await assert.rejects(client.kv.get('/billing/1'), /permission denied/);
-  } finally {
-    await client.close();
-  }
-}
 
 test('a cluster runs on a server that has accounts and demands client certificates', async (t) => {
   const { shell, start, write, optionsOf, startNode } = workplace(t);

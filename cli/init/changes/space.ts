@@ -1,0 +1,67 @@
+/** Reads and changes how much the applications of an existing cluster may store. */
+import { join } from 'node:path';
+import { limits } from '../../../common/limits.js';
+import { readSizeBytes, readWhole } from '../../../server/config/spellings.js';
+import type { ExistingCluster } from '../existing.js';
+import type { NodeFolder } from '../folder/node-folder.js';
+import { YamlFile } from '../folder/yaml-file.js';
+import { ALL_APPS, commonSpaceNote, limitsFileName, limitsText, requireRoom, ruleFor, spaceNote } from '../limits.js';
+import { type ChangeValues, directories } from '../options.js';
+import type { Step } from '../steps.js';
+import { changedNodesSteps, type Outcome } from './outcome.js';
+
+/** A rule for the application overrides the one for all. Infinity: there is no limit in the folder. */
+function limitOf(cluster: ExistingCluster, app: string, limit: 'bytes' | 'keys'): number {
+  const path = cluster.first.fileOf('limits-file');
+  if (path === undefined || !cluster.draft.has(path)) return Infinity;
+  const file = new YamlFile(cluster.draft, path);
+  const text = file.getIn(['prefixes', `/${app}/`, limit]) ?? file.getIn(['prefixes', ALL_APPS, limit]) ?? '';
+  return (limit === 'bytes' ? readSizeBytes(text) : readWhole(text)) ?? Infinity;
+}
+
+/** A sentence for the operator. */
+export function spaceOf(cluster: ExistingCluster, app: string): string {
+  const space_bytes = limitOf(cluster, app, 'bytes');
+  if (Number.isFinite(space_bytes)) return spaceNote(app, space_bytes, limitOf(cluster, app, 'keys'));
+  return `The folder sets no limit for ${app}, so it could fill the store. --app-space sets one for each application.`;
+}
+
+export function checkRoom(cluster: ExistingCluster): void {
+  const quota = cluster.first.config.flags['quota-backend-bytes'] ?? '0';
+  if (quota.trim() === '-1') return;
+  const spaces = cluster.apps.map((app) => limitOf(cluster, app, 'bytes'));
+  requireRoom(spaces.filter(Number.isFinite), readSizeBytes(quota) || limits.quota_bytes);
+}
+
+export function changeSpace(cluster: ExistingCluster, { 'app-space': space_bytes = 0 }: ChangeValues): Outcome {
+  cluster.requireAllNodes();
+  const unlimited = cluster.nodes.filter(({ config }) => !('limits-file' in config.flags));
+  for (const node of cluster.nodes) {
+    if (unlimited.includes(node)) addLimitsFile(cluster, node, space_bytes);
+    else changeLimitsFile(cluster, node, space_bytes);
+  }
+  checkRoom(cluster);
+  const restart: Step = [
+    'These nodes have had no limits file, so restart them, one at a time:',
+    ...unlimited.map(({ name }) => `ssh root@HOST systemctl restart quorate@${name}`),
+  ];
+  const installing = changedNodesSteps(
+    cluster,
+    "Install the limits file on each member's machine. It replaces the file there.",
+  );
+  return { notes: [commonSpaceNote(space_bytes)], steps: [...installing, ...(unlimited.length > 0 ? [restart] : [])] };
+}
+
+function addLimitsFile({ draft }: ExistingCluster, node: NodeFolder, space_bytes: number): void {
+  const name = limitsFileName(node.name);
+  draft.write({ path: join(node.path, name), content: limitsText(space_bytes) });
+  node.noteFile(name);
+  node.set('limits-file', join(directories.config, name));
+}
+
+/** The file is installed even if the rule stays, which takes the operator's other edits to the machine. */
+function changeLimitsFile(cluster: ExistingCluster, node: NodeFolder, space_bytes: number): void {
+  const file = new YamlFile(cluster.draft, cluster.requireFile(node, 'limits-file'));
+  for (const [limit, value] of Object.entries(ruleFor(space_bytes))) file.setIn(['prefixes', ALL_APPS, limit], value);
+  node.noteFile(file.path);
+}

@@ -1,0 +1,57 @@
+/** Adds what a folder lacks if version 0.6.0 wrote it, or if it was put together from the files on the machines. */
+import { join } from 'node:path';
+import { ConfigError } from '../../../server/config/config.js';
+import type { ExistingCluster } from '../existing.js';
+import { type Draft, jsonFile } from '../folder/draft.js';
+import { emptyState, STATE_FILE } from '../folder/state.js';
+import type { File } from '../folder/writing.js';
+import { natsUserOf, NODE, ownerOf } from '../logins.js';
+import { userEntry, USERS_FILE } from '../nats-users.js';
+import { contextNameOf } from '../plan.js';
+import { INSTALL_SCRIPT, installFiles, SCRIPT_MARK, setupScript } from '../scripts.js';
+
+/** Returns notes for the operator. */
+export function bringUpToDate({ draft, nodes, folder }: ExistingCluster): readonly string[] {
+  if (!draft.has(STATE_FILE)) {
+    const script = draft.has(setupScript.path) ? draft.text(setupScript.path) : '';
+    const context = /^# Saves the context (\S+) for quoratectl/m.exec(script)?.[1] ?? contextNameOf(folder);
+    draft.write(jsonFile(STATE_FILE, emptyState(context)));
+  }
+  const ofNodes = nodes.flatMap((node) =>
+    installFiles(node.name).map((file) => ({ ...file, path: join(node.path, file.path) })),
+  );
+  const files = [setupScript, ...ofNodes];
+  const outdated = files.filter((file) => isOutdated(draft, file));
+  for (const { path } of outdated) draft.write({ path: `${path}.old`, content: draft.bytes(path) });
+  for (const file of files) if (outdated.includes(file) || !draft.has(file.path)) draft.write(file);
+  if (outdated.length === 0) return [];
+  return [`The scripts were those of version 0.6.0. They are replaced, and kept as setup.sh.old and install.sh.old.`];
+}
+
+const isOutdated = (draft: Draft, { path }: File): boolean =>
+  (path === setupScript.path || path.endsWith(INSTALL_SCRIPT)) &&
+  draft.has(path) &&
+  !draft.text(path).includes(SCRIPT_MARK);
+
+/**
+ * [safety] An application that was added by hand may be only in the NATS servers' copies of the file, which the
+ * folder's copy is about to replace. Returns notes for the operator.
+ */
+export async function addMissingNatsUsers(cluster: ExistingCluster): Promise<readonly string[]> {
+  const { usersFile, draft } = cluster;
+  if (usersFile === undefined) return [];
+  if (!draft.has(USERS_FILE))
+    throw new ConfigError(`${draft.shown(USERS_FILE)} is missing: copy it from a NATS server`);
+  const notes: string[] = [];
+  for (const name of cluster.appsWithFile) {
+    const { user = '', password = '' } = cluster.app(name);
+    if (ownerOf(user) !== natsUserOf(cluster.name, name) || usersFile.users.includes(user)) continue;
+    const entry = await userEntry(cluster.name, { name, natsUser: user, natsPassword: password });
+    usersFile.addAfter(nodeUserOf(cluster), entry);
+    notes.push(`${USERS_FILE} lacked the user of ${name}, and now has it.`);
+  }
+  return notes;
+}
+
+export const nodeUserOf = (cluster: ExistingCluster): string =>
+  cluster.first.config.flags['nats-user'] ?? natsUserOf(cluster.name, NODE);

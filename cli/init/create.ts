@@ -1,0 +1,91 @@
+/** The files of a new cluster, and the steps that start it. */
+import { ROOT } from '../../common/auth/accounts.js';
+import { quoted } from '../../server/config/spellings.js';
+import { appFile, CONTEXT_FILE, contextFile, natsContextFiles } from './client-files.js';
+import { Draft, jsonFile } from './folder/draft.js';
+import { emptyState, STATE_FILE } from './folder/state.js';
+import type { Run } from './folder/writing.js';
+import { YamlFile } from './folder/yaml-file.js';
+import { commonSpaceNote, requireRoom } from './limits.js';
+import { ADMIN } from './logins.js';
+import { nscAdd, nscPush, USERS_FILE, usersFile } from './nats-users.js';
+import { nodeFiles } from './node-files.js';
+import type { Plan } from './plan.js';
+import { setupScript } from './scripts.js';
+import { inFolder, RELOAD_NATS, type Step, stepsText } from './steps.js';
+
+const STEPS_FILE = 'README.txt';
+
+export async function creation(plan: Plan): Promise<Omit<Run, 'id'>> {
+  const { space_bytes, apps } = plan;
+  if (space_bytes !== undefined) requireRoom(apps.map(() => space_bytes));
+  const notes = [
+    ...(space_bytes === undefined ? [] : [commonSpaceNote(space_bytes)]),
+    'To add applications or members, or to change passwords or certificates, see docs/operating.md.',
+  ];
+  const steps = `${stepsText(firstSteps(plan))}\n${notes.join('\n')}\n`;
+  const context = contextFile(plan, plan.admin, plan.flagsFor(ADMIN));
+  const draft = new Draft(plan.folder);
+  draft.write(context);
+  const files = [
+    ...plan.members.flatMap((name) => nodeFiles(plan, name)),
+    context,
+    ...natsContextFiles(plan.folder, new YamlFile(draft, CONTEXT_FILE).flags),
+    ...apps.map((app) => appFile(plan, app, plan.flagsFor(app.name))),
+    ...(plan.nats === 'passwords' ? [await usersFile(plan)] : []),
+    jsonFile(STATE_FILE, { ...emptyState(plan.context), toAdd: [ROOT, ...apps.map(({ name }) => name)] }),
+    setupScript,
+    { path: STEPS_FILE, content: steps },
+  ];
+  const summary = `Created ${plan.folder}. It holds the cluster's secrets, so keep it safe.`;
+  return { files, output: `${summary} ${STEPS_FILE} has these steps:\n\n${steps}` };
+}
+
+function firstSteps(plan: Plan): readonly Step[] {
+  const [first = ''] = plan.members;
+  const ctl = `quoratectl --context ${plan.context}`;
+  const move: Step = [`Move ${quoted(plan.folder)} to the machine of ${first}, and continue there as root.`];
+  return [
+    ...natsSteps(plan),
+    [
+      "Install Quorate on each member's machine, and copy the member's folder to it:",
+      ...plan.members.map((name) => `scp -r ${inFolder(plan, `nodes/${name}`)} root@HOST:`),
+    ],
+    [
+      "Run each member's script as root on its machine. The scripts wait for each other.",
+      ...plan.members.map((name) => `sh ${name}/install.sh`),
+    ],
+    ...(plan.servers.length > 0 ? [] : [move]),
+    ['Save the context for quoratectl, add the users, and enable authentication:', `sh ${inFolder(plan, 'setup.sh')}`],
+    ['Check the cluster, and save a first backup:', `${ctl} doctor`, `${ctl} snapshot save first.db`],
+    ...appSteps(plan),
+  ];
+}
+
+function natsSteps(plan: Plan): readonly Step[] {
+  if (plan.nats === 'own') return [];
+  if (plan.nats === 'operator') {
+    const users = [plan.node, plan.admin, ...plan.apps].flatMap((login) => nscAdd(plan, login));
+    return [
+      ['Create the NATS account and its users:', `nsc add account --name=${plan.name}`, ...users, nscPush(plan.name)],
+    ];
+  }
+  return [
+    [
+      `Copy ${inFolder(plan, USERS_FILE)} beside the configuration of each NATS server. ` +
+        'Then add what fits the server:\n' +
+        `- If its applications are in accounts, add this to its accounts block:  include "${USERS_FILE}"\n` +
+        `- If it has a list of users, and no JetStream, add this line:  accounts { include "${USERS_FILE}" }\n` +
+        '- Otherwise, follow "A server without accounts" in docs/reference/access.md.\n' +
+        '  A first account would turn off JetStream, or lock out your clients.',
+    ],
+    ["Check each NATS server's configuration, and reload it:", RELOAD_NATS],
+  ];
+}
+
+function appSteps(plan: Plan): readonly Step[] {
+  if (plan.apps.length === 0) return [];
+  const login = `Give each application its login, which is in ${inFolder(plan, 'apps')}.`;
+  if (plan.servers.length > 0) return [[login]];
+  return [[`${login}\nWithout --cert-file, the nodes serve only etcd clients on their own machines.`]];
+}

@@ -1,0 +1,70 @@
+/**
+ * The folder of one node. Each change is noted in NAME.changes. `install.sh` applies the lines that are new to the
+ * machine, and nothing else, so what the operator has changed on the machine stays.
+ */
+import { createHash } from 'node:crypto';
+import { basename, dirname, join, resolve } from 'node:path';
+import { realClock } from '../../../server/process/clock.js';
+import { directories } from '../options.js';
+import { type Cluster, peerList } from '../plan.js';
+import type { Draft } from './draft.js';
+import { YamlFile } from './yaml-file.js';
+
+export class NodeFolder {
+  readonly path: string;
+  readonly config: YamlFile;
+
+  constructor(
+    private readonly draft: Draft,
+    readonly name: string,
+  ) {
+    this.path = join('nodes', name);
+    this.config = new YamlFile(draft, join(this.path, `${name}.yaml`));
+  }
+
+  get isChanged(): boolean {
+    return this.draft.isChanged(this.#changes);
+  }
+
+  /** The folder's copy of the file that this flag names, if there is one. */
+  fileOf(flag: string): string | undefined {
+    const installed = this.config.flags[flag];
+    if (installed === undefined) return undefined;
+    // A node on this machine can also run from the folder itself.
+    const isOurs = [directories.config, resolve(this.draft.shown(this.path))].includes(dirname(installed));
+    return isOurs ? join(this.path, basename(installed)) : undefined;
+  }
+
+  set(flag: string, value: string): void {
+    if (this.config.flags[flag] === value) return;
+    this.config.set(flag, value);
+    this.#note(`setting ${flag}`);
+  }
+
+  /** Running nodes do not need this list, but a restore does. */
+  listMembers({ members, peerUrls }: Pick<Cluster, 'members' | 'peerUrls'>): void {
+    if (peerUrls.size > 0) this.set('initial-cluster', peerList(peerUrls));
+    else this.set('initial-members', members.join());
+  }
+
+  /** By the digest of the earlier content, `install.sh` knows that an installed peer key is this cluster's. */
+  replace(path: string, content: string): void {
+    const earlier = this.draft.bytes(path);
+    if (Buffer.from(content).equals(earlier)) return;
+    this.draft.write({ path, content });
+    this.noteFile(path, createHash('sha256').update(earlier).digest('hex'));
+  }
+
+  /** For a file that is written elsewhere. */
+  noteFile(path: string, digest = '-'): void {
+    this.#note(`file ${basename(path)} ${digest}`);
+  }
+
+  get #changes(): string {
+    return join(this.path, `${this.name}.changes`);
+  }
+
+  #note(change: string): void {
+    this.draft.append(this.#changes, `${new Date(realClock.wall_ms()).toISOString()} ${change}\n`);
+  }
+}

@@ -1,0 +1,164 @@
+/** Connects to NATS and to the cluster with the folder's logins. */
+import { resolve } from 'node:path';
+import { createAuthApi } from '../../../client/auth.js';
+import { openConnection } from '../../../client/client.js';
+import type { Connection } from '../../../client/connection/connection.js';
+import { accessOf } from '../../../client/convert/connect-options.js';
+import { createMaintenanceApi } from '../../../client/maintenance.js';
+import type { Client } from '../../../client/types.js';
+import { isError } from '../../../common/api/errors.js';
+import { ROOT } from '../../../common/auth/accounts.js';
+import type { ClusterId } from '../../../common/raft-types.js';
+import { rootToken, withToken } from '../../../server/auth/as-root.js';
+import { signerOf } from '../../../server/auth/secrets.js';
+import { namesIn } from '../../../server/config/client-settings.js';
+import { ConfigError } from '../../../server/config/config.js';
+import { readPath } from '../../../server/config/spellings.js';
+import { readSeed } from '../../../server/options/nats-options.js';
+import { peerKeyOf } from '../../../server/options/peer-key.js';
+import { readOwnServer } from '../../../server/own-nats/client-access.js';
+import { errorText } from '../../../server/process/error-text.js';
+import type { ConnectionOptions } from '../../../transport/nats/credentials.js';
+import { Dialler } from '../../../transport/nats/dial/dialler.js';
+import { isContent } from '../../../transport/nats/given-content.js';
+import { connectLink } from '../../../transport/nats/link.js';
+import { LinkError } from '../../../transport/ports/link.js';
+import type { ExistingCluster } from '../existing.js';
+import { NODE } from '../logins.js';
+import { USERS_FILE } from '../nats-users.js';
+import type { Flags } from '../plan.js';
+
+export type Auth = Client['auth'];
+
+const CONNECTION_NAME = 'quorate init';
+/** The nodes may have just started, on a busy machine. */
+const DIAL_TIMEOUT_MS = 20_000;
+const CALL_TIMEOUT_MS = 30_000;
+
+const refusal = (text: string): Error => new ConfigError(text);
+
+function accessOfContext({ context }: ExistingCluster): ConnectionOptions {
+  const directory = context.flags['data-dir'];
+  const borrowed = directory === undefined ? [] : readOwnServer(readPath(directory), new Map(), refusal);
+  const flags: Flags = { ...Object.fromEntries(borrowed), ...context.flags };
+  const tls = { ca_file: flags['cacert'], cert_file: flags['cert'], key_file: flags['key'] };
+  return {
+    servers: namesIn(flags['servers'] ?? ''),
+    user: flags['nats-user'],
+    password: flags['nats-password'],
+    token: flags['nats-token'],
+    nkey_seed: readSeed(flags['nats-nkey'], refusal),
+    credentials_file: flags['nats-creds'],
+    inbox_prefix: flags['inbox-prefix'],
+    ...(Object.values(tls).some(Boolean) && { tls }),
+    dial_timeout_ms: DIAL_TIMEOUT_MS,
+    refusal_retries: 2,
+  };
+}
+
+/** Undefined if the login cannot be tried from here. Root's TLS files stand in for those on other machines. */
+function accessOfOwner(cluster: ExistingCluster, owner: string): ConnectionOptions | undefined {
+  const admin = accessOfContext(cluster);
+  if (owner === ROOT) return admin;
+  if (cluster.nats === 'own') return undefined;
+  if (owner === NODE) {
+    const { flags } = cluster.first.config;
+    return { ...admin, user: flags['nats-user'], password: flags['nats-password'] };
+  }
+  if (!cluster.appsWithFile.includes(owner)) return undefined;
+  const { user, password, credentials_file, tls } = accessOf(cluster.app(owner));
+  // The operator may have put in the path on the application's machine.
+  if (credentials_file?.startsWith(resolve(cluster.folder)) === false) return undefined;
+  const hasOwnTls = Object.values(tls ?? {}).every((value) => value === undefined || isContent(value));
+  return { ...admin, user, password, credentials_file, ...(hasOwnTls && { tls }) };
+}
+
+/** Tries the NATS login of each owner at each server. A server that is down only gets a warning. */
+export async function refusals(
+  cluster: ExistingCluster,
+  owners: readonly string[],
+  warn: (line: string) => void,
+): Promise<readonly string[]> {
+  const advice =
+    cluster.nats === 'passwords'
+      ? `Check that it has ${USERS_FILE}, and was reloaded`
+      : 'Follow the earlier steps first';
+  const check = async (server: string): Promise<readonly string[]> => {
+    for (const owner of owners) {
+      const access = accessOfOwner(cluster, owner);
+      const error = access && (await failureOf({ ...access, servers: [server], ignores_announced: true }));
+      if (error === undefined) continue;
+      if (error instanceof LinkError && error.reason === 'refused') {
+        return [`the login of ${owner} fails at the NATS server ${server}. ${advice}. (${errorText(error)})`];
+      }
+      warn(`Warning: cannot check the NATS server ${server}: ${errorText(error)}`);
+      break;
+    }
+    return [];
+  };
+  return (await Promise.all(cluster.servers.map(check))).flat();
+}
+
+async function failureOf(access: ConnectionOptions): Promise<unknown> {
+  try {
+    const { nats } = await new Dialler(access, CONNECTION_NAME).dial(new AbortController().signal);
+    await nats.close();
+    return undefined;
+  } catch (error) {
+    return error;
+  }
+}
+
+export async function asRoot<T>(
+  cluster: ExistingCluster,
+  work: (auth: Auth, isEnabled: boolean) => Promise<T>,
+): Promise<T> {
+  const options = { clusterName: cluster.name, timeoutMs: CALL_TIMEOUT_MS };
+  const connection = await openConnection(options, (clock) =>
+    connectLink(accessOfContext(cluster), clock, CONNECTION_NAME),
+  );
+  try {
+    const { enabled } = await createAuthApi(connection)
+      .status()
+      .catch((error: unknown) => {
+        throw new ConfigError(
+          `the cluster ${cluster.name} does not answer: start its nodes first (${errorText(error)})`,
+        );
+      });
+    const token = enabled ? await tokenOfRoot(cluster, connection) : '';
+    return await work(createAuthApi(withToken(connection, token)), enabled);
+  } finally {
+    await connection.close();
+  }
+}
+
+/** The cluster does not know the context's user yet if that is new, or if a backup was restored. */
+async function tokenOfRoot(cluster: ExistingCluster, connection: Connection): Promise<string> {
+  const { user = ROOT, password = '' } = cluster.loginOf(ROOT) ?? {};
+  const login = await logIn(createAuthApi(connection), user, password);
+  // An interrupted run may have added the user, but not given it its role.
+  if (login !== undefined && (await createAuthApi(withToken(connection, login)).userGet(user)).roles.includes(ROOT))
+    return login;
+  const { header } = await createMaintenanceApi(connection).status();
+  const token = rootToken(signerOf(peerKeyOf(cluster.peerKey, cluster.name))(header.clusterId as ClusterId));
+  await createAuthApi(withToken(connection, token))
+    .userList()
+    .catch((error: unknown) => {
+      if (!isError(error, 'InvalidAuthToken')) throw error;
+      throw new ConfigError(
+        `the cluster accepts neither the password of ${user} nor the peer key in ${cluster.folder}. ` +
+          "Check that the folder belongs to this cluster, and that this machine's clock is right",
+      );
+    });
+  return token;
+}
+
+/** The token, or undefined if the cluster refuses the password. */
+export async function logIn(auth: Auth, user: string, password: string): Promise<string | undefined> {
+  try {
+    return (await auth.authenticate(user, password)).token;
+  } catch (error) {
+    if (isError(error, 'AuthFailed')) return undefined;
+    throw error;
+  }
+}
