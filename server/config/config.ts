@@ -82,7 +82,8 @@ export function resolveOptions<O extends Options>(options: O, given: Given): Val
     values[flag] = isGiven ? kind.read(found.text) : preset;
     if (!isGiven || values[flag] !== undefined) continue;
     const value = kind.secret?.(found.text) === true ? '(hidden)' : JSON.stringify(found.text);
-    wrong.push(invalidValue(found.source, value, kind.takes));
+    const why = kind.whyInvalid?.(found.text);
+    wrong.push(why === undefined ? invalidValue(found.source, value, kind.takes) : `${found.source}: ${why}`);
   }
   if (wrong.length > 0) throw new ConfigError(wrong.join('\n'));
   return values as Values<O>;

@@ -4,7 +4,7 @@ import { mayBeSecret } from '../../transport/nats/given-content.js';
 import { isIP, isIPv6 } from 'node:net';
 import { limits } from '../../common/limits.js';
 import { isMemberName, MEMBER_NAME_RULE } from '../../common/api/members.js';
-import { isAddress } from '../../transport/nats/server-urls.js';
+import { isAddress, unencodedSecretIn } from '../../transport/nats/server-urls.js';
 import { bare, readDurationMs, readPath, readSizeBytes, readTruth, readWhole, withoutLineEnd } from './spellings.js';
 
 /** `takes` completes "expected …". `read` gets no empty text, and returns undefined for an invalid one. */
@@ -14,6 +14,8 @@ export interface Kind<T> {
   readonly placeholder?: string;
   /** Never shown, neither in errors nor in a printed command. */
   readonly secret?: (text: string) => boolean;
+  /** Explains an invalid text better than `takes` does, if it can. */
+  readonly whyInvalid?: (text: string) => string | undefined;
   /** The value of the flag when it is given alone. */
   readonly alone?: string;
   /** The flag may be given several times, which is the same as one list with commas. */
@@ -119,12 +121,17 @@ const urlIn = (text: string, scheme: string): string =>
     .replace(/^\w+:/, (given) => given.toLowerCase());
 
 /** A server to dial; without a scheme it is nats://. */
-export const serverUrl: Kind<string> = {
+const serverUrl: Kind<string> = {
   placeholder: 'url',
   takes: 'a NATS address such as nats://127.0.0.1:4222',
   // The text between the scheme and an @ is credentials, even if the rest is invalid.
   secret: (text) => text.includes('@'),
   read: (text) => (isAddress(bare(text)) ? urlIn(text, 'nats') : undefined),
+};
+
+export const serverUrls: Kind<readonly string[]> = {
+  ...listOf(serverUrl, 32),
+  whyInvalid: (text) => unencodedSecretIn(bare(text).split(',').map(bare).filter(Boolean)),
 };
 
 /** Where to listen for HTTP; the scheme may be left out. */

@@ -16,7 +16,7 @@ import {
   pathOrContent,
   secretText,
   shownAs,
-  serverUrl,
+  serverUrls,
   size,
   textSuchAs,
   token,
@@ -65,7 +65,7 @@ export const clusterOptions = {
     kind: token(limits.name_length_max),
     preset: 'quorate',
   },
-  servers: { help: 'NATS servers, comma-separated', kind: listOf(serverUrl, 32), preset: ['nats://127.0.0.1:4222'] },
+  servers: { help: 'NATS servers, comma-separated', kind: serverUrls, preset: ['nats://127.0.0.1:4222'] },
   'heartbeat-interval': { help: "Time between the leader's heartbeats", kind: milliseconds(10, 10_000), preset: 100 },
   'election-timeout': {
     help: 'Time without a leader before an election starts',

@@ -46,6 +46,8 @@ const accessOf = (flags: Flags, environment: Flags = {}) => {
 
 describe('flags that are not usable are refused with their names', () => {
   const cases: readonly (readonly [string, Flags, RegExp])[] = [
+    ['a slash in a password', { servers: 'nats://u:SUPERSECRET/1@a,b' }, /^--servers: the credentials in .* %2F/],
+    ['a comma in a password', { servers: 'nats://u:SUPERSECRET,1@a' }, /^--servers: .*comma in a password/],
     ['a user alone', { 'nats-user': 'u' }, /^--nats-password is missing: --nats-user requires it$/],
     ['a password alone', { 'nats-password': 'p' }, /^--nats-user is missing: --nats-password requires it/],
     ['two ways', { 'nats-token': 't', 'nats-creds': creds }, /^--nats-token and --nats-creds cannot be used together/],
@@ -241,6 +243,8 @@ test('the same in code, by the names of the fields', async () => {
     [{ creds: none }, /^quorate: creds: ".*none" cannot be read/],
     [{ tls: { cert } }, /^quorate: tls.key is missing: tls.cert requires it/],
     [{ inboxPrefix: '_INBOX.*' }, /^quorate: inboxPrefix: "_INBOX.\*" is not a subject prefix/],
+    [{ servers: 'nats://u:SUPERSECRET#1@a' }, /credentials in the address "nats:\/\/a" need percent-encoding/],
+    [{ servers: 'nats://b,SUPERSECRET%@a' }, /credentials in the address "a" need percent-encoding/],
     [{ servers: 'http://u:SUPERSECRET@a' }, /^quorate: servers: "http:\/\/a" is not a NATS address/],
   ];
   for (const [options, message] of cases) await assert.rejects(connect(options), { name: 'LinkError', message });

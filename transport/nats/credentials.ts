@@ -9,7 +9,7 @@ import { isNatsUserName } from '../subjects.js';
 import { credentialsOf, PATH_OR_CONTENT, pemOf, readPathOrContent, seedIn, whyUnreadable } from './access-files.js';
 import { isContent, shownSource } from './given-content.js';
 import { credsAuthenticator, nkeyAuthenticator } from './nkey.js';
-import { isAddress, readAddress, secretsIn, withoutSecrets } from './server-urls.js';
+import { isAddress, readAddress, secretsIn, unencodedSecretIn, withoutSecrets } from './server-urls.js';
 
 export interface Credentials {
   readonly user?: string | undefined;
@@ -60,10 +60,8 @@ export const optionNames: AccessNames = {
 };
 
 function wrongAddresses(servers: readonly string[], name: string): readonly string[] {
-  // A list is split at commas, also at one in a password. No "@" then marks the first part as secret.
-  const isCut = (server: string, at: number): boolean =>
-    !isAddress(server) && !server.includes('@') && servers.slice(at).some((later) => /^(?!\w+:\/\/).*@/.test(later));
-  if (servers.some(isCut)) return [`${name}: invalid NATS address; a comma in a password must be written as %2C`];
+  const unencoded = unencodedSecretIn(servers);
+  if (unencoded !== undefined) return [`${name}: ${unencoded}`];
   const wrong = servers
     .filter((server) => !isAddress(server))
     .map((server) => `${name}: "${withoutSecrets(server)}" is not a NATS address such as nats://127.0.0.1:4222`);

@@ -41,6 +41,18 @@ export const isAddress = (server: string): boolean => readAddress(server) !== un
 export const withoutSecrets = (server: string): string =>
   readAddress(server)?.bare ?? server.replace(/^([a-z]+:\/\/)?.*@/is, '$1').replace(/\?.+/s, '?…');
 
+/** Says so if a list of addresses is invalid only because a sign in its credentials is not percent-encoded. */
+export function unencodedSecretIn(servers: readonly string[]): string | undefined {
+  // A list is split at commas, also at one in a password. No "@" then marks the first part as secret.
+  const isCut = (server: string, at: number): boolean =>
+    !isAddress(server) && !server.includes('@') && servers.slice(at).some((later) => /^(?!\w+:\/\/).*@/.test(later));
+  if (servers.some(isCut)) return 'invalid NATS address; a comma in a password must be written as %2C';
+  const spoiled = servers.find((server) => !isAddress(server) && isAddress(withoutSecrets(server)));
+  if (spoiled === undefined) return undefined;
+  const advice = 'write # as %23, / as %2F, ? as %3F and % as %25';
+  return `the credentials in the address "${withoutSecrets(spoiled)}" need percent-encoding: ${advice}`;
+}
+
 type Secrets = { readonly user: string; readonly password: string } | { readonly token: string };
 
 /** The credentials in the URLs; undefined if there are none. */
