@@ -7,7 +7,7 @@ import { checkName } from '../transport/subjects.js';
 import { describe } from './arguments/kinds.js';
 import { CALL_OPTIONS } from './arguments/option-names.js';
 import { type OptionNames, optionsOf } from './arguments/options.js';
-import { toHashKv, toStatus } from './convert/responses.js';
+import { copyOf, toHashKv, toStatus } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
 import { requestLeaderlessStatus } from './connection/checks/leaderless.js';
 import { createClusterApi } from './cluster.js';
@@ -107,7 +107,10 @@ async function openSnapshot(connection: Connection, options: SnapshotOptions = {
       onProgress?.({ member: name, phase, doneBytes: done_bytes, totalBytes: total_bytes }),
   });
   const { size_bytes, ...rest } = file;
-  return { member, ...rest, sizeBytes: size_bytes, close: end, [Symbol.asyncIterator]: chunks };
+  async function* copies(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks()) yield copyOf(chunk);
+  }
+  return { member, ...rest, sizeBytes: size_bytes, close: end, [Symbol.asyncIterator]: copies };
 }
 
 /** The member that has applied the most, among those that can save a snapshot. Undefined if none responds. */

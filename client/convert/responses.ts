@@ -30,6 +30,9 @@ import type {
 import type { WatchEvent, WatchResponse } from '../watch-types.js';
 import { withJson } from './to-json.js';
 
+/** Decoded bytes lie in the buffer of a socket, beside those of other calls. A program may transfer or keep them. */
+export const copyOf = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
+
 export const toHeader = (header: Header): ResponseHeader =>
   withJson({
     clusterId: header.cluster_id,
@@ -58,7 +61,7 @@ export const toTimeToLive = (header: ResponseHeader, result: LeaseTimeToLiveResu
     id: result.id,
     ttlMs: result.ttl_ms,
     grantedTtlMs: result.granted_ttl_ms,
-    keys: [...result.keys],
+    keys: result.keys.map(copyOf),
   });
 
 export const toLeases = (header: ResponseHeader, { leases }: ResultBody<'lease.list'>): LeasesResponse => ({
@@ -66,17 +69,19 @@ export const toLeases = (header: ResponseHeader, { leases }: ResultBody<'lease.l
   leases: withJson([...leases]),
 });
 
-/** A pair without `toJSON`: see `BARE_PAIRS`. */
-const toBarePair = (kv: WireKeyValue): KeyValue => ({
-  key: kv.key,
-  value: kv.value,
+const toPair = (kv: WireKeyValue, key: Uint8Array, value: Uint8Array): KeyValue => ({
+  key,
+  value,
   createRevision: kv.create_revision,
   modRevision: kv.mod_revision,
   version: kv.version,
   lease: kv.lease,
 });
 
-const toKeyValue = (kv: WireKeyValue): KeyValue => withJson(toBarePair(kv));
+/** A pair without `toJSON`, whose bytes are not copied: see `BARE_PAIRS`. */
+const toBarePair = (kv: WireKeyValue): KeyValue => toPair(kv, kv.key, kv.value);
+
+const toKeyValue = (kv: WireKeyValue): KeyValue => withJson(toPair(kv, copyOf(kv.key), copyOf(kv.value)));
 
 const toWatchEvent = ({ event, prev_kv }: WireEvent): WatchEvent => ({
   type: event.type,
@@ -91,9 +96,9 @@ export const toWatchResponse = (header: Header, { revision, events, initial }: W
   initial,
 });
 
-export const toGet = (header: ResponseHeader, result: RangeResult, toPair = toKeyValue): GetResponse => ({
+export const toGet = (header: ResponseHeader, result: RangeResult, convert = toKeyValue): GetResponse => ({
   header,
-  kvs: result.kvs.map(toPair),
+  kvs: result.kvs.map(convert),
   more: result.more,
   count: result.count,
 });
@@ -172,7 +177,8 @@ export type CamelCased<T> = T extends Uint8Array | string | number | bigint | bo
 export const camelCased = <T>(value: T): CamelCased<T> => renamed(value) as CamelCased<T>;
 
 function renamed(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || isBytes(value)) return value;
+  if (typeof value !== 'object' || value === null) return value;
+  if (isBytes(value)) return copyOf(value);
   if (Array.isArray(value)) return withJson(value.map(renamed));
   return withJson(Object.fromEntries(Object.entries(value).map(([name, inner]) => [camelCase(name), renamed(inner)])));
 }

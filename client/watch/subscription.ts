@@ -42,8 +42,12 @@ export interface StreamSource {
   noteFreeMemory(): void;
 }
 
-/** A response for many watchers, converted to its public form only once. */
+/** So many watchers get a response of their own. A copy for each of thousands would take too much memory. */
+const COPIES_MAX = 32;
+
+/** A response for several watchers. */
 export class SharedResponse {
+  private copies = 0;
   private converted: WatchResponse | null = null;
 
   constructor(
@@ -52,6 +56,8 @@ export class SharedResponse {
   ) {}
 
   toPublic(): WatchResponse {
+    this.copies++;
+    if (this.copies <= COPIES_MAX) return toWatchResponse(this.header, this.wire);
     this.converted ??= toWatchResponse(this.header, this.wire);
     return this.converted;
   }
