@@ -5,8 +5,13 @@
 import { lookup, Resolver } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
+import { firstOf } from './attempts.js';
 
 type Addresses = readonly string[];
+
+/** Half the time that a dial has. */
+const DNS_SILENT_MS = 1_000;
 
 const running = new Map<string, Promise<Addresses>>();
 
@@ -18,33 +23,58 @@ export function lookUp(host: string): Promise<Addresses> {
   return shared;
 }
 
-/** From the hosts file or DNS, with the search domains. Empty if they lack the name. Rejects if DNS does not answer. */
+/** From the hosts file or DNS, with the search domains. Empty if they lack the name, or DNS does not answer. */
 export async function lookUpInBackground(host: string, signal: AbortSignal): Promise<Addresses> {
   if (isIP(host) !== 0) return [host];
-  const listed = (await linesOf('/etc/hosts')).filter(([, ...names]) => names.includes(host));
+  const listed = (await linesOf('/etc/hosts')).filter(([, ...names]) => names.includes(host.toLowerCase()));
   if (listed.length > 0) return listed.map(([address = '']) => address);
-  const [, ...domains] = (await linesOf('/etc/resolv.conf')).findLast(([key]) => key === 'search') ?? [];
-  const resolver = new Resolver({ timeout: 2_000, tries: 1 });
-  signal.addEventListener('abort', () => resolver.cancel());
-  for (const name of [host, ...domains.map((domain) => `${host}.${domain}`)]) {
-    for (const type of ['A', 'AAAA'] as const) {
-      signal.throwIfAborted();
-      const addresses = await (resolver.resolve(name, type) as Promise<Addresses>).catch(noneIfUnknown);
-      if (addresses.length > 0) return addresses;
-    }
-  }
-  return [];
+  // DNS may be silent about a name that is not its own, so the next one does not wait for that.
+  return firstOf(namesToAsk(host, await linesOf('/etc/resolv.conf')), signal, askDns).catch(() => []);
 }
 
-let fallback: Promise<unknown> = Promise.resolve();
+/** In the order of resolv.conf(5): a name with fewer dots than `ndots` is tried in the search domains first. */
+function namesToAsk(host: string, settings: readonly (readonly string[])[]): readonly string[] {
+  if (host.endsWith('.')) return [host];
+  const [, ...domains] = settings.findLast(([key]) => key === 'search' || key === 'domain') ?? [];
+  const options = settings.filter(([key]) => key === 'options').flat();
+  const [, ndots = '1'] = options.findLast((option) => option.startsWith('ndots:'))?.split(':') ?? [];
+  const searched = domains.filter((domain) => domain !== '.').map((domain) => `${host}.${domain}`);
+  const dots = host.split('.').length - 1;
+  return dots < Number(ndots) ? [...searched, host] : [host, ...searched];
+}
 
-/** For a dial. The system may know a name that DNS does not, but gets only one at a time, so given names never wait. */
-export async function lookUpAnnounced(host: string, signal: AbortSignal): Promise<Addresses> {
-  const addresses = await lookUpInBackground(host, signal);
-  if (addresses.length > 0) return addresses;
-  const found = fallback.then(() => (signal.aborted ? [] : lookUp(host)));
-  fallback = found.catch(() => undefined);
+/** Rejects unless DNS has an address. */
+async function askDns(name: string, signal: AbortSignal): Promise<Addresses> {
+  const resolver = new Resolver({ timeout: 2_000, tries: 1 });
+  signal.addEventListener('abort', () => resolver.cancel());
+  for (const type of ['A', 'AAAA'] as const) {
+    signal.throwIfAborted();
+    const addresses = await (resolver.resolve(name, type) as Promise<Addresses>).catch(noneIfUnknown);
+    if (addresses.length > 0) return addresses;
+  }
+  throw new Error(`DNS has no address for ${name}`);
+}
+
+let turn: Promise<unknown> = Promise.resolve();
+
+/** The system gets one announced name at a time, so given names never wait. */
+function lookUpInTurn(host: string, signal: AbortSignal): Promise<Addresses> {
+  // A lookup may take longer than the dial that began it.
+  const begun = running.get(host);
+  if (begun !== undefined) return begun;
+  const found = turn.then(() => (signal.aborted ? [] : lookUp(host)));
+  turn = found.catch(() => undefined);
   return found;
+}
+
+/** For a dial. The system may know a name that DNS does not know, or is silent about. */
+export async function lookUpAnnounced(host: string, signal: AbortSignal): Promise<Addresses> {
+  const inBackground = lookUpInBackground(host, signal);
+  const silence = delay(DNS_SILENT_MS, [], { signal, ref: false }).catch(() => []);
+  const addresses = await Promise.race([inBackground, silence]);
+  if (addresses.length > 0) return addresses;
+  const bySystem = lookUpInTurn(host, signal);
+  return Promise.race([bySystem, inBackground.then((late) => (late.length > 0 ? late : bySystem))]);
 }
 
 function noneIfUnknown(error: NodeJS.ErrnoException): Addresses {
