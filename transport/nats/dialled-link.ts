@@ -29,6 +29,7 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
   #asked: string | undefined;
   /** When the first response came; null once one has come much later. */
   #first_ms: number | undefined | null;
+  #isAtAnnouncedServer = false;
   #onEcho = (): void => undefined;
 
   /** `refused` is called for the first refusal, unless a server has let it in before. */
@@ -42,6 +43,8 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
       {
         attach: ({ nats, server }, isMove) => {
           this.#first ??= server;
+          // The echo before a move has proved that both servers belong to one system.
+          this.#isAtAnnouncedServer = !server.isGiven && (!isMove || this.#isAtAnnouncedServer);
           // A move to another address of the same name must show too.
           this.server = server.address === this.#first.address ? server.name : server.address;
           // After a move, the old login goes on receiving at the old inbox.
@@ -70,7 +73,7 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
   }
 
   get isAtAnnouncedServer(): boolean {
-    return this.connection.server?.isGiven === false;
+    return this.connection.server !== undefined && this.#isAtAnnouncedServer;
   }
 
   markUrgent(): void {
@@ -138,12 +141,13 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
     });
   }
 
-  /** A program that makes a single call looks for no nearer server. */
+  /** A program that makes a single call looks for no nearer server, unless the first dial could not tell. */
   #noteUse(): void {
     const now_ms = this.clock.now_ms();
-    const { least_ms } = this.connection.dialler.pool.roundTrip;
+    const { roundTrip, wasRaceClose } = this.connection.dialler.pool;
     this.#first_ms ??= now_ms;
-    if (now_ms - this.#first_ms < ONE_CALL.ms + ONE_CALL.round_trips * least_ms) return;
+    const isOneCall = now_ms - this.#first_ms < ONE_CALL.ms + ONE_CALL.round_trips * roundTrip.least_ms;
+    if (isOneCall && !wasRaceClose) return;
     this.#first_ms = null;
     this.connection.send({ type: 'compareSoon' });
   }

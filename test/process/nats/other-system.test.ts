@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect } from 'nats';
 import { relay, until } from '../../transport/reconnect/support.js';
-import { startNatsServer } from '../support/nats-server.js';
+import { startNatsCluster, startNatsServer } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
 
@@ -60,4 +60,22 @@ test('a cluster at an announced address is not taken for a restored one, and get
   tunnel.isOpen = true;
   assert.equal(await user.text.get('key'), 'ours');
   assert.equal((await (await theirs.connect()).kv.get('', { prefix: true })).count, 0);
+});
+
+test('a client that has moved to a nearer, announced server follows a restore there', async (t) => {
+  const servers = await startNatsCluster(2);
+  const [first = '', second = ''] = servers.urls;
+  const old = await withCluster({ nodes: 1, servers: [second] }, t);
+  const far = await relay(t, first, 75);
+  const user = await old.connect({ servers: far.url, name: 'moving', timeoutMs: 60_000 });
+  await until(async () => {
+    await user.kv.put('key', 'old');
+    return String(await servers.placesOf('moving')) === '1';
+  });
+  far.isOpen = false;
+  await old.kill('n1');
+  await withCluster({ nodes: 1, servers: [second] }, t);
+  t.after(() => servers.stop());
+  await assert.rejects(user.kv.get('key'), /cluster ID mismatch/);
+  assert.equal((await user.kv.get('key', { timeoutMs: 10_000 })).count, 0);
 });

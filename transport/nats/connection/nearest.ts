@@ -2,8 +2,9 @@
  * Looks for a nearer server, at the least cost to the servers.
  *
  * A comparison begins with pings. If they show that no server can be clearly nearer, it ends there. Otherwise it takes
- * one greeting of each known server, which may be that of the first dial. Only a server that seems clearly nearer is
- * dialled again, twice. Load only ever adds to a round trip, so the shortest one of each server counts.
+ * one greeting of each known server, which may be that of the first dial, unless the process was busy then. Only a
+ * server that seems clearly nearer is dialled again, twice. Load only ever adds to a round trip, so the shortest one of
+ * each server counts.
  */
 import type { ConnectionEvent, Server } from '../../../machines/nats/connection.machine.js';
 import { isLoopback } from '../dial/race.js';
@@ -29,6 +30,8 @@ const isClearlyLess = (near_ms: number, far_ms: number): boolean => near_ms * (1
 
 const distanceOf = ({ greetings }: Candidate): number =>
   Math.min(...greetings.map((greeting) => greeting?.round_trip_ms ?? Infinity));
+
+const isReliable = (greeting: Greeting | undefined): boolean => greeting !== undefined && greeting.wasBusy !== true;
 
 /** Whether the candidate may replace the server in use. */
 export function isBetter(candidate: Candidate, own: Greeting): boolean {
@@ -60,9 +63,11 @@ export async function compare(tested: Tested, greeting_kept_ms = 0): Promise<Con
     return greeted;
   };
   const others = (await pool.others(login.server, signal)).map((server) => ({ server, greetings: [] }));
-  const all = await greetAll(others, greeting_kept_ms);
+  const first = await greetAll(others, greeting_kept_ms);
+  const doubtful = first.filter((each) => each.greetings[0]?.wasBusy === true && !isBetter(each, own));
+  const all = [...first.filter((each) => !doubtful.includes(each)), ...(await greetAll(doubtful))];
   let better = all.filter((each) => isBetter(each, own));
-  const isClear = better.length === 0 && all.every(({ greetings }) => !greetings.includes(undefined));
+  const isClear = better.length === 0 && all.every(({ greetings }) => isReliable(greetings.at(-1)));
   for (let count = 0; count < CONFIRMATIONS && better.length > 0; count++) {
     await rest(tested, CONFIRM_AFTER_MS[pool.hasChanged ? 'later' : 'atStart']);
     // Load may have delayed the earlier pings.

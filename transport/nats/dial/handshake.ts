@@ -14,6 +14,8 @@ import { isCertificateError } from '../errors.js';
 const GREETING_MS = { tlsDemanded: 100, otherwise: 400 };
 /** Connecting takes one round trip, and the greeting another. A longer time comes from a lost packet or a stall. */
 const ROUND_TRIP_MS_MAX = 800;
+/** A dial itself keeps the process busy for less than this. */
+const DIAL_WORK_MS = 3;
 /** A server's greeting is a few hundred bytes. */
 const BYTES_MAX = 1024 * 1024;
 
@@ -39,16 +41,22 @@ export interface Opened {
   readonly socket: Socket;
   /** How long connecting took. */
   readonly connect_ms: number;
+  /** For how long the process had been idle, in all, when it began to connect. */
+  readonly idleBefore_ms: number;
+  /** The process was busy for most of the time that connecting took. */
+  readonly wasBusy: boolean;
 }
 
 export interface Measured extends Greeted {
   /** Half the time until the greeting, which a proxy cannot answer by itself. With TLS first, that of connecting. */
   readonly round_trip_ms: number;
+  /** The process was busy for most of that time, so the server may be much nearer. */
+  readonly wasBusy: boolean;
 }
 
 /** `signal` destroys the socket. `guessFailed` gets the error of TLS before the greeting, if the dial goes on. */
 export async function handshake(
-  { socket: plain, connect_ms }: Opened,
+  { socket: plain, connect_ms, idleBefore_ms, wasBusy }: Opened,
   target: Target,
   signal: AbortSignal,
   guessFailed?: (error: unknown) => void,
@@ -58,9 +66,11 @@ export async function handshake(
   target.roundTrip?.add(round_trip_ms);
   const wait_ms = round_trip_ms + GREETING_MS[target.tls === undefined ? 'otherwise' : 'tlsDemanded'];
   const greeting = await readGreeting(plain, wait_ms);
-  if (greeting === null) return { ...(await tlsFirst(plain, target, signal, guessFailed)), round_trip_ms: connect_ms };
+  if (greeting === null)
+    return { ...(await tlsFirst(plain, target, signal, guessFailed)), round_trip_ms: connect_ms, wasBusy };
   const greeting_ms = connect_ms + performance.now() - connected_ms;
-  return { ...(await afterGreeting({ socket: plain, greeting }, target)), round_trip_ms: greeting_ms / 2 };
+  const measured = { round_trip_ms: greeting_ms / 2, wasBusy: wasBusyFor(greeting_ms, idleBefore_ms) };
+  return { ...(await afterGreeting({ socket: plain, greeting }, target)), ...measured };
 }
 
 async function tlsFirst(
@@ -82,11 +92,21 @@ async function tlsFirst(
 /** `signal` destroys the socket. */
 export async function open({ host, port }: Pick<Target, 'host' | 'port'>, signal: AbortSignal): Promise<Opened> {
   const dialled_ms = performance.now();
+  const idleBefore_ms = idle_ms();
   const socket = connect({ host, port, signal, noDelay: true }).on('error', () => undefined);
   await once(socket, 'connect').catch((error: NodeJS.ErrnoException) => {
     throw error.code === 'ECONNREFUSED' ? NatsError.errorForCode(ErrorCode.ConnectionRefused, error) : error;
   });
-  return { socket, connect_ms: performance.now() - dialled_ms };
+  const connect_ms = performance.now() - dialled_ms;
+  return { socket, connect_ms, idleBefore_ms, wasBusy: wasBusyFor(connect_ms, idleBefore_ms) };
+}
+
+/** Other runtimes than Node.js may not count it. */
+const idle_ms = (): number => (performance as Partial<typeof performance>).nodeTiming?.idleTime ?? NaN;
+
+function wasBusyFor(elapsed_ms: number, idleBefore_ms: number): boolean {
+  const busy_ms = elapsed_ms - (idle_ms() - idleBefore_ms);
+  return busy_ms > Math.max(DIAL_WORK_MS, elapsed_ms / 2);
 }
 
 /** Null if nothing has come in `wait_ms`; 0 is no limit. */

@@ -23,6 +23,7 @@ export interface Reached extends Measured {
 export interface Greeting {
   readonly info: Partial<ServerInfo>;
   readonly round_trip_ms: number;
+  readonly wasBusy?: boolean;
 }
 
 export interface Dial {
@@ -92,6 +93,7 @@ export class ServerPool {
   #hostname = '';
   /** How many addresses took part in the first dial's race; undefined until a server has greeted. */
   #raced: number | undefined;
+  #wasRaceClose = false;
   /** The other dials wait for the first, and follow it. */
   #firstDial: Promise<unknown> | undefined;
 
@@ -107,6 +109,11 @@ export class ServerPool {
   /** A server has failed or joined since the start. */
   get hasChanged(): boolean {
     return this.#hasChanged;
+  }
+
+  /** Several servers accepted the first dial together. In a busy process, they need not be equally near. */
+  get wasRaceClose(): boolean {
+    return this.#wasRaceClose;
   }
 
   /** Takes the servers that the one in use announces. Returns whether one has joined. */
@@ -196,7 +203,8 @@ export class ServerPool {
     const socket = opened ?? (await open(target, signal));
     const measured = await handshake(socket, target, signal, guessFailed);
     if (isIP(identities[0]) === 0) this.#hostname = identities[0];
-    this.#noteGreeting(server, { info: infoIn(measured.greeting), round_trip_ms: measured.round_trip_ms });
+    const { greeting, round_trip_ms, wasBusy } = measured;
+    this.#noteGreeting(server, { info: infoIn(greeting), round_trip_ms, wasBusy });
     return { ...measured, server };
   }
 
@@ -224,7 +232,8 @@ export class ServerPool {
   /** Reads a server's greeting without a login, unless the last one is young enough. Undefined if it does not greet. */
   async greetingOf(server: Server, dial: Dial, age_ms_max = 0): Promise<Greeting | undefined> {
     const known = this.#greetings.get(server.address);
-    if (known !== undefined && performance.now() - known.at_ms < age_ms_max) return known.greeting;
+    const isYoung = known !== undefined && performance.now() - known.at_ms < age_ms_max;
+    if (isYoung && known.greeting?.wasBusy !== true) return known.greeting;
     const { signal } = childOf(dial.signal, GREETING_TIMEOUT_MS);
     this.#noteGreeting(server);
     try {
@@ -304,6 +313,7 @@ export class ServerPool {
     const signal = AbortSignal.timeout(GREETING_TIMEOUT_MS);
     signal.addEventListener('abort', loser.abort);
     loser.socket.unref();
+    this.#wasRaceClose = true;
     this.#noteGreeting(loser.server);
     this.reach(loser.server, { tls, signal }, loser).then(({ socket }) => hangUp(socket), loser.abort);
   }
