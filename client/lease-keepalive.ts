@@ -2,6 +2,7 @@
 import type { Clock } from '../common/base/clock.js';
 import { errorOf, isError, QuorateError } from '../common/api/errors.js';
 import { limits } from '../common/limits.js';
+import { isWithdrawn } from './connection/errors.js';
 import { onAbort } from './connection/wait.js';
 import { ttlMs } from './convert/requests.js';
 import { withJson } from './convert/to-json.js';
@@ -220,7 +221,8 @@ function notifyListeners(lease: KeptLease, header: ResponseHeader): void {
 /** Retries until the TTL has passed, unless the error is final, as for a closed client or a missing permission. */
 function noteFailure(state: KeeperState, lease: KeptLease, error: unknown): void {
   if (lease.isEnded) return;
-  if (error instanceof QuorateError && FINAL_CODES.has(error.code)) return lose(state, lease, error);
+  if (error instanceof QuorateError && FINAL_CODES.has(error.code) && !isWithdrawn(error))
+    return lose(state, lease, error);
   // A short lease is retried three times in each interval between renewals.
   const interval_ms = lease.ttl_ms / RENEWALS_PER_TTL;
   const pause_ms = lease.ttl_ms === 0 ? RETRY_MS : Math.max(1, interval_ms / 3);

@@ -8,7 +8,7 @@ import {
   QuorateError,
   stacklessError,
 } from '../../common/api/errors.js';
-import { LinkError } from '../../transport/ports/link.js';
+import { LinkError, WithdrawnError } from '../../transport/ports/link.js';
 
 /** What decides `maybe_applied`. call.ts explains the fields. */
 interface Deliveries {
@@ -103,5 +103,9 @@ export const deniedError = (call: Deliveries, error: LinkError): QuorateError =>
 /** The denial by NATS that has caused the error, if any. */
 export const denialIn = ({ cause }: QuorateError): LinkError | undefined =>
   cause instanceof LinkError && cause.reason === 'denied' ? cause : undefined;
+
+/** Whether NATS has denied what it recently allowed, or the error was caused by that. */
+export const isWithdrawn = (error: unknown): boolean =>
+  (error instanceof QuorateError ? error.cause : error) instanceof WithdrawnError;
 
 export const closedClient = (): QuorateError => new QuorateError('Canceled', 'quorate: the client is closed');

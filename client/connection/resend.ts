@@ -6,6 +6,7 @@ import { MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
 import type { Attempt } from './attempt.js';
 import type { Call } from './call.js';
 import { isViaReplica, namesMember } from './destination.js';
+import { isWithdrawn } from './errors.js';
 import { decide, type Facts, type Failure, type Preparation } from './retry-policy.js';
 import type { ConnectionState } from './state.js';
 
@@ -24,7 +25,7 @@ export function handleFailure(state: ConnectionState, attempt: Attempt, call: Ca
   prepareResend(state, attempt, call, step.after);
   const { queues } = state;
   const isRerouted = step.to !== attempt.queue.destination;
-  if (isRerouted && reasonOf(error) === 'denied' && attempt.member === undefined) queues.noteBatchesDenied();
+  if (isRerouted && isDeniedForGood(error) && attempt.member === undefined) queues.noteBatchesDenied();
   call.requeued(isRerouted ? queues.permitted(call.request.op, step.to) : step.to);
   queues.add(call);
   state.wake();
@@ -138,7 +139,7 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
   const isCutShort = reason === 'timeout' && !attempt.hasResponse && !attempt.hasFailed;
   if (reason === 'noResponders') queue.backoff.noteUnserved();
   else if (!isCutShort) queue.backoff.clearUnserved();
-  if (reason === 'denied' && member !== undefined) state.members.markDenied(member, state.clock.now_ms());
+  if (isDeniedForGood(error) && member !== undefined) state.members.markDenied(member, state.clock.now_ms());
   const isOptional = state.discovery.isOptional(calls[0]);
   const failure: Failure = { type: 'ended', error: isAnyError(error) ? error : undefined };
   for (const call of calls) handleFailure(state, attempt, call, failure);
@@ -149,6 +150,8 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
   }
   if (state.calls.size > 0) state.wake();
 }
+
+const isDeniedForGood = (error: unknown): boolean => reasonOf(error) === 'denied' && !isWithdrawn(error);
 
 const reasonOf = (error: unknown): LinkError['reason'] | undefined =>
   error instanceof LinkError ? error.reason : undefined;

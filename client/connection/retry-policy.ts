@@ -3,7 +3,7 @@
  * Everything here is pure. resend.ts gathers the facts, and carries out the decision.
  */
 import { errorOf, isError, isOverRate, needsLogin, type QuorateError, silentMember } from '../../common/api/errors.js';
-import { LinkError } from '../../transport/ports/link.js';
+import { LinkError, WithdrawnError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
 import { type Destination, TO_LEADER, unbatchedDestination } from './destination.js';
 import { deniedError, isForeign, isOutcome, outcomeError, noOutcomeError, withMaybeApplied } from './errors.js';
@@ -161,7 +161,9 @@ function afterDenial(error: LinkError, facts: Facts): Step {
   // The client chose this member itself, and goes on without it.
   if (member !== undefined) return resend(facts, 'backoff');
   const unbatched = role === 'indexRead' ? destination : unbatchedDestination(call.request.op, destination);
-  return unbatched === destination ? fail(deniedError(call, error)) : resend(facts, 'backoff', unbatched);
+  if (unbatched !== destination) return resend(facts, 'backoff', unbatched);
+  const mayReturn = error instanceof WithdrawnError && role !== 'optional';
+  return mayReturn ? resend(facts, 'backoff') : fail(deniedError(call, error));
 }
 
 /* ---- the deadline ----------------------------------------------------------------------------------------------- */

@@ -4,7 +4,9 @@
  */
 import type { QuorateError } from '../../common/api/errors.js';
 import { stallMeter } from '../../common/base/clock.js';
+import { WithdrawnError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
+import { deniedError } from './errors.js';
 import { LateResponseCheck } from './checks/late-responses.js';
 import { LeaderLossCheck } from './checks/leaderless.js';
 import { OneResponseCheck } from './checks/one-response.js';
@@ -90,7 +92,9 @@ export class Scheduler {
 export function timeoutError({ lifecycle, link, queues, search }: ConnectionState, call: Call): QuorateError {
   const { backoff, indexRead } = queues.to(call.destination);
   // A write that waits for a log index reports the error of that read.
-  const cause = call.lastError ?? indexRead?.lastError ?? link.trouble;
+  const lastError = call.lastError ?? indexRead?.lastError;
+  if (lastError instanceof WithdrawnError && !backoff.isUnserved) return deniedError(call, lastError);
+  const cause = lastError ?? link.trouble;
   const facts = { isConnected: lifecycle.isPublishing, isUnserved: backoff.isUnserved, cause };
   return search.explain(deadlineError(call, facts));
 }

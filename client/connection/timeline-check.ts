@@ -16,6 +16,7 @@ import { decodeAnswer, headerNames } from '../../transport/wire/codec.js';
 import { PROBE_BODY, PROBE_HEADERS } from '../../transport/wire/probe.js';
 import type { Succeeded } from './call.js';
 import { subjectPrefixOf, TO_LEADER } from './destination.js';
+import { isWithdrawn } from './errors.js';
 import type { ConnectionState } from './state.js';
 import { submit } from './submit.js';
 import { isFinal, pause } from './wait.js';
@@ -66,7 +67,7 @@ async function requestVerdict(state: ConnectionState, position: Position, signal
   try {
     return await read(state, { op: 'kv.timeline', body: position }, signal);
   } catch (error) {
-    if (!isFinal(error) || signal.aborted) throw error;
+    if (!(isFinal(error) || isWithdrawn(error)) || signal.aborted) throw error;
     // NATS has denied the subject, or a member or replica of an earlier version has rejected the operation.
     const answer = await askOnWatchSubject(state, position);
     return typeof answer === 'string' ? read(state, REVISION_READ, signal) : answer;

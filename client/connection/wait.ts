@@ -5,7 +5,7 @@ import { isOneResponseError } from '../../common/api/one-response.js';
 import type { OptionNames } from '../arguments/options.js';
 import { rejectAtCaller } from './caller-stack.js';
 import { clockOf, setAwaitedTimeout } from '../clock.js';
-import { isForeign } from './errors.js';
+import { isForeign, isWithdrawn } from './errors.js';
 
 /* ---- aborts ------------------------------------------------------------------------------------------------------ */
 
@@ -65,7 +65,7 @@ const OVERLOAD_PAUSE_MAX_MS = 4_000;
  * microseconds of the clock vary it: they differ between processes, and repeat in a simulation.
  */
 function pauseAfter(error: unknown, failures: number, clock: Clock): number {
-  if (!isOverload(error)) return PAUSE_MS;
+  if (!isOverload(error) && !isWithdrawn(error)) return PAUSE_MS;
   const spread = (Math.imul(clock.now_ms() * 1_000, 0x9e3779b1) >>> 0) / 2 ** 32;
   return (Math.min(OVERLOAD_PAUSE_MAX_MS, PAUSE_MS * 2 ** failures) * (1 + spread)) / 2;
 }
@@ -141,8 +141,9 @@ export async function withinLimits<T>(client: object, request: () => Promise<T>,
   }
 }
 
-/** Whether a watcher has failed for a limit of the cluster, or because NATS passes on only one response. */
-export const needsPolling = (error: unknown): boolean => isLimitedForNow(error) || isOneResponseError(error);
+/** Whether a watcher has failed for a limit or a withdrawn permission, or because NATS passes on only one response. */
+export const needsPolling = (error: unknown): boolean =>
+  isLimitedForNow(error) || isWithdrawn(error) || isOneResponseError(error);
 
 /** A recipe that gets no watcher reads again at this interval instead. */
 export const POLL_MS = 500;
@@ -152,7 +153,7 @@ const transient: ReadonlySet<string> = new Set(['Unavailable', 'Aborted']);
 
 /** Whether the same request may succeed later. */
 const isTemporary = (error: unknown): boolean =>
-  (error instanceof QuorateError && transient.has(error.code)) || isLimitedForNow(error);
+  (error instanceof QuorateError && transient.has(error.code)) || isLimitedForNow(error) || isWithdrawn(error);
 
 /** Whether asking again is of no use, even in a cluster that replaces this one. */
 export const isFinal = (error: unknown): boolean => !isTemporary(error) && !isForeign(error);

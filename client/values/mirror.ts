@@ -130,7 +130,9 @@ async function readAll<T>(
 ): Promise<{ readonly found: Copy<T>; readonly revision: number }> {
   const builder = new CopyBuilder(client, options, known, signal, failsFast);
   const reader = new PagedCopy(clockOf(client), builder);
-  const revision = await withinLimits(client, () => reader.run(signal), { signal }).finally(() => reader.close());
+  const run = (): Promise<number> => reader.run(signal);
+  const running = failsFast ? withinLimits(client, run, { signal }) : retryUntilDone(clockOf(client), signal, run);
+  const revision = await running.finally(() => reader.close());
   return { found: builder.copy, revision };
 }
 

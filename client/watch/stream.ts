@@ -11,10 +11,11 @@ import { oneResponseError } from '../../common/api/one-response.js';
 import type { Principal } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
 import type { WatchOpening } from '../../transport/ports/client-api.js';
-import type { LinkError, LinkStream } from '../../transport/ports/link.js';
+import { type LinkError, type LinkStream, WithdrawnError } from '../../transport/ports/link.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { encodeOpening } from '../../transport/wire/watch-requests.js';
+import { warnOnce } from '../arguments/options.js';
 import { subjectPrefixOf } from '../connection/destination.js';
 import { openStream, rejectionIn } from '../connection/send/large-request.js';
 import type { LocalMember } from '../connection/server-options.js';
@@ -43,8 +44,8 @@ export const openWatchStream = (connection: ConnectionState, requireLeader: bool
 class Stream implements WatchStream {
   readonly #stream: StreamState;
   readonly #memberCheck: MemberCheck;
-  /** NATS permissions forbid opening the stream at a named member. */
-  #isNameDenied = false;
+  /** Set while NATS permissions forbid opening the stream at a named member. */
+  #nameDenial: LinkError | undefined;
   /** The timer that looks for silence is set. */
   #isCheckScheduled = false;
   /** A progress request is scheduled for this turn of the event loop. */
@@ -149,8 +150,10 @@ class Stream implements WatchStream {
     const { principal } = first;
     const opening = { create: first.request(), window_bytes: WINDOW_BYTES };
     link.endAbandoned();
-    const member = this.#isNameDenied ? undefined : memberFor(connection.members, first, now);
-    nearMember.noteOpening(!this.#isNameDenied && first.fullMembers === null);
+    const mayName = this.#nameDenial === undefined;
+    if (this.#nameDenial instanceof WithdrawnError) this.#nameDenial = undefined;
+    const member = mayName ? memberFor(connection.members, first, now) : undefined;
+    nearMember.noteOpening(mayName && first.fullMembers === null);
     watchers.noteOpening(first, now);
     link.open(member, now, () =>
       localMember && localMember.name === member
@@ -250,13 +253,20 @@ class Stream implements WatchStream {
     loseMember(this.#stream, error.message);
   }
 
-  /** Without permission for the member's own subject, NATS chooses the member from now on. */
+  /** Without permission for the member's own subject, NATS chooses the member. */
   #handleDenial(error: LinkError): void {
-    const { connection, link } = this.#stream;
-    if (link.member === undefined || link.session !== null || connection.localMember !== undefined)
-      return this.endAll(new QuorateError('PermissionDenied', error.message));
-    this.#isNameDenied = true;
-    this.#stream.send({ type: 'lost' });
+    const { connection, link, watchers } = this.#stream;
+    if (link.member !== undefined && link.session === null && connection.localMember === undefined) {
+      this.#nameDenial = error;
+      return this.#stream.send({ type: 'lost' });
+    }
+    const denied = new QuorateError('PermissionDenied', error.message, false, { cause: error });
+    if (!(error instanceof WithdrawnError)) return this.endAll(denied);
+    // Running watchers outlast it, like an outage.
+    this.#nameDenial = undefined;
+    for (const each of [...watchers.all.values()]) if (!each.wasAccepted) each.end(denied);
+    if (watchers.all.size > 0) warnOnce('withdrawn', `watchers are paused: ${error.message.replace('quorate: ', '')}`);
+    loseMember(this.#stream, error.message);
   }
 }
 

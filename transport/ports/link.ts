@@ -36,7 +36,7 @@ export interface ClientLink {
   readonly hasNoRoutes?: boolean;
   /** The server as `host:port`, if the link has dialled it. */
   readonly server?: string | undefined;
-  /** Its server is none of the given ones, so it may be part of another system. */
+  /** It has dialled a server that is none of the given ones, which may be part of another system. */
   readonly isAtAnnouncedServer?: boolean;
   /** The JetStream streams that have stored a request of this link. */
   readonly streams?: ReadonlySet<string>;
@@ -90,5 +90,12 @@ export class LinkError extends Error {
     options?: ErrorOptions,
   ) {
     super(message, options);
+  }
+}
+
+/** NATS denies what it has recently allowed. A client treats that as an outage. */
+export class WithdrawnError extends LinkError {
+  constructor(message: string, options?: ErrorOptions) {
+    super('denied', message, options);
   }
 }

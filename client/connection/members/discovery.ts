@@ -7,7 +7,7 @@ import { memberSubject } from '../../../transport/subjects.js';
 import { PROBE_BODY, PROBE_HEADERS } from '../../../transport/wire/probe.js';
 import type { Call, Submit, Succeeded } from '../call.js';
 import type { Lifecycle } from '../lifecycle.js';
-import { denialIn } from '../errors.js';
+import { denialIn, isWithdrawn } from '../errors.js';
 import type { ServerOptions } from '../server-options.js';
 import { DENIED_MS, type KnownMembers } from './known.js';
 
@@ -107,7 +107,7 @@ export class MemberDiscovery {
     const backoff_ms = Math.min(STALE_AFTER_MS, RETRY_MS * 2 ** this.#failures);
     this.#call = undefined;
     this.#failures++;
-    this.#refreshAfter(denialIn(error) ? DENIED_MS : backoff_ms);
+    this.#refreshAfter(denialIn(error) && !isWithdrawn(error) ? DENIED_MS : backoff_ms);
   }
 
   #refreshAfter(pause_ms: number): void {
@@ -134,7 +134,7 @@ export class MemberDiscovery {
       distances.renew(member, least_ms);
     } catch (error) {
       distances.forget(member);
-      const isDenied = error instanceof LinkError && error.reason === 'denied';
+      const isDenied = error instanceof LinkError && error.reason === 'denied' && !isWithdrawn(error);
       this.#refreshAfter(isDenied ? DENIED_MS : ABSENT_MS);
     }
   }

@@ -5,7 +5,7 @@ import { checkClient } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import { pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../../connection/wait.js';
-import { isForeign } from '../../connection/errors.js';
+import { isForeign, isWithdrawn } from '../../connection/errors.js';
 import type { Client, Comparison } from '../../types.js';
 import { openTimedSession, type Session, type TimedSession } from '../session.js';
 import { shutdownOf } from '../shutdown.js';
@@ -97,7 +97,8 @@ export async function exclusively<T>(client: Client, name: string, work: Work<T>
       await once();
     } catch (error) {
       // A call of the work may learn of a restore before the lock does.
-      if (!(error instanceof LockLostError) && !isForeign(error) && !isAbortOf(signal, error)) throw error;
+      const isLost = error instanceof LockLostError || isForeign(error);
+      if (!isLost && !isWithdrawn(error) && !isAbortOf(signal, error)) throw error;
     }
     await pause(clockOf(client), REPEAT_PAUSE_MS, signal, 'background').catch(() => undefined);
   }

@@ -3,12 +3,13 @@ import type { Msg, NatsConnection } from 'nats';
 import { EMPTY, toHex } from '../../../common/base/bytes.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { BaseLink } from '../../wire/base-link.js';
-import { type ClientLink, LinkError, type LinkMessage } from '../../ports/link.js';
+import { type ClientLink, LinkError, type LinkMessage, WithdrawnError } from '../../ports/link.js';
 import type { NatsConnectionLike } from '../../ports/nats-connection.js';
 import { acknowledgement } from '../../wire/piece-headers.js';
 import { notAllowed, type Refusal, refusalIn } from '../errors.js';
 import { toNatsHeaders } from '../headers.js';
 import { flushed, guarded, isNoResponders, requestHeaders, toLinkMessage, unsent } from '../messages.js';
+import { INBOX, Withdrawals } from './withdrawals.js';
 import { clientLabel } from '../../../common/api/origin.js';
 
 /** Without `stop`, which the NATS packages have but do not declare, a reader can leave only at the next status. */
@@ -45,6 +46,7 @@ export class NatsLink extends BaseLink {
   private isInboxProven = false;
   /** Where a large answer was last acknowledged; null: the server refuses that. */
   private acknowledged: string | null = '';
+  private readonly withdrawals = new Withdrawals(this.clock);
   private reportEnd: (error: LinkError) => void = () => undefined;
   readonly ended = new Promise<LinkError>((resolve) => (this.reportEnd = resolve));
   /** The server's latest refusal, until the next reconnect. */
@@ -197,18 +199,27 @@ export class NatsLink extends BaseLink {
       // nats.js has ended the subscription, which it does only for permissions.
       this.answers = null;
       const reason = `${notAllowed('subscribe', `${this.inbox}.*`)}: choose an inbox prefix that it may subscribe to`;
-      return this.refuseInbox(new LinkError('denied', `quorate: ${reason}`, { cause: error }));
+      return this.refuseInbox(this.denial(INBOX, reason, { cause: error }));
     }
     this.isInboxProven = true;
     const token = message.subject.slice(message.subject.lastIndexOf('.') + 1);
     try {
       if (isNoResponders(message)) throw new LinkError('noResponders', 'no responders');
-      const isAwaited = this.receive(token, (subject) => toLinkMessage(message, subject));
+      const isAwaited = this.receive(token, (subject) => {
+        this.withdrawals.noteServed(subject);
+        return toLinkMessage(message, subject);
+      });
       // The member keeps a closed stream going until it receives this empty message.
       if (!isAwaited && message.reply) this.publish(message.reply, EMPTY);
     } catch (error) {
       this.end(token)?.reject(error);
     }
+  }
+
+  private denial(subject: string, reason: string, options?: ErrorOptions): LinkError {
+    const text = `quorate: ${reason}`;
+    const isWithdrawn = this.withdrawals.noteDenied(subject);
+    return isWithdrawn ? new WithdrawnError(text, options) : new LinkError('denied', text, options);
   }
 
   private refuseInbox(error: LinkError): void {
@@ -230,13 +241,14 @@ export class NatsLink extends BaseLink {
   private handleRefusal(refusal: Refusal | undefined): void {
     if (refusal?.subscription === '') return this.handleSubscriptionLimit();
     if (refusal === undefined || refusal.subscription !== undefined) return;
-    const denied = refusal.publish !== undefined;
-    if (denied && refusal.publish === this.acknowledged) {
+    const { publish, text } = refusal;
+    const denied = publish !== undefined;
+    if (denied && publish === this.acknowledged) {
       this.acknowledged = null;
       return;
     }
-    const error = new LinkError(denied ? 'denied' : 'refused', `quorate: ${refusal.text}`);
-    const hasRejected = denied ? this.rejectAll(error, refusal.publish) : false;
+    const error = denied ? this.denial(publish, text) : new LinkError('refused', `quorate: ${text}`);
+    const hasRejected = denied ? this.rejectAll(error, publish) : false;
     // On the program's connection, a refused message may be the program's own.
     if (!denied || hasRejected || this.owns !== 'nothing') this.trouble = error;
   }
