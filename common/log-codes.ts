@@ -20,6 +20,8 @@ export type LogCode =
   | 'nats-unreachable'
   | 'nats-refused'
   | 'nats-slow-consumer'
+  | 'certificate-expiring'
+  | 'certificate-expired'
   | 'overloaded'
   | 'disk-slow'
   | 'quota-full'

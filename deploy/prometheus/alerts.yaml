@@ -200,3 +200,23 @@ groups:
           runbook: docs/troubleshooting.md#replica-cut-off
           summary: 'the copy of replica {{ $labels.instance }} is out of date'
           description: The replica is cut off, halted or behind. Its log and its page /health say why.
+      - alert: QuorateCertificateExpiring
+        expr: >-
+          (quorate_certificate_expiry_timestamp_seconds{job="quorate"}
+          or quorate_certificate_expiry_timestamp_seconds{job="quorate-replica"}) - time() < 14 * 86400
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/troubleshooting.md#certificate-ends
+          summary: 'a certificate that {{ $labels.instance }} relies on expires within 14 days'
+          description: 'Renew {{ $labels.subject }} at {{ $labels.location }} ({{ $labels.source }}).'
+      - alert: QuorateCertificateAboutToExpire
+        expr: >-
+          (quorate_certificate_expiry_timestamp_seconds{job="quorate"}
+          or quorate_certificate_expiry_timestamp_seconds{job="quorate-replica"}) - time() < 2 * 86400
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          runbook: docs/troubleshooting.md#certificate-ends
+          summary: 'a certificate that {{ $labels.instance }} relies on expires within 2 days, or has expired'
+          description: 'Renew {{ $labels.subject }} at {{ $labels.location }}. After the expiry, new connections fail.'

@@ -8,6 +8,7 @@ import { openLogger } from '../process/logger.js';
 import { onStop, surviveHangup } from '../process/process-control.js';
 import { notifyReady } from '../process/systemd.js';
 import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfVariables } from '../options/startup-warnings.js';
+import { ExpiryWatch } from '../tls/expiry-watch.js';
 import { gatewayUrls, nameGateway } from './gateway-members.js';
 import { gatewayPages } from './gateway-pages.js';
 import { gatewayApiOptions } from '../options/etcd-api-options.js';
@@ -46,6 +47,7 @@ export async function gateway(given: Given): Promise<number> {
   warnOfEmptyConfig(values['config-file'], Object.keys(gatewayOptions), logger);
   warnOfVariables(given.environment, Object.keys(gatewayOptions), logger);
   const access = followedNatsAccess(values, () => resolveOptions(gatewayOptions, given), logger);
+  new ExpiryWatch(values, access, logger).follow();
   const { openEtcdApi } = await import('../etcd-api/server.js');
   const api = await openEtcdApi({
     listeners,

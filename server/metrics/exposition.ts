@@ -8,6 +8,7 @@ import type { Metric, View } from './metric.js';
 import { serverMetrics } from './server-metrics.js';
 import { archiveMetrics } from './archive-metrics.js';
 import { backupMetrics } from './backup-metrics.js';
+import { certificateMetrics } from './certificate-metrics.js';
 import { storeMetrics } from './store-metrics.js';
 import { limitMetrics } from './limit-metrics.js';
 
@@ -20,6 +21,7 @@ export const allMetrics: readonly Metric[] = [
   ...backupMetrics,
   ...archiveMetrics,
   ...limitMetrics,
+  ...certificateMetrics,
 ];
 
 /** prom-client's timer for the event loop cannot be switched off, only made slow. */

@@ -7,6 +7,7 @@ import type { QueueStatus } from '../../common/overload/request-queue.js';
 import type { MethodMeters } from '../../transport/grpc/metrics.js';
 import type { ClientApiMeters } from '../../transport/ports/client-api.js';
 import type { LinkMeters, PeerMeters } from '../../transport/ports/peers.js';
+import type { WatchedCertificate } from '../tls/expiry-watch.js';
 import type { HealthCounts } from './health.js';
 
 /** A snapshot of everything that metrics read. */
@@ -23,6 +24,7 @@ export interface View {
   readonly links: readonly LinkMeters[];
   readonly log_written_bytes: number;
   readonly health: HealthCounts;
+  readonly certificates?: readonly WatchedCertificate[];
   /** Null if the system does not provide them. */
   readonly descriptors: { readonly used: number; readonly limit: number } | null;
   /** By the clock of the node. */

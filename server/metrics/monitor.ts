@@ -7,6 +7,7 @@ import { LinkError } from '../../transport/ports/link.js';
 import type { ClientApiMeters } from '../../transport/ports/client-api.js';
 import type { LinkMeters, PeerMeters } from '../../transport/ports/peers.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
+import type { ExpiryWatch } from '../tls/expiry-watch.js';
 import { createExposition } from './exposition.js';
 import { createHealth } from './health.js';
 import type { Checks, HealthCounts } from './health.js';
@@ -20,12 +21,16 @@ export function nodePages(
   node: RunningNode,
   ports: NodePorts,
   settings: NodeSettings,
+  expiries: ExpiryWatch,
   grpc: View['grpc'] = [],
   readiness?: Checks,
 ): NodePages {
   const checked = { ...node, connections: () => linksOf(ports), etcdApiTrouble: ports.host?.etcdApiTrouble };
   const health = createHealth(checked, settings, readiness);
-  const exposition = createExposition(() => look(node, ports, settings, health.counts, grpc));
+  const exposition = createExposition(() => ({
+    ...look(node, ports, settings, health.counts, grpc),
+    certificates: expiries.certificates,
+  }));
   return (version) => {
     const pages = { node: checked, health, exposition, version, storageVersion: STORAGE_VERSION };
     return (request, response) => void answerPage(pages, request, response);

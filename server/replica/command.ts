@@ -28,6 +28,7 @@ import { exitWithoutWaiting } from '../process/stuck-disk.js';
 import { CLOSE_MS_MAX, StuckDiskError } from '../../store/errors.js';
 import { composeStorage } from '../serve/container.js';
 import { loadRocksdb } from '../serve/rocksdb-package.js';
+import { ExpiryWatch } from '../tls/expiry-watch.js';
 import { checkedLogin, refuseAuth } from './auth-guard.js';
 import { Replica } from './core/replica.js';
 import { serveOverNats } from './nats-api.js';
@@ -161,7 +162,7 @@ async function serveUntilStopped(setup: Setup, stopped: AbortSignal): Promise<vo
 
 /** Opens the port of the metrics, and those of the etcd API if the flags name any. */
 async function openPorts(
-  { values, logger, keep }: Setup,
+  { values, access, logger, keep }: Setup,
   replica: Replica,
   router: Router,
   queue: RequestQueue,
@@ -170,8 +171,15 @@ async function openPorts(
   const listeners = etcdApiListeners(values);
   const http = httpSettings(values);
   let grpc: EtcdApi['meters'] = [];
+  const expiries = new ExpiryWatch(values, access, logger).follow();
   const pages = replicaPages(
-    () => ({ ...replica.status(), counts: router.counts, grpc, queue: queue.status }),
+    () => ({
+      ...replica.status(),
+      counts: router.counts,
+      grpc,
+      queue: queue.status,
+      certificates: expiries.certificates,
+    }),
     servesNats,
   );
   const metrics = keep(await listen(values['listen-metrics-urls'] ?? [], metricsTls(values, listeners), http, logger));

@@ -2,6 +2,7 @@
 import { REPLICA_STATES, type ReplicaStatus } from '../../common/api/replica-status.js';
 import { STORAGE_VERSION } from '../../common/operations/status.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
+import { certificateMetrics } from '../metrics/certificate-metrics.js';
 import { sampleLags } from '../metrics/event-loop-lag.js';
 import { expositionOf } from '../metrics/exposition.js';
 import { grpcMetrics } from '../metrics/grpc-metrics.js';
@@ -13,7 +14,7 @@ import { etcdVersion } from '../process/version.js';
 import { disconnection, obstacleToReads } from './router/own-answers.js';
 import type { Router } from './router/router.js';
 
-type ReplicaView = ReplicaStatus & Pick<View, 'grpc' | 'queue'> & Pick<Router, 'counts'>;
+type ReplicaView = ReplicaStatus & Pick<View, 'grpc' | 'queue' | 'certificates'> & Pick<Router, 'counts'>;
 
 export const replicaMetrics: readonly Metric<ReplicaView>[] = [
   gauge(
@@ -52,7 +53,7 @@ export const replicaMetrics: readonly Metric<ReplicaView>[] = [
 /** `servesNats`: whether the connection for its NATS clients is up, which is not the one that follows the cluster. */
 export function replicaPages(look: () => ReplicaView, servesNats: () => boolean): HttpListener {
   sampleLags();
-  const exposition = expositionOf([...replicaMetrics, ...queueMetrics, ...grpcMetrics], look);
+  const exposition = expositionOf([...replicaMetrics, ...queueMetrics, ...grpcMetrics, ...certificateMetrics], look);
   const pages = {
     health: replicaHealth(look, servesNats),
     exposition,

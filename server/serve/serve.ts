@@ -40,6 +40,7 @@ import {
 } from '../options/startup-warnings.js';
 import { RemovedError, StuckDiskError } from '../../store/errors.js';
 import { openJwt } from '../auth/jwt.js';
+import { ExpiryWatch } from '../tls/expiry-watch.js';
 import { LimitsFile } from '../options/limits-file.js';
 
 /** Settings that only `quorate up` takes, but whose variables its nodes inherit. */
@@ -91,6 +92,7 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   const servers = plan === null ? outside.servers.map(withoutSecrets).join() : '';
   const record = await recordStart(directory, { name: flagged.name, cluster_name: flagged.cluster_name, servers });
   // The warnings above come at every start, and explain no trouble.
+  const unrecorded = logger;
   logger = record.recording(logger);
   // Until here, a disk that does not respond blocks the event loop, so only an unhandled signal ends the process.
   const stopped = new Promise<string>(onStop).then((why) => logger.info('stopping', { why }));
@@ -107,7 +109,8 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
     const settings = own?.settings ?? flagged;
     const setup = { directory, rocksdb, access, peerKey, jwt, settings, logger, drill: values.drill, limits };
     const host = { ...hostFacts(directory, values, apiListeners ?? []), warnings: record.warnings };
-    return await runNode(compose(setup), setup, { host, values, apiListeners, own, stopped, companion });
+    const expiries = new ExpiryWatch(values, access, unrecorded).follow();
+    return await runNode(compose(setup), setup, { host, expiries, values, apiListeners, own, stopped, companion });
   } finally {
     // Last, because the node needs it to hand over.
     await own?.stop();
@@ -123,6 +126,7 @@ function withoutNatsCertificate(values: ServeValues): ServeValues {
 
 interface Surroundings {
   readonly host: HostFacts;
+  readonly expiries: ExpiryWatch;
   readonly values: ServeValues;
   readonly apiListeners: ReturnType<typeof etcdApiListeners>;
   readonly own: OwnNats | null;
@@ -134,7 +138,7 @@ interface Surroundings {
 async function runNode(
   parts: NodeParts,
   setup: NodeSetup,
-  { host, values, apiListeners, own, stopped, companion }: Surroundings,
+  { host, expiries, values, apiListeners, own, stopped, companion }: Surroundings,
 ): Promise<number> {
   const { access, directory, settings, logger } = setup;
   const urls = values['listen-metrics-urls'];
@@ -152,7 +156,7 @@ async function runNode(
   own?.follow(node);
   api?.begin(node);
   companion?.begin(node, setup, ports);
-  const made = monitor?.nodePages(node, ports, settings, api?.meters, companion?.readiness);
+  const made = monitor?.nodePages(node, ports, settings, expiries, api?.meters, companion?.readiness);
   if (made !== undefined) {
     listener.answer(made(settings.version));
     api?.answer(made(etcdVersion));

@@ -1,11 +1,12 @@
 /** Reads the certificate, key, authorities and revocations of a listener, and follows their renewal. */
-import { constants, X509Certificate } from 'node:crypto';
+import { constants, type X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createSecureContext } from 'node:tls';
 import type { Logger } from '../../actors/shared/ports.js';
 import type { RenewTls, ServerTls } from '../../transport/http2/tls-server.js';
 import { pemOf, whyUnreadable } from '../../transport/nats/access-files.js';
+import { CERTIFICATE, certificatesOf, parsedCertificate } from '../../transport/nats/dial/certificates.js';
 import { every, realClock } from '../process/clock.js';
 import { errorText } from '../process/error-text.js';
 import { ConfigError } from '../config/config.js';
@@ -80,7 +81,7 @@ function readPem(flag: string, file: string, check: (pem: Buffer) => void): Buff
 
 /** Node.js accepts a file without any certificate, and would then reject every client. */
 function checkCa(pem: Buffer): void {
-  if (parsed(pem.toString()) === undefined) throw new Error('no certificate found');
+  if (parsedCertificate(pem.toString()) === undefined) throw new Error('no certificate found');
 }
 
 export function tlsOptions({ settings, cert, key, clientCa, revoked }: ListenerTls): ServerTls {
@@ -95,8 +96,6 @@ export function tlsOptions({ settings, cert, key, clientCa, revoked }: ListenerT
   };
 }
 
-export const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
-
 /** What `openssl x509 -addtrust clientAuth` appends to a certificate. */
 const TRUSTED_FOR_CLIENTS = Buffer.from('300c300a06082b06010505070302', 'hex');
 
@@ -107,7 +106,7 @@ const TRUSTED_FOR_CLIENTS = Buffer.from('300c300a06082b06010505070302', 'hex');
  */
 const asTrustAnchors = (pem: Buffer): string =>
   pem.toString().replace(CERTIFICATE, (block) => {
-    const certificate = parsed(block);
+    const certificate = parsedCertificate(block);
     if (certificate === undefined || certificate.subject === certificate.issuer) return block;
     if (countPast(datesOf(certificate)) !== 1) return block;
     const base64 = Buffer.concat([certificate.raw, TRUSTED_FOR_CLIENTS]).toString('base64');
@@ -115,20 +114,11 @@ const asTrustAnchors = (pem: Buffer): string =>
     return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----`;
   });
 
-function parsed(pem: string): X509Certificate | undefined {
-  try {
-    return new X509Certificate(pem);
-  } catch {
-    return undefined;
-  }
-}
-
 const datesOf = ({ validFrom, validTo }: X509Certificate): number[] => [Date.parse(validFrom), Date.parse(validTo)];
 
 const countPast = (dates: readonly number[]): number => dates.filter((date) => date <= realClock.wall_ms()).length;
 
-const certificatesIn = (pem: Buffer | null): readonly X509Certificate[] =>
-  (pem?.toString().match(CERTIFICATE) ?? []).flatMap((block) => parsed(block) ?? []);
+const certificatesIn = (pem: Buffer | null): readonly X509Certificate[] => certificatesOf(pem?.toString() ?? '');
 
 const authorityDates = ({ clientCa }: ListenerTls): readonly number[] => certificatesIn(clientCa).flatMap(datesOf);
 
@@ -154,7 +144,7 @@ function followTlsFiles(first: ListenerTls, renew: RenewTls, logger: Logger) {
       tls = read;
       logger.info('TLS certificates reloaded', {
         certificate: tls.settings.certFile,
-        expires: parsed(tls.cert.toString())?.validTo,
+        expires: parsedCertificate(tls.cert.toString())?.validTo,
       });
     } else if (countPast(dates) === past) return;
     past = countPast(dates);

@@ -15,7 +15,7 @@ export interface Certified {
 
 export interface Authority extends Certified {
   /** `hosts`: names and IPv4 addresses that a server's certificate is good for; none for a client's. */
-  issue(name: string, hosts: readonly string[]): Certified;
+  issue(name: string, hosts: readonly string[], years?: number): Certified;
   /** An intermediate authority, valid for so many years from now. */
   delegate(name: string, years?: number): Authority;
   /** A revocation list in DER, whose next update is overdue. */
@@ -35,10 +35,13 @@ export function newAuthority(name: string, parent?: Issuer, years?: number): Aut
     delegate: (subject, itsYears) => newAuthority(subject, issuer, itsYears),
     key: pemOf(privateKey),
     revoke: (...revoked) => revocationList(issuer, revoked),
-    issue: (subject, hosts) => {
+    issue: (subject, hosts, itsYears) => {
       const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
       const extensions = [basicConstraints(false), ...(hosts.length === 0 ? [] : [alternativeNames(hosts)])];
-      return { certificate: certificate(subject, pair.publicKey, issuer, extensions), key: pemOf(pair.privateKey) };
+      return {
+        certificate: certificate(subject, pair.publicKey, issuer, extensions, itsYears),
+        key: pemOf(pair.privateKey),
+      };
     },
   };
 }
@@ -97,8 +100,7 @@ const alternativeNames = (hosts: readonly string[]): Uint8Array => {
 
 /** `20300101000000Z`, so many years from now. */
 const time = (years: number): Uint8Array => {
-  const at = new Date();
-  at.setUTCFullYear(at.getUTCFullYear() + years);
+  const at = new Date(Date.now() + years * 365.25 * 86_400_000);
   return der(0x18, Buffer.from(at.toISOString().replace(/[-:T]|\.\d+/g, '')));
 };
 

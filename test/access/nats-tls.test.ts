@@ -9,6 +9,8 @@ import { TLSSocket } from 'node:tls';
 import { until } from '../transport/reconnect/support.js';
 import { freePorts } from '../process/support/ports.js';
 import { realClock } from '../../server/process/clock.js';
+import { CertificateFiles } from '../../server/tls/certificate-files.js';
+import { withCluster } from '../process/support/with-cluster.js';
 import { handshake, open } from '../../transport/nats/dial/handshake.js';
 import type { DialledLink } from '../../transport/nats/dialled-link.js';
 import { connectLink } from '../../transport/nats/link.js';
@@ -146,4 +148,55 @@ test('a server that joins later and is named by its address may have the certifi
   await until(() => (connection as DialledLink).connection.nats?.info?.connect_urls?.length === 2);
   await first.stop();
   await until(() => connection.server === `127.0.0.1:${second.port}`);
+});
+
+const DAYS = 1 / 365.25;
+
+test('after an expiry, the error names the certificate and the time', async (t) => {
+  const expired = authority.issue('old', ['127.0.0.1'], -DAYS);
+  const server = await start(t, tlsLines(expired));
+  await assert.rejects(dial(t, server.url, ca), /its certificate: certificate has expired: "CN=old" expired at 2/);
+  await server.restart({ config: tlsLines(forAddress).replace('timeout', `ca_file: "${ca}", verify: true, timeout`) });
+  const tls = { ca_file: ca, cert_file: file(expired.certificate), key_file: file(expired.key) };
+  await assert.rejects(
+    connectLink({ servers: [server.url], tls }, realClock),
+    /client certificate "CN=old" expired at/,
+  );
+});
+
+test('a node announces the expiry of its own certificate and of those of NATS, until they are renewed', async (t) => {
+  const soon = authority.issue('soon', ['127.0.0.1'], 5 * DAYS);
+  const [used, spare] = [await start(t, tlsLines(soon)), await startNatsServer()];
+  await spare.stop();
+  const [port] = await freePorts(1);
+  const own = { cert: file(soon.certificate), key: file(soon.key) };
+  const flags = { ...own, cacert: ca, 'listen-metrics-urls': `http://127.0.0.1:${port}` };
+  const cluster = await withCluster({ nodes: 1, steadyLeader: true, servers: [used.url, spare.url], flags }, t);
+  const daysLeft = async (): Promise<string> => {
+    const text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+    const samples = [...text.matchAll(/^quorate_certificate_expiry_timestamp_seconds.*source="([\w-]+)".* (\d+)$/gm)];
+    const days = (seconds = ''): number => Math.ceil((Number(seconds) - Date.now() / 1_000) / 86_400);
+    return samples.map(([, source, seconds]) => `${source} ${Math.min(99, days(seconds))}`).join();
+  };
+  await cluster.logged('n1', /"certificate-expiring".*"source":"cert".*CN=soon.*expires in 5 days/);
+  await cluster.logged('n1', /"certificate-expiring".*"source":"nats-server".*CN=soon/);
+  assert.equal(await daysLeft(), 'cert 5,cacert 99,nats-server 5');
+
+  writeFileSync(own.cert, forAddress.certificate);
+  writeFileSync(own.key, forAddress.key);
+  await used.reload({ config: tlsLines(forAddress) });
+  await spare.restart({ config: tlsLines(authority.issue('spare', ['127.0.0.1'], -1.5 * DAYS)) });
+  t.after(() => spare.stop());
+  process.kill(cluster.pid('n1'), 'SIGHUP');
+  await cluster.logged('n1', /"certificate-expired".*CN=spare/);
+  await until(async () => /^cert 99,cacert 99,(nats-server (99|-1),?){2}$/.test(await daysLeft()));
+});
+
+test('of several authorities in a file, the one that has signed the own certificate counts', async () => {
+  const old = newAuthority('old', undefined, 1);
+  const cacert = file(old.certificate + authority.certificate);
+  const subjects = async (cert?: string) =>
+    (await new CertificateFiles({ cacert, cert }).read()).map(({ subject }) => subject);
+  assert.deepEqual(await subjects(file(old.issue('own', []).certificate)), ['CN=own', 'CN=old']);
+  assert.deepEqual(await subjects(), ['CN=tests']);
 });

@@ -54,8 +54,8 @@ export class LoginEnded extends Error {
 
 export const isCertificateError = (error: unknown): boolean => /CERT|ALERT|ISSUER|SIGNATURE/.test(codeOf(error));
 
-/** Explains why dialling failed. */
-export function classifyDialError(error: unknown, options: ConnectionOptions): DialFailure {
+/** Explains why dialling failed. `ownExpiry` is set if the client certificate has expired. */
+export function classifyDialError(error: unknown, options: ConnectionOptions, ownExpiry?: string): DialFailure {
   const text = messageOf(error);
   // Node.js puts the code on the error itself; nats.js wraps that error.
   const codes = `${codeOf(error)} ${codeOf((Object(error) as Partial<NatsError>).chainedError)}`;
@@ -68,7 +68,11 @@ export function classifyDialError(error: unknown, options: ConnectionOptions): D
     );
   }
   if (/CERT_(HAS_EXPIRED|NOT_YET_VALID|REVOKED)|ALTNAME/.test(codes)) return refused(`its certificate: ${text}`);
-  if (/CERTIFICATE|ALERT_|SSL_/.test(codes)) return refused(`TLS: ${text}${ownCertificate(options)}`);
+  const expired = ownExpiry && `TLS: the client certificate ${ownExpiry}; renew it`;
+  if (/CERTIFICATE|ALERT_|SSL_/.test(codes)) return refused(expired ?? `TLS: ${text}${ownCertificate(options)}`);
+  // A server that rejects a certificate may just end the connection.
+  const isEnded = error instanceof LoginEnded || /ECONNRESET|EPIPE/.test(codes);
+  if (isEnded && expired !== undefined) return { reason: 'disconnected', why: `${expired} (${text})` };
   if (error instanceof LoginEnded) return { reason: 'disconnected', why: `${text}${certificateHint(error, options)}` };
   if (codes.includes('CONNECTION_REFUSED')) return { reason: 'disconnected', why: 'connection refused' };
   return { reason: 'disconnected', why: codes.includes('TIMEOUT') ? 'no answer in time' : text };

@@ -83,7 +83,7 @@ export class Connection implements PoolUser {
   constructor(
     private readonly settings: ConnectionSettings,
     private readonly owner: Owner = {},
-    readonly dialler = new Dialler(settings.options, settings.name),
+    readonly dialler = new Dialler(settings.options, settings.name, settings.clock),
   ) {
     const { options, clock, id = 'nats', patience = 'none', denied_ms = DENIED_MS } = settings;
     const input = { patience, denied_ms, firstPong_ms: options.dial_timeout_ms ?? LOGIN_TIMEOUT_MS };

@@ -1,12 +1,14 @@
 /** Logs in for one connection, at a server of its pool, and says why that fails. */
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
 import { type ConnectionOptions as NatsOptions, ErrorCode, NatsError } from 'nats';
+import type { Clock } from '../../../common/base/clock.js';
 import type { Failure } from '../../../machines/nats/backoff.js';
 import type { Server } from '../../../machines/nats/connection.machine.js';
 import { accessOptions, type ConnectionOptions, optionNames, wrongAccess } from '../credentials.js';
 import { classifyDialError, DialError, isLoginRejected, isTimeout, LoginEnded } from '../errors.js';
 import { withoutSecrets } from '../server-urls.js';
 import { childOf } from './attempts.js';
+import { certificatesOf, expiredText, firstToExpire } from './certificates.js';
 import { CredentialChoice } from './credential-choice.js';
 import { type Login, logIn } from './login.js';
 import { type Dial, GREETING_TIMEOUT_MS, poolOf, type Reached, type ServerPool } from './server-pool.js';
@@ -37,6 +39,7 @@ export class Dialler {
   constructor(
     private readonly options: ConnectionOptions,
     readonly name: string,
+    private readonly clock?: Pick<Clock, 'wall_ms'>,
   ) {
     this.pool = poolOf(options.servers);
   }
@@ -176,9 +179,20 @@ export class Dialler {
     return true;
   }
 
+  /** Says so if the client certificate has expired. */
+  #ownExpiry(): string | undefined {
+    const expiry = firstToExpire(certificatesOf(this.#natsOptions?.tls?.cert ?? ''));
+    const now_ms = this.clock?.wall_ms() ?? -Infinity;
+    return expiry !== undefined && expiry.end_ms < now_ms ? expiredText(expiry) : undefined;
+  }
+
   #explain(error: unknown, hasGreeted: boolean, wasSlow: boolean): DialError {
     const { servers, dial_timeout_ms, refusal_retries = 0 } = this.options;
-    const { reason, why } = classifyDialError(error, { ...this.options, ...this.#credentials?.newest });
+    const { reason, why } = classifyDialError(
+      error,
+      { ...this.options, ...this.#credentials?.newest },
+      this.#ownExpiry(),
+    );
     const isRefused = reason === 'refused' || (error instanceof LoginEnded && error.isRefusal);
     const isOverloaded = wasSlow && (isRefused || isTimeout(error));
     let failure: Failure = isRefused ? 'refused' : 'unreachable';

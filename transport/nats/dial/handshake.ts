@@ -6,6 +6,7 @@ import { checkServerIdentity, connect as connectTls, type PeerCertificate, type 
 import { ErrorCode, NatsError, type ServerInfo } from 'nats';
 import type { RoundTrip } from '../../../common/network/round-trip.js';
 import { isCertificateError } from '../errors.js';
+import { chainShownTo, expiredText, type Expiry, firstToExpire } from './certificates.js';
 
 /**
  * A server that is silent for so long probably waits for TLS (`handshake_first`), for two seconds by default. A wrong
@@ -28,6 +29,8 @@ export interface Target {
   readonly tls: SecureContextOptions | undefined;
   /** Gets the time that connecting took. */
   readonly roundTrip?: RoundTrip;
+  /** Gets the end of the server's chain of certificates, if that is valid or has only expired. */
+  readonly shown?: (expiry: Expiry) => void;
 }
 
 interface Greeted {
@@ -158,7 +161,7 @@ async function afterGreeting({ socket, greeting }: Greeted, target: Target): Pro
   }
 }
 
-async function secure(plain: Socket, { identities, tls }: Target): Promise<Socket> {
+async function secure(plain: Socket, { identities, tls, shown }: Target): Promise<Socket> {
   const [name] = identities;
   const checkIdentity = (_host: string, certificate: PeerCertificate): Error | undefined => {
     const errors = identities.map((identity) => checkServerIdentity(identity, certificate));
@@ -174,7 +177,15 @@ async function secure(plain: Socket, { identities, tls }: Target): Promise<Socke
     checkServerIdentity: checkIdentity,
   }).on('error', () => undefined);
   plainSockets.set(socket, plain);
-  await once(socket, 'secureConnect');
+  let expiry: Expiry | undefined;
+  // Node.js closes a socket whose certificate it rejects before it reports that.
+  socket.prependOnceListener('secure', () => (expiry = firstToExpire(chainShownTo(socket))));
+  await once(socket, 'secureConnect').catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'CERT_HAS_EXPIRED' || expiry === undefined) throw error;
+    shown?.(expiry);
+    throw Object.assign(error, { message: `${error.message}: ${expiredText(expiry)}` });
+  });
+  if (expiry !== undefined) shown?.(expiry);
   return socket;
 }
 

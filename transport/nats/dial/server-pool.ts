@@ -12,6 +12,7 @@ import { RoundTrip } from '../../../common/network/round-trip.js';
 import type { ConnectionEvent, Server } from '../../../machines/nats/connection.machine.js';
 import { hostAndPort, isAddress, readAddress } from '../server-urls.js';
 import { childOf, firstOf } from './attempts.js';
+import type { Expiry } from './certificates.js';
 import { handshake, infoIn, type Measured, open, type Opened, type Target } from './handshake.js';
 import { lookUp, lookUpAnnounced, lookUpInBackground } from './lookup.js';
 import { type Accepted, race } from './race.js';
@@ -86,6 +87,8 @@ export class ServerPool {
   #reorderings = RANDOM_RANKS;
   /** The last greeting from each address, since the servers last changed. It is missing if none came. */
   readonly #greetings = new Map<string, { readonly at_ms: number; readonly greeting?: Greeting }>();
+  /** By address, the oldest handshake first. */
+  readonly #certificates = new Map<string, Expiry>();
   /** Also if they are ignored, because they show when a given server is back. */
   #lastAnnounced: readonly string[] | undefined;
   #hasChanged = false;
@@ -114,6 +117,15 @@ export class ServerPool {
   /** Several servers accepted the first dial together. In a busy process, they need not be equally near. */
   get wasRaceClose(): boolean {
     return this.#wasRaceClose;
+  }
+
+  /** When the certificate that each address showed last expires. */
+  get certificates(): ReadonlyMap<string, Expiry> {
+    return this.#certificates;
+  }
+
+  forgetCertificates(isGone: (address: string) => boolean): void {
+    for (const address of this.#certificates.keys()) if (isGone(address)) this.#certificates.delete(address);
   }
 
   /** Takes the servers that the one in use announces. Returns whether one has joined. */
@@ -201,7 +213,8 @@ export class ServerPool {
     const identities: Target['identities'] = isNameless ? [this.#hostname, named] : [named];
     const target = { ...hostAndPort(server.address), identities, tls: tls ?? undefined, roundTrip: this.roundTrip };
     const socket = opened ?? (await open(target, signal));
-    const measured = await handshake(socket, target, signal, guessFailed);
+    const shown = (expiry: Expiry): void => this.#noteCertificate(server, expiry);
+    const measured = await handshake(socket, { ...target, shown }, signal, guessFailed);
     if (isIP(identities[0]) === 0) this.#hostname = identities[0];
     const { greeting, round_trip_ms, wasBusy } = measured;
     this.#noteGreeting(server, { info: infoIn(greeting), round_trip_ms, wasBusy });
@@ -289,6 +302,13 @@ export class ServerPool {
       return reached;
     hangUp(reached.socket);
     throw new AggregateError([]);
+  }
+
+  #noteCertificate({ address }: Server, expiry: Expiry): void {
+    this.#certificates.delete(address);
+    this.#certificates.set(address, expiry);
+    const [oldest = ''] = this.#certificates.keys();
+    if (this.#certificates.size > RANKS_MAX) this.#certificates.delete(oldest);
   }
 
   #noteGreeting({ address }: Server, greeting?: Greeting): void {

@@ -1,0 +1,48 @@
+/** When certificates expire: those in a file, and those that a NATS server shows. */
+import { X509Certificate } from 'node:crypto';
+import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+
+export interface Expiry {
+  readonly subject: string;
+  /** Since 1970. */
+  readonly end_ms: number;
+}
+
+export const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+const SUBJECT_LENGTH_MAX = 200;
+
+export function parsedCertificate(pem: string): X509Certificate | undefined {
+  try {
+    return new X509Certificate(pem);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Without those that are damaged. */
+export const certificatesOf = (pem: string): readonly X509Certificate[] =>
+  (pem.match(CERTIFICATE) ?? []).flatMap((block) => parsedCertificate(block) ?? []);
+
+export function expiryOf(certificate: X509Certificate): Expiry {
+  // A certificate may have only alternative names.
+  const name = (certificate.subject as string | undefined) ?? certificate.subjectAltName ?? '';
+  return { subject: name.replaceAll('\n', ', ').slice(0, SUBJECT_LENGTH_MAX), end_ms: Date.parse(certificate.validTo) };
+}
+
+/** A chain ends with its first certificate to expire. */
+export const firstToExpire = (chain: readonly X509Certificate[]): Expiry | undefined =>
+  chain.map(expiryOf).toSorted((a, b) => a.end_ms - b.end_ms)[0];
+
+/** The peer's certificate and its issuers, up to the authority that is trusted here. */
+export function chainShownTo(socket: TLSSocket): readonly X509Certificate[] {
+  const chain = new Set<DetailedPeerCertificate>();
+  let next = socket.getPeerCertificate(true) as DetailedPeerCertificate | null | undefined;
+  while (next?.raw !== undefined && !chain.has(next)) {
+    chain.add(next);
+    next = next.issuerCertificate;
+  }
+  return [...chain].map(({ raw }) => new X509Certificate(raw));
+}
+
+export const expiredText = ({ subject, end_ms }: Expiry): string =>
+  `"${subject}" expired at ${new Date(end_ms).toISOString()}`;

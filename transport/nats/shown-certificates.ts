@@ -1,0 +1,36 @@
+/** The certificates that the NATS servers show to this process. */
+import { accessOptions, type ConnectionOptions } from './credentials.js';
+import type { Expiry } from './dial/certificates.js';
+import { GREETING_TIMEOUT_MS, poolOf, type ServerPool } from './dial/server-pool.js';
+
+const NO_SERVER = { name: '', address: '', isGiven: false };
+
+export class ShownCertificates {
+  readonly #pool: ServerPool;
+  readonly #tls: ReturnType<typeof accessOptions>['tls'];
+
+  /** `access` is that of the process's connections, and has passed `wrongAccess`. */
+  constructor(access: ConnectionOptions) {
+    this.#pool = poolOf(access.servers);
+    this.#tls = accessOptions(access).tls;
+  }
+
+  /** By the server's address, as of its last handshake. */
+  get current(): ReadonlyMap<string, Expiry> {
+    return this.#pool.certificates;
+  }
+
+  /**
+   * Has a handshake with each known server, without a login. An open connection does not show that its server has
+   * reloaded its certificate, and the other servers are needed after a failure.
+   */
+  async refresh(): Promise<void> {
+    const pool = this.#pool;
+    const known = await pool.others(NO_SERVER, AbortSignal.timeout(GREETING_TIMEOUT_MS));
+    const inUse = [...pool.users].flatMap(({ server }) => server ?? []);
+    const servers = new Map([...known, ...inUse].map((server) => [server.address, server]));
+    const dial = { tls: this.#tls, signal: new AbortController().signal };
+    await Promise.all([...servers.values()].map((server) => pool.greetingOf(server, dial)));
+    pool.forgetCertificates((address) => !servers.has(address));
+  }
+}
