@@ -38,7 +38,9 @@ export const limits = {
   txn_ops_max: 128,
   /** Transactions within transactions. */
   txn_depth_max: 64,
-  apply_lag_entries_max: 5_000,
+  apply_lag_entries_max: 20_000,
+  /** Entries that are applied together. A member that has more to apply has a backlog. */
+  entries_per_apply_max: 5_000,
   request_timeout_ms: 7_000,
   requests_waiting_max: 65_536,
   /** The size of all messages that hold unanswered requests. */
@@ -63,12 +65,17 @@ export const limits = {
   /** What the request queue takes from clients that have requests in it. From the others it takes as much again. */
   queued_requests_max: 262_144,
   queued_bytes_max: 96 * MiB,
-  /** Clients' writes that a leader has proposed and not applied. The longer a round takes, the more it allows. */
+  /** Clients' writes that a leader has proposed and not applied. The longer it waits for them, the more it allows. */
   writes_in_flight_min: 1_024,
   /** The same for a member, a gateway or a replica that forwards writes. */
   writes_forwarded_min: 512,
-  writes_in_flight_max: 4_096,
-  write_bytes_in_flight_max: 8 * MiB,
+  writes_in_flight_max: 16_384,
+  write_bytes_in_flight_min: 8 * MiB,
+  write_bytes_in_flight_max: 48 * MiB,
+  /** How long a leader works off the writes that wait, before it hands over. */
+  work_off_max_ms: 2_500,
+  /** Reads that may return many keys. */
+  scans_running_max: 64,
   large_answers_encoding_max: 8,
 
   /* answers */

@@ -28,7 +28,7 @@ export interface Applied {
 function groupSize(waiting: readonly ApplyJob[]): number {
   let entries = 0;
   for (const [position, job] of waiting.entries()) {
-    if (job.type === 'switch' || entries >= limits.apply_lag_entries_max) return Math.max(1, position);
+    if (job.type === 'switch' || entries >= limits.entries_per_apply_max) return Math.max(1, position);
     entries += job.entries.length;
   }
   return waiting.length;
@@ -87,7 +87,7 @@ async function applyGroup(state: ApplyState, jobs: readonly ApplyJob[]): Promise
   const entries: Entry[] = [];
   for (const job of jobs) if (job.type === 'apply') for (const entry of job.entries) entries.push(entry);
   // A backlog waits for each flush. Otherwise it would hold the event loop, and heartbeats would go unanswered.
-  const isBacklog = entries.length >= limits.apply_lag_entries_max;
+  const isBacklog = entries.length >= limits.entries_per_apply_max;
   const unflushed_max = isBacklog ? limits.unflushed_bytes_before_flush : limits.unflushed_bytes_max;
   const isFlushBehind = (): boolean =>
     kv.unflushed_bytes > unflushed_max || kv.applied.index - kv.flushed.index > limits.unflushed_entries_max;

@@ -35,6 +35,8 @@ export async function hold(context: LockContext, caller: PendingRequest, request
   contenders.begin();
   try {
     const kept = await keepPlace(context, caller, place, request);
+    // Later writes of the sender need not wait for the lock.
+    caller.place?.leave();
     if (kept === null) {
       const { response } = await client.readKey(caller, place.key);
       return responseOf(request, place, response, null);
@@ -82,7 +84,7 @@ async function keepPlace(
     return { rev: existing.create_revision, ttl_ms };
   const body = join(place, value, existing?.mod_revision ?? 0, isNew ? ttl_ms : 0);
   try {
-    const joined = resultOf(await client.performWithinRates(caller, { op: 'kv.txn', body }), 'kv.txn');
+    const joined = resultOf(await client.writeWithinRates(caller, { op: 'kv.txn', body }), 'kv.txn');
     if (joined.succeeded) return { rev: existing?.create_revision ?? joined.revision, ttl_ms };
     await checkForeignKey(client, caller, place);
   } catch (error) {

@@ -24,10 +24,7 @@ export interface KeyRead {
 }
 
 /** One of the reads and writes that make up a caller's request. */
-type Step = Pick<
-  PendingRequest,
-  'principal' | 'request' | 'timeout_ms' | 'id' | 'origin' | 'caller_timeout_ms' | 'isStep'
->;
+type Step = Omit<PendingRequest, 'term' | 'answer'>;
 
 const CLIENT_ID_BYTES = 16;
 
@@ -66,14 +63,17 @@ export class LocalClient {
     return this.#send(stepOf(caller, request, id)).then(succeeded);
   }
 
+  /** Like `perform`, for the write that the caller has kept a place for among its sender's writes. */
+  writeInPlace(caller: PendingRequest, request: Request): Promise<Succeeded> {
+    return this.#send(placedStepOf(caller, request), 'admitInOrder').then(succeeded);
+  }
+
   /**
-   * Like `perform`, but counts against the caller's rates. It is for the writes of hold.ts and register.ts. Their own
-   * requests count against no rate, and go first in the request queue, because a rejected renewal would end its lease.
+   * Like `writeInPlace`, but counts against the caller's rates. It is for the writes of hold.ts and register.ts. Their
+   * own requests count against no rate, because a rejected renewal would end its lease.
    */
-  performWithinRates(caller: PendingRequest, request: Request): Promise<Succeeded> {
-    const { origin, caller_timeout_ms } = caller;
-    const step = { ...stepOf(caller, request), origin, caller_timeout_ms, isStep: true };
-    return this.#send(step, 'admitWithinRates').then(succeeded);
+  writeWithinRates(caller: PendingRequest, request: Request): Promise<Succeeded> {
+    return this.#send(placedStepOf(caller, request), 'admitWithinRates').then(succeeded);
   }
 
   async transact(caller: PendingRequest, body: TxnRequest, id?: RequestId): Promise<Transacted> {
@@ -109,7 +109,7 @@ export class LocalClient {
     postIfOpen(this.system, 'requests', { type: 'propose', proposals: [{ operation, term, done: () => undefined }] });
   }
 
-  #send(step: Step, type: 'admit' | 'admitWithinRates' = 'admit'): Promise<Answer> {
+  #send(step: Step, type: 'admit' | 'admitInOrder' | 'admitWithinRates' = 'admit'): Promise<Answer> {
     const term = this.#term;
     if (term === null) return Promise.resolve({ ok: false, error: errorOf('LeaderChanged') });
     return new Promise((answer) => post(this.system, 'requests', { type, requests: [{ ...step, term, answer }] }));
@@ -122,6 +122,11 @@ const stepOf = ({ principal, timeout_ms }: PendingRequest, request: Request, id:
   id,
   timeout_ms: Math.min(timeout_ms, limits.request_timeout_ms),
 });
+
+function placedStepOf(caller: PendingRequest, request: Request): Step {
+  const { origin, sender, isPublisher, caller_timeout_ms, place } = caller;
+  return { ...stepOf(caller, request), origin, sender, isPublisher, caller_timeout_ms, place };
+}
 
 function succeeded(response: Answer): Succeeded {
   if (!response.ok) throw response.error;

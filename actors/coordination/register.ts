@@ -21,7 +21,7 @@ export async function register(context: LockContext, caller: PendingRequest, req
   const { lease = 0n } = (await client.readKey(caller, key)).kv ?? {};
   const isRenewed = isDedicatedLease(context, lease, key, ttl_ms) && (await client.renew(caller, lease)) > 0;
   const put = (attached: { lease: bigint } | { ttl_ms: number }): Promise<Succeeded> =>
-    client.performWithinRates(caller, { op: 'kv.put', body: { ...defaultPut(key), value, ...attached } });
+    client.writeWithinRates(caller, { op: 'kv.put', body: { ...defaultPut(key), value, ...attached } });
   const respond = (done: Succeeded, id: bigint): Answer =>
     finalResponse(done, { op: 'kv.register', body: { revision: revisionOf(done), lease: id, ttl_ms } });
   if (isRenewed) {

@@ -27,7 +27,7 @@ export async function unlock(context: LockContext, caller: PendingRequest, key: 
         'send the "key" from the response to lock.lock',
     );
   }
-  return context.client.perform(caller, { op: 'kv.delete', body });
+  return context.client.writeInPlace(caller, { op: 'kv.delete', body });
 }
 
 async function mayBeLockKey(context: LockContext, caller: PendingRequest, key: Uint8Array): Promise<boolean> {

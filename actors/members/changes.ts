@@ -78,7 +78,7 @@ export class Changes {
           if (proposal === null || this.#term === null) return;
           post(system, 'raft', { type: 'proposeConfChange', id: CHANGE_PROPOSAL, term: this.#term, ...proposal });
         },
-        handOver: () => post(system, 'raft', { type: 'transferLeadership', target: null }),
+        handOver: () => post(system, 'requests', { type: 'handOver', target: null }),
       },
     });
   }

@@ -44,7 +44,6 @@ export function clientHandlers(
       if (first !== undefined && isFollow(first)) followAtMember(system, clock, first);
       else post(system, 'requests', { type: 'admitWithinRates', requests });
     },
-    takesWrites: () => statusNow(system)?.takesWrites() ?? true,
     watching: (stream, opening, opener) => {
       if (system.get('watchHub') === undefined) throw errorOf('NoLeader');
       post(system, 'watchHub', { type: 'opened', stream, opening, principal: tokens.identify(opener) });

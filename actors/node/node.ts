@@ -87,7 +87,6 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
     },
     actions: {
       leave: () => {
-        post(system, 'raft', { type: 'transferLeadership', target: null });
         post(system, 'watchHub', { type: 'drain' });
         post(system, 'requests', { type: 'drain' });
       },

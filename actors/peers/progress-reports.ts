@@ -123,7 +123,7 @@ export class ProgressReports {
     const [successor] = working
       .filter(({ takes_watchers }) => takes_watchers)
       .sort((a, b) => b.applied_index - a.applied_index);
-    if (successor !== undefined) post(this.system, 'raft', { type: 'transferLeadership', target: successor.from });
+    if (successor !== undefined) post(this.system, 'requests', { type: 'handOver', target: successor.from });
   }
 
   #send({ configuration, leader, term }: EffectOf<'reportStatus'>): void {

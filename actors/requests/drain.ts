@@ -6,9 +6,18 @@ import type { Context } from './context.js';
 export class Drain {
   /** The ticks for which this member has still served as leader since the shutdown began. */
   #leading_ticks = 0;
+  #isRequested = false;
   #isDone = false;
 
   constructor(private readonly context: Pick<Context, 'ports' | 'system' | 'status'>) {}
+
+  get isRequested(): boolean {
+    return this.#isRequested;
+  }
+
+  request(): void {
+    this.#isRequested = true;
+  }
 
   /** Called only during a shutdown. `waiting` is the number of requests without a response. */
   tick(waiting: number): void {

@@ -4,12 +4,13 @@ import { limits } from '../../common/limits.js';
 import { WriteWindow } from '../../common/overload/write-window.js';
 import { overloadWarning } from '../shared/logging/overload-warning.js';
 import { Admission } from './admission/admission.js';
-import { WriteGate } from './admission/write-gate.js';
+import { WriteLine } from './admission/write-line.js';
 import { Checks } from './admission/checks.js';
 import { Permissions } from './auth/permissions.js';
 import { openAuthLog } from './auth/auth-log.js';
 import type { Context, RequestsInput } from './context.js';
 import { Drain } from './drain.js';
+import { Handover } from './handover.js';
 import { WriteLimits } from './limits/write-limits.js';
 import { MemberStatus } from './member-status.js';
 import { PendingReads } from './reads/pending-reads.js';
@@ -35,7 +36,6 @@ export function createParts({ applied, ...input }: RequestsInput, system: System
   const reader = new Reader({ ...context, writeLimits }, responder);
   const reads = new PendingReads(context, reader, applied);
   const permissions = new Permissions(context, reads);
-  const transfers = new Transfers(context, (result) => reader.headerAt(reads.applied, result));
 
   const writes = new PendingWrites(ports.vitals.counts);
   const logFormat = new LogFormat(context);
@@ -43,8 +43,11 @@ export function createParts({ applied, ...input }: RequestsInput, system: System
   const proposer = new Proposer(context, { writes, logFormat, permissions, responder, authLog });
 
   const checks = new Checks(context, { permissions, logFormat, writeLimits, reads });
-  const window = new WriteWindow(limits.writes_in_flight_min);
-  const writeGate = new WriteGate(context, { writes, window, responder });
+  const window = new WriteWindow(ports.clock, limits.writes_in_flight_min);
+  const writeLine = new WriteLine(context, { writes, window, responder });
+  const rounds = new Rounds(context, writes, reads, timeline, window);
+  const handover = new Handover(context, writeLine, rounds);
+  const transfers = new Transfers(context, handover, (result) => reader.headerAt(reads.applied, result));
   return {
     context,
     status,
@@ -57,9 +60,9 @@ export function createParts({ applied, ...input }: RequestsInput, system: System
     logFormat,
     timeline,
     proposer,
-    writeGate,
+    writeLine,
     admission: new Admission(context, {
-      writeGate,
+      writeLine,
       checks,
       permissions,
       proposer,
@@ -68,7 +71,8 @@ export function createParts({ applied, ...input }: RequestsInput, system: System
       transfers,
       responder,
     }),
-    rounds: new Rounds(context, writes, reads, timeline, window),
+    rounds,
+    handover,
     drain: new Drain(context),
     logOverload: overloadWarning(ports.logger, ports.clientApi.queue),
     isHeartbeatTick: onceIn(settings.heartbeat_ticks),

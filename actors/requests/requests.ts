@@ -43,11 +43,15 @@ function handle(parts: Parts, message: RequestsMessage): void {
     case 'admitWithinRates':
       admission.admitWithinRates(message.requests);
       return rounds.schedule();
+    case 'admitInOrder':
+      admission.admitInOrder(message.requests);
+      return rounds.schedule();
     case 'admit':
       admission.admit(message.requests);
       return rounds.schedule();
     case 'dequeued':
-      message.admit();
+      admission.admit([message.pending], message.batch);
+      handOverIfDue(parts);
       return rounds.schedule();
     case 'checkRates':
       admission.checkRates();
@@ -88,8 +92,12 @@ function handle(parts: Parts, message: RequestsMessage): void {
       return lagChanged(parts, message.isBehind);
     case 'tick':
       return tick(parts, message.now_ms);
+    case 'handOver':
+      return parts.handover.request(message.target);
     case 'drain':
-      return startDraining(parts);
+      parts.drain.request();
+      parts.handover.request(null);
+      return handOverIfDue(parts);
     case 'failed':
       throw message.error;
     default:
@@ -135,7 +143,10 @@ function updateQueueGroup({ ports, status }: Parts['context']): void {
   ports.clientApi.noteLeader(isVoter && status.leader !== null && !status.draining && !status.behind);
 }
 
-function startDraining({ context, status, admission }: Parts): void {
+/** A node that shuts down takes no more writes once it has begun to hand over. */
+function handOverIfDue({ context, status, admission, handover, drain }: Parts): void {
+  handover.startIfDue();
+  if (!drain.isRequested || handover.isWanted || status.draining) return;
   status.startDraining();
   admission.drain();
   context.ports.clientApi.noteLeader(false);
@@ -154,7 +165,8 @@ function tick(parts: Parts, now_ms: number): void {
   const missesLeader = status.countLeaderlessTick();
   ports.clientApi.missLeader(missesLeader && !status.draining);
   parts.timeline.proposeIfDue();
-  parts.rounds.tick();
+  parts.rounds.startAll();
+  handOverIfDue(parts);
   parts.writes.expire(now_ms);
   parts.reads.expire(now_ms);
   parts.reader.reportProgress();
@@ -162,9 +174,9 @@ function tick(parts: Parts, now_ms: number): void {
   if (status.draining) parts.drain.tick(parts.admission.waiting + ports.clientApi.queue.size);
 }
 
-function close({ context, rounds, admission, reads, writeGate }: Parts): void {
+function close({ context, rounds, admission, reads, writeLine }: Parts): void {
   rounds.cancelTimers();
-  writeGate.close();
+  writeLine.close();
   reads.close();
   admission.close();
   context.owner.steppedDown();

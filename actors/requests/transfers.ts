@@ -4,14 +4,14 @@ import type { Header } from '../../common/api/store-types.js';
 import { limits } from '../../common/limits.js';
 import type { MemberId } from '../../common/raft-types.js';
 import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
-import { post } from '../shared/messages/dispatch.js';
 import type { Context } from './context.js';
+import type { Handover } from './handover.js';
 
 interface Transfer {
   readonly pending: PendingRequest;
   readonly target: MemberId;
   readonly deadline_ms: number;
-  /** The ticks for which this member has remained leader since the request. */
+  /** The ticks for which this member has remained leader since the transfer began. */
   ticks: number;
 }
 
@@ -19,7 +19,8 @@ export class Transfers {
   readonly #waiting = new Set<Transfer>();
 
   constructor(
-    private readonly context: Pick<Context, 'system' | 'self' | 'status'>,
+    private readonly context: Pick<Context, 'self' | 'status'>,
+    private readonly handover: Handover,
     private readonly headerFor: (result: Result) => Header,
   ) {}
 
@@ -58,14 +59,14 @@ export class Transfers {
   /** A member that still leads after `transfer_ticks_max` has abandoned the transfer, or was busy with another. */
   tick(now_ms: number): void {
     for (const transfer of this.#waiting) {
-      if (this.context.status.role === 'leader') transfer.ticks++;
+      if (this.context.status.role === 'leader' && !this.handover.isWanted) transfer.ticks++;
       const isOver = transfer.ticks > limits.transfer_ticks_max || transfer.deadline_ms <= now_ms;
       if (isOver) this.#fail(transfer, 'TimeoutLeaderTransfer');
     }
   }
 
   #begin({ target }: Transfer): void {
-    post(this.context.system, 'raft', { type: 'transferLeadership', target });
+    this.handover.request(target);
   }
 
   #succeed(transfer: Transfer): void {

@@ -20,7 +20,6 @@ export function statusViewOf(parts: Parts): StatusView {
       return reader.stateHasMember() && reads.applied >= context.committed;
     },
     formatNeeded: () => logFormat.neededToJoin(reads.applied, timeline.isProposed),
-    takesWrites: () => parts.writeGate.hasCapacity(),
     routing: () => routingOf(context),
     explain: (error, pending) => explained(error, pending, circumstancesOf(context)),
     stats: () => nodeStatsOf({ ...context, writeLimits }, reads.applied, writes.size),

@@ -23,3 +23,16 @@ export function readOrigin(origin: Origin): { connection: string; name: string; 
   const [connection = '', name = '', address = ''] = origin.split('|');
   return { connection, name, address };
 }
+
+/** The NATS connection that has sent a write. The writes of one sender take effect in the order sent. */
+export type Sender = string;
+
+/** The message does not show its connection, so it may be any. */
+export const ANY_SENDER: Sender = '';
+
+/** Undefined for a client of the etcd API, which has only an address. Its concurrent calls have no order. */
+export function senderOf(origin: Origin): Sender | undefined {
+  const end = origin.indexOf('|');
+  if (end > 0) return origin.slice(0, end);
+  return readOrigin(origin).address === '' ? ANY_SENDER : undefined;
+}

@@ -14,6 +14,12 @@ export interface Clock {
   soon(fn: () => void): void;
 }
 
+/** A clock that may know how busy its process is. */
+export interface ProcessClock extends Clock {
+  /** The part of `now_ms` in which the process had nothing to do. Absent if work takes no time, as in a simulation. */
+  idle_ms?(): number;
+}
+
 type Timers = Pick<Clock, 'setTimeout' | 'clearTimeout'>;
 
 /** The longest delay that Node.js supports. A timer with a longer one fires at once. */

@@ -54,6 +54,7 @@ export const inRaftWords = (message: Message): Message => renamed(message, toRaf
 
 const releasedRequestsTypes = new Map([
   ['admitWithinRates', 'arrived'],
+  ['admitInOrder', 'received'],
   ['admit', 'received'],
   ['startRound', 'flush'],
 ]);

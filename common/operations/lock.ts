@@ -65,7 +65,7 @@ export const lockOperations = [
     ...queues,
     validate: validateTtl,
   }),
-  operation('lock.unlock', { request: { key }, response: { revision }, ...writes, urgent: 'releases' }),
+  operation('lock.unlock', { request: { key }, response: { revision }, ...writes, urgent: 'prepares' }),
   operation('lock.list', {
     request: { prefix: field.bytes },
     response: lockList,
@@ -97,5 +97,5 @@ export const lockOperations = [
     response: { revision, kv: keyValue },
     ...reads,
   }),
-  operation('election.resign', { request: { leader }, response: { revision }, ...writes, urgent: 'releases' }),
+  operation('election.resign', { request: { leader }, response: { revision }, ...writes }),
 ] as const;

@@ -69,10 +69,11 @@ const mayHold = (named: NamedContender, rights: Rights): boolean =>
   rights.has('read', contenders(named.name)) && mayLeave(named, rights);
 
 /** The lock service takes each step as the caller, so the steps are checked too. */
-const atLeader = { servedBy: 'leader', route: 'delegate', effect: 'idempotent', urgent: 'renews' } as const;
+const atLeader = { servedBy: 'leader', route: 'delegate', effect: 'idempotent' } as const;
+const renewing = { ...atLeader, urgent: 'prepares' } as const;
 
 const holding = {
-  ...atLeader,
+  ...renewing,
   response: {
     revision,
     held: field.flag,
@@ -89,7 +90,6 @@ const holding = {
 
 const leaving = {
   ...atLeader,
-  urgent: 'releases' as const,
   request: contender,
   response: { revision },
   needs: mayLeave,
@@ -128,7 +128,7 @@ export const loopOperations = [
     variantOf: { name: 'kv.put', selectedBy: ['renew'] },
     request: { renew: always(renew), key: field.bytes, value: field.bytes, ttl_ms },
     response: { revision, lease: field.leaseId, ttl_ms: grantedTtl },
-    ...atLeader,
+    ...renewing,
     needs: ({ key }, { has }) => has('read', single(key)) && has('write', single(key)),
     validate: (request) => validateKey(request) ?? validateTtl(request),
   }),

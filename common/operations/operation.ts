@@ -55,9 +55,9 @@ interface Behaviour<Body, Command> {
   readonly batched?: true;
   /**
    * It keeps a lease or a cluster going, or shows what is wrong. In the request queue it goes before the others.
-   * A write that `renews` or `releases` something may wait for its own client's writes (overload/write-order.ts).
+   * One that `prepares` may write a key afterwards, and keeps a place among its sender's writes for that.
    */
-  readonly urgent?: true | 'renews' | 'releases';
+  readonly urgent?: true | 'prepares';
   /** How long the client awaits an answer before it sends the request again, if the usual time is too short. */
   readonly attempt_ms?: number;
   /** The error in a request that can be seen without any state. */

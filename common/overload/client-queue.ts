@@ -6,10 +6,9 @@
  * first would do that too, but could apply an old write after a newer one.
  */
 import type { QuorateError } from '../api/errors.js';
-import type { Origin } from '../api/origin.js';
-import { Fifo } from '../base/fifo.js';
+import { Chain, type ChainLink } from '../base/chain.js';
 import { limits } from '../limits.js';
-import { EXPIRED, type Job, OVERLOADED, type QueuedJob } from './job.js';
+import { type Caller, EXPIRED, type Job, OVERLOADED } from './job.js';
 
 /** A client whose queue is empty this often gets its share, and loses nothing to an overload. */
 const STANDING_MS = 1_000;
@@ -21,7 +20,7 @@ const SHORT_WAIT_MS = 100;
 /** A job that was taken may wait for this many times as long. */
 const TOLERANCE = 3;
 
-const wantedWaitOf = ({ timeout_ms = 0 }: Job): number => Math.max(SHORT_WAIT_MS, SHARE_OF_TIMEOUT * timeout_ms);
+const wantedWaitOf = ({ timeout_ms = 0 }: Caller): number => Math.max(SHORT_WAIT_MS, SHARE_OF_TIMEOUT * timeout_ms);
 
 /** The moment of a decision. */
 export interface Situation {
@@ -31,71 +30,70 @@ export interface Situation {
   readonly isStuck?: boolean;
 }
 
-export type Shed = (queued: QueuedJob, error: QuorateError) => void;
+/** A position in a lane. */
+export interface Entry {
+  readonly caller: Caller;
+  /** Null while it is an open place. */
+  job: Job | null;
+  readonly queued_ms: number;
+  /** Rises with the order of arrival. */
+  readonly number: number;
+  readonly queue: ClientQueue;
+  /** Both are null once it has left the lane. */
+  inClient: ChainLink<Entry> | null;
+  inLane: ChainLink<Entry> | null;
+}
 
-/** It exists only while it has jobs. */
+/** It exists only while it has entries. */
 export class ClientQueue {
-  readonly #jobs = new Fifo<QueuedJob>();
-  #started = 0;
+  readonly #entries = new Chain<Entry>();
+  #served = 0;
   /** When the last job was added, if the queue was long then. */
   #long_ms = Infinity;
+  /** Its position among the clients that take turns. */
+  turn: ChainLink<ClientQueue> | null = null;
 
   constructor(
-    readonly client: Origin,
+    readonly name: string,
     private readonly since_ms: number,
   ) {}
 
   get size(): number {
-    return this.#jobs.size;
+    return this.#entries.size;
   }
 
-  get oldest(): QueuedJob | undefined {
-    return this.#jobs.first;
+  get oldest(): Entry | undefined {
+    return this.#entries.first;
   }
 
-  hasJobBefore({ oldest }: ClientQueue): boolean {
-    return this.oldest !== undefined && oldest !== undefined && this.oldest.queued_ms <= oldest.queued_ms;
+  /** Whether a new job would wait too long, at the rate at which this queue has been served. */
+  isTooLongFor(caller: Caller, situation: Situation): boolean {
+    if (caller.isPublisher === true || !this.#isStanding(situation)) return false;
+    const ms_per_job = (situation.now_ms - this.since_ms) / (this.#served + 1);
+    return (this.size - 1) * ms_per_job > wantedWaitOf(caller);
   }
 
-  /** Such a queue only shrinks, so an overload sheds nothing of it. */
-  isEndOfBurst(now_ms: number): boolean {
-    return now_ms - this.#long_ms >= BURST.quiet_ms;
+  add(entry: Entry): void {
+    entry.inClient = this.#entries.push(entry);
+    this.#long_ms = this.size >= BURST.jobs ? entry.queued_ms : Infinity;
   }
 
-  /** Whether the job would wait too long, at the rate at which this queue has been served. */
-  isTooLongFor(job: Job, situation: Situation): boolean {
-    if (!this.#isStanding(situation)) return false;
-    const ms_per_job = (situation.now_ms - this.since_ms) / (this.#started + 1);
-    return (this.size - 1) * ms_per_job > wantedWaitOf(job);
+  remove(entry: Entry, why: 'served' | 'shed'): void {
+    if (entry.inClient !== null) this.#entries.remove(entry.inClient);
+    entry.inClient = null;
+    if (why === 'served') this.#served++;
   }
 
-  add(queued: QueuedJob): void {
-    this.#jobs.push(queued);
-    this.#long_ms = this.size >= BURST.jobs ? queued.queued_ms : Infinity;
-  }
-
-  take(): QueuedJob | undefined {
-    this.#started++;
-    return this.#jobs.shift();
-  }
-
-  shedOldest(situation: Situation, shed: Shed): void {
-    for (let queued = this.#jobs.first; queued !== undefined; queued = this.#jobs.first) {
-      const error = this.#reasonToShed(queued, situation);
-      if (error === null) return;
-      this.#jobs.shift();
-      shed(queued, error);
-    }
-  }
-
-  #reasonToShed({ job, queued_ms }: QueuedJob, situation: Situation): QuorateError | null {
+  reasonToShed({ job, caller, queued_ms }: Entry, situation: Situation): QuorateError | null {
+    if (job === null || caller.isPublisher === true) return null;
     const waited_ms = situation.now_ms - queued_ms;
     const default_ms = situation.isStuck === true ? limits.request_timeout_ms : Infinity;
-    if (waited_ms >= (job.timeout_ms ?? default_ms)) return EXPIRED;
-    return this.#isStanding(situation) && waited_ms > TOLERANCE * wantedWaitOf(job) ? OVERLOADED : null;
+    if (waited_ms >= (caller.timeout_ms ?? default_ms)) return EXPIRED;
+    return this.#isStanding(situation) && waited_ms > TOLERANCE * wantedWaitOf(caller) ? OVERLOADED : null;
   }
 
+  /** A queue whose burst has ended only shrinks, so an overload sheds nothing of it. */
   #isStanding({ now_ms, isOverloaded }: Situation): boolean {
-    return isOverloaded && now_ms - this.since_ms >= STANDING_MS && !this.isEndOfBurst(now_ms);
+    return isOverloaded && now_ms - this.since_ms >= STANDING_MS && now_ms - this.#long_ms < BURST.quiet_ms;
   }
 }

@@ -4,9 +4,7 @@
  * A long queue alone proves nothing. After a burst it shrinks, and callers that each wait for their response keep it at
  * one length. Both get every request served. But callers that give up and ask again make it grow without end, or, if
  * they have named their timeouts, make requests expire in it. A second in which either happens is a *bad* one.
- *
- * Callers that name no timeout may also give up at just the rate at which the queue is served. It then keeps its length
- * too, though nobody gets a response in time. So a second is also bad if it ends with a wait that few callers accept.
+ * An overload begins after several, once jobs are lost or their wait nears their callers' timeouts.
  */
 import type { Backlog } from './lane-queue.js';
 
@@ -16,12 +14,10 @@ const BUFFER_MS = 250;
 const GROWTH_SHARE = 0.2;
 /** Losing a smaller share of the jobs is no sign of overload: a few callers may just have short timeouts. */
 const LOST_SHARE = 0.1;
-/** A queue has shrunk if it has lost this share of a second's work. */
-const SHRINK_SHARE = 0.1;
-/** Few NATS clients wait much longer unless they are told to. */
-const USUAL_TIMEOUT_MS = 2_500;
 /** A burst may take a few seconds to arrive. */
 const BAD_SECONDS_MAX = 5;
+/** Callers with one timeout come back in waves. The first second of a further wave counts for several. */
+const WAVES = { seconds: 2, gap_ms_max: 12_000 };
 /** A client that has nearly the whole queue delays only itself, so its seconds count for less. */
 const ONE_CLIENT = { share: 0.9, weight: 0.5 };
 /** Rejected callers take some seconds to come back, so an overload is over only this long after its last bad second. */
@@ -39,8 +35,9 @@ interface Sample extends Backlog {
 
 export class OverloadDetector {
   #peak = 0;
-  #waiting = 0;
   #badSeconds = 0;
+  /** When the last bad second ended. */
+  #bad_ms = -Infinity;
   #busy_ms = -Infinity;
   #overloaded_until_ms = -Infinity;
 
@@ -52,9 +49,7 @@ export class OverloadDetector {
     return now_ms < this.#busy_ms + BUSY_MEMORY_MS;
   }
 
-  add({ waiting, delay_ms, untimed_delay_ms, busiest, started, lost }: Sample, now_ms: number): void {
-    const hasShrunk = waiting < this.#waiting - SHRINK_SHARE * started;
-    this.#waiting = waiting;
+  add({ waiting, delay_ms, isLate, busiest, started, lost }: Sample, now_ms: number): void {
     // A queue that stands still waits for a disk or a leader.
     if (started === 0) return;
     const isLosing = lost >= LOST_SHARE * started;
@@ -62,16 +57,23 @@ export class OverloadDetector {
     this.#busy_ms = now_ms;
     const hasGrown = waiting > this.#peak + GROWTH_SHARE * started;
     if (hasGrown) this.#peak = waiting;
-    const isTooLate = untimed_delay_ms >= USUAL_TIMEOUT_MS && !hasShrunk;
-    if (!hasGrown && !isLosing && !isTooLate) return;
+    if (!hasGrown && !isLosing) return;
     const isOneClient = !isLosing && (busiest?.jobs ?? 0) >= ONE_CLIENT.share * waiting;
-    this.#badSeconds += isOneClient ? ONE_CLIENT.weight : 1;
-    if (this.#badSeconds >= BAD_SECONDS_MAX || this.isOverloaded(now_ms)) this.#overloaded_until_ms = now_ms + CALM_MS;
+    this.#countBadSecond(now_ms, isOneClient ? ONE_CLIENT.weight : 1);
+    const begins = this.#badSeconds >= BAD_SECONDS_MAX && (isLate || isLosing);
+    if (begins || this.isOverloaded(now_ms)) this.#overloaded_until_ms = now_ms + CALM_MS;
   }
 
   /** The queue has been worked off. */
   forgetBacklog(): void {
     this.#peak = 0;
-    this.#badSeconds = 0;
+    this.#bad_ms = -Infinity;
+  }
+
+  #countBadSecond(now_ms: number, weight: number): void {
+    const gap_ms = now_ms - this.#bad_ms;
+    this.#bad_ms = now_ms;
+    if (gap_ms > WAVES.gap_ms_max) this.#badSeconds = weight;
+    else this.#badSeconds += weight * Math.min(WAVES.seconds, Math.round(gap_ms / 1_000));
   }
 }

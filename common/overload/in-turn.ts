@@ -6,7 +6,7 @@ import type { RequestQueue } from './request-queue.js';
 export function inTurn<Result>(
   queue: RequestQueue,
   lane: Lane,
-  job: Pick<Job, 'client' | 'timeout_ms' | 'bytes'>,
+  job: Omit<Job, 'run' | 'reject'>,
   start: (waited_ms: number) => Promise<Result>,
 ): Promise<Result> {
   if (queue.mayStart(lane)) return start(0);

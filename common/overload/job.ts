@@ -1,35 +1,44 @@
 /** What waits in a request queue, and the errors with which it is shed. */
 import { errorOf, overloadError, type QuorateError } from '../api/errors.js';
-import type { Origin } from '../api/origin.js';
+import type { Origin, Sender } from '../api/origin.js';
 
-/** A kind of job. Each lane has one queue for each client. */
+/** Urgent jobs go before the others. */
+export type LaneKind = 'urgent' | 'write' | 'read';
+
+/** The jobs of one step of requests. */
 export interface Lane {
-  /** Its jobs go before those of other lanes. */
-  readonly isUrgent?: boolean;
+  readonly kind: LaneKind;
   /** While this is false, none of its jobs starts. Call the queue's `resume` when that may have changed. */
   hasCapacity?(): boolean;
 }
 
-/** The next step of one request. Exactly one of `run` and `reject` is called. */
-export interface Job {
+export const URGENT: Lane = { kind: 'urgent' };
+
+/** Whose request a job is. */
+export interface Caller {
   readonly client: Origin;
+  /** Only for a write that came over NATS. */
+  readonly sender?: Sender | undefined;
   /** How much longer the caller waits for its response. Undefined if it has not said so. */
   readonly timeout_ms: number | undefined;
+  /** It gets no response, so it could not learn that its job was shed. Only a full queue rejects such a job. */
+  readonly isPublisher?: boolean | undefined;
+}
+
+/** The next step of one request. Exactly one of `run` and `reject` is called. */
+export interface Job extends Caller {
   readonly bytes: number;
   run(waited_ms: number): void;
   /** Nothing of the step was done. */
   readonly reject: (error: QuorateError) => void;
-  /** `reject` does not keep the request in memory, so calling it later costs nothing. */
-  readonly isRejectLight?: boolean;
-  /** It goes before the jobs of other clients in its lane, unless its own client has earlier ones. */
-  readonly goesFirst?: boolean;
-  /** While it waits, `hasBarrier` is true for its client. */
-  readonly isBarrier?: boolean;
 }
 
-export interface QueuedJob {
-  readonly job: Job;
-  readonly queued_ms: number;
+/** A position in a lane, kept for a job that may come. Meanwhile, the later jobs of its client wait. */
+export interface Place {
+  /** False if the place is no longer open. */
+  fill(job: Job): boolean;
+  /** Does nothing if the place is no longer open. */
+  leave(): void;
 }
 
 export const OVERLOADED = overloadError();

@@ -1,18 +1,31 @@
-/** The jobs of one lane. Its clients take turns, so one that floods delays the others by only one job each time. */
-import { type Origin, originOf } from '../api/origin.js';
-import { Fifo } from '../base/fifo.js';
+/**
+ * The jobs of one lane, and the order in which they start.
+ *
+ * [safety] The rule of order is `#mayStart`: no write starts before an earlier one that may be of the same connection.
+ *
+ * Within that rule, the lane alternates between its oldest job and the job of the client whose turn it is. So a job
+ * waits at most twice as long as in a single line, which suits a program that sends many at once. It also waits at most
+ * twice as long as with turns alone, which suits a modest client beside a flood.
+ */
+import type { QuorateError } from '../api/errors.js';
+import { ANY_SENDER, type Origin } from '../api/origin.js';
+import { Chain } from '../base/chain.js';
 import { limits } from '../limits.js';
-import { ClientQueue, type Shed, type Situation } from './client-queue.js';
-import type { QueuedJob } from './job.js';
+import { ClientQueue, type Entry, type Situation } from './client-queue.js';
+import type { Caller, Job } from './job.js';
 
-/** The client of a message without a reply subject. It may be any, so no later job passes such a job. */
-const UNKNOWN = originOf('');
+type Shed = (job: Job, queued_ms: number, error: QuorateError) => void;
+
+/** The writes of one connection share a queue, whatever names they give. */
+const queueNameOf = ({ sender, client }: Caller): string => sender ?? (client || '|');
 
 export class LaneQueue {
-  readonly #byClient = new Map<Origin, ClientQueue>();
-  readonly #turns = new Fifo<ClientQueue>();
-  /** The clients whose first job `goesFirst`. */
-  readonly #firstTurns = new Fifo<ClientQueue>();
+  readonly #byAge = new Chain<Entry>();
+  readonly #byClient = new Map<string, ClientQueue>();
+  readonly #turns = new Chain<ClientQueue>();
+  #arrivals = 0;
+  #prefersOldest = false;
+  #isBlocked = false;
   #moved_ms: number;
 
   constructor(
@@ -22,66 +35,112 @@ export class LaneQueue {
     this.#moved_ms = now_ms;
   }
 
-  get isEmpty(): boolean {
-    return this.#byClient.size === 0;
+  /** Undefined if the lane is empty. */
+  get oldest(): Entry | undefined {
+    return this.#byAge.first;
   }
 
-  mayHaveJobsOf(client: Origin): boolean {
-    return this.#byClient.has(client) || this.#byClient.has(UNKNOWN);
+  /** All of its jobs wait behind open places. */
+  get isBlocked(): boolean {
+    return this.#isBlocked;
   }
 
-  of(client: Origin): ClientQueue | undefined {
-    return this.#byClient.get(client);
+  of(caller: Caller): ClientQueue | undefined {
+    return this.#byClient.get(queueNameOf(caller));
   }
 
   clients(): Iterable<ClientQueue> {
     return this.#byClient.values();
   }
 
-  add(queued: QueuedJob): void {
-    const { client, goesFirst = false } = queued.job;
-    let queue = this.#byClient.get(client);
-    if (queue === undefined) {
-      queue = new ClientQueue(client, queued.queued_ms);
-      this.#byClient.set(client, queue);
-      (goesFirst ? this.#firstTurns : this.#turns).push(queue);
-    }
-    queue.add(queued);
+  /** Without a job, the entry is an open place. */
+  add(caller: Caller, job: Job | null, queued_ms: number): Entry {
+    const queue = this.of(caller) ?? this.#addClient(queueNameOf(caller), queued_ms);
+    const entry: Entry = { caller, job, queued_ms, number: this.#arrivals++, queue, inClient: null, inLane: null };
+    queue.add(entry);
+    entry.inLane = this.#byAge.push(entry);
+    if (job !== null) this.#isBlocked = false;
+    return entry;
   }
 
-  /** The next job of the client whose turn it is. Undefined if all of that client's jobs are shed. */
-  take(situation: Situation): QueuedJob | undefined {
+  fill(place: Entry, job: Job): void {
+    place.job = job;
+    this.#isBlocked = false;
+  }
+
+  remove(entry: Entry, why: 'served' | 'shed'): void {
+    const { queue } = entry;
+    if (entry.inLane !== null) this.#byAge.remove(entry.inLane);
+    entry.inLane = null;
+    queue.remove(entry, why);
+    this.#isBlocked = false;
+    if (queue.size > 0 || queue.turn === null) return;
+    this.#turns.remove(queue.turn);
+    this.#byClient.delete(queue.name);
+  }
+
+  /** Takes out the entry whose job starts next. Undefined if the lane is blocked, or if it has shed jobs instead. */
+  take(situation: Situation): Entry | undefined {
+    const entry = this.#choose();
+    this.#isBlocked = entry === undefined;
+    if (entry === undefined) return undefined;
     this.#moved_ms = situation.now_ms;
-    const turns = this.#firstTurns.size > 0 ? this.#firstTurns : this.#turns;
-    const queue = turns.first;
-    if (queue === undefined) return undefined;
-    queue.shedOldest(situation, this.shed);
-    const unknown = this.#byClient.get(UNKNOWN);
-    if (unknown !== undefined && unknown !== queue && unknown.hasJobBefore(queue)) {
-      unknown.shedOldest(situation, this.shed);
-      return unknown.take();
-    }
-    turns.shift();
-    const queued = queue.take();
-    this.#keepUnlessEmpty(queue, this.#turns);
-    return queued;
+    this.#shedFrom(entry.queue, situation);
+    const next = entry.queue.oldest;
+    if (next === undefined || !this.#mayStart(next)) return undefined;
+    this.remove(next, 'served');
+    return next;
   }
 
   /** Sheds without waiting for the clients' turns, which do not come while the lane has no capacity. */
   shedOldest(situation: Situation): void {
     const inLane = { ...situation, isStuck: situation.now_ms - this.#moved_ms >= limits.request_timeout_ms };
-    for (const turns of [this.#firstTurns, this.#turns]) {
-      for (let left = turns.size; left > 0; left--) {
-        const queue = turns.shift() as ClientQueue;
-        queue.shedOldest(inLane, this.shed);
-        this.#keepUnlessEmpty(queue, turns);
-      }
-    }
+    for (const queue of this.#byClient.values()) this.#shedFrom(queue, inLane);
   }
 
-  #keepUnlessEmpty(queue: ClientQueue, turns: Fifo<ClientQueue>): void {
-    if (queue.size > 0) turns.push(queue);
-    else this.#byClient.delete(queue.client);
+  #choose(): Entry | undefined {
+    this.#prefersOldest = !this.#prefersOldest;
+    const { oldest } = this;
+    const readyOldest = oldest?.job ? oldest : undefined;
+    if (this.#prefersOldest && readyOldest !== undefined) return readyOldest;
+    for (let left = this.#turns.size; left > 0; left--) {
+      const entry = this.#nextTurn();
+      if (this.#mayStart(entry)) return entry;
+      if (readyOldest !== undefined) return readyOldest;
+    }
+    return undefined;
+  }
+
+  /** `entry` is the oldest of its client. */
+  #mayStart(entry: Entry): boolean {
+    const { sender } = entry.caller;
+    if (entry.job === null) return false;
+    if (sender === undefined) return true;
+    if (sender === ANY_SENDER) return entry === this.oldest;
+    return entry.number < (this.#byClient.get(ANY_SENDER)?.oldest?.number ?? Infinity);
+  }
+
+  #nextTurn(): Entry {
+    const queue = this.#turns.first as ClientQueue;
+    if (queue.turn !== null) this.#turns.remove(queue.turn);
+    queue.turn = this.#turns.push(queue);
+    return queue.oldest as Entry;
+  }
+
+  #addClient(name: string, now_ms: number): ClientQueue {
+    const queue = new ClientQueue(name, now_ms);
+    queue.turn = this.#turns.push(queue);
+    this.#byClient.set(name, queue);
+    return queue;
+  }
+
+  #shedFrom(queue: ClientQueue, situation: Situation): void {
+    for (let entry = queue.oldest; entry?.job; entry = queue.oldest) {
+      const error = queue.reasonToShed(entry, situation);
+      if (error === null) return;
+      this.remove(entry, 'shed');
+      this.shed(entry.job, entry.queued_ms, error);
+    }
   }
 }
 
@@ -90,30 +149,32 @@ export interface Backlog {
   readonly waiting: number;
   /** The wait of the oldest job. */
   readonly delay_ms: number;
-  /** The same, among the jobs whose callers have named no timeout. A burst that is being worked off does not count. */
-  readonly untimed_delay_ms: number;
+  /** The oldest job of a lane has waited for half as long as its caller does. */
+  readonly isLate: boolean;
   /** The clients that have jobs waiting, and the one that has the most. */
   readonly clients: number;
   readonly busiest: { readonly client: Origin; readonly jobs: number } | null;
 }
 
-export const NO_BACKLOG: Backlog = { waiting: 0, delay_ms: 0, untimed_delay_ms: 0, clients: 0, busiest: null };
+export const NO_BACKLOG: Backlog = { waiting: 0, delay_ms: 0, isLate: false, clients: 0, busiest: null };
+
+/** Few NATS clients wait longer unless they are told to. */
+const USUAL_TIMEOUT_MS = 5_000;
 
 export function backlogOf(lanes: Iterable<LaneQueue>, now_ms: number): Backlog {
   const jobsByClient = new Map<Origin, number>();
-  let { waiting, delay_ms, untimed_delay_ms, busiest } = NO_BACKLOG;
+  let { waiting, delay_ms, isLate, busiest } = NO_BACKLOG;
   for (const lane of lanes) {
-    for (const queue of lane.clients()) {
-      const { client, size, oldest } = queue;
+    const waited_ms = now_ms - (lane.oldest?.queued_ms ?? now_ms);
+    delay_ms = Math.max(delay_ms, waited_ms);
+    isLate ||= waited_ms >= (lane.oldest?.caller.timeout_ms ?? USUAL_TIMEOUT_MS) / 2;
+    for (const { size, oldest } of lane.clients()) {
+      const client = oldest?.caller.client ?? '';
       const sum = (jobsByClient.get(client) ?? 0) + size;
       jobsByClient.set(client, sum);
       if (sum > (busiest?.jobs ?? 0)) busiest = { client, jobs: sum };
       waiting += size;
-      const waited_ms = now_ms - (oldest?.queued_ms ?? now_ms);
-      delay_ms = Math.max(delay_ms, waited_ms);
-      const isUntimed = oldest?.job.timeout_ms === undefined && !queue.isEndOfBurst(now_ms);
-      if (isUntimed) untimed_delay_ms = Math.max(untimed_delay_ms, waited_ms);
     }
   }
-  return { waiting, delay_ms, untimed_delay_ms, clients: jobsByClient.size, busiest };
+  return { waiting, delay_ms, isLate, clients: jobsByClient.size, busiest };
 }

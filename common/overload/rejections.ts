@@ -1,7 +1,7 @@
 /** Delays the errors of shed jobs. A caller that is rejected at once comes back at once, and multiplies the load. */
 import type { QuorateError } from '../api/errors.js';
 import { Fifo } from '../base/fifo.js';
-import type { Job, QueuedJob } from './job.js';
+import type { Job } from './job.js';
 
 /** The time from a job's arrival to its error. It varies, or the callers would come back in waves. */
 const DELAY_MS = { least: 2_000, most: 4_000 };
@@ -15,6 +15,9 @@ const PER_STEP = 4;
 const OVERHEAD_BYTES = 512;
 /** Beyond this, errors are not delayed. */
 const BYTES_MAX = 64 * 1024 * 1024;
+
+/** `bytes`: what `reject` keeps in memory. */
+export type Rejected = Pick<Job, 'timeout_ms' | 'bytes' | 'reject'>;
 
 interface Rejection {
   readonly reject: Job['reject'];
@@ -35,11 +38,11 @@ export class Rejections {
     return this.#delayed.length + this.#due.size;
   }
 
-  add({ job, queued_ms }: QueuedJob, error: QuorateError): void {
+  add(job: Rejected, queued_ms: number, error: QuorateError): void {
     this.#spread = (this.#spread + SPREAD_STEP) % 1;
     const share_ms = between(SHARE_OF_TIMEOUT, this.#spread) * (job.timeout_ms ?? Infinity);
     const due_ms = Math.floor(queued_ms + Math.min(between(DELAY_MS, this.#spread), share_ms));
-    const bytes = OVERHEAD_BYTES + (job.isRejectLight === true ? 0 : job.bytes);
+    const bytes = OVERHEAD_BYTES + job.bytes;
     const rejection = { reject: job.reject, error, due_ms, bytes };
     if (this.#delayed_bytes + bytes > BYTES_MAX) return this.#due.push(rejection);
     this.#delayed.push(rejection);

@@ -1,12 +1,12 @@
 /**
- * The one place where clients' requests wait while a process has more of them than it can serve.
+ * Where clients' requests wait while a process has more of them than it can serve.
  *
- * A request takes up to three steps that cost much: its message is decoded, its write is proposed or forwarded, and its
- * read is run and encoded. Before each, its owner asks `mayStart`. If the answer is no, it adds the step as a job.
+ * Some steps of a request cost much: decoding a read, running and encoding it, and proposing or forwarding a write.
+ * Before each, its owner asks `mayStart`. If the answer is no, it adds the step as a job to that step's lane.
  *
  * - Clients' work gets a *slice* of each turn of the event loop. The slice is measured in time, so it fits cheap and
  *   expensive requests alike, and Raft's messages and ticks never wait long (slices.ts).
- * - Urgent lanes go first. The other lanes take turns, and so do the clients within a lane (lane-queue.ts).
+ * - Urgent lanes go first, and the other lanes take turns. lane-queue.ts has the order within a lane.
  * - A job is shed only if its caller's timeout has passed, or under overload (client-queue.ts, detector.ts).
  *   Its error is sent after a delay (rejections.ts).
  */
@@ -14,11 +14,11 @@ import type { QuorateError } from '../api/errors.js';
 import type { Origin } from '../api/origin.js';
 import type { Clock } from '../base/clock.js';
 import { limits } from '../limits.js';
-import type { Shed, Situation } from './client-queue.js';
+import type { Entry, Situation } from './client-queue.js';
 import { type Backlog, backlogOf, LaneQueue, NO_BACKLOG } from './lane-queue.js';
 import { OverloadDetector } from './detector.js';
-import { type Job, type Lane, OVERLOADED, QUEUE_FULL, type QueuedJob } from './job.js';
-import { Rejections } from './rejections.js';
+import { type Caller, type Job, type Lane, type LaneKind, OVERLOADED, type Place, QUEUE_FULL } from './job.js';
+import { type Rejected, Rejections } from './rejections.js';
 import { BacklogSlices, Slice } from './slices.js';
 
 const SWEEP_MS = 100;
@@ -38,11 +38,11 @@ export interface QueueStatus extends Backlog {
   readonly shed: number;
 }
 
+const isOpen = ({ job, inLane }: Entry): boolean => job === null && inLane !== null;
+
 export class RequestQueue {
   /** Only the lanes that have jobs, in the order of their turns. */
   readonly #lanes = new Map<Lane, LaneQueue>();
-  /** How many each client has waiting. */
-  readonly #barriers = new Map<Origin, number>();
   readonly #rejections = new Rejections();
   readonly #detector = new OverloadDetector();
   /** For reading messages, for the steps that are taken at once, and for those that wait. */
@@ -94,33 +94,73 @@ export class RequestQueue {
     return hasTime;
   }
 
-  /** Whether a step may be taken at once. */
+  /** Whether a step may be taken at once. Name the `client` for a step that may follow another of the same request. */
   mayStart(lane: Lane, client?: Origin): boolean {
     if (lane.hasCapacity?.() === false) return false;
     const queues = this.#lanes.get(lane);
     if (client === undefined || client !== this.#hasTurn) return queues === undefined && this.#slice.hasTime();
     // The next step of a job that has just had its turn does not wait for another.
     this.#hasTurn = undefined;
-    return queues?.mayHaveJobsOf(client) !== true;
+    return queues?.of({ client, timeout_ms: undefined }) === undefined;
   }
 
-  /** Whether this client has a write waiting that nothing may pass (write-order.ts). */
-  hasBarrier(client: Origin): boolean {
-    return this.#barriers.has(client);
+  get isOverloaded(): boolean {
+    return this.#second !== null && this.#situation().isOverloaded;
+  }
+
+  /** When the oldest job or place of the lane was added. Infinity if it has none. */
+  oldestIn(lane: Lane): number {
+    return this.#lanes.get(lane)?.oldest?.queued_ms ?? Infinity;
+  }
+
+  /** Whether a lane of this kind would reject the caller's next job. Its request then need not be decoded. */
+  turnsAway(kind: LaneKind, caller: Caller): boolean {
+    const situation = this.#situation();
+    for (const [lane, queues] of this.#lanes) {
+      if (lane.kind === kind && queues.of(caller)?.isTooLongFor(caller, situation)) return true;
+    }
+    return false;
+  }
+
+  /** Sheds a request that `turnsAway` has told of. */
+  turnAway(request: Rejected): void {
+    this.#reject(request, this.clock.now_ms(), OVERLOADED);
   }
 
   add(lane: Lane, job: Job): void {
     const situation = this.#situation();
-    const queued = { job, queued_ms: situation.now_ms };
-    if (this.#second === null) this.#beginSecond(queued.queued_ms, true);
-    const queues = this.#lanes.get(lane) ?? new LaneQueue(this.#shedQueued, situation.now_ms);
-    const own = queues.of(job.client);
-    if (own?.isTooLongFor(job, situation)) return this.#reject(queued, OVERLOADED);
-    if (!this.#hasSpace(job, own !== undefined)) return this.#reject(queued, QUEUE_FULL);
-    queues.add(queued);
-    this.#lanes.set(lane, queues);
-    this.#count(job, 1);
+    const { now_ms } = situation;
+    const own = this.#lanes.get(lane)?.of(job);
+    if (own?.isTooLongFor(job, situation)) return this.#reject(job, now_ms, OVERLOADED);
+    if (!this.#hasSpace(job.bytes, own !== undefined)) return this.#reject(job, now_ms, QUEUE_FULL);
+    this.#queuesOf(lane, now_ms).add(job, job, now_ms);
+    this.#count(1, job.bytes);
     this.#slices.wake();
+  }
+
+  /** Keeps the caller's position in the lane, until it is filled or left. Null if the queue is full. */
+  reserve(lane: Lane, caller: Caller): Place | null {
+    if (!this.#hasSpace(0, false)) return null;
+    const now_ms = this.clock.now_ms();
+    const queues = this.#queuesOf(lane, now_ms);
+    const entry = queues.add(caller, null, now_ms);
+    this.#count(1, 0);
+    return {
+      fill: (job) => {
+        if (!isOpen(entry)) return false;
+        queues.fill(entry, job);
+        this.#count(0, job.bytes);
+        this.#slices.wake();
+        return true;
+      },
+      leave: () => {
+        if (!isOpen(entry)) return;
+        queues.remove(entry, 'served');
+        this.#count(-1, 0);
+        if (queues.oldest === undefined) this.#lanes.delete(lane);
+        else this.#slices.wake();
+      },
+    };
   }
 
   /** A lane may have capacity again. */
@@ -129,10 +169,22 @@ export class RequestQueue {
   }
 
   /** Half of the space is only for clients that have nothing waiting, so that a flood cannot keep them out. */
-  #hasSpace({ bytes }: Job, hasOthers: boolean): boolean {
+  #hasSpace(bytes: number, hasOthers: boolean): boolean {
     const usedOfBytes = bytes <= SMALL_BYTES ? 0 : (this.#bytes + bytes) / limits.queued_bytes_max;
     const used = Math.max(this.#size / this.#jobs_max, usedOfBytes);
     return used < (hasOthers ? 1 : 2);
+  }
+
+  #queuesOf(lane: Lane, now_ms: number): LaneQueue {
+    if (this.#second === null) this.#beginSecond(now_ms, true);
+    const queues = this.#lanes.get(lane) ?? new LaneQueue(this.#shedQueued, now_ms);
+    this.#lanes.set(lane, queues);
+    return queues;
+  }
+
+  #count(entries: number, bytes: number): void {
+    this.#size += entries;
+    this.#bytes += bytes;
   }
 
   /* ---- running --------------------------------------------------------------------------------------------------- */
@@ -147,8 +199,8 @@ export class RequestQueue {
   }
 
   #nextLane(isUrgent: boolean): Lane | undefined {
-    for (const lane of this.#lanes.keys()) {
-      if ((lane.isUrgent === true) === isUrgent && lane.hasCapacity?.() !== false) return lane;
+    for (const [lane, { isBlocked }] of this.#lanes) {
+      if ((lane.kind === 'urgent') === isUrgent && !isBlocked && lane.hasCapacity?.() !== false) return lane;
     }
     return undefined;
   }
@@ -156,24 +208,16 @@ export class RequestQueue {
   #runNext(lane: Lane): void {
     const queues = this.#lanes.get(lane) as LaneQueue;
     const situation = this.#situation();
-    const queued = queues.take(situation);
+    const entry = queues.take(situation);
     this.#lanes.delete(lane);
-    if (!queues.isEmpty) this.#lanes.set(lane, queues);
-    if (queued === undefined) return;
-    this.#count(queued.job, -1);
+    if (queues.oldest !== undefined) this.#lanes.set(lane, queues);
+    if (!entry?.job) return;
+    const { job, queued_ms } = entry;
+    this.#count(-1, -job.bytes);
     if (this.#second !== null) this.#second.started++;
-    this.#hasTurn = queued.job.client;
-    queued.job.run(situation.now_ms - queued.queued_ms);
+    this.#hasTurn = job.client;
+    job.run(situation.now_ms - queued_ms);
     this.#hasTurn = undefined;
-  }
-
-  #count({ client, bytes, isBarrier }: Job, change: 1 | -1): void {
-    this.#size += change;
-    this.#bytes += change * bytes;
-    if (isBarrier !== true) return;
-    const barriers = (this.#barriers.get(client) ?? 0) + change;
-    if (barriers > 0) this.#barriers.set(client, barriers);
-    else this.#barriers.delete(client);
   }
 
   /* ---- shedding -------------------------------------------------------------------------------------------------- */
@@ -183,15 +227,16 @@ export class RequestQueue {
     return { now_ms, isOverloaded: this.#detector.isOverloaded(now_ms) };
   }
 
-  readonly #shedQueued: Shed = (queued, error) => {
-    this.#count(queued.job, -1);
-    this.#reject(queued, error);
+  readonly #shedQueued = (job: Job, queued_ms: number, error: QuorateError): void => {
+    this.#count(-1, -job.bytes);
+    this.#reject(job, queued_ms, error);
   };
 
-  #reject(queued: QueuedJob, error: QuorateError): void {
+  #reject(request: Rejected, arrived_ms: number, error: QuorateError): void {
+    if (this.#second === null) this.#beginSecond(arrived_ms, true);
     this.#shed++;
     if (this.#second !== null) this.#second.lost++;
-    this.#rejections.add(queued, error);
+    this.#rejections.add(request, arrived_ms, error);
   }
 
   #beginSecond(now_ms: number, isFirst: boolean): void {
@@ -205,7 +250,7 @@ export class RequestQueue {
     const { now_ms } = situation;
     for (const [lane, queues] of this.#lanes) {
       queues.shedOldest(situation);
-      if (queues.isEmpty) this.#lanes.delete(lane);
+      if (queues.oldest === undefined) this.#lanes.delete(lane);
     }
     this.#rejections.advanceTo(now_ms);
     if (this.#second !== null && now_ms - this.#second.began_ms >= SAMPLE_MS) {

@@ -50,6 +50,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   ],
   txn_depth_max: ['the nesting of transactions', 'InvalidArgument'],
   apply_lag_entries_max: ['entries appended and not yet applied', BUSY],
+  entries_per_apply_max: TUNING,
   request_timeout_ms: ['the default timeout of a request', '`etcdserver: request timed out`'],
   client_slice_ms: TUNING,
   client_reading_ms: TUNING,
@@ -58,7 +59,10 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   writes_in_flight_min: TUNING,
   writes_forwarded_min: TUNING,
   writes_in_flight_max: TUNING,
+  write_bytes_in_flight_min: TUNING,
   write_bytes_in_flight_max: TUNING,
+  scans_running_max: TUNING,
+  work_off_max_ms: ['how long a leader works off queued writes before it hands over', '`etcdserver: not leader`'],
   queued_requests_max: [
     'requests in the request queue, or fewer in a small heap. The limit is doubled for a client with none waiting',
     BUSY,
@@ -69,7 +73,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   ],
   requests_waiting_max: ['unanswered requests that have left the request queue', BUSY],
   requests_waiting_bytes_max: [
-    'the size of the messages with unanswered requests',
+    'the size of the messages with unanswered requests. Those of up to 256 bytes are exempt',
     '`etcdserver: too many requests`, for the whole message',
   ],
   batch_requests_max: ['requests in one message', 'InvalidArgument; the TypeScript client sends several messages'],

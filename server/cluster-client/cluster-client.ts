@@ -23,6 +23,7 @@ import {
   createWatchApi,
 } from '../../client/internal.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
+import { realClock } from '../process/clock.js';
 import { certifiedCallers, outlivingToken } from './certified-callers.js';
 import { Forwarding } from './forwarding.js';
 import { contend } from './lock-by-lease.js';
@@ -30,6 +31,9 @@ import { ownCalls } from './own-calls.js';
 import { ownWatches } from './own-watches.js';
 import { permissionsOf } from './permissions.js';
 import { WatchAdapter, type WatchObserver } from './watch-adapter.js';
+
+/** The client's clock, which also tells the window of forwarded writes when the process is idle. */
+const forwardingClock = { ...realClock, ...clientClock };
 
 export interface ClusterClient extends ClusterPort {
   /** The request queue of a gateway or a replica. A node has its own. */
@@ -49,7 +53,7 @@ export async function openClusterClient(
   link: ClientLink,
   clusterName: string,
   own: { readonly name: string; readonly node: OwnNode } | null,
-  clock: Clock = clientClock,
+  clock: Clock = forwardingClock,
 ): Promise<ClusterClient> {
   const checkPermission = permissionsOf({ link, clock });
   const member = own && ownWatches({ clock, cluster: clusterName }, own.node, own.name, checkPermission);

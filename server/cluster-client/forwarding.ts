@@ -2,6 +2,7 @@
  * Keeps the writes that a member, a gateway or a replica forwards in the request queue while enough are on their way.
  * The connection sends in the order of arrival, so a flood in there would delay everybody's renewals.
  */
+import { senderOf } from '../../common/api/origin.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import { routeOf } from '../../common/operations/registry.js';
@@ -19,20 +20,23 @@ type Send = (timeout_ms: number, onHeld?: () => void) => Promise<Answered>;
 export class Forwarding {
   #writes = 0;
   #bytes = 0;
-  readonly #window = new WriteWindow(limits.writes_forwarded_min);
-  readonly #lane: Lane = { hasCapacity: () => this.#window.admitsMore(this.#writes, this.#bytes) };
+  readonly #window: WriteWindow;
+  readonly #lane: Lane = { kind: 'write', hasCapacity: () => this.#window.admitsMore(this.#writes, this.#bytes) };
 
   /** A node has its queue only once it runs. */
   constructor(
     private readonly clock: Clock,
     private readonly queueOf: () => RequestQueue,
-  ) {}
+  ) {
+    this.#window = new WriteWindow(clock, limits.writes_forwarded_min);
+  }
 
   inTurn(request: Request, options: Pick<RequestOptions, 'origin' | 'timeout_ms'>, send: Send): Promise<Answered> {
     const { origin = '', timeout_ms } = options;
     if (routeOf(request) !== 'propose') return send(timeout_ms);
     const bytes = requestBytes(request);
-    return inTurn(this.queueOf(), this.#lane, { client: origin, timeout_ms, bytes }, async (waited_ms) => {
+    const job = { client: origin, sender: senderOf(origin), timeout_ms, bytes };
+    return inTurn(this.queueOf(), this.#lane, job, async (waited_ms) => {
       // A write that waits for a rate limit at the leader must not keep those of other teams out.
       const release = this.#hold(bytes);
       const sent_ms = this.clock.now_ms();

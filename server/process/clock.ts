@@ -1,9 +1,9 @@
 /** The real clock and random numbers. All other code of a node receives them as arguments. */
 import { randomBytes, randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
-import { type Clock, orTimeout, type Random, withAnyDelay } from '../../common/base/clock.js';
+import { orTimeout, type ProcessClock, type Random, withAnyDelay } from '../../common/base/clock.js';
 
-export const realClock: Clock = {
+export const realClock: ProcessClock = {
   now_ms: () => performance.now(),
   wall_ms: () => Date.now(),
   ...withAnyDelay({
@@ -11,6 +11,7 @@ export const realClock: Clock = {
     clearTimeout: (id) => clearTimeout(id as NodeJS.Timeout),
   }),
   soon: (run) => void setImmediate(run),
+  idle_ms: () => performance.nodeTiming.idleTime,
 };
 
 export const realRandom: Random = {

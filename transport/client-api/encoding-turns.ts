@@ -8,7 +8,7 @@ import type { RequestMessage } from './types.js';
 
 export class EncodingTurns {
   #running = 0;
-  readonly #lane: Lane = { hasCapacity: () => this.#running < limits.large_answers_encoding_max };
+  readonly #lane: Lane = { kind: 'read', hasCapacity: () => this.#running < limits.large_answers_encoding_max };
 
   constructor(private readonly queue: RequestQueue) {}
 

@@ -17,6 +17,7 @@ import {
   originsIn,
   principalIn,
   requestId,
+  senderIn,
   timeoutsAfter,
 } from './headers.js';
 import { Intake, type ReplyTarget } from './intake.js';
@@ -84,7 +85,7 @@ interface HandlerState {
 }
 
 export function createRequestHandler(options: RequestHandlerOptions): RequestHandler {
-  const { clock, handlers, queue = new RequestQueue(clock) } = options;
+  const { clock, queue = new RequestQueue(clock) } = options;
   const open = new OpenRequests(clock);
   const sessions: Sessions = new Map();
   const large = createLargeAnswers(options, sessions, queue);
@@ -106,7 +107,6 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     intake: new Intake({
       queue,
       open,
-      hasCapacity: () => handlers.takesWrites?.() ?? true,
       decode: (message, waited_ms) => decode(state, message, waited_ms),
       reject: (target, error, encoding) => reject(state, target, error, encoding),
     }),
@@ -237,8 +237,11 @@ function receiveOne(state: HandlerState, message: RequestMessage, op: Operation,
     const releasing = releasingUnclaimed(options, state.sessions, message, { request, principal, origin }, result);
     replyOne(releasing ?? message, request.op, result, encoding, state.outbound);
   });
-  const { term } = message;
-  options.handlers.received([{ request, principal, origin, id, timeout_ms, caller_timeout_ms, term, answer }]);
+  const { term, isPublished: isPublisher } = message;
+  const sender = senderIn(message, origin);
+  options.handlers.received([
+    { request, principal, origin, sender, isPublisher, id, timeout_ms, caller_timeout_ms, term, answer },
+  ]);
 }
 
 function inOneMessage({ op, body }: Request<'watch.follow'>, message_bytes: number): Request {
@@ -284,6 +287,8 @@ function receiveBatch(state: HandlerState, message: RequestMessage, waited_ms: n
       request: item.request,
       principal: principals[at] ?? shared,
       origin: originAt(at),
+      sender: senderIn(message, originAt(at)),
+      isPublisher: message.isPublished,
       id: client !== null && isWrite(item.request) ? { client, number, since: item.since } : null,
       batch,
       timeout_ms,

@@ -5,6 +5,9 @@ import { txnSize } from '../../common/api/sizes.js';
 import type { Request } from '../ports/client-api.js';
 import { HeldMessages } from '../wire/held-messages.js';
 
+/** Only their number limits such messages, so that large values cannot keep renewals out. */
+const SMALL_BYTES = 256;
+
 export interface RequestMemory {
   /** Throws if `bytes` more would exceed the bound. The message was not processed, so it is safe to retry. */
   check(bytes: number): void;
@@ -20,7 +23,8 @@ export function createRequestMemory(request_memory_bytes_max?: number): RequestM
   let held = 0;
   return {
     check: (bytes) => {
-      if (held > 0 && held + bytes > limits.requests_waiting_bytes_max) throw errorOf('RequestTooManyRequests');
+      if (held > 0 && bytes > SMALL_BYTES && held + bytes > limits.requests_waiting_bytes_max)
+        throw errorOf('RequestTooManyRequests');
     },
     hold: (bytes, requests) => {
       const size = {

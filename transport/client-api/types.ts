@@ -27,6 +27,8 @@ export interface RequestMessage {
   isNoResponders?(): boolean;
   /** Identifies the client's connection, if the adapter knows it. */
   readonly inbox?: string;
+  /** It has no reply subject. */
+  readonly isPublished?: boolean;
   /** The endpoint's counters for `$SRV.STATS`. */
   readonly tally?: EndpointTally | undefined;
   /** For adapters that subscribe to each session separately. */

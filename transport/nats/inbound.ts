@@ -201,6 +201,7 @@ function toSessionMessage(responder: Responder, message: Msg, root: string): Ses
   return {
     // A client has one inbox per connection, and appends a token per request.
     inbox: (imported && connectionOf(header)) || reply.slice(0, reply.lastIndexOf('.')),
+    isPublished: reply === '',
     mayGetOneResponse: imported || responder.link.wasDeniedLike(reply),
     body: plainBytes(message.data),
     header,

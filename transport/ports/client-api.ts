@@ -9,7 +9,8 @@ import type { ClusterId, Revision, Term } from '../../common/raft-types.js';
 import { isReadOnly } from '../../common/api/transactions.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { LinkMeters, Refused, Self, Waiting } from './peers.js';
-import type { Origin } from '../../common/api/origin.js';
+import type { Origin, Sender } from '../../common/api/origin.js';
+import type { Place } from '../../common/overload/job.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { Tally } from '../../common/api/cost.js';
 
@@ -36,8 +37,12 @@ export interface PendingRequest<Op extends Operation = Operation> {
   readonly timeout_ms: number;
   /** How long the caller says that it waits, which bounds a wait in the request queue. Undefined: it has not said. */
   readonly caller_timeout_ms?: number | undefined;
-  /** The leader makes it as a step of the caller's request. */
-  readonly isStep?: boolean;
+  /** Absent if its order among other writes does not matter. */
+  readonly sender?: Sender | undefined;
+  /** It has no reply subject. */
+  readonly isPublisher?: boolean | undefined;
+  /** Its position among its sender's writes, kept while it finds out whether it has to write. */
+  readonly place?: Place | undefined;
   /** The term of the leader endpoint that received it; null for an endpoint that every member has. */
   readonly term: Term | null;
   /** The client has seen the state at this log index, so it must not be answered from an older state. */
@@ -123,8 +128,6 @@ export interface ClientApiHandlers {
   watching(stream: WatchStream, opening: WatchOpening, principal: Principal): WatchListener;
   /** The requests of one message, in order. */
   received(requests: readonly PendingRequest[]): void;
-  /** False while a write would have to wait in the request queue. */
-  takesWrites?(): boolean;
   link(state: 'silent' | 'heard'): void;
   /** The data that `$SRV.STATS` shows beside the counters. */
   stats(): Record<string, unknown>;

@@ -2,7 +2,8 @@
 import type { KeyValue, OperationResult, TxnResult } from '../../common/api/store-types.js';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { eventsBytes, pairBytes, rangeBytes, txnBytes } from '../../common/api/sizes.js';
-import type { Answer, Request } from './client-api.js';
+import type { ResultSize } from '../../common/overload/read-lanes.js';
+import type { Answer, Request, Result } from './client-api.js';
 import { KEY_COST_BYTES } from '../../common/api/cost.js';
 
 /** The error for a request whose keys and values, without their framing, exceed `bytes_max`. */
@@ -17,9 +18,14 @@ export function requestBytes({ op, body }: Request): number {
 }
 
 /** An estimate of the bytes of keys and values in an answer. */
-export function weightOf(answer: Answer): number {
-  if (!answer.ok || 'truncated' in answer) return 0;
-  const { result } = answer;
+export const weightOf = (answer: Answer): number => ('result' in answer ? weightOfResult(answer.result) : 0);
+
+export const sizeOfResult = (result: Result): ResultSize => ({
+  pairs: rowsOfResult(result),
+  bytes: weightOfResult(result),
+});
+
+function weightOfResult(result: Result): number {
   switch (result.op) {
     case 'kv.range':
       return weightOfAll(result.body.kvs);
@@ -58,9 +64,9 @@ export const ROWS_AT_ONCE = 1_000;
 const BYTES_AT_ONCE = 256 * 1024;
 
 /** The pairs, or other rows, in an answer. Each response of a transaction is one too. */
-export function rowsOf(answer: Answer): number {
-  if (!answer.ok || 'truncated' in answer) return 0;
-  const { result } = answer;
+export const rowsOf = (answer: Answer): number => ('result' in answer ? rowsOfResult(answer.result) : 0);
+
+function rowsOfResult(result: Result): number {
   switch (result.op) {
     case 'kv.range':
       return result.body.kvs.length;

@@ -27,7 +27,7 @@ export class Lateness {
 
   isLate({ index, term }: Entry): boolean {
     if (this.#status?.role === 'leader') return term !== this.#status.term;
-    const hasBacklog = this.ports.log.last - index > limits.apply_lag_entries_max;
+    const hasBacklog = this.ports.log.last - index > limits.entries_per_apply_max;
     return !this.#isCurrent || this.#hasStalled() || hasBacklog;
   }
 

@@ -1,16 +1,17 @@
-/** Takes each request through the rate limits, write-gate.ts and checks.ts, and carries out the decision. */
+/** Takes each request through the rate limits, write-line.ts and checks.ts, and carries out the decision. */
 import { errorOf, type QuorateError, stacklessError } from '../../../common/api/errors.js';
 import { unreachable } from '../../../common/base/invariant.js';
 import { isWrite, validate } from '../../../common/operations/registry.js';
 import type { AdmissionState } from '../../../machines/admission.js';
 import type { Meter } from '../../../machines/limits/meter.js';
 import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';
-import { post, postIfOpen } from '../../shared/messages/dispatch.js';
+import { postIfOpen } from '../../shared/messages/dispatch.js';
+import type { Batch } from '../../shared/messages/requests.js';
 import { quotaUsed } from '../../shared/limits/quota.js';
 import { isCorruptNow } from '../../shared/views/hash-check.js';
 import type { Context } from '../context.js';
 import { type Exits, RateGate } from '../limits/rate-gate.js';
-import { barrierFor, type PendingReads, type PrecedingWrite } from '../reads/pending-reads.js';
+import { barrierFor, type PendingReads } from '../reads/pending-reads.js';
 import type { Responder } from '../responder.js';
 import type { Transfers } from '../transfers.js';
 import type { PendingWrites } from '../writes/pending-writes.js';
@@ -18,12 +19,12 @@ import type { Proposer } from '../writes/proposer.js';
 import type { Checks, Decision } from './checks.js';
 import { holdLeases } from './hold-leases.js';
 import { handleAtLeader } from './leader-handlers.js';
-import type { GatedBatch, WriteGate } from './write-gate.js';
+import type { WriteLine } from './write-line.js';
 import { withHash, type WithPassword } from '../auth/new-passwords.js';
 import type { Permissions } from '../auth/permissions.js';
 
 interface Parts {
-  readonly writeGate: WriteGate;
+  readonly writeLine: WriteLine;
   readonly checks: Checks;
   readonly permissions: Permissions;
   readonly proposer: Proposer;
@@ -33,18 +34,10 @@ interface Parts {
   readonly responder: Responder;
 }
 
-/** The requests of one message. A read sees the earlier writes of its batch, also if either had to wait. */
-interface Batch extends GatedBatch {
-  lastWrite: PrecedingWrite;
-}
-
-const newBatch = (): Batch => ({ lastWrite: null, renewals: null });
-
-const MAY_QUEUE = { mayQueue: true };
+const newBatch = (): Batch => ({ lastWrite: null, hasWaiter: false });
 
 export class Admission {
   readonly #rateGate: RateGate;
-  #isClosed = false;
 
   constructor(
     private readonly context: Pick<Context, 'ports' | 'settings' | 'services' | 'system' | 'status'>,
@@ -60,34 +53,32 @@ export class Admission {
     return writes.size + reads.size + transfers.size;
   }
 
-  /** Admits the requests of one message, in order. */
-  admit(requests: readonly PendingRequest[], batch = newBatch(), { mayQueue } = { mayQueue: false }): void {
-    const { ports, system } = this.context;
-    const { checks, permissions, responder, writeGate } = this.parts;
-    const now_ms = ports.clock.now_ms();
+  /** Admits the requests of one message at once, in order. */
+  admit(requests: readonly PendingRequest[], batch = newBatch()): void {
+    const now_ms = this.context.ports.clock.now_ms();
     const state = this.#state();
+    for (const pending of requests) this.#admitOne(pending, batch, state, now_ms);
+  }
+
+  /** Like `admit`, but a request may have to wait in the request queue, and be rejected there. */
+  admitInOrder(requests: readonly PendingRequest[], batch = newBatch()): void {
+    const now_ms = this.context.ports.clock.now_ms();
+    let state: AdmissionState | undefined;
     for (const given of requests) {
-      if (mayQueue && writeGate.mustQueue(given, batch)) {
-        writeGate.queue(given, batch, (dequeued) => this.#admitDequeued(dequeued, batch));
-        continue;
-      }
-      // A renewal or a revocation keeps its leases from expiring from now on, unless its caller may not make it.
-      const pending = permissions.leaseDenial(given) === null ? holdLeases(system, given) : given;
-      try {
-        this.#carryOut(checks.decide(pending, state), pending, batch, now_ms);
-      } catch (error) {
-        responder.fail(pending, error);
-      }
+      const pending = this.parts.writeLine.pass(given, batch);
+      if (pending === null) continue;
+      state ??= this.#state();
+      this.#admitOne(pending, batch, state, now_ms);
     }
   }
 
-  /** Like `admit`, but a request may have to wait for a rate and in the request queue, and be rejected there. */
+  /** Like `admitInOrder`, but a request may first have to wait for a rate. */
   admitWithinRates(requests: readonly PendingRequest[]): void {
     const batch = newBatch();
-    if (!this.#rateGate.isActive || this.context.status.draining) return this.admit(requests, batch, MAY_QUEUE);
+    if (!this.#rateGate.isActive || this.context.status.draining) return this.admitInOrder(requests, batch);
     const now_ms = this.context.ports.clock.now_ms();
     const exits: Exits = {
-      admit: (passed) => this.admit(passed, batch, MAY_QUEUE),
+      admit: (passed) => this.admitInOrder(passed, batch),
       reject: (pending, meter) => this.#rejectForRate(pending, meter),
     };
     const passed: PendingRequest[] = [];
@@ -113,8 +104,18 @@ export class Admission {
   }
 
   close(): void {
-    this.#isClosed = true;
     this.#rateGate.clear();
+  }
+
+  #admitOne(given: PendingRequest, batch: Batch, state: AdmissionState, now_ms: number): void {
+    const { checks, permissions, responder } = this.parts;
+    // A renewal or a revocation keeps its leases from expiring from now on, unless its caller may not make it.
+    const pending = permissions.leaseDenial(given) === null ? holdLeases(this.context.system, given) : given;
+    try {
+      this.#carryOut(checks.decide(pending, state), pending, batch, now_ms);
+    } catch (error) {
+      responder.fail(pending, error);
+    }
   }
 
   #state(): AdmissionState {
@@ -163,12 +164,6 @@ export class Admission {
       default:
         return unreachable(decision);
     }
-  }
-
-  /** After a repair, the actor that gets the message is not the one that has queued the request. */
-  #admitDequeued(pending: PendingRequest, batch: Batch): void {
-    if (this.#isClosed) return pending.answer({ ok: false, error: errorOf('NoLeader') });
-    post(this.context.system, 'requests', { type: 'dequeued', admit: () => this.admit([pending], batch) });
   }
 
   #admitAgain(pending: PendingRequest): void {

@@ -86,6 +86,8 @@ export class RateGate {
     heldBy.waiting_bytes += bytes;
     this.#addWaiter({ pending, costs, exits, lane: laneOf(pending), heldBy, bytes, since_ms: now_ms }, heldBy);
     pending.batch?.held(pending.request);
+    // One team's limit must not hold up the writes of others.
+    pending.place?.leave();
     return null;
   }
 

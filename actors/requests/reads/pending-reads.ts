@@ -9,18 +9,15 @@ import { indexOf, MEMBER } from '../../../common/api/principal.js';
 import { NUL } from '../../../common/base/bytes.js';
 import { TransientMap } from '../../../common/base/transient-map.js';
 import { declarationOf } from '../../../common/operations/registry.js';
-import type { Job, Lane } from '../../../common/overload/job.js';
+import type { Job } from '../../../common/overload/job.js';
+import { type ReadLane, readLanes } from '../../../common/overload/read-lanes.js';
 import { bootCount, index, type Index, type ReadId } from '../../../common/raft-types.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import { postIfOpen } from '../../shared/messages/dispatch.js';
+import type { PrecedingWrite } from '../../shared/messages/requests.js';
 import type { Context } from '../context.js';
 import { withoutState } from './handlers.js';
 import type { Reader } from './reader.js';
-
-/** The last write before a read in the same message, which the read must see. It has no index until it is appended. */
-export type PrecedingWrite = { readonly index: Index | null } | null;
-
-const DUE_READS: Lane = {};
 
 interface PendingRead {
   readonly pending: PendingRequest;
@@ -37,6 +34,7 @@ export class PendingReads {
   #gathered: PendingRead[] = [];
   readonly #awaitingIndex = new TransientMap<ReadId, readonly PendingRead[]>();
   #awaitingState: PendingRead[] = [];
+  readonly #laneOf: ReturnType<typeof readLanes>;
   #isClosed = false;
 
   constructor(
@@ -47,6 +45,7 @@ export class PendingReads {
     // [safety] Ids from before a restart are not reused, because a response to one may still be in flight.
     this.#nextId = bootCount(context.self.epoch) * 2 ** 32 + 1;
     this.#applied = applied;
+    this.#laneOf = readLanes(context.ports.clock, context.ports.clientApi.queue);
   }
 
   /** The last index that the apply actor has reported. The store may already be further. */
@@ -157,24 +156,27 @@ export class PendingReads {
   /** Every read passes through here. [safety] None is served before its index is applied. */
   #serveOrKeep(read: PendingRead): void {
     const { queue } = this.context.ports.clientApi;
-    if (read.index > this.#applied) this.#awaitingState.push(read);
-    else if (skipsQueue(read.pending) || queue.mayStart(DUE_READS, read.pending.origin)) this.#serve(read);
-    else queue.add(DUE_READS, this.#jobFor(read));
+    const { pending } = read;
+    if (read.index > this.#applied) return void this.#awaitingState.push(read);
+    if (skipsQueue(pending)) return this.#serve(read, null);
+    const lane = this.#laneOf(pending.request);
+    if (queue.mayStart(lane, pending.origin)) this.#serve(read, lane);
+    else queue.add(lane, this.#jobFor(read, lane));
   }
 
-  #serve(read: PendingRead): void {
-    const isServed = this.reader.tryToServe(read.pending);
+  #serve(read: PendingRead, lane: ReadLane | null): void {
+    const isServed = this.reader.tryToServe(read.pending, lane);
     if (!isServed) this.#awaitingState.push(read);
   }
 
-  #jobFor(read: PendingRead): Job {
+  #jobFor(read: PendingRead, lane: ReadLane): Job {
     const { origin = '', timeout_ms, caller_timeout_ms } = read.pending;
     const waited_ms = this.context.ports.clock.now_ms() - (read.deadline_ms - timeout_ms);
     return {
       client: origin,
       timeout_ms: caller_timeout_ms === undefined ? undefined : caller_timeout_ms - waited_ms,
       bytes: 0,
-      run: () => (this.#isClosed ? reject(read, errorOf('NoLeader')) : this.#serve(read)),
+      run: () => (this.#isClosed ? reject(read, errorOf('NoLeader')) : this.#serve(read, lane)),
       reject: (error) => reject(read, error),
     };
   }

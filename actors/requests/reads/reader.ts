@@ -2,9 +2,11 @@
 import { newTally, type Tally } from '../../../common/api/cost.js';
 import { isHeaderProbe } from '../../../common/api/default-requests.js';
 import type { Header } from '../../../common/api/store-types.js';
+import type { ReadLane } from '../../../common/overload/read-lanes.js';
 import { index, type Index } from '../../../common/raft-types.js';
 import { denial } from '../../../machines/guard.js';
 import type { PendingRequest, Result } from '../../../transport/ports/client-api.js';
+import { sizeOfResult } from '../../../transport/ports/message-size.js';
 import { headerOf } from '../../shared/responses/header.js';
 import { countRead } from '../../shared/services/metric-counters.js';
 import type { Responder } from '../responder.js';
@@ -36,10 +38,10 @@ export class Reader {
   }
 
   /** Returns false if the read has to wait, because the state is from before this member joined. */
-  tryToServe(pending: PendingRequest): boolean {
+  tryToServe(pending: PendingRequest, lane: ReadLane | null): boolean {
     try {
       if (!this.stateHasMember() && !withoutState.has(pending.request.op)) return false;
-      this.#serve(pending);
+      this.#serve(pending, lane);
     } catch (error) {
       this.responder.fail(pending, error);
     }
@@ -60,7 +62,7 @@ export class Reader {
     return this.#lastHeader;
   }
 
-  #serve(pending: PendingRequest): void {
+  #serve(pending: PendingRequest, lane: ReadLane | null): void {
     const { kv, vitals } = this.context.ports;
     // [safety] Read in the same step as the handler's revision, because clients use it to detect stale responses.
     const applied = index(kv.applied.index);
@@ -72,7 +74,7 @@ export class Reader {
     const result = this.#resultOf(pending, applied, tally);
     if (!(result instanceof Promise)) return respond(result);
     this.#running
-      .track(pending, tally, result)
+      .track(pending, tally, lane?.meter(result, sizeOfResult) ?? result)
       .then(respond)
       .catch((error: unknown) => this.responder.fail(pending, error));
   }

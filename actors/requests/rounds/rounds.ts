@@ -45,8 +45,8 @@ export class Rounds {
     this.#start(this.#writeDelay.isDue(this.writes), this.#areReadsDue());
   }
 
-  /** A round in flight may never complete, so gathered requests wait for it no longer than a tick. */
-  tick(): void {
+  /** Called at each tick, because a round in flight may never complete, and before a handover. */
+  startAll(): void {
     if (this.#hasGathered()) this.#start(true, true);
   }
 

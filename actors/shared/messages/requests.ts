@@ -1,17 +1,29 @@
 /** The messages that the requests actor accepts. */
-import type { EffectOf, Index } from '../../../common/raft-types.js';
+import type { EffectOf, Index, MemberId } from '../../../common/raft-types.js';
 import type { Tick } from './tick.js';
 import type { AppliedEntry } from '../../../store/ports.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import type { InternalProposal } from './proposals.js';
 
+/** The last write before a read in the same message, which the read must see. It has no index until it is appended. */
+export type PrecedingWrite = { readonly index: Index | null } | null;
+
+/** What the admission of a request has to know of the earlier requests of its message. */
+export interface Batch {
+  lastWrite: PrecedingWrite;
+  /** One of them was not proposed at once. */
+  hasWaiter: boolean;
+}
+
 export type RequestsMessage =
   /** Requests of clients, which count against the rates of `--limits-file`. */
   | { readonly type: 'admitWithinRates'; readonly requests: readonly PendingRequest[] }
+  /** The write of a request that has kept a place for it, and counts against no rate. */
+  | { readonly type: 'admitInOrder'; readonly requests: readonly PendingRequest[] }
   /** Requests that count against no rate: those of other actors, and those that are admitted a second time. */
   | { readonly type: 'admit'; readonly requests: readonly PendingRequest[] }
-  /** A request leaves the request queue. `admit` continues its admission. */
-  | { readonly type: 'dequeued'; readonly admit: () => void }
+  /** A request leaves the request queue. */
+  | { readonly type: 'dequeued'; readonly pending: PendingRequest; readonly batch: Batch }
   /** The requests that wait for a rate may be tried again. */
   | { readonly type: 'checkRates' }
   | { readonly type: 'propose'; readonly proposals: readonly InternalProposal[] }
@@ -19,6 +31,8 @@ export type RequestsMessage =
   | { readonly type: 'startRound' }
   /** The state has reached `index`. There are no entries if a snapshot replaced it. */
   | { readonly type: 'applied'; readonly index: Index; readonly entries: readonly AppliedEntry[] }
+  /** Another member is to lead. Without a `target`, Raft chooses it. */
+  | { readonly type: 'handOver'; readonly target: MemberId | null }
   /** The node is shutting down. */
   | { readonly type: 'drain' }
   /** A connection to NATS has gone silent, or has recovered. */

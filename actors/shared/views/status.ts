@@ -45,8 +45,6 @@ export interface StatusView {
   knowsPermissions(): boolean;
   /** The log format that a new member must know; null while that is not known. */
   formatNeeded(): number | null;
-  /** False while a write would have to wait in the request queue. */
-  takesWrites(): boolean;
   /** What the node's etcd API needs to route a call. */
   routing(): NodeStatus | null;
   /** The error with a `detail`, if its text alone misleads. */

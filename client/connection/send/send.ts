@@ -8,7 +8,6 @@
  */
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import { limits } from '../../../common/limits.js';
-import { PassingRenewals } from '../../../common/overload/passing-renewals.js';
 import { declarationOf } from '../../../common/operations/registry.js';
 import { type BatchRequest, encodeBatch } from '../../../transport/wire/batch.js';
 import { encodeRequest, MESSAGE_BYTES_MAX } from '../../../transport/wire/codec.js';
@@ -22,6 +21,7 @@ import { endAttempt } from '../resend.js';
 import type { ConnectionState } from '../state.js';
 import { wholeBytes } from './large-request.js';
 import { refreshIndex } from './log-index.js';
+import { PassingRenewals } from './passing-renewals.js';
 import type { SendQueue } from './send-queue.js';
 import { transmit } from './transmit.js';
 import { type Uplink, Upload } from './uplink.js';

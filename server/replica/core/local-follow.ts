@@ -22,8 +22,10 @@ export async function followLocally(
   if (!store.hasCopy) throw cutOff('has no copy');
   if (cursor === null && !isCurrent) requireStaleReads(parts);
   try {
-    const body = await inTurnToRead(parts, limit, () => readFollowed(followedCopy(store, name), request));
-    return { ok: true, header: parts.header(body.revision), result: { op: 'watch.follow', body } };
+    return await inTurnToRead(parts, { op: 'watch.follow', body: request }, limit, async () => {
+      const body = await readFollowed(followedCopy(store, name), request);
+      return { ok: true, header: parts.header(body.revision), result: { op: 'watch.follow', body } } as const;
+    });
   } catch (error) {
     if (isShed(error)) throw error;
     if (!(error instanceof QuorateError)) tracker.fail(error);

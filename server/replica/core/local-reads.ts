@@ -15,17 +15,18 @@ import { isSerializable } from '../../../common/api/transactions.js';
 import type { KeyRange } from '../../../common/api/watch-types.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { inTurn } from '../../../common/overload/in-turn.js';
-import type { Lane } from '../../../common/overload/job.js';
+import type { ReadLane } from '../../../common/overload/read-lanes.js';
 import type { RequestQueue } from '../../../common/overload/request-queue.js';
 import type { KvStore } from '../../../store/ports.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
 import type { Answered } from '../../../transport/etcd-api/cluster-port.js';
-import type { Request } from '../../../transport/ports/client-api.js';
+import type { Request, Result } from '../../../transport/ports/client-api.js';
+import { sizeOfResult } from '../../../transport/ports/message-size.js';
 import type { Tracker } from './tracker.js';
 import type { Waiters, WaitLimit } from './waiters.js';
 
 export type Read = Request<'kv.range'> | Request<'kv.txn'>;
-export type LocalAnswer = Answered & { readonly age_ms: number | null };
+export type LocalAnswer = Answered & { readonly result: Result; readonly age_ms: number | null };
 
 export interface ReadLimit extends WaitLimit {
   readonly origin?: Origin | undefined;
@@ -33,6 +34,7 @@ export interface ReadLimit extends WaitLimit {
 
 export interface ReadParts {
   readonly queue: RequestQueue;
+  readonly laneOf: (request: Request) => ReadLane;
   readonly store: ReplicaStore;
   readonly tracker: Tracker;
   readonly waiters: Waiters;
@@ -60,19 +62,22 @@ export async function readLocally(parts: ReadParts, request: Read, limit: ReadLi
   const mayBeStale = !isCurrent && !serializable;
   const { state } = tracker;
   // [safety] The replica may have lost its cluster or its copy during a wait in the queue.
-  return inTurnToRead(parts, limit, () =>
+  return inTurnToRead(parts, request, limit, () =>
     tracker.state === state ? readCopy(parts, request, mayBeStale) : readLocally(parts, request, limit),
   );
 }
 
-const LOCAL_READS: Lane = {};
-
 /** One probe can release thousands of expensive reads, so they take turns in the request queue. */
-export const inTurnToRead = <Result>(
-  { queue }: ReadParts,
+export function inTurnToRead<Answer extends { readonly result: Result } | null>(
+  { queue, laneOf }: ReadParts,
+  request: Request,
   { origin = '', timeout_ms }: ReadLimit,
-  read: () => Promise<Result>,
-): Promise<Result> => inTurn(queue, LOCAL_READS, { client: origin, timeout_ms, bytes: 0 }, read);
+  read: () => Promise<Answer>,
+): Promise<Answer> {
+  const lane = laneOf(request);
+  const sizeOf = (answer: Answer) => (answer === null ? { pairs: 0, bytes: 0 } : sizeOfResult(answer.result));
+  return inTurn(queue, lane, { client: origin, timeout_ms, bytes: 0 }, () => lane.meter(read(), sizeOf));
+}
 
 async function readCopy(parts: ReadParts, request: Read, mayBeStale: boolean): Promise<LocalAnswer | null> {
   const { store, tracker } = parts;

@@ -26,6 +26,7 @@ import { hex16, toHex, toText } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
 import type { Position } from '../../../common/operations/timeline.js';
 import { overloadWarning } from '../../../actors/shared/logging/overload-warning.js';
+import { readLanes } from '../../../common/overload/read-lanes.js';
 import type { RequestQueue } from '../../../common/overload/request-queue.js';
 import type { ClusterId, MemberId } from '../../../common/raft-types.js';
 import type { Answered, ClusterWatch, WatchListener } from '../../../transport/etcd-api/cluster-port.js';
@@ -138,7 +139,8 @@ export class Replica {
     });
     const { queue } = options;
     this.#logOverload = overloadWarning(options.logger, queue);
-    this.#readParts = { queue, store, clock, stale_reads_ms, header, tracker: this.#tracker, waiters: this.#waiters };
+    const reading = { queue, laneOf: readLanes(clock, queue), store, clock, stale_reads_ms, header };
+    this.#readParts = { ...reading, tracker: this.#tracker, waiters: this.#waiters };
     this.#streams = createStreamPool(local);
     this.#tick();
   }

@@ -1,16 +1,15 @@
 /** Whole nodes in memory, whose disks are too slow for the writes that they get. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { limits } from '../../../common/limits.js';
 import { plainCluster } from '../loops/plain-client.js';
 
-/** More than a leader proposes at once, and than it ever kept unapplied. */
-const FLOOD = 2 * limits.writes_in_flight_max;
+/** More than a leader with such a disk proposes at once. */
+const FLOOD = 8_192;
 const PATIENT = { timeoutMs: 60_000 };
 
 async function slowCluster(t: TestContext) {
   const started = await plainCluster(t);
-  started.cluster.member('leader').slowDisk(50);
+  started.cluster.member('leader').slowDisk(20);
   return started;
 }
 
@@ -20,10 +19,10 @@ const range = <Item>(count: number, make: (n: number) => Item): Item[] =>
 test('a burst of plain writes is served in full and in order, and another client does not wait for it', async (t) => {
   const { send, run, cluster } = await slowCluster(t);
   const burst = range(FLOOD, (n) =>
-    send('kv.put', { key: `k${n % 10}`, value: `${n}` }, { 'Quorate-Client': 'burst' }),
+    send('kv.put', { key: `k${n % 10}`, value: `${n}` }, { 'Quorate-Client': 'burst|10.0.0.1' }),
   );
   await cluster.advance(10);
-  const modest = await run(send('kv.put', { key: 'modest' }, { 'Quorate-Client': 'modest' }));
+  const modest = await run(send('kv.put', { key: 'modest' }, { 'Quorate-Client': 'modest|10.0.0.2' }));
   const responses = await run(Promise.all(burst));
   assert.deepEqual(
     responses.flatMap(({ error }) => error ?? []),
@@ -50,22 +49,19 @@ test("a renewal and a holder's request pass their own client's writes", async (t
   await run(Promise.all(burst));
 });
 
-test("an unlock passes none of its own client's writes, and a holder's request passes no unlock", async (t) => {
-  const { send, call, run } = await slowCluster(t);
-  const holder = { name: 'job', holder: 'me' };
-  await call('lock.lock', { ...holder, ttl: 60 });
-  const burst = range(FLOOD, () => send('kv.put', { key: 'k' }));
-  const left = send('lock.unlock', holder);
-  const heldAgain = send('lock.lock', { ...holder, ttl: 60 });
-  const last = (await run(Promise.all(burst))).at(-1);
-  assert.ok((await run(left)).header.revision > (last?.header.revision ?? Infinity));
-  assert.ok((await run(heldAgain)).header.revision >= (last?.header.revision ?? Infinity));
+test('if the disk becomes slow, a burst is logged while the first sync is still under way', async (t) => {
+  const { send, call, run, cluster } = await plainCluster(t);
+  const before = await call('kv.put', { key: 'quick' });
+  cluster.member('leader').slowDisk(1_500);
+  await run(Promise.all(range(FLOOD, () => send('kv.put', { key: 'k' }, { 'Quorate-Timeout-Ms': '1000' }))));
+  cluster.member('leader').slowDisk(0);
+  assert.equal((await call('kv.put', { key: 'last' })).header.revision, before.header.revision + FLOOD + 1);
 });
 
 test('a write whose timeout passes in the queue is never applied, and may be retried', async (t) => {
   const { send, call, run } = await slowCluster(t);
   const burst = range(FLOOD, () => send('kv.put', { key: 'k' }));
-  const late = await run(send('kv.put', { key: 'late' }, { 'Quorate-Timeout-Ms': '100' }));
+  const late = await run(send('kv.put', { key: 'late' }, { 'Quorate-Timeout-Ms': '30' }));
   assert.deepEqual([late.error?.message, late.error?.retry], ['etcdserver: request timed out', true]);
   await run(Promise.all(burst));
   assert.deepEqual((await call('kv.range', { key: 'late' })).kvs, []);

@@ -2,21 +2,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isOverload, isRetryable, type QuorateError } from '../../../common/api/errors.js';
-import { originOf } from '../../../common/api/origin.js';
+import { ANY_SENDER } from '../../../common/api/origin.js';
 import { limits } from '../../../common/limits.js';
-import { EXPIRED, type Lane, QUEUE_FULL } from '../../../common/overload/job.js';
+import { EXPIRED, type Lane, QUEUE_FULL, URGENT } from '../../../common/overload/job.js';
 import { RequestQueue } from '../../../common/overload/request-queue.js';
+import { makeRandom } from '../../store/random-operations.js';
 import { EventLoop } from './event-loop.js';
 
-const ORDINARY: Lane = {};
-const URGENT: Lane = { isUrgent: true };
+const ORDINARY: Lane = { kind: 'write' };
 
 interface Sending {
   readonly client?: string;
   readonly lane?: Lane;
   readonly timeout_ms?: number | undefined;
   readonly bytes?: number;
-  readonly goesFirst?: boolean;
+  readonly sender?: string | undefined;
+  readonly isPublisher?: boolean;
 }
 
 /** A server whose requests each take `cost_ms`. */
@@ -24,13 +25,13 @@ function serverOf(cost_ms: number) {
   const loop = new EventLoop();
   const queue = new RequestQueue(loop);
   const send = (sending: Sending, respond: (error: QuorateError | null) => void): void => {
-    const { client = 'one', lane = ORDINARY, timeout_ms, bytes = 0, goesFirst = false } = sending;
+    const { client = 'one', lane = ORDINARY, timeout_ms, bytes = 0, sender, isPublisher } = sending;
     const run = (): void => {
       loop.spend(cost_ms);
       respond(null);
     };
     if (queue.mayStart(lane)) run();
-    else queue.add(lane, { client, timeout_ms, bytes, goesFirst, run, reject: respond });
+    else queue.add(lane, { client, timeout_ms, bytes, sender, isPublisher, run, reject: respond });
   };
   return { loop, queue, send };
 }
@@ -91,9 +92,10 @@ for (const [cost_ms, count] of [
 
 for (const [callers, timeout_ms] of [
   [2_000, undefined],
+  [8_000, undefined],
   [8_000, 60_000],
 ] as const) {
-  test(`${callers} callers that wait for their responses lose nothing, though the queue stands`, () => {
+  test(`${callers} patient callers ${timeout_ms ? 'with' : 'without'} a timeout lose nothing to a long queue`, () => {
     const server = serverOf(1);
     const seen = startFleet(server, { callers, connections: 20, patience_ms: 60_000, timeout_ms });
     server.loop.run(30_000);
@@ -106,14 +108,14 @@ for (const [name, fleet] of Object.entries({
   'on a few connections': { connections: 20, patience_ms: 3_000 },
   'on one connection': { connections: 1, patience_ms: 3_000 },
   'that each have a connection': { connections: 6_000, patience_ms: 3_000 },
-  'that give up as fast as they are served': { callers: 3_250, connections: 20, patience_ms: 3_000 },
+  'that give up a little faster than they are served': { callers: 4_000, connections: 20, patience_ms: 3_000 },
   'with short timeouts': { connections: 20, patience_ms: 500 },
   'that name their timeouts': { connections: 20, patience_ms: 1_000, timeout_ms: 1_000 },
 })) {
   test(`too many callers ${name} still get nearly all that the server can do`, () => {
     const server = serverOf(1);
     const seen = startFleet(server, { callers: 6_000, ...fleet });
-    server.loop.run(fleet.connections === 1 ? 15_000 : 10_000);
+    server.loop.run(fleet.connections === 1 ? 18_000 : 10_000);
     seen.served = 0;
     server.loop.run(10_000);
     assert.ok(seen.served > 9_000, `${seen.served} of 10,000 were served in time`);
@@ -174,7 +176,7 @@ test('a flood of renewals leaves some time for other requests', () => {
 test('in a lane without capacity only requests whose timeouts pass are shed, and that is no overload', () => {
   const { loop, queue, send } = serverOf(1);
   let hasCapacity = false;
-  const lane = { hasCapacity: () => hasCapacity };
+  const lane = { ...ORDINARY, hasCapacity: () => hasCapacity };
   const outcomes: unknown[] = [];
   send({ lane, timeout_ms: 500 }, (error) => outcomes.push(error));
   for (let n = 0; n < 10; n++) {
@@ -190,7 +192,7 @@ test('in a lane without capacity only requests whose timeouts pass are shed, and
 
 test('a full queue rejects the client that fills it, and still takes another', () => {
   const { loop, queue, send } = serverOf(1);
-  const lane = { hasCapacity: () => false };
+  const lane = { ...ORDINARY, hasCapacity: () => false };
   const errors: unknown[] = [];
   const bytes = 0.3 * limits.queued_bytes_max;
   for (let n = 0; n < 4; n++) send({ lane, bytes }, (error) => errors.push([n, error]));
@@ -205,7 +207,7 @@ test('a full queue rejects the client that fills it, and still takes another', (
 test('in a lane that is stuck, the default timeout holds', () => {
   const { loop, send } = serverOf(1);
   const errors: unknown[] = [];
-  send({ lane: { hasCapacity: () => false } }, (error) => errors.push(error));
+  send({ lane: { ...ORDINARY, hasCapacity: () => false } }, (error) => errors.push(error));
   loop.run(limits.request_timeout_ms + 200);
   assert.deepEqual(errors, [EXPIRED]);
 });
@@ -233,24 +235,82 @@ test('a burst that takes eight seconds to arrive is served in full', () => {
   assert.deepEqual([...errors], [null]);
 });
 
-test('nothing passes a job of an unknown client, and an unlock passes only other clients', () => {
-  const { loop, queue, send } = serverOf(1);
-  let hasCapacity = false;
-  const lane = { hasCapacity: () => hasCapacity };
-  const order: string[] = [];
-  const add = (name: string, client: string, goesFirst = false): void => {
-    send({ lane, client, goesFirst }, () => order.push(name));
-    loop.run(1);
-  };
-  add('put', 'a');
-  add('own unlock', 'a', true);
-  add('unlock', 'b', true);
-  for (const name of ['published 1', 'published 2', 'published 3']) add(name, originOf(''));
-  add('later', 'c');
+test('50 requests that are sent at once beside 3,000 clients wait little longer than one', () => {
+  const server = serverOf(1);
+  const others = startFleet(server, { callers: 3_000, connections: 3_000, patience_ms: 60_000 });
+  server.loop.run(8_000);
+  let served = 0;
+  for (let n = 0; n < 50; n++) server.send({ client: 'program' }, () => served++);
+  server.loop.run(4_000);
+  assert.deepEqual([served, others.errors], [50, []]);
+});
+
+test('a backlog that grows for a while is no overload if its callers have named long timeouts', () => {
+  const { loop, send } = serverOf(1);
+  const errors = new Set<unknown>();
+  for (let n = 0; n < 15_000; n++) {
+    const sending = { client: `client ${n % 4}`, timeout_ms: 15_000 };
+    loop.setTimeout(() => send(sending, (error) => errors.add(error)), n / 1.5);
+  }
+  loop.run(20_000);
+  assert.deepEqual([...errors], [null]);
+});
+
+test('a published job is shed neither by an overload, nor by its timeout, nor in a lane that is stuck', () => {
+  const server = serverOf(1);
+  let hasCapacity = true;
+  const lane = { ...ORDINARY, hasCapacity: () => hasCapacity };
+  const flood = startFleet(server, { lane, callers: 6_000, connections: 20, patience_ms: 3_000 });
+  server.loop.run(10_000);
+  assert.equal(server.queue.status.isOverloaded, true);
+  const outcomes: unknown[] = [];
+  const publisher = { lane, sender: ANY_SENDER, isPublisher: true, timeout_ms: 100 };
+  for (let n = 0; n < 3_000; n++) {
+    server.loop.setTimeout(() => server.send(publisher, (error) => outcomes.push(error ?? n)), n);
+  }
+  server.loop.run(2_500);
+  flood.isStopped = true;
+  hasCapacity = false;
+  server.loop.run(2 * limits.request_timeout_ms);
   hasCapacity = true;
-  queue.resume();
-  loop.run(20);
-  assert.deepEqual(order, ['unlock', 'put', 'published 1', 'published 2', 'published 3', 'later', 'own unlock']);
+  server.loop.run(10_000);
+  assert.deepEqual(outcomes, [...Array(3_000).keys()]);
+});
+
+test('no job starts before an earlier job or open place that may be of the same sender', () => {
+  const random = makeRandom(1);
+  const senders = ['a', 'b', 'c', 'a', 'b', 'c', undefined, ANY_SENDER];
+  const { loop, queue } = serverOf(1);
+  const waiting = new Map<number, string | undefined>();
+  let passes = 0;
+  for (let n = 0; n < 3_000; n++) {
+    const sender = senders[random(senders.length)];
+    const caller = { client: `label ${random(3)}`, sender, timeout_ms: undefined };
+    const run = (): void => {
+      const passed = [...waiting].filter(([number]) => number < n).map(([, other]) => other);
+      const mayBeSame = (other?: string) => other === sender || other === ANY_SENDER || sender === ANY_SENDER;
+      if (sender !== undefined) assert.ok(!passed.some((other) => other !== undefined && mayBeSame(other)), `job ${n}`);
+      if (passed.length > 0) passes++;
+      waiting.delete(n);
+      loop.spend(1);
+    };
+    const job = { ...caller, bytes: 0, run, reject: assert.ifError };
+    const arrive = (): void => {
+      waiting.set(n, sender);
+      if (random(4) > 0) return queue.add(ORDINARY, job);
+      const place = queue.reserve(ORDINARY, caller);
+      const end = (): void => {
+        if (random(2) === 0) return void place?.fill(job);
+        waiting.delete(n);
+        place?.leave();
+      };
+      loop.setTimeout(end, random(50));
+    };
+    loop.setTimeout(arrive, n);
+  }
+  loop.run(10_000);
+  assert.deepEqual([waiting.size, queue.size], [0, 0]);
+  assert.ok(passes > 100, `only ${passes} jobs passed others`);
 });
 
 test('a turn that has read megabytes leaves less time for the requests that wait', () => {

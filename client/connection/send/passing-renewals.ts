@@ -1,5 +1,5 @@
 /** A renewal may pass its client's earlier requests that wait, unless one of them grants or revokes its lease. */
-import type { Request } from '../operations/registry.js';
+import type { Request } from '../../../common/operations/registry.js';
 
 /** It is given the requests in the order issued. */
 export class PassingRenewals {

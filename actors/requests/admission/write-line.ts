@@ -1,0 +1,174 @@
+/**
+ * Keeps the order of clients' writes, and keeps them in the request queue while Raft has enough. There they can still
+ * be shed. Once proposed, a write delays all later ones, and is applied even if nobody waits.
+ *
+ * Every request that may change a key takes a position in one lane, when it arrives. A plain write just waits there.
+ *
+ * A registration, a request to hold a lock, and an unlock first read the state, and often find nothing to write. Such a
+ * request *prepares* at once, so that it keeps its lease under any load, and meanwhile keeps a place in the lane. Its
+ * write fills that place. Until then, or until it ends, the later writes of its sender wait.
+ *
+ * What reads ahead like this must not miss an earlier write of its sender, so it waits for those that concern its key.
+ * In the same way, a renewal waits for the grant or the revocation of its lease (unfinished-writes.ts).
+ */
+import { errorOf } from '../../../common/api/errors.js';
+import { declarationOf, routeOf } from '../../../common/operations/registry.js';
+import { type Caller, type Job, type Lane, type Place, QUEUE_FULL, URGENT } from '../../../common/overload/job.js';
+import type { WriteWindow } from '../../../common/overload/write-window.js';
+import type { PendingRequest, Request } from '../../../transport/ports/client-api.js';
+import { requestBytes } from '../../../transport/ports/message-size.js';
+import { post } from '../../shared/messages/dispatch.js';
+import type { Batch } from '../../shared/messages/requests.js';
+import type { Context } from '../context.js';
+import type { Responder } from '../responder.js';
+import type { PendingWrites } from '../writes/pending-writes.js';
+import { UnfinishedWrites } from './unfinished-writes.js';
+
+interface Parts {
+  readonly writes: PendingWrites;
+  readonly window: WriteWindow;
+  readonly responder: Responder;
+}
+
+export class WriteLine {
+  readonly #lane: Lane = { kind: 'write', hasCapacity: () => this.#hasCapacity() };
+  readonly #unfinished: UnfinishedWrites;
+  readonly #places = new Set<Place>();
+  #isClosed = false;
+
+  constructor(
+    private readonly context: Pick<Context, 'ports' | 'status' | 'system'>,
+    private readonly parts: Parts,
+  ) {
+    this.#unfinished = new UnfinishedWrites(context.ports);
+  }
+
+  /** When the oldest write that waits has arrived. Infinity if none does. */
+  get oldest_ms(): number {
+    return this.#queue.oldestIn(this.#lane);
+  }
+
+  /** Returns the request if it may be admitted now. Otherwise it is admitted later, or rejected. */
+  pass(pending: PendingRequest, batch: Batch): PendingRequest | null {
+    const { request, place } = pending;
+    if (place?.fill(this.#jobFor(pending, batch)) === true) return null;
+    if (declarationOf(request.op).urgent === 'prepares') return this.#prepare(pending, batch);
+    if (request.op === 'lease.keepalive') return this.#renew(pending, batch);
+    const followsWaiter = batch.hasWaiter && Boolean(pending.batch?.orderedBy);
+    if (!mayChangeKeys(request)) return followsWaiter ? this.#enqueue(pending, batch) : pending;
+
+    const write = whenAnswered(pending, this.#unfinished.begin(pending));
+    if (followsWaiter || !this.#queue.mayStart(this.#lane)) return this.#enqueue(write, batch);
+    // Another actor proposes its write, once this message has been handled.
+    if (routeOf(request) === 'delegate') batch.hasWaiter = true;
+    return write;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const place of this.#places) place.leave();
+  }
+
+  get #queue() {
+    return this.context.ports.clientApi.queue;
+  }
+
+  /** A member that takes no writes rejects them at once. */
+  #hasCapacity(): boolean {
+    const { status } = this.context;
+    if (this.#isClosed || status.serving === null || status.draining) return true;
+    const { writes, window } = this.parts;
+    return window.admitsMore(writes.unapplied, writes.unapplied_bytes);
+  }
+
+  #enqueue(pending: PendingRequest, batch: Batch): null {
+    batch.hasWaiter = true;
+    this.#queue.add(this.#lane, this.#jobFor(pending, batch));
+    return null;
+  }
+
+  #renew(pending: PendingRequest, batch: Batch): PendingRequest | null {
+    const earlier = this.#unfinished.before(pending);
+    return earlier === null ? pending : this.#enqueueUrgent(pending, batch, earlier);
+  }
+
+  #prepare(pending: PendingRequest, batch: Batch): PendingRequest | null {
+    const reserved = this.#queue.reserve(this.#lane, callerOf(pending));
+    if (reserved === null) {
+      this.parts.responder.fail(pending, QUEUE_FULL);
+      return null;
+    }
+    batch.hasWaiter = true;
+    const earlier = this.#unfinished.before(pending);
+    const finish = this.#unfinished.begin(pending);
+    const leave = (): void => {
+      this.#places.delete(place);
+      reserved.leave();
+      finish?.();
+    };
+    const place = { ...reserved, leave };
+    this.#places.add(place);
+    const placed = { ...whenAnswered(pending, leave), place };
+    return earlier === null && this.#queue.mayStart(URGENT) ? placed : this.#enqueueUrgent(placed, batch, earlier);
+  }
+
+  #enqueueUrgent(pending: PendingRequest, batch: Batch, earlier: Promise<unknown> | null): null {
+    const { clock } = this.context.ports;
+    const arrived_ms = clock.now_ms();
+    const enqueue = (): void => {
+      const job = this.#jobFor(afterWait(pending, clock.now_ms() - arrived_ms), batch);
+      this.#queue.add(URGENT, { ...job, sender: undefined });
+    };
+    if (earlier === null) enqueue();
+    else void earlier.then(enqueue);
+    return null;
+  }
+
+  /** After a repair, the actor that would get the message is not the one that has queued the request. */
+  #admit(pending: PendingRequest, batch: Batch): void {
+    if (this.#isClosed) return pending.answer({ ok: false, error: errorOf('NoLeader') });
+    post(this.context.system, 'requests', { type: 'dequeued', pending, batch });
+  }
+
+  #jobFor(pending: PendingRequest, batch: Batch): Job {
+    return {
+      client: pending.origin ?? '',
+      sender: pending.sender,
+      timeout_ms: pending.caller_timeout_ms,
+      isPublisher: pending.isPublisher,
+      bytes: requestBytes(pending.request),
+      run: (waited_ms) => this.#admit(afterWait(pending, waited_ms), batch),
+      reject: (error) => this.parts.responder.fail(pending, error),
+    };
+  }
+}
+
+function mayChangeKeys(request: Request): boolean {
+  const route = routeOf(request);
+  if (route !== 'delegate') return route === 'propose';
+  const { effect, urgent } = declarationOf(request.op);
+  return effect !== 'read' && urgent !== true;
+}
+
+const callerOf = ({ origin = '', sender, caller_timeout_ms, isPublisher }: PendingRequest): Caller => ({
+  client: origin,
+  sender,
+  timeout_ms: caller_timeout_ms,
+  isPublisher,
+});
+
+function whenAnswered(pending: PendingRequest, then: (() => void) | null): PendingRequest {
+  if (then === null) return pending;
+  const answer: PendingRequest['answer'] = (given) => {
+    then();
+    pending.answer(given);
+  };
+  return { ...pending, answer };
+}
+
+/** The default timeout is not the caller's, and begins only after the wait. */
+function afterWait(pending: PendingRequest, waited_ms: number): PendingRequest {
+  if (pending.caller_timeout_ms === undefined || pending.isPublisher === true) return pending;
+  const caller_timeout_ms = pending.caller_timeout_ms - waited_ms;
+  return { ...pending, caller_timeout_ms, timeout_ms: Math.min(pending.timeout_ms, caller_timeout_ms) };
+}
