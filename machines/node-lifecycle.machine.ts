@@ -82,7 +82,7 @@ export function lifecycleMachine<Recovered, Joined>(nodeActors: AnyStateMachine)
             actions: { type: 'keepFailure', params: ({ event }) => ({ error: event.error }) },
           },
         },
-        on: { stop: 'closing' },
+        on: { stop: { target: 'closing', actions: 'noteStop' } },
       },
       joining: {
         description: 'Receives peer messages, and waits until the cluster is created or the node has joined it.',
@@ -98,7 +98,7 @@ export function lifecycleMachine<Recovered, Joined>(nodeActors: AnyStateMachine)
             actions: { type: 'keepFailure', params: ({ event }) => ({ error: event.error }) },
           },
         },
-        on: { stop: 'closing' },
+        on: { stop: { target: 'closing', actions: 'noteStop' } },
       },
       running: {
         description: 'A member of a cluster: all its actors run.',
@@ -116,12 +116,15 @@ export function lifecycleMachine<Recovered, Joined>(nodeActors: AnyStateMachine)
         states: {
           serving: {
             description: 'Accepts requests.',
-            on: { stop: 'draining', removed: { target: 'draining', actions: 'keepRetired' } },
+            on: {
+              stop: { target: 'draining', actions: 'noteStop' },
+              removed: { target: 'draining', actions: 'keepRetired' },
+            },
           },
           draining: {
             description: 'Transfers leadership, refuses new requests, and answers those in progress.',
             entry: 'leave',
-            on: { drained: '#life.closing' },
+            on: { drained: '#life.closing', stop: { actions: 'noteStop' } },
             after: { drainMax: '#life.closing' },
           },
         },

@@ -93,6 +93,17 @@ test('what can be mended closes the member and recovers again, unless it was tol
   assert.equal(did.filter((what) => what.startsWith('recover')).length, 2);
 });
 
+test('a node that meets a repairable error while it stops does not start again', async () => {
+  const { actor, did, running, actorsEnd } = startLifecycle();
+  actor.start();
+  await running();
+  actor.send({ type: 'stop' });
+  actorsEnd.fail(new Error('repairable'));
+  await new Promise((resolve) => setImmediate(resolve));
+  assert.equal(actor.getSnapshot().value, 'closed');
+  assert.deepEqual(did, ['recover', 'join log', 'leave', 'close']);
+});
+
 test('it can be stopped while its cluster is not bootstrapped yet', async () => {
   const { actor, did, ended } = startLifecycle({ join: new Promise<string>(() => undefined) });
   actor.start();
