@@ -84,6 +84,8 @@ export interface BackupDirectory {
   /** Gives the file at that path its final name, durably. */
   publish(cluster: ClusterId, stamp_ms: number, revision: number): Promise<ScheduledBackup>;
   list(cluster: ClusterId): Promise<readonly ScheduledBackup[]>;
+  /** The step of its users and roles (common/auth/accounts.ts). Rejects if the file cannot be read. */
+  authStepOf(backup: ScheduledBackup): Promise<number>;
   remove(backup: ScheduledBackup): Promise<void>;
 }
 

@@ -3,6 +3,7 @@
  * `--backup-dir` it does nothing.
  */
 import { hasVoter, membersOf } from '../../common/api/members.js';
+import { stepOf } from '../../common/auth/accounts.js';
 import type { ClusterId, EffectOf, MemberId } from '../../common/raft-types.js';
 import type { Self } from '../../transport/ports/peers.js';
 import { Archiver } from './archive/archiver.js';
@@ -83,6 +84,7 @@ class BackupSchedule {
       directory: ports.backupDirectory,
       signal: this.#stopped.signal,
       isCorrupt,
+      authStep: () => stepOf(ports.kv.auth),
       write: (path) => writeBackup(this.system, path),
       publish: (report, backup) => {
         ports.peers.sendBackupReport(this.#others, report);

@@ -36,6 +36,12 @@ export const AUTH_FORMAT = 3;
 /** etcd's auth revision before any change. */
 export const FIRST_AUTH_REVISION = 1;
 
+/** The step rises with every change. The auth revision alone does not: `auth enable` leaves it as it is. */
+export const stepOf = ({ enabled, revision }: Pick<Accounts, 'enabled' | 'revision'>): number =>
+  2 * revision + Number(enabled);
+
+export const FIRST_STEP = stepOf({ enabled: false, revision: FIRST_AUTH_REVISION });
+
 /** [safety] Not for applying: a member lacks the notes of entries that it applied with an earlier version. */
 export interface AuthNotes {
   /** The log index of the last `auth disable`, and the auth revision after it. 0 if there was none. */

@@ -38,12 +38,14 @@ export interface Schedule {
 }
 
 export type ScheduleEvent =
-  /** `isUrgent`: the archive in this member's directory needs a backup to begin at. */
   | {
       readonly type: 'tick';
       readonly role: Schedule['role'];
       readonly members: readonly MemberId[];
+      /** The archive in this member's directory needs a backup to begin at. */
       readonly isUrgent?: boolean;
+      /** This member's newest backup lacks a change of users. It writes another when its turn comes. */
+      readonly isOutdated?: boolean;
     }
   | { readonly type: 'reported'; readonly from: MemberId; readonly report: BackupReport }
   | { readonly type: 'succeeded'; readonly newest: Newest | null }
@@ -74,13 +76,15 @@ export function stepSchedule(rules: ScheduleRules, schedule: Schedule, event: Sc
       // The files of a removed member may be gone with it.
       const others = new Map([...schedule.others].filter(([id]) => event.members.includes(id)));
       const current = { ...schedule, role: event.role, others };
-      const phase = nextPhase(rules, current, now_ms, event.isUrgent);
+      const phase = nextPhase(rules, current, now_ms, event);
       return phase === current.phase ? current : { ...current, phase, phase_since_ms: now_ms };
     }
   }
 }
 
-function nextPhase(rules: ScheduleRules, schedule: Schedule, now_ms: number, isUrgent = false): Schedule['phase'] {
+type Tick = Extract<ScheduleEvent, { type: 'tick' }>;
+
+function nextPhase(rules: ScheduleRules, schedule: Schedule, now_ms: number, tick: Tick): Schedule['phase'] {
   const { phase, failures } = schedule;
   const waited_ms = now_ms - schedule.phase_since_ms;
   if (phase === 'writing') return phase;
@@ -89,8 +93,8 @@ function nextPhase(rules: ScheduleRules, schedule: Schedule, now_ms: number, isU
   if (failures > 0) {
     return waited_ms >= Math.min(RETRY_MS * 2 ** (failures - 1), RETRY_MS_MAX, rules.interval_ms) ? 'writing' : 'idle';
   }
-  if (isUrgent) return 'writing';
-  if (ageOfNewest(schedule, now_ms) < rules.interval_ms) return 'idle';
+  if (tick.isUrgent) return 'writing';
+  if (!tick.isOutdated && ageOfNewest(schedule, now_ms) < rules.interval_ms) return 'idle';
   const hasSettled = phase === 'volunteering' && waited_ms >= SETTLE_PERIODS * rules.period_ms;
   return hasSettled && !givesWay(rules, schedule, now_ms) ? 'writing' : 'volunteering';
 }

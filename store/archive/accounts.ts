@@ -5,7 +5,7 @@
  * differ. A member that has missed changes writes a copy of all rows, which leads from any step. A restore follows the
  * changes from its backup's step on. Where one is missing, the users and roles are in doubt until the next copy.
  */
-import { type Accounts, FIRST_AUTH_REVISION } from '../../common/auth/accounts.js';
+import { type Accounts, FIRST_AUTH_REVISION, stepOf } from '../../common/auth/accounts.js';
 import { type FileAccounts, unlessEmpty } from '../etcd-file/accounts.js';
 import { type AuthRow, decodeRow, encodeRow } from '../tables/auth-table.js';
 import { type AccountRows, ArchiveError, type AuthChange, type RevisionRange } from './types.js';
@@ -20,12 +20,6 @@ export interface TargetMoment {
   /** The target's time is that of its revision, so no change of users came between the two. */
   readonly isRevisionsTime?: boolean | undefined;
 }
-
-/** The step rises with every change. The auth revision alone does not: `auth enable` leaves it as it is. */
-export const stepOf = ({ enabled, revision }: Pick<Accounts, 'enabled' | 'revision'>): number =>
-  2 * revision + Number(enabled);
-
-export const FIRST_STEP = stepOf({ enabled: false, revision: FIRST_AUTH_REVISION });
 
 export function rowsOf({ enabled, revision, users, roles }: Accounts | FileAccounts): Rows {
   const rows: Rows = new Map([['m', { enabled, revision }]]);

@@ -6,6 +6,7 @@ import type { ClusterId } from '../../common/raft-types.js';
 import { FileDisk } from '../engine/file-disk.js';
 import { nameInFile } from '../member-file-name.js';
 import type { BackupDirectory, ScheduledBackup } from '../ports.js';
+import { readAuthStep } from './auth-step.js';
 
 const NAME = /^(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\dZ)-.+-r(\d{1,16})\.db$/;
 
@@ -47,6 +48,10 @@ export class FileBackupDirectory implements BackupDirectory {
     await rename(this.#newPath(cluster), backup.path);
     await new FileDisk(this.root).syncDirectory('.');
     return backup;
+  }
+
+  authStepOf({ path }: ScheduledBackup): Promise<number> {
+    return readAuthStep(path);
   }
 
   async remove({ path }: ScheduledBackup): Promise<void> {

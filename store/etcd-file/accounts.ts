@@ -22,13 +22,19 @@ const REVISION_MAX = 10 ** 14;
 export const unlessEmpty = (accounts: FileAccounts): FileAccounts | null =>
   accounts.enabled || accounts.users.length + accounts.roles.length > 0 ? accounts : null;
 
-/** [safety] No refusal shows a hash. */
-export function readAccounts(database: BoltReader, enabled: boolean, refuse: Refuse): FileAccounts {
+export const isAuthEnabled = (database: BoltReader): boolean => database.get('auth', 'authEnabled')?.[0] === 1;
+
+export function readAuthStatus(database: BoltReader, refuse: Refuse): Pick<FileAccounts, 'enabled' | 'revision'> {
   const stored = database.get('auth', 'authRevision') ?? Buffer.alloc(8);
   if (stored.length !== 8 || takeUint64(stored, 0) > REVISION_MAX) {
     refuse(`is damaged: its authRevision cannot be 0x${stored.toString('hex', 0, 32)}`);
   }
-  const revision = Math.max(FIRST_AUTH_REVISION, takeUint64(stored, 0));
+  return { enabled: isAuthEnabled(database), revision: Math.max(FIRST_AUTH_REVISION, takeUint64(stored, 0)) };
+}
+
+/** [safety] No refusal shows a hash. */
+export function readAccounts(database: BoltReader, refuse: Refuse): FileAccounts {
+  const { enabled, revision } = readAuthStatus(database, refuse);
   const readAll = <T extends User | Role>(bucket: string, kind: string, read: (value: Buffer) => T | null): T[] =>
     Array.from(database.entries(bucket), ([key, value]) => {
       const found = read(value);

@@ -5,7 +5,7 @@ import { takeUint64 } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import type { Refuse } from '../bolt/format.js';
 import type { BoltReader } from '../bolt/reader.js';
-import { type FileAccounts, readAccounts, unlessEmpty } from './accounts.js';
+import { type FileAccounts, isAuthEnabled, readAccounts, unlessEmpty } from './accounts.js';
 import { HistoryCursor } from './history-cursor.js';
 import { ALARM_CORRUPT, alarmTags, compactionMarks, isRevisionKey, leaseTags } from './layout.js';
 import { FieldReader } from './protobuf.js';
@@ -49,7 +49,6 @@ export function contentsOf(database: BoltReader, refuse: Refuse): EtcdContents {
   const counter = (name: string): number => metaNumber(name, (value) => value.length === 8) ?? 0;
   const mark = (name: string): number => metaNumber(name, (value) => isRevisionKey(value, 0, value.length)) ?? -1;
   const compact_revision = Math.max(...compactionMarks.map(mark));
-  const auth_enabled = database.get('auth', 'authEnabled')?.[0] === 1;
   const last = new HistoryCursor(database.bucket('key')?.lastLeaf ?? [], refuse);
   let last_change: KeyValue | undefined;
   while (last.next()) last_change = last.kv;
@@ -59,11 +58,11 @@ export function contentsOf(database: BoltReader, refuse: Refuse): EtcdContents {
     consistent_index: counter('consistent_index'),
     term: counter('term'),
     storage_version: database.get('meta', 'storageVersion')?.toString() ?? '',
-    auth_enabled,
+    auth_enabled: isAuthEnabled(database),
     hasCorruptAlarm: () => [...database.entries('alarm')].some(([alarm]) => kindOfAlarm(alarm) === ALARM_CORRUPT),
     users: () => Array.from(database.entries('authUsers'), ([name]) => name.toString()),
-    accounts: () => unlessEmpty(readAccounts(database, auth_enabled, refuse)),
-    allAccounts: () => readAccounts(database, auth_enabled, refuse),
+    accounts: () => unlessEmpty(readAccounts(database, refuse)),
+    allAccounts: () => readAccounts(database, refuse),
     last_change,
     leases: () => leasesOf(database, refuse),
     history: () => new HistoryCursor(database.bucket('key')?.leaves ?? [], refuse),

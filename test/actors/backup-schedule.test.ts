@@ -12,9 +12,14 @@ import type { BackupState } from '../../actors/shared/views/backup-schedule.js';
 import { realClock } from '../../server/process/clock.js';
 import { backupOptions, backupSchedule } from '../../server/options/backup-options.js';
 import { resolveOptions } from '../../server/config/config.js';
+import { FIRST_STEP, stepOf } from '../../common/auth/accounts.js';
 import { type ClusterId, memberId } from '../../common/raft-types.js';
 import type { BackupReport } from '../../common/operations/status.js';
 import { FileBackupDirectory } from '../../store/backup/backup-directory.js';
+import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
+import { MvccStore } from '../../store/mvcc.js';
+import { exportBytes } from '../store/etcd-file/files.js';
+import { Driver, eagerClock } from '../store/kv-steps.js';
 import { stillVitals } from '../../test-kit/testing/simulated/still-vitals.js';
 
 const HOUR_MS = 3_600_000;
@@ -35,6 +40,7 @@ function setUp(t: TestContext, names: readonly string[] = []) {
     directory: new FileBackupDirectory(root, 'n1'),
     keep: 1,
     isCorrupt: () => false,
+    authStep: () => FIRST_STEP,
     interval_ms: 6 * HOUR_MS,
     period_ms: 1_000,
     signal: new AbortController().signal,
@@ -124,6 +130,81 @@ test('a failure is reported, costs no kept file, and is cleared by a success', a
   write = input.write;
   await tickAfter(runner, 10_000);
   assert.deepEqual((await published())[1], { error: '', age_ms: 0 });
+});
+
+/** A runner whose users the test changes. `run` lets the seconds pass, and waits for each backup. */
+async function withUsers({ input, time, published }: ReturnType<typeof setUp>, more: Partial<RunnerInput> = {}) {
+  const users = { step: FIRST_STEP };
+  const runner = new ScheduleRunner({ ...input, authStep: () => users.step, ...more });
+  await published();
+  const run = async (seconds: number, step_ms = 1_000): Promise<number> => {
+    let written = 0;
+    for (let passed_ms = 0; passed_ms < seconds * 1_000; passed_ms += step_ms) {
+      time.now_ms += step_ms;
+      time.wall_ms += step_ms;
+      const next = published();
+      runner.tick('follower', []);
+      if ((await next)[0].phase !== 'writing') continue;
+      await published();
+      written++;
+    }
+    return written;
+  };
+  return { users, run };
+}
+
+test('[safety] a change of users gets one backup soon, which moves and displaces no regular one', async (t) => {
+  const regular = [own('08', 2), own('09', 3)];
+  const setup = setUp(t, regular);
+  const { users, run } = await withUsers(setup, { keep: 3 });
+  assert.equal(await run(20), 0);
+  for (let change = 0; change < 3; change++) {
+    users.step++;
+    assert.equal(await run(10), 1);
+    assert.deepEqual(setup.files().slice(0, -1), regular);
+  }
+  assert.equal(await run(3 * 3_600 + 600, 300_000), 1);
+  assert.deepEqual(setup.files().slice(0, -1), regular);
+});
+
+test('users that change all the time get one backup a minute', async (t) => {
+  const { users, run } = await withUsers(setUp(t, [own('11', 2)]));
+  let written = 0;
+  for (let second = 0; second < 150; second++) {
+    users.step++;
+    written += await run(1);
+  }
+  assert.equal(written, 2);
+});
+
+test('a change of users during a slow backup gets another, after a rest', async (t) => {
+  const setup = setUp(t, [own('11', 2)]);
+  const { users, run } = await withUsers(setup, {
+    write: (path) => {
+      users.step++;
+      setup.time.now_ms += 10_000;
+      return setup.input.write(path);
+    },
+  });
+  users.step++;
+  assert.deepEqual([await run(10), await run(80), await run(30)], [1, 0, 1]);
+});
+
+test('[safety] a restarted member writes a backup only if its newest file lacks a change of users', async (t) => {
+  const store = new MvccStore(new MemoryEngineFactory(), eagerClock);
+  await store.open('state');
+  const driver = new Driver(store);
+  await driver.run(
+    { type: 'auth.useradd', name: 'root', hash: 'secret', no_password: false },
+    { type: 'auth.usergrantrole', name: 'root', role: 'root' },
+  );
+  const setup = setUp(t);
+  writeFileSync(join(setup.root, own('11', 1)), await exportBytes(driver.store));
+  const { run } = await withUsers(setup, { authStep: () => stepOf(driver.store.auth) });
+  assert.equal(await run(20), 0);
+  await driver.run({ type: 'auth.enable' });
+  const restarted = await withUsers(setup, { authStep: () => stepOf(driver.store.auth) });
+  assert.equal(await restarted.run(20), 1);
 });
 
 test('a hung directory is a failure, holds up no other member, and is not tried again meanwhile', async (t) => {

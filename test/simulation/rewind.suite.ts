@@ -22,7 +22,13 @@ import { type Scene, succession } from './variants/succession-variants.js';
 const archive = { keep_ms: 1e9, bytes_max: 1e9 };
 const never = () => new Promise<never>(() => undefined);
 /** The simulation writes no real files, so the test takes its backups itself. */
-const backupDirectory: BackupDirectory = { prepare: never, publish: never, list: never, remove: never };
+const backupDirectory: BackupDirectory = {
+  prepare: never,
+  publish: never,
+  list: never,
+  authStepOf: never,
+  remove: never,
+};
 
 /** Each member archives on its own disk, in a directory with its name. */
 function archiveDisks() {

@@ -58,8 +58,6 @@ export class Archiver implements ArchiveReader {
   #archived = 0;
   /** The last revision that the store has applied. It may not be flushed yet. */
   #applied = 0;
-  /** When auth was enabled; null once a backup has that change. The newest backup must not restore an open cluster. */
-  #auth_enabled_ms: number | null = null;
   /** Since when flushed revisions have waited to be written; null if none waits. */
   #behind_since_ms: number | null = null;
   #upkeep_due_ms = -Infinity;
@@ -78,7 +76,6 @@ export class Archiver implements ArchiveReader {
     this.#start = this.#startAt(kv.flushed.revision);
     kv.observe((applied) => {
       this.#applied = applied.revision;
-      if (applied.command.operation.type === 'auth.enable') this.#auth_enabled_ms = input.ports.clock.now_ms();
       this.#backlog.add(applied, input.isLate(applied.entry));
       // A change of users is archived at once. After a crash, the store can supply only the changes of keys.
       if (applied.command.operation.type.startsWith('auth.')) this.#prepareRound();
@@ -104,11 +101,10 @@ export class Archiver implements ArchiveReader {
   }
 
   get needsBackup(): boolean {
-    return this.#upkeep.needsBackup || this.#auth_enabled_ms !== null;
+    return this.#upkeep.needsBackup;
   }
 
-  noteBackup(revision: number, begun_ms: number): void {
-    if (begun_ms >= (this.#auth_enabled_ms ?? 0)) this.#auth_enabled_ms = null;
+  noteBackup(revision: number): void {
     this.#upkeep.backedUp = revision;
     this.#upkeep_due_ms = -Infinity;
   }

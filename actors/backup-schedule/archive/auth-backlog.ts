@@ -7,7 +7,8 @@
  */
 import type { Accounts } from '../../../common/auth/accounts.js';
 import type { CommandBody } from '../../../common/operations/commands.js';
-import { changedRows, FIRST_STEP, type Rows, rowsOf, stepOf } from '../../../store/archive/accounts.js';
+import { FIRST_STEP, stepOf } from '../../../common/auth/accounts.js';
+import { changedRows, type Rows, rowsOf } from '../../../store/archive/accounts.js';
 import { type AuthChange, COPY_INDEX, type Stamp } from '../../../store/archive/types.js';
 import type { NodePorts } from '../../shared/ports.js';
 

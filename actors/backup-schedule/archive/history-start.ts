@@ -4,7 +4,7 @@
  * an *abandoned* history: they are moved to a subdirectory, and a new archive begins.
  */
 import { findDivergence } from '../../../store/archive/divergence.js';
-import { stepOf } from '../../../store/archive/accounts.js';
+import { stepOf } from '../../../common/auth/accounts.js';
 import type { Archive } from '../../../store/archive/archive.js';
 import { abandonedName } from '../../../store/archive/names.js';
 import type { ArchiveEnds, FoundFile } from '../../../store/archive/types.js';

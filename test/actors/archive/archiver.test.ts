@@ -128,26 +128,11 @@ test('a gap asks for a backup, and so does the loss of that backup', async (t) =
   await until(() => archiver.needsBackup && archiver.state().revision === 4);
   assert.equal((await read()).map(({ revision }) => revision).join(), '4');
   writeFileSync(backup(4), await exportBytes(driver.store));
-  archiver.noteBackup(4, 0);
+  archiver.noteBackup(4);
   await until(() => archiver.state().survey?.backups.length === 2);
   assert.equal(archiver.needsBackup, false);
   rmSync(backup(4));
   await until(() => archiver.needsBackup);
-});
-
-test('enabling auth asks for a backup that begins afterwards', async (t) => {
-  const { driver, world, start } = await setUp(t);
-  const archiver = start();
-  world.now_ms = 5;
-  await driver.run(
-    { type: 'auth.useradd', name: 'root', hash: 'secret', no_password: false },
-    { type: 'auth.usergrantrole', name: 'root', role: 'root' },
-    { type: 'auth.enable' },
-  );
-  archiver.noteBackup(1, 4);
-  assert.equal(archiver.needsBackup, true);
-  archiver.noteBackup(1, 5);
-  assert.equal(archiver.needsBackup, false);
 });
 
 test('retention keeps the backups and files that the window needs, within the size limit', () => {

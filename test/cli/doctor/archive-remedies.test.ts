@@ -38,6 +38,7 @@ function backupMachine() {
       const backups = (await disk.list('backups')).flatMap((name) => parseBackupName(name) ?? []);
       return backups.map((backup) => ({ ...backup, path: `backups/${backup.name}` }));
     },
+    authStepOf: () => Promise.resolve(0),
     remove: ({ path }) => disk.remove(path),
   };
   const archiveDisk = Object.assign(disk, { free_bytes: () => Promise.resolve(machine.free_bytes) });
