@@ -23,10 +23,10 @@ export interface RestoreReport extends Imported {
 export const warn = (text: string): void => void process.stderr.write(`warning: ${text}\n`);
 
 /** [safety] Names, never hashes. */
-const authLines = ({ enabled, users, roles }: FileAccounts): string[] => [
-  `  auth      ${enabled ? 'enabled' : 'disabled'}`,
-  `  users     ${listNames(users.map(({ name }) => name))}`,
-  `  roles     ${listNames(roles.map(({ name }) => name))}`,
+const authLines = (auth: FileAccounts | null): string[] => [
+  `  auth      ${auth?.enabled ? 'enabled' : 'disabled: every client that reaches the cluster may read and write'}`,
+  `  users     ${listNames(auth?.users.map(({ name }) => name) ?? [])}`,
+  `  roles     ${listNames(auth?.roles.map(({ name }) => name) ?? [])}`,
 ];
 
 export function printReport(
@@ -76,7 +76,7 @@ export function printReport(
     `  revision  ${revision}${jumped ? ` (${before}; older revisions count as compacted)` : ''}`,
     `  keys      ${keys}`,
     `  leases    ${leases}${jumped && leases > 0 ? ' (with new ids)' : ''}`,
-    ...(auth === null ? [] : authLines(auth)),
+    ...authLines(auth),
     `  size      ${sizeText(size_bytes)}`,
     `  state     ${digest}`,
     ...(others.length > 0

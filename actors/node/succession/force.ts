@@ -77,6 +77,7 @@ export async function forceNewCluster(input: ForceInput, old: ClusterId, signal:
     ...fields,
     revision,
     keys,
+    auth_enabled: ports.kv.auth.enabled,
   });
   return { self, state: founded, applied: mark.index };
 }

@@ -59,6 +59,7 @@ export async function foundOnRestored(
     await step();
   }
   const { revision, keys } = kv.status;
-  logger.info('cluster created from a restored backup', { cluster: hex16(cluster), revision, keys });
+  const fields = { cluster: hex16(cluster), revision, keys, auth_enabled: kv.auth.enabled };
+  logger.info('cluster created from a restored backup', fields);
   return FIRST.index;
 }
