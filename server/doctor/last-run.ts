@@ -11,6 +11,9 @@ const lastRun = message('last run', {
   cluster_name: field.text,
   /** Without secrets. Empty for a node with a server of its own. */
   servers: field.text,
+  /** As it was given; empty without one. Relative paths, also in that file, begin at the working directory. */
+  config_file: field.text,
+  working_directory: field.text,
   /** The last starts, the newest last. All times are those of the wall clock. */
   starts: field.list(field.number),
   warnings: field.list(field.map('warning', { at_ms: field.number, ...warningFields })),

@@ -120,6 +120,15 @@ export async function recordStart(directory: string, node: Partial<LastRun> = {}
   return current;
 }
 
+/** Where `doctor` finds the node's credentials. */
+export function configFileOf(file = ''): Pick<LastRun, 'config_file' | 'working_directory'> {
+  try {
+    return { config_file: file, working_directory: process.cwd() };
+  } catch {
+    return { config_file: file, working_directory: '/' }; // it has been deleted
+  }
+}
+
 /** Records how the process ends, and returns the exit code. */
 export function recordEnd(exit_code: number, error = ''): number {
   current?.end(exit_code, error);

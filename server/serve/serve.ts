@@ -28,7 +28,7 @@ import { exitWithoutWaiting, killAtExitIfDiskHangs } from '../process/stuck-disk
 import { withAutoTls } from './auto-tls.js';
 import { hostFacts } from './host-facts.js';
 import { untilCaughtUp } from './readiness.js';
-import { recordEnd, recordStart } from './run-record.js';
+import { configFileOf, recordEnd, recordStart } from './run-record.js';
 import { loadRocksdb } from './rocksdb-package.js';
 import { notifyReady } from '../process/systemd.js';
 import { etcdVersion } from '../process/version.js';
@@ -90,7 +90,8 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   warnOfEmptyConfig(values['config-file'], Object.keys(serveOptions), logger);
   warnOfVariables(given.environment, [...Object.keys(serveOptions), ...upOnly], logger);
   const servers = plan === null ? outside.servers.map(withoutSecrets).join() : '';
-  const record = await recordStart(directory, { name: flagged.name, cluster_name: flagged.cluster_name, servers });
+  const node = { name: flagged.name, cluster_name: flagged.cluster_name, servers };
+  const record = await recordStart(directory, { ...node, ...configFileOf(values['config-file']) });
   // The warnings above come at every start, and explain no trouble.
   const unrecorded = logger;
   logger = record.recording(logger);

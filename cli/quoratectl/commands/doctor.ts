@@ -1,13 +1,17 @@
 /** `doctor`: what is wrong with the cluster, and what to do about it. */
 import type { Command } from 'commander';
+import type { Settings } from '../../../server/config/client-settings.js';
 import type { Diagnosis, Finding } from '../../../server/doctor/rules/examination.js';
 import { type Output, unsupportedFormat } from '../output/printer.js';
 import { defineCommand, type Run } from '../command-context.js';
 import { SilentFailure, wrongWords } from '../command-error.js';
+import { flagValues } from '../command-line/arguments.js';
+import type { Globals } from '../globals.js';
 
 const description = `Prints a verdict, then each finding with its evidence and the steps to fix it. It needs no leader
 or quorum, and changes nothing. With --data-dir, it also explains why that node exited or what it is
-waiting for. With authentication enabled, you need the root role to see all findings.
+waiting for, and logs in with the credentials and the peer key of that node's --config-file.
+Otherwise, with authentication enabled, you need the root role to see all findings.
 
 It takes up to 3 s, or 11 s if the leader is very busy or paused. A distant NATS server gets more
 time. To choose the times, set --dial-timeout and --command-timeout.
@@ -27,10 +31,18 @@ const doctor: Run<unknown> = async (context, words) => {
   if (words.length > 0) throw wrongWords('too many arguments for doctor', 'none', 'doctor -w json');
   const format = context.format();
   if (format !== 'simple' && format !== 'json') throw unsupportedFormat(format);
-  const globals = { ...context.globals, ...(await context.login()) };
+  const globalsWith = (added: Settings): Globals =>
+    flagValues(context.program, new Map([...context.settings, ...added])) as Globals;
+  const ofNode: Settings =
+    context.globals.dataDir === ''
+      ? new Map()
+      : (await import('../cluster/node-login.js')).nodeLogin(context.settings, globalsWith);
+  const login = ofNode.has('auth-jwt-token') ? {} : await context.login();
+  const globals = { ...globalsWith(ofNode), ...login };
   const { diagnoseCluster } = await import('../cluster/diagnose-cluster.js');
   const diagnosis = await diagnoseCluster(globals, context.settings);
-  await context.print(diagnosisOutput([...context.settings.keys()].some(isAboutConnection)), diagnosis);
+  const sameFlags = [...context.settings.keys()].some(isAboutConnection) ? [SAME_FLAGS] : [];
+  await context.print(diagnosisOutput(ofNode.size > 0 ? [OWN_LOGIN] : sameFlags), diagnosis);
   if (diagnosis.health !== 'healthy') throw new SilentFailure(exitCodeOf[diagnosis.health]);
 };
 
@@ -44,13 +56,15 @@ const findingLines = ({ severity, kind, what, evidence, remedy }: Finding): read
   ...remedy.map((step, index) => `    ${index + 1}. ${step}`),
 ];
 
-const diagnosisOutput = (hasSettings: boolean): Output<Diagnosis> => ({
+/** `howToRun` is shown if a remedy has a command. */
+const diagnosisOutput = (howToRun: readonly string[]): Output<Diagnosis> => ({
   simple: ({ verdict, findings, facts, logged = [] }) => {
     const hasCommand = findings.some(({ remedy }) => remedy.some((line) => line.includes('quoratectl ')));
-    const notes = [...logged, ...facts, ...(hasCommand && hasSettings ? [SAME_FLAGS] : [])];
+    const notes = [...logged, ...facts, ...(hasCommand ? howToRun : [])];
     return [verdict, ...findings.flatMap(findingLines), ...(findings.length * notes.length > 0 ? [''] : []), ...notes];
   },
   json: (diagnosis) => ({ ...diagnosis, findings: diagnosis.findings.map((finding) => ({ ...finding })) }),
 });
 
 const SAME_FLAGS = 'Run the suggested commands with the same connection flags as this one.';
+const OWN_LOGIN = "Only doctor uses the node's credentials. Run the suggested commands with your context or login.";

@@ -110,10 +110,11 @@ const oneResponse: Rule = ({ one_response_subjects = [] }) =>
         ],
       });
 
-const loginFailed: Rule = ({ login_failure }) => {
+const loginFailed: Rule = ({ login_failure, local }) => {
   if (login_failure === '') return [];
   const remedy = [
     'Check --user and --password, or --auth-jwt-token.',
+    ...(local === undefined ? [] : [`If you gave none of these, check the peer key and the clock of ${local.name}.`]),
     'If the root password is lost, see docs/access.md.',
   ];
   return warning('login-failed', 'Login failed, so some checks were skipped.', { evidence: [login_failure], remedy });

@@ -37,6 +37,8 @@ const CREDENTIALS = [
   'Pass the credentials that it requires: --nats-user, --nats-creds, --nats-token or --nats-nkey.',
   'If it requires TLS, pass --cacert, --cert and --key.',
 ];
+const ON_NODE = "On a node's machine, pass its --data-dir, so that doctor uses the node's credentials.";
+const NODES_CREDENTIALS = "Without these flags, doctor uses the credentials in the node's --config-file. Check them.";
 
 export const noConnection: Rule = ({ no_connection, servers, local }) => {
   if (no_connection === null) return [];
@@ -44,7 +46,8 @@ export const noConnection: Rule = ({ no_connection, servers, local }) => {
   const evidence = [reason];
   const known = REFUSALS.find(([pattern]) => pattern.test(reason));
   if (is_refused || known !== undefined) {
-    const [, what, ...remedy] = known ?? [null, 'rejects this client', ...CREDENTIALS];
+    const ofNode = local === undefined ? ON_NODE : NODES_CREDENTIALS;
+    const [, what, ...remedy] = known ?? [null, 'rejects this client', ...CREDENTIALS, ofNode];
     return down('nats-refuses', `NATS at ${servers} ${what}.`, { evidence, remedy });
   }
   // A node's own server ends with it.
