@@ -111,12 +111,14 @@ export const commands: Readonly<Record<string, Subcommand>> = {
     description: 'Show a running cluster live in a web page',
     examples: [
       ['Inspect the local cluster at http://127.0.0.1:4280', ''],
+      ['Inspect the cluster of a context that quoratectl has saved', '--context prod'],
       ['Inspect another cluster, and allow editing its keys', '--servers nats://a:4222 --keys edit'],
     ],
-    essential: ['servers', 'cluster-name'],
+    essential: ['context', 'servers', 'cluster-name'],
     load: async () => {
       const { inspect, inspectOptions } = await import('../inspector/inspect.js');
-      return { options: inspectOptions, run: inspect };
+      const { contextOptions, withContext } = await import('./inspect-context.js');
+      return { options: { ...contextOptions, ...inspectOptions }, run: (given) => inspect(withContext(given)) };
     },
   },
   gateway: {
