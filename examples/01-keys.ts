@@ -1,4 +1,5 @@
 /** Keys and values: put, get, prefix and range, an earlier revision, delete, compaction and the error after it. */
+import { QuorateError } from '../client/index.js';
 import { connectToCluster, print, text } from './connecting.js';
 
 await using client = await connectToCluster();
@@ -26,9 +27,12 @@ print(`history: a was ${earlier} when it was first put`);
 const { deleted } = await kv.delete('examples/keys/b');
 print(`delete: ${deleted} key`);
 
-await kv.compact(changed.header.revision);
 try {
+  await kv.compact(changed.header.revision);
   await kv.get('examples/keys/a', { revision: first.header.revision });
 } catch (error) {
-  print(`after the compaction: ${(error as Error).message}`);
+  if (!(error instanceof QuorateError)) throw error;
+  if (error.code === 'OutOfRange') print(`after the compaction: ${error.message}`);
+  else if (error.code === 'PermissionDenied') print('no compaction: it needs the role root');
+  else throw error;
 }

@@ -1,11 +1,22 @@
-/** Shared by the examples: connects to `npm start`'s cluster, or by QUORATE_SERVERS and QUORATE_CLUSTER_NAME. */
-import { type Client, connect } from '../client/index.js';
+/** Shared by the examples: connects to `npm start`'s cluster, or to the one that the environment names. */
+import { readFileSync } from 'node:fs';
+import { type Client, connect, type ConnectOptions } from '../client/index.js';
 
-export const connectToCluster = (): Promise<Client> =>
-  connect({
-    servers: process.env['QUORATE_SERVERS']?.split(','),
-    clusterName: process.env['QUORATE_CLUSTER_NAME'],
-  });
+export function connectToCluster(): Promise<Client> {
+  const { QUORATE_APP_FILE: file, QUORATE_SERVERS: servers, QUORATE_CLUSTER_NAME: clusterName } = process.env;
+  return file ? connectAsApplication(file) : connect({ servers: servers?.split(','), clusterName });
+}
+
+/** With a file from `quorate init`. All keys get the application's prefix, such as `/orders/`. */
+async function connectAsApplication(file: string): Promise<Client> {
+  const options = JSON.parse(readFileSync(file, 'utf8')) as ConnectOptions;
+  if (!options.servers || !options.username) throw new Error(`${file} must have "servers" and "username"`);
+  const client = await connect(options);
+  const [application] = options.username.split('.');
+  // Closing a namespace would leave its connection open.
+  const close = (): Promise<void> => client.close();
+  return { ...client.namespace(`/${application}/`), close, [Symbol.asyncDispose]: close };
+}
 
 /** Aborts at Ctrl-C and SIGTERM. */
 export function untilStopped(): AbortSignal {

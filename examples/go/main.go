@@ -10,6 +10,7 @@ import (
 	"math/rand"
 	"os"
 	"os/signal"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -24,24 +25,52 @@ type response struct {
 		Type, Omitted string
 		KV            struct{ Key, Value any }
 	}
-	Cursor                string
+	Cursor, Token         string
 	Reset, Complete, Held bool
 	Rev, Valid_ms         int64
 }
 
-var noLease time.Time
+var (
+	app     = readApp()
+	token   atomic.Value
+	noLease time.Time
+)
+
+// send makes one attempt. An error of the cluster is part of the response.
+func send(nc *nats.Conn, subject string, request fields, token string) (r response, err error) {
+	body, _ := json.Marshal(request)
+	header := nats.Header{"Quorate-Timeout-Ms": {"3000"}}
+	if token != "" {
+		header.Set("Quorate-Token", token)
+	}
+	message, err := nc.RequestMsg(&nats.Msg{Subject: app.ClusterName + "." + subject, Header: header, Data: body}, 3*time.Second)
+	if err == nil {
+		err = json.Unmarshal(message.Data, &r)
+	}
+	return r, err
+}
+
+// sendAsUser logs in whenever the cluster asks for it, and then sends the request again.
+func sendAsUser(nc *nats.Conn, subject string, request fields) (response, error) {
+	current, _ := token.Load().(string)
+	r, err := send(nc, subject, request, current)
+	needsLogin := r.Error["code"] == "Unauthenticated" || r.Error["message"] == "etcdserver: user name is empty"
+	if !needsLogin || app.Username == "" {
+		return r, err
+	}
+	login, err := send(nc, "auth.authenticate", fields{"name": app.Username, "password": app.UserPassword}, "")
+	if err != nil || login.Error != nil {
+		return login, err
+	}
+	token.Store(login.Token)
+	return send(nc, subject, request, login.Token)
+}
 
 // call repeats a request until it succeeds or ctx ends. It also returns when the last attempt was sent.
 func call(ctx context.Context, nc *nats.Conn, subject string, expires time.Time, request fields) (response, time.Time) {
-	body, _ := json.Marshal(request)
-	header := nats.Header{"Quorate-Timeout-Ms": {"3000"}}
 	for pause := 0.25; ctx.Err() == nil; pause = math.Min(2*pause, 4) {
-		var r response
 		sent := time.Now()
-		message, err := nc.RequestMsg(&nats.Msg{Subject: "quorate." + subject, Header: header, Data: body}, 3*time.Second)
-		if err == nil {
-			err = json.Unmarshal(message.Data, &r)
-		}
+		r, err := sendAsUser(nc, subject, request)
 		if err != nil { // also a timeout, no responders, or no connection
 			log.Println(subject, "failed:", err)
 		} else if r.Error != nil {
@@ -67,7 +96,7 @@ func sleep(ctx context.Context, least, most float64) {
 
 func register(ctx context.Context, nc *nats.Conn, name string) {
 	for expires := noLease; ctx.Err() == nil; sleep(ctx, 2.5, 3.5) {
-		_, sent := call(ctx, nc, "kv.put", expires, fields{"key": "services/" + name, "value": "up", "ttl": 10, "renew": true})
+		_, sent := call(ctx, nc, "kv.put", expires, fields{"key": app.prefix() + "services/" + name, "value": "up", "ttl": 10, "renew": true})
 		expires = sent.Add(10 * time.Second)
 	}
 }
@@ -75,7 +104,7 @@ func register(ctx context.Context, nc *nats.Conn, name string) {
 func follow(ctx context.Context, nc *nats.Conn) {
 	config, cursor := map[string]any{}, ""
 	for ctx.Err() == nil {
-		r, _ := call(ctx, nc, "watch.history", noLease, fields{"key": "config/", "prefix": true, "cursor": cursor, "wait_ms": 2000})
+		r, _ := call(ctx, nc, "watch.history", noLease, fields{"key": app.prefix() + "config/", "prefix": true, "cursor": cursor, "wait_ms": 2000})
 		if r.Reset {
 			config = map[string]any{}
 		}
@@ -93,9 +122,10 @@ func follow(ctx context.Context, nc *nats.Conn) {
 }
 
 func lead(ctx context.Context, nc *nats.Conn, name string) {
+	election := app.prefix() + "boss"
 	holder := nats.NewInbox() // any name that no other process has
 	for expires := noLease; ctx.Err() == nil; {
-		r, sent := call(ctx, nc, "election.campaign", expires, fields{"name": "boss", "holder": holder, "value": name, "ttl": 10, "wait_ms": 2000})
+		r, sent := call(ctx, nc, "election.campaign", expires, fields{"name": election, "holder": holder, "value": name, "ttl": 10, "wait_ms": 2000})
 		expires = sent.Add(10 * time.Second)
 		if r.Held && time.Since(sent)+time.Second < time.Duration(r.Valid_ms)*time.Millisecond {
 			fmt.Println("leading with token", r.Rev)
@@ -104,11 +134,11 @@ func lead(ctx context.Context, nc *nats.Conn, name string) {
 	}
 	leaving, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	call(leaving, nc, "election.resign", noLease, fields{"name": "boss", "holder": holder})
+	call(leaving, nc, "election.resign", noLease, fields{"name": election, "holder": holder})
 }
 
 func main() {
-	nc, err := nats.Connect(os.Getenv("QUORATE_SERVERS"), nats.MaxReconnects(-1), nats.PingInterval(time.Second), nats.ReconnectBufSize(-1))
+	nc, err := app.connect()
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 /** The Go and Python programs of examples/ follow, register and lead through faults. The guide quotes the second. */
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -14,11 +14,9 @@ import { insist, inTime, until } from '../../process/chaos/patience.js';
 import { leaderOf } from '../../process/support/cluster.js';
 import { endWithThisProcess } from '../../process/support/processes.js';
 import { withCluster } from '../../process/support/with-cluster.js';
-import { buildGoProgram, hasGoPackage } from '../go-program.js';
+import { buildGo, python, pythonEnvironment, withGo, withPython } from './programs.js';
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
-const python = join(root, 'examples', 'python', 'main.py');
-const pythonEnvironment = { ...process.env, PYTHONPATH: join(root, '.cache', 'python') };
 
 async function runThroughFaults(t: TestContext, program: string, ...args: string[]): Promise<void> {
   const cluster = await withCluster({ clusterName: 'quorate' }, t);
@@ -128,14 +126,9 @@ async function runOnFullStore(t: TestContext, program: string, ...args: string[]
   assert.deepEqual([...timeouts], ['3000']);
 }
 
-const lacksPython = spawnSync('python3', ['-c', 'import nats.aio'], { env: pythonEnvironment }).status !== 0;
-const withPython = { skip: lacksPython && "Python's NATS client is not installed here (nats-py)" };
 test('Python', withPython, (t) => runThroughFaults(t, 'python3', python));
 test('Python outlives a full store', withPython, (t) => runOnFullStore(t, 'python3', python));
 
-const lacksGo = !hasGoPackage('github.com/nats-io/nats.go') || spawnSync('go', ['version']).status !== 0;
-const withGo = { skip: lacksGo && "Go's NATS client is not installed here (golang-github-nats-io-go-nats-dev)" };
-const buildGo = () => buildGoProgram('examples/go', 'example-go');
 test('Go', withGo, async (t) => runThroughFaults(t, await buildGo()));
 test('Go outlives a full store', withGo, async (t) => runOnFullStore(t, await buildGo()));
 

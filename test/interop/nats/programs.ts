@@ -1,0 +1,16 @@
+/** How tests run the Go and Python programs of examples/, and when they skip them. */
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { buildGoProgram, hasGoPackage } from '../go-program.js';
+
+const root = fileURLToPath(new URL('../../../../', import.meta.url));
+
+export const python = join(root, 'examples', 'python', 'main.py');
+export const pythonEnvironment = { ...process.env, PYTHONPATH: join(root, '.cache', 'python') };
+const lacksPython = spawnSync('python3', ['-c', 'import nats.aio'], { env: pythonEnvironment }).status !== 0;
+export const withPython = { skip: lacksPython && "Python's NATS client is not installed here (nats-py)" };
+
+export const buildGo = () => buildGoProgram('examples/go', 'example-go');
+const lacksGo = !hasGoPackage('github.com/nats-io/nats.go') || spawnSync('go', ['version']).status !== 0;
+export const withGo = { skip: lacksGo && "Go's NATS client is not installed here (golang-github-nats-io-go-nats-dev)" };
