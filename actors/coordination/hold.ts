@@ -34,6 +34,7 @@ export async function hold(context: LockContext, caller: PendingRequest, request
   const place = placeOf(request.body);
   contenders.begin();
   try {
+    if (caller.earlier) await caller.earlier.finished;
     const kept = await keepPlace(context, caller, place, request);
     // Later writes of the sender need not wait for the lock.
     caller.place?.leave();

@@ -24,10 +24,12 @@ export async function register(context: LockContext, caller: PendingRequest, req
     client.writeWithinRates(caller, { op: 'kv.put', body: { ...defaultPut(key), value, ...attached } });
   const respond = (done: Succeeded, id: bigint): Answer =>
     finalResponse(done, { op: 'kv.register', body: { revision: revisionOf(done), lease: id, ttl_ms } });
-  if (isRenewed) {
+  const { earlier = null } = caller;
+  if (isRenewed && earlier?.revokeLease !== true) {
     // The renewal has confirmed that this member leads, so this read is linearizable, unlike the first.
     const { response: read, kv } = await client.readKey(caller, key);
-    if (kv?.lease === lease && compareBytes(kv.value, value) === 0) return respond(read, lease);
+    const isUnchanged = earlier === null && kv?.lease === lease && compareBytes(kv.value, value) === 0;
+    if (isUnchanged) return respond(read, lease);
     try {
       return respond(await put({ lease }), lease);
     } catch (error) {

@@ -3,7 +3,9 @@
  *
  * [safety] The rule of order is `#mayStart`: no write starts before an earlier one that may be of the same connection.
  *
- * Within that rule, the lane alternates between its oldest job and the job of the client whose turn it is. So a job
+ * A message does not prove its connection, so writes over NATS form a single line unless the member is overloaded.
+ *
+ * Within these rules, the lane alternates between its oldest job and the job of the client whose turn it is. So a job
  * waits at most twice as long as in a single line, which suits a program that sends many at once. It also waits at most
  * twice as long as with turns alone, which suits a modest client beside a flood.
  */
@@ -59,13 +61,13 @@ export class LaneQueue {
     const entry: Entry = { caller, job, queued_ms, number: this.#arrivals++, queue, inClient: null, inLane: null };
     queue.add(entry);
     entry.inLane = this.#byAge.push(entry);
-    if (job !== null) this.#isBlocked = false;
+    this.#noteChange(queue);
     return entry;
   }
 
   fill(place: Entry, job: Job): void {
     place.job = job;
-    this.#isBlocked = false;
+    this.#noteChange(place.queue);
   }
 
   remove(entry: Entry, why: 'served' | 'shed'): void {
@@ -73,23 +75,20 @@ export class LaneQueue {
     if (entry.inLane !== null) this.#byAge.remove(entry.inLane);
     entry.inLane = null;
     queue.remove(entry, why);
-    this.#isBlocked = false;
-    if (queue.size > 0 || queue.turn === null) return;
-    this.#turns.remove(queue.turn);
-    this.#byClient.delete(queue.name);
+    this.#noteChange(queue);
+    if (queue.size === 0) this.#byClient.delete(queue.name);
   }
 
   /** Takes out the entry whose job starts next. Undefined if the lane is blocked, or if it has shed jobs instead. */
   take(situation: Situation): Entry | undefined {
-    const entry = this.#choose();
+    const entry = this.#choose(situation);
     this.#isBlocked = entry === undefined;
     if (entry === undefined) return undefined;
     this.#moved_ms = situation.now_ms;
     this.#shedFrom(entry.queue, situation);
-    const next = entry.queue.oldest;
-    if (next === undefined || !this.#mayStart(next)) return undefined;
-    this.remove(next, 'served');
-    return next;
+    if (entry.inLane === null) return undefined;
+    this.remove(entry, 'served');
+    return entry;
   }
 
   /** Sheds without waiting for the clients' turns, which do not come while the lane has no capacity. */
@@ -98,14 +97,15 @@ export class LaneQueue {
     for (const queue of this.#byClient.values()) this.#shedFrom(queue, inLane);
   }
 
-  #choose(): Entry | undefined {
+  #choose({ isOverloaded }: Situation): Entry | undefined {
     this.#prefersOldest = !this.#prefersOldest;
     const { oldest } = this;
     const readyOldest = oldest?.job ? oldest : undefined;
     if (this.#prefersOldest && readyOldest !== undefined) return readyOldest;
     for (let left = this.#turns.size; left > 0; left--) {
       const entry = this.#nextTurn();
-      if (this.#mayStart(entry)) return entry;
+      const staysInLine = !isOverloaded && entry.caller.sender !== undefined && readyOldest !== undefined;
+      if (!staysInLine && this.#mayStart(entry)) return entry;
       if (readyOldest !== undefined) return readyOldest;
     }
     return undefined;
@@ -114,7 +114,6 @@ export class LaneQueue {
   /** `entry` is the oldest of its client. */
   #mayStart(entry: Entry): boolean {
     const { sender } = entry.caller;
-    if (entry.job === null) return false;
     if (sender === undefined) return true;
     if (sender === ANY_SENDER) return entry === this.oldest;
     return entry.number < (this.#byClient.get(ANY_SENDER)?.oldest?.number ?? Infinity);
@@ -129,9 +128,19 @@ export class LaneQueue {
 
   #addClient(name: string, now_ms: number): ClientQueue {
     const queue = new ClientQueue(name, now_ms);
-    queue.turn = this.#turns.push(queue);
     this.#byClient.set(name, queue);
     return queue;
+  }
+
+  /** A client takes turns while its oldest entry is a job. */
+  #noteChange(queue: ClientQueue): void {
+    this.#isBlocked = false;
+    if (queue.oldest?.job) {
+      queue.turn ??= this.#turns.push(queue);
+    } else if (queue.turn !== null) {
+      this.#turns.remove(queue.turn);
+      queue.turn = null;
+    }
   }
 
   #shedFrom(queue: ClientQueue, situation: Situation): void {

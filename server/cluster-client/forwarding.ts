@@ -2,7 +2,6 @@
  * Keeps the writes that a member, a gateway or a replica forwards in the request queue while enough are on their way.
  * The connection sends in the order of arrival, so a flood in there would delay everybody's renewals.
  */
-import { senderOf } from '../../common/api/origin.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import { routeOf } from '../../common/operations/registry.js';
@@ -16,6 +15,8 @@ import { requestBytes } from '../../transport/ports/message-size.js';
 
 /** `timeout_ms` is the time that the request has left. `onHeld` is for the option of that name. */
 type Send = (timeout_ms: number, onHeld?: () => void) => Promise<Answered>;
+
+type Caller = Pick<RequestOptions, 'origin' | 'sender' | 'isPublisher' | 'timeout_ms'>;
 
 export class Forwarding {
   #writes = 0;
@@ -31,17 +32,18 @@ export class Forwarding {
     this.#window = new WriteWindow(clock, limits.writes_forwarded_min);
   }
 
-  inTurn(request: Request, options: Pick<RequestOptions, 'origin' | 'timeout_ms'>, send: Send): Promise<Answered> {
-    const { origin = '', timeout_ms } = options;
+  inTurn(request: Request, options: Caller, send: Send): Promise<Answered> {
+    const { origin = '', sender, isPublisher, timeout_ms } = options;
     if (routeOf(request) !== 'propose') return send(timeout_ms);
     const bytes = requestBytes(request);
-    const job = { client: origin, sender: senderOf(origin), timeout_ms, bytes };
+    const job = { client: origin, sender, isPublisher, timeout_ms, bytes };
     return inTurn(this.queueOf(), this.#lane, job, async (waited_ms) => {
       // A write that waits for a rate limit at the leader must not keep those of other teams out.
       const release = this.#hold(bytes);
       const sent_ms = this.clock.now_ms();
       try {
-        const answered = await send(Math.max(1, timeout_ms - waited_ms), release);
+        const left_ms = isPublisher === true ? timeout_ms : Math.max(1, timeout_ms - waited_ms);
+        const answered = await send(left_ms, release);
         this.#window.noteRoundTrip(answered.header.raft_term, this.clock.now_ms() - sent_ms);
         return answered;
       } finally {

@@ -117,11 +117,11 @@ function requestsTo(router: NatsApiParts['router'], clock: Clock, stopped: Abort
     openWrites.set(client, all);
   };
   const run = async (pending: PendingRequest, after: Promise<unknown> | undefined): Promise<Answer> => {
-    const { request, principal, origin, id } = pending;
+    const { request, principal, origin, sender, isPublisher, id } = pending;
     const deadline_ms = clock.now_ms() + pending.timeout_ms;
     if (after !== undefined) await after;
     const timeout_ms = Math.max(1, deadline_ms - clock.now_ms());
-    const answer = router.request(request, { principal, origin, id: id ?? undefined, timeout_ms });
+    const answer = router.request(request, { principal, origin, sender, isPublisher, id: id ?? undefined, timeout_ms });
     return 'wait_ms' in request.body ? unlessStopped(answer, stopped, request.op !== 'watch.follow') : answer;
   };
   return (requests) => {

@@ -16,7 +16,7 @@ export const clientOf = (message: SessionMessage): Origin =>
   originOf(message.header(headerNames.client), message.inbox);
 
 /** A NATS client has one inbox for all of its requests, whose last token is random. `_R_.` is that of an import. */
-const SHARED_INBOX = /[^.]{16}$|^_R_\./;
+const SHARED_INBOX = /(^|\.)[A-Za-z0-9]{22}$|^_R_\./;
 
 /** A request with a reply subject of another form may come from any connection. */
 export const senderIn = ({ inbox }: SessionMessage, origin: Origin): Sender | undefined =>

@@ -4,13 +4,16 @@ import type { QuorateError } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { WatchCreate, WatchEvent, WatchResponse } from '../../common/api/watch-types.js';
 import type { Answer, Request } from '../ports/client-api.js';
-import type { Origin } from '../../common/api/origin.js';
+import type { Origin, Sender } from '../../common/api/origin.js';
 
 export type Answered = Extract<Answer, { readonly ok: true }>;
 
 export interface RequestOptions {
   readonly principal: Principal;
   readonly origin?: Origin | undefined;
+  /** For a write that came over NATS, as in `PendingRequest`. */
+  readonly sender?: Sender | undefined;
+  readonly isPublisher?: boolean | undefined;
   /** The time budget over all attempts. */
   readonly timeout_ms: number;
   readonly signal?: AbortSignal | undefined;

@@ -27,6 +27,12 @@ export type Answer =
   | { readonly ok: true; readonly header: Header; readonly truncated: true }
   | { readonly ok: false; readonly error: QuorateError };
 
+export interface EarlierWrites {
+  readonly finished: Promise<unknown>;
+  /** One of them ends the lease that the key has now. */
+  readonly revokeLease: boolean;
+}
+
 /** A request that waits for its answer. `answer` is called exactly once. */
 export interface PendingRequest<Op extends Operation = Operation> {
   readonly request: Request<Op>;
@@ -43,6 +49,8 @@ export interface PendingRequest<Op extends Operation = Operation> {
   readonly isPublisher?: boolean | undefined;
   /** Its position among its sender's writes, kept while it finds out whether it has to write. */
   readonly place?: Place | undefined;
+  /** Given with a `place`, if the state does not yet show what its sender has written to its key. */
+  readonly earlier?: EarlierWrites | null;
   /** The term of the leader endpoint that received it; null for an endpoint that every member has. */
   readonly term: Term | null;
   /** The client has seen the state at this log index, so it must not be answered from an older state. */

@@ -1,22 +1,35 @@
 /** The keys and leases that each sender's unanswered writes may change, for the requests that would pass them. */
 import { ANY_SENDER, type Sender } from '../../../common/api/origin.js';
-import { toName } from '../../../common/api/ranges.js';
-import type { DeleteRequest } from '../../../common/api/store-types.js';
+import { fromName, isSingle, overlaps, toName } from '../../../common/api/ranges.js';
 import { forEachOperation } from '../../../common/api/transactions.js';
+import type { KeyRange } from '../../../common/api/watch-types.js';
+import { compareBytes, EMPTY } from '../../../common/base/bytes.js';
 import { TransientMap } from '../../../common/base/transient-map.js';
 import { placeOf } from '../../../common/operations/lock-queue.js';
-import type { PendingRequest, Request } from '../../../transport/ports/client-api.js';
+import type { EarlierWrites, PendingRequest, Request } from '../../../transport/ports/client-api.js';
 import type { NodePorts } from '../../shared/ports.js';
 
-/** The name of a key, or the id of a lease. */
-type Subject = string | bigint;
+/** The name of a key, the id of a lease, or a range of keys. */
+type Subject = string | bigint | KeyRange;
 
-/** Stands for the keys of a range. No key has this name. */
-const ANY_KEY = '';
+/** A sender's writes to one subject, up to a certain one. */
+interface Writes {
+  readonly finished: Promise<unknown>;
+  isFinished: boolean;
+}
+
+/** One sender's unfinished writes to one subject. */
+interface History {
+  readonly latest: Request;
+  readonly all: Writes;
+  /** Without the latest request and its repeats. */
+  readonly unlikeLatest: Writes | undefined;
+  readonly upToRevocation: Writes | undefined;
+}
 
 export class UnfinishedWrites {
-  /** Each promise resolves when that sender's writes to that subject, up to its latest, have finished. */
-  readonly #bySubject = new TransientMap<Subject, Map<Sender, Promise<unknown>>>();
+  readonly #byName = new TransientMap<Subject, Map<Sender, History>>();
+  readonly #byRange = new Map<Subject, Map<Sender, History>>();
 
   constructor(private readonly ports: Pick<NodePorts, 'kv'>) {}
 
@@ -25,32 +38,53 @@ export class UnfinishedWrites {
     if (sender === undefined) return null;
     let finish = (): void => undefined;
     const finished = new Promise<void>((resolve) => (finish = resolve));
-    for (const subject of this.#subjectsOf(request)) this.#add(subject, sender, finished);
+    for (const subject of this.#subjectsOf(request)) this.#add(subject, sender, request, finished);
     return finish;
   }
 
-  /** Resolves when the earlier writes that this request must see have finished. Null if there are none. */
-  before({ request, sender }: PendingRequest): Promise<unknown> | null {
-    if (sender === undefined || this.#bySubject.size === 0) return null;
-    const subjects = request.op === 'lease.keepalive' ? request.body.ids : [...this.#subjectsOf(request), ANY_KEY];
-    const earlier = subjects.flatMap((subject) => {
-      const bySender = this.#bySubject.get(subject);
-      if (bySender === undefined) return [];
-      if (sender === ANY_SENDER) return [...bySender.values()];
-      return [sender, ANY_SENDER].flatMap((each) => bySender.get(each) ?? []);
-    });
-    return earlier.length === 0 ? null : Promise.all(earlier);
+  /** The writes that this request would miss if it read the state now. Null if there are none. */
+  before({ request, sender }: PendingRequest): EarlierWrites | null {
+    if (sender === undefined) return null;
+    const histories = this.#concerning(request).flatMap((bySender) =>
+      sender === ANY_SENDER ? [...bySender.values()] : [sender, ANY_SENDER].flatMap((each) => bySender.get(each) ?? []),
+    );
+    const missed = histories
+      .map(({ latest, all, unlikeLatest }) => (isRepeat(request, latest) ? unlikeLatest : all))
+      .filter(isUnfinished);
+    if (missed.length === 0) return null;
+    return {
+      finished: Promise.all(missed.map(({ finished }) => finished)),
+      revokeLease: histories.some(({ upToRevocation }) => isUnfinished(upToRevocation)),
+    };
   }
 
-  #add(subject: Subject, sender: Sender, finished: Promise<void>): void {
-    const bySender = this.#bySubject.get(subject) ?? new Map<Sender, Promise<unknown>>();
-    const all = bySender.get(sender)?.then(() => finished) ?? finished;
-    bySender.set(sender, all);
-    this.#bySubject.set(subject, bySender);
-    void all.then(() => {
-      if (bySender.get(sender) !== all) return;
+  #concerning(request: Request): Map<Sender, History>[] {
+    const names = request.op === 'lease.keepalive' ? request.body.ids : [...this.#subjectsOf(request)];
+    const found = names.flatMap((name) => this.#byName.get(name) ?? []);
+    const [name] = names;
+    if (typeof name !== 'string' || this.#byRange.size === 0) return found;
+    const key = [{ key: fromName(name), range_end: EMPTY }];
+    for (const [range, bySender] of this.#byRange) if (overlaps(key, range as KeyRange)) found.push(bySender);
+    return found;
+  }
+
+  #add(subject: Subject, sender: Sender, request: Request, finished: Promise<void>): void {
+    const table = typeof subject === 'object' ? this.#byRange : this.#byName;
+    const bySender = table.get(subject) ?? new Map<Sender, History>();
+    const before = bySender.get(sender);
+    const all = { finished: before?.all.finished.then(() => finished) ?? finished, isFinished: false };
+    bySender.set(sender, {
+      latest: request,
+      all,
+      unlikeLatest: before !== undefined && isRepeat(request, before.latest) ? before.unlikeLatest : before?.all,
+      upToRevocation: request.op === 'lease.revoke' ? all : before?.upToRevocation,
+    });
+    table.set(subject, bySender);
+    void all.finished.then(() => {
+      all.isFinished = true;
+      if (bySender.get(sender)?.all !== all) return;
       bySender.delete(sender);
-      if (bySender.size === 0) this.#bySubject.delete(subject);
+      if (bySender.size === 0) table.delete(subject);
     });
   }
 
@@ -91,4 +125,14 @@ export class UnfinishedWrites {
   }
 }
 
-const deletedBy = ({ key, range_end }: DeleteRequest): Subject => (range_end.length > 0 ? ANY_KEY : toName(key));
+const deletedBy = (range: KeyRange): Subject => (isSingle(range) ? toName(range.key) : range);
+
+const isUnfinished = (writes: Writes | undefined): writes is Writes => writes?.isFinished === false;
+
+/** Whether both requests, which concern one key, renew it in the same way. */
+function isRepeat({ op, body }: Request, earlier: Request): boolean {
+  if (op !== earlier.op || !('ttl_ms' in body && 'ttl_ms' in earlier.body)) return false;
+  if (op === 'lock.hold') return true;
+  if ((op !== 'kv.register' && op !== 'election.hold') || !('value' in earlier.body)) return false;
+  return body.ttl_ms === earlier.body.ttl_ms && compareBytes(body.value, earlier.body.value) === 0;
+}

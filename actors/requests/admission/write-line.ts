@@ -8,8 +8,8 @@
  * request *prepares* at once, so that it keeps its lease under any load, and meanwhile keeps a place in the lane. Its
  * write fills that place. Until then, or until it ends, the later writes of its sender wait.
  *
- * What reads ahead like this must not miss an earlier write of its sender, so it waits for those that concern its key.
- * In the same way, a renewal waits for the grant or the revocation of its lease (unfinished-writes.ts).
+ * What reads ahead like this must not miss an earlier write of its sender, so it is told of those that concern its key
+ * (unfinished-writes.ts). In the same way, a renewal waits for the grant or the revocation of its lease.
  */
 import { errorOf } from '../../../common/api/errors.js';
 import { declarationOf, routeOf } from '../../../common/operations/registry.js';
@@ -52,6 +52,8 @@ export class WriteLine {
   pass(pending: PendingRequest, batch: Batch): PendingRequest | null {
     const { request, place } = pending;
     if (place?.fill(this.#jobFor(pending, batch)) === true) return null;
+    // [safety] A second write goes to the end of the lane, so nothing that is ahead of it there may wait for it.
+    place?.leave();
     if (declarationOf(request.op).urgent === 'prepares') return this.#prepare(pending, batch);
     if (request.op === 'lease.keepalive') return this.#renew(pending, batch);
     const followsWaiter = batch.hasWaiter && Boolean(pending.batch?.orderedBy);
@@ -89,7 +91,10 @@ export class WriteLine {
 
   #renew(pending: PendingRequest, batch: Batch): PendingRequest | null {
     const earlier = this.#unfinished.before(pending);
-    return earlier === null ? pending : this.#enqueueUrgent(pending, batch, earlier);
+    if (earlier === null) return pending;
+    const job = this.#urgentJobFor(pending, batch);
+    void earlier.finished.then(() => this.#queue.add(URGENT, job));
+    return null;
   }
 
   #prepare(pending: PendingRequest, batch: Batch): PendingRequest | null {
@@ -108,19 +113,9 @@ export class WriteLine {
     };
     const place = { ...reserved, leave };
     this.#places.add(place);
-    const placed = { ...whenAnswered(pending, leave), place };
-    return earlier === null && this.#queue.mayStart(URGENT) ? placed : this.#enqueueUrgent(placed, batch, earlier);
-  }
-
-  #enqueueUrgent(pending: PendingRequest, batch: Batch, earlier: Promise<unknown> | null): null {
-    const { clock } = this.context.ports;
-    const arrived_ms = clock.now_ms();
-    const enqueue = (): void => {
-      const job = this.#jobFor(afterWait(pending, clock.now_ms() - arrived_ms), batch);
-      this.#queue.add(URGENT, { ...job, sender: undefined });
-    };
-    if (earlier === null) enqueue();
-    else void earlier.then(enqueue);
+    const placed = { ...whenAnswered(pending, leave), place, earlier };
+    if (this.#queue.mayStart(URGENT)) return placed;
+    this.#queue.add(URGENT, this.#urgentJobFor(placed, batch));
     return null;
   }
 
@@ -130,14 +125,20 @@ export class WriteLine {
     post(this.context.system, 'requests', { type: 'dequeued', pending, batch });
   }
 
+  #urgentJobFor(pending: PendingRequest, batch: Batch): Job {
+    return { ...this.#jobFor(pending, batch), sender: undefined };
+  }
+
   #jobFor(pending: PendingRequest, batch: Batch): Job {
+    const { clock } = this.context.ports;
+    const since_ms = clock.now_ms();
     return {
       client: pending.origin ?? '',
       sender: pending.sender,
       timeout_ms: pending.caller_timeout_ms,
       isPublisher: pending.isPublisher,
       bytes: requestBytes(pending.request),
-      run: (waited_ms) => this.#admit(afterWait(pending, waited_ms), batch),
+      run: () => this.#admit(afterWait(pending, clock.now_ms() - since_ms), batch),
       reject: (error) => this.parts.responder.fail(pending, error),
     };
   }

@@ -76,6 +76,39 @@ for (const [load, burst] of Object.entries({ 'at an idle member': 0, 'behind a b
   });
 }
 
+test('a registration between a revocation and a deletion keeps its position', async (t) => {
+  const { atOnce, stored, call } = await clusterBehind(t, 0);
+  const { lease } = await call('kv.put', REGISTRATION);
+  await atOnce(['lease.revoke', { id: lease }], ['kv.put', REGISTRATION], ['kv.delete', { key: 'service' }]);
+  assert.equal(await stored('service'), undefined);
+});
+
+test('registrations whose lease another client revokes under them all end', async (t) => {
+  const { send, call, run, stored } = await clusterBehind(t, 0);
+  const { lease } = await call('kv.put', REGISTRATION);
+  const revoked = send('lease.revoke', { id: lease }, { 'Quorate-Client': 'other|10.0.0.1' });
+  const values = ['one', 'two', 'two'];
+  await run(Promise.all([revoked, ...values.map((value) => send('kv.put', { ...REGISTRATION, value }))]));
+  assert.equal((await stored('service'))?.value, 'two');
+});
+
+test('on a stalled disk, renewals wait neither for unrelated deletions nor for each other', async (t) => {
+  const { send, call, cluster, stored } = await clusterBehind(t, 0);
+  const { lease } = await call('kv.put', { ...REGISTRATION, ttl: 3 });
+  await call('lock.lock', HOLD);
+  cluster.member('leader').slowDisk(60_000);
+  void send('kv.delete', { key: 'cache/', prefix: true });
+  assert.equal((await call('lock.lock', HOLD, { 'Quorate-Timeout-Ms': '500' })).held, true);
+  for (let second = 0; second < 5; second++) {
+    void send('kv.put', { ...REGISTRATION, ttl: 3, value: `${second}` });
+    await cluster.advance(1_000);
+  }
+  cluster.member('leader').slowDisk(0);
+  await call('kv.put', { key: 'last' });
+  const kv = await stored('service');
+  assert.deepEqual([kv?.value, kv?.lease], ['4', lease]);
+});
+
 test('a request that waits for a lock holds up no later write of its connection', async (t) => {
   const { send, call, run } = await clusterBehind(t, 0);
   await call('lock.lock', { ...HOLD, holder: 'other' });

@@ -280,12 +280,15 @@ test('a published job is shed neither by an overload, nor by its timeout, nor in
 test('no job starts before an earlier job or open place that may be of the same sender', () => {
   const random = makeRandom(1);
   const senders = ['a', 'b', 'c', 'a', 'b', 'c', undefined, ANY_SENDER];
-  const { loop, queue } = serverOf(1);
+  const server = serverOf(1);
+  const { loop, queue } = server;
+  const flood = startFleet(server, { callers: 6_000, connections: 20, patience_ms: 3_000 });
+  loop.run(5_000);
   const waiting = new Map<number, string | undefined>();
   let passes = 0;
   for (let n = 0; n < 3_000; n++) {
     const sender = senders[random(senders.length)];
-    const caller = { client: `label ${random(3)}`, sender, timeout_ms: undefined };
+    const caller = { client: `label ${random(3)}`, sender, timeout_ms: undefined, isPublisher: true };
     const run = (): void => {
       const passed = [...waiting].filter(([number]) => number < n).map(([, other]) => other);
       const mayBeSame = (other?: string) => other === sender || other === ANY_SENDER || sender === ANY_SENDER;
@@ -306,11 +309,25 @@ test('no job starts before an earlier job or open place that may be of the same 
       };
       loop.setTimeout(end, random(50));
     };
-    loop.setTimeout(arrive, n);
+    loop.setTimeout(arrive, 3 * n);
   }
-  loop.run(10_000);
+  loop.run(9_000);
+  assert.equal(queue.status.isOverloaded, true);
+  flood.isStopped = true;
+  loop.run(20_000);
   assert.deepEqual([waiting.size, queue.size], [0, 0]);
   assert.ok(passes > 100, `only ${passes} jobs passed others`);
+});
+
+test('without an overload, the jobs of senders form one line, and those of other clients take turns', () => {
+  const { loop, send } = serverOf(1);
+  const order: string[] = [];
+  for (let n = 0; n < 1_000; n++) send({ sender: 'burst' }, () => order.push('burst'));
+  send({ sender: 'later' }, () => order.push('later'));
+  send({ client: 'etcd API' }, () => order.push('etcd API'));
+  loop.run(2_000);
+  assert.equal(order.at(-1), 'later');
+  assert.ok(order.indexOf('etcd API') < 100);
 });
 
 test('a turn that has read megabytes leaves less time for the requests that wait', () => {
