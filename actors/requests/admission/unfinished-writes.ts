@@ -34,28 +34,28 @@ export class UnfinishedWrites {
   constructor(private readonly ports: Pick<NodePorts, 'kv'>) {}
 
   /** Call the result when the write has finished. Null if its order does not matter. */
-  begin({ request, sender }: PendingRequest): (() => void) | null {
-    if (sender === undefined) return null;
+  begin({ request, sender, origin }: PendingRequest): (() => void) | null {
+    if (sender === undefined && request.op !== 'lease.revoke') return null;
     let finish = (): void => undefined;
     const finished = new Promise<void>((resolve) => (finish = resolve));
-    for (const subject of this.#subjectsOf(request)) this.#add(subject, sender, request, finished);
+    for (const subject of this.#subjectsOf(request))
+      this.#add(subject, sender ?? origin ?? ANY_SENDER, request, finished);
     return finish;
   }
 
   /** The writes that this request would miss if it read the state now. Null if there are none. */
   before({ request, sender }: PendingRequest): EarlierWrites | null {
     if (sender === undefined) return null;
-    const histories = this.#concerning(request).flatMap((bySender) =>
+    const concerning = this.#concerning(request);
+    const histories = concerning.flatMap((bySender) =>
       sender === ANY_SENDER ? [...bySender.values()] : [sender, ANY_SENDER].flatMap((each) => bySender.get(each) ?? []),
     );
     const missed = histories
       .map(({ latest, all, unlikeLatest }) => (isRepeat(request, latest) ? unlikeLatest : all))
       .filter(isUnfinished);
-    if (missed.length === 0) return null;
-    return {
-      finished: Promise.all(missed.map(({ finished }) => finished)),
-      revokeLease: histories.some(({ upToRevocation }) => isUnfinished(upToRevocation)),
-    };
+    const revokeLease = request.op === 'kv.register' && concerning.some(hasRevocation);
+    if (missed.length === 0 && !revokeLease) return null;
+    return { finished: Promise.all(missed.map(({ finished }) => finished)), revokeLease };
   }
 
   #concerning(request: Request): Map<Sender, History>[] {
@@ -128,6 +128,12 @@ export class UnfinishedWrites {
 const deletedBy = (range: KeyRange): Subject => (isSingle(range) ? toName(range.key) : range);
 
 const isUnfinished = (writes: Writes | undefined): writes is Writes => writes?.isFinished === false;
+
+/** Of any sender: a put with that lease would fail, and its second attempt would have lost its place. */
+function hasRevocation(bySender: ReadonlyMap<Sender, History>): boolean {
+  for (const { upToRevocation } of bySender.values()) if (isUnfinished(upToRevocation)) return true;
+  return false;
+}
 
 /** Whether both requests, which concern one key, renew it in the same way. */
 function isRepeat({ op, body }: Request, earlier: Request): boolean {

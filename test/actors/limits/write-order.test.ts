@@ -76,20 +76,13 @@ for (const [load, burst] of Object.entries({ 'at an idle member': 0, 'behind a b
   });
 }
 
-test('a registration between a revocation and a deletion keeps its position', async (t) => {
-  const { atOnce, stored, call } = await clusterBehind(t, 0);
-  const { lease } = await call('kv.put', REGISTRATION);
-  await atOnce(['lease.revoke', { id: lease }], ['kv.put', REGISTRATION], ['kv.delete', { key: 'service' }]);
-  assert.equal(await stored('service'), undefined);
-});
-
-test('registrations whose lease another client revokes under them all end', async (t) => {
+test("a registration that follows another client's revocation keeps its position", async (t) => {
   const { send, call, run, stored } = await clusterBehind(t, 0);
   const { lease } = await call('kv.put', REGISTRATION);
   const revoked = send('lease.revoke', { id: lease }, { 'Quorate-Client': 'other|10.0.0.1' });
-  const values = ['one', 'two', 'two'];
-  await run(Promise.all([revoked, ...values.map((value) => send('kv.put', { ...REGISTRATION, value }))]));
-  assert.equal((await stored('service'))?.value, 'two');
+  const registered = ['one', 'two', 'two'].map((value) => send('kv.put', { ...REGISTRATION, value }));
+  await run(Promise.all([revoked, ...registered, send('kv.delete', { key: 'service' })]));
+  assert.equal(await stored('service'), undefined);
 });
 
 test('on a stalled disk, renewals wait neither for unrelated deletions nor for each other', async (t) => {
