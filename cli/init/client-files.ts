@@ -47,11 +47,15 @@ export function appFile(cluster: Cluster, app: ClientLogin, flags: Flags): File 
   return jsonFile(appPath(app.name), { ...place, username: app.user, userPassword: app.password });
 }
 
-export function contextFile(cluster: Cluster, admin: ClientLogin, flags: Flags): File {
+export function contextOf(cluster: Cluster, admin: ClientLogin, flags: Flags): Flags {
   const place = contextPlace(cluster, admin, flags);
-  const context = { ...place, 'cluster-name': cluster.name, user: admin.user, password: admin.password };
-  return { path: CONTEXT_FILE, content: loadYaml().stringify(context, { lineWidth: 0 }) };
+  return { ...place, 'cluster-name': cluster.name, user: admin.user, password: admin.password };
 }
+
+export const contextFile = (cluster: Cluster, admin: ClientLogin, flags: Flags): File => ({
+  path: CONTEXT_FILE,
+  content: loadYaml().stringify(contextOf(cluster, admin, flags), { lineWidth: 0 }),
+});
 
 function contextPlace(cluster: Cluster, admin: ClientLogin, flags: Flags): object {
   if (cluster.servers.length === 0) return { 'data-dir': join(directories.data, cluster.members[0] ?? '') };

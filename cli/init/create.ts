@@ -1,11 +1,10 @@
 /** The files of a new cluster, and the steps that start it. */
 import { ROOT } from '../../common/auth/accounts.js';
 import { quoted } from '../../server/config/spellings.js';
-import { appFile, CONTEXT_FILE, contextFile, natsContextFiles } from './client-files.js';
-import { Draft, jsonFile } from './folder/draft.js';
+import { appFile, contextFile, contextOf, natsContextFiles } from './client-files.js';
+import { jsonFile } from './folder/draft.js';
 import { emptyState, STATE_FILE } from './folder/state.js';
 import type { Run } from './folder/writing.js';
-import { YamlFile } from './folder/yaml-file.js';
 import { commonSpaceNote, requireRoom } from './limits.js';
 import { ADMIN } from './logins.js';
 import { nscAdd, nscPush, USERS_FILE, usersFile } from './nats-users.js';
@@ -24,13 +23,11 @@ export async function creation(plan: Plan): Promise<Omit<Run, 'id'>> {
     'To add applications or members, or to change passwords or certificates, see docs/operating.md.',
   ];
   const steps = `${stepsText(firstSteps(plan))}\n${notes.join('\n')}\n`;
-  const context = contextFile(plan, plan.admin, plan.flagsFor(ADMIN));
-  const draft = new Draft(plan.folder);
-  draft.write(context);
+  const adminFlags = plan.flagsFor(ADMIN);
   const files = [
     ...plan.members.flatMap((name) => nodeFiles(plan, name)),
-    context,
-    ...natsContextFiles(plan.folder, new YamlFile(draft, CONTEXT_FILE).flags),
+    contextFile(plan, plan.admin, adminFlags),
+    ...natsContextFiles(plan.folder, contextOf(plan, plan.admin, adminFlags)),
     ...apps.map((app) => appFile(plan, app, plan.flagsFor(app.name))),
     ...(plan.nats === 'passwords' ? [await usersFile(plan)] : []),
     jsonFile(STATE_FILE, { ...emptyState(plan.context), toAdd: [ROOT, ...apps.map(({ name }) => name)] }),

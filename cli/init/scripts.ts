@@ -128,7 +128,7 @@ fi
 const RESTORE = `if [ -n "$backup" ]; then
   old=$data.before-$(date -u +%Y%m%d-%H%M%S)
   mv -T "$data" "$old" || fail "cannot move $data away: follow docs/disaster-recovery.md instead"
-  undo() { rm -rf "$data" "$data.db"; mv -T "$old" "$data"; echo "Nothing was restored, and $data is as it was." >&2; }
+  undo() { rm -rf "$data" "$data.db"; mv -T "$old" "$data"; echo "$data is as it was." >&2; }
   trap undo EXIT
   trap 'exit 1' INT TERM HUP
   install -d -o quorate -m 700 "$data"

@@ -10,9 +10,9 @@ import { nscAdd, nscPush, nscRevoke, userEntry } from '../nats-users.js';
 import type { ChangeValues } from '../options.js';
 import type { FlagsFor } from '../plan.js';
 import { initCommand, setupStep, type Step } from '../steps.js';
-import { newClientTls } from './certificates.js';
 import { natsSteps, type Outcome } from './outcome.js';
 import { changeSpace, checkRoom, spaceOf } from './space.js';
+import { newClientTls } from './tls-holders.js';
 import { nodeUserOf } from './up-to-date.js';
 
 export async function addApps(cluster: ExistingCluster, values: ChangeValues, flagsFor: FlagsFor): Promise<Outcome> {
@@ -54,12 +54,14 @@ export async function addApps(cluster: ExistingCluster, values: ChangeValues, fl
 const lastNatsUser = (cluster: ExistingCluster): string =>
   cluster.usersFile?.users.findLast((user) => user.startsWith(`${cluster.name}-`)) ?? nodeUserOf(cluster);
 
+/** Before a new file is written for an application. */
+export function requireNoOtherFile({ draft }: ExistingCluster, name: string): void {
+  if (!draft.has(appPath(name))) return;
+  throw new ConfigError(`the username in ${draft.shown(appPath(name))} is not that of ${name}: move the file away`);
+}
+
 function requireUnused(cluster: ExistingCluster, name: string): void {
-  if (cluster.draft.has(appPath(name))) {
-    throw new ConfigError(
-      `--add-app: ${cluster.draft.shown(appPath(name))} exists, with another username: move it away`,
-    );
-  }
+  requireNoOtherFile(cluster, name);
   if (cluster.natsUsersOf(name).length > 0) {
     const command = initCommand(cluster, `--new-password ${name}`);
     throw new ConfigError(`--add-app: ${name} has a NATS user, but no file. Copy its file back, or run: ${command}`);
@@ -72,7 +74,9 @@ function requireUnused(cluster: ExistingCluster, name: string): void {
 export function requireApp(cluster: ExistingCluster, flag: string, name: string, others: readonly string[] = []): void {
   if (cluster.apps.includes(name)) return;
   const names = [...others, ...cluster.apps];
-  const advice = names.length === 0 ? '' : takes(name, names);
+  const choice = names.length === 0 ? '' : takes(name, names);
+  // Otherwise the NATS users would show the application.
+  const advice = cluster.usersFile === undefined ? `${choice}. If its file is lost, first use --add-app` : choice;
   throw new ConfigError(`--${flag}: ${cluster.folder} has no application ${JSON.stringify(name)}${advice}`);
 }
 

@@ -6,80 +6,22 @@ import { existsSync } from 'node:fs';
 import { listed } from '../../../common/text/amounts.js';
 import { ConfigError } from '../../../server/config/config.js';
 import { quoted, readPath } from '../../../server/config/spellings.js';
-import { pemOf } from '../../../transport/nats/access-files.js';
 import { isContent } from '../../../transport/nats/given-content.js';
-import { appPath, CLIENT_TLS_FLAGS, clientTls } from '../client-files.js';
+import { appPath } from '../client-files.js';
 import type { ExistingCluster } from '../existing.js';
-import type { NodeFolder } from '../folder/node-folder.js';
 import { ADMIN } from '../logins.js';
 import { type ChangeValues, TLS_FLAGS, type TlsFlag } from '../options.js';
 import type { Flags, FlagsFor } from '../plan.js';
 import { initCommand, RELOAD_NATS, setupStep, type Step } from '../steps.js';
 import { changedNodesSteps, deploySteps, type Outcome } from './outcome.js';
 import { certificatesIn, givenPem, isAuthorityFlag, isTrusted, notIn, PAIRS, requirePairs } from './pem.js';
-
-/** A node, the administrator or an application. */
-interface Holder {
-  readonly name: string;
-  /** Undefined if the folder has no such file for it. */
-  read(flag: TlsFlag): string | undefined;
-  write(flag: TlsFlag, pem: string): void;
-}
+import { type Holder, holdersOf, holdersWithPaths } from './tls-holders.js';
 
 /** A file of one holder, before the change. */
 interface Replaced {
   readonly holder: Holder;
   readonly flag: TlsFlag;
   readonly before: string;
-}
-
-const nodeHolder = ({ draft }: ExistingCluster, node: NodeFolder): Holder => ({
-  name: node.name,
-  read: (flag) => {
-    const path = node.fileOf(flag);
-    return path !== undefined && draft.has(path) ? pemOf(draft.bytes(path)) : undefined;
-  },
-  write: (flag, pem) => node.replace(node.fileOf(flag) ?? '', pem),
-});
-
-/** The operator may have put a path in place of the content. */
-const ifContent = (value: string | undefined): string | undefined => (isContent(value) ? value : undefined);
-
-const adminHolder = ({ context }: ExistingCluster): Holder => ({
-  name: ADMIN,
-  read: (flag) => (context.exists ? ifContent(context.flags[flag]) : undefined),
-  write: (flag, pem) => context.set(flag, pem),
-});
-
-function appHolder(cluster: ExistingCluster, name: string): Holder {
-  const optionOf = (flag: TlsFlag) =>
-    CLIENT_TLS_FLAGS.filter((each) => each === flag).map((each) => clientTls[each])[0];
-  return {
-    name,
-    read: (flag) => {
-      const option = optionOf(flag);
-      return option && ifContent(cluster.app(name).tls?.[option]);
-    },
-    write: (flag, pem) => cluster.changeApp(name, { tls: { ...cluster.app(name).tls, [optionOf(flag) ?? '']: pem } }),
-  };
-}
-
-const holdersOf = (cluster: ExistingCluster): readonly Holder[] => [
-  adminHolder(cluster),
-  ...cluster.nodes.map((node) => nodeHolder(cluster, node)),
-  ...cluster.appsWithFile.map((name) => appHolder(cluster, name)),
-];
-
-/** The TLS flags of a new client. It trusts what the others trust, but a certificate must be its own. */
-export function newClientTls(cluster: ExistingCluster, given: Flags): Flags {
-  const holders = holdersOf(cluster);
-  const flags: Record<string, string> = {};
-  for (const flag of CLIENT_TLS_FLAGS.filter((each) => each in given)) flags[flag] = givenPem(flag, given);
-  const cacert = flags['cacert'] ?? holders.map((holder) => holder.read('cacert')).find(Boolean);
-  if ('cert' in cluster.first.config.flags && !('cert' in flags)) {
-    throw new ConfigError('the clients of this cluster show NATS a certificate: add --cert and --key');
-  }
-  return cacert === undefined ? flags : { ...flags, cacert };
 }
 
 export function renewCertificates(cluster: ExistingCluster, values: ChangeValues, flagsFor: FlagsFor): Outcome {
@@ -95,10 +37,7 @@ export function renewCertificates(cluster: ExistingCluster, values: ChangeValues
   const unused = flags.find((flag) => holders.every((holder) => holder.read(flag) === undefined));
   if (unused !== undefined) throw new ConfigError(`--${unused}: ${cluster.folder} has no such file to renew`);
   const checkTrust = trustCheck(holders);
-  const skipped = holders.filter((holder) => lacksFiles(holder, flagsFor));
-  const isOnlyOne = (holder: Holder) => flags.some((flag) => !isAuthorityFlag(flag) && holder.read(flag) !== undefined);
-  // If no file is there, the path is wrong, and reading it says so.
-  const kept = skipped.length < holders.filter(isOnlyOne).length ? skipped : [];
+  const kept = withoutNewFiles(holders, flagsFor);
   const replaced = holders.flatMap((holder) => {
     const own = flags.filter((flag) => isAuthorityFlag(flag) || !kept.includes(holder));
     return renew(holder, own, flagsFor(holder.name), dropsOld);
@@ -117,24 +56,16 @@ export function renewCertificates(cluster: ExistingCluster, values: ChangeValues
   return { notes, steps: stepsAfter(cluster, replaced, flagsFor('{name}')) };
 }
 
-/** With `{name}` in the path, a certificate can be renewed for only some holders. */
-function lacksFiles(holder: Holder, flagsFor: FlagsFor): boolean {
-  const given = flagsFor(holder.name);
-  const own = PAIRS.flat().filter((flag) => flag in given && holder.read(flag) !== undefined);
-  const isMissing = (flag: TlsFlag) => given[flag] !== flagsFor('')[flag] && !existsSync(readPath(given[flag] ?? ''));
-  return own.length > 0 && own.every(isMissing);
-}
-
-function holdersWithPaths(cluster: ExistingCluster, flags: readonly TlsFlag[]): readonly string[] {
-  const isPath = (value: string | undefined): boolean => value !== undefined && !isContent(value);
-  const ofClients = CLIENT_TLS_FLAGS.filter((flag) => flags.includes(flag));
-  const isOutside = (node: NodeFolder, flag: TlsFlag) =>
-    flag in node.config.flags && !nodeHolder(cluster, node).read(flag);
-  return [
-    ...(ofClients.some((flag) => isPath(cluster.context.flags[flag])) ? [ADMIN] : []),
-    ...cluster.nodes.filter((node) => flags.some((flag) => isOutside(node, flag))).map(({ name }) => name),
-    ...cluster.appsWithFile.filter((app) => ofClients.some((flag) => isPath(cluster.app(app).tls?.[clientTls[flag]]))),
-  ];
+/** With `{name}` in the path, only some holders need a new certificate. If none has one, the path is wrong. */
+function withoutNewFiles(holders: readonly Holder[], flagsFor: FlagsFor): readonly Holder[] {
+  const pathsOf = (holder: Holder): readonly string[] => {
+    const given = flagsFor(holder.name);
+    const named = PAIRS.flat().filter((flag) => given[flag] !== flagsFor('')[flag] && holder.read(flag) !== undefined);
+    return named.map((flag) => readPath(given[flag] ?? ''));
+  };
+  const concerned = holders.filter((holder) => pathsOf(holder).length > 0);
+  const lacking = concerned.filter((holder) => !pathsOf(holder).some((path) => existsSync(path)));
+  return lacking.length < concerned.length ? lacking : [];
 }
 
 function renew(holder: Holder, flags: readonly TlsFlag[], given: Flags, dropsOld: boolean): readonly Replaced[] {

@@ -2,7 +2,7 @@
 import { ROOT } from '../../../common/auth/accounts.js';
 import { ConfigError, type Given, resolveOptions } from '../../../server/config/config.js';
 import { realClock } from '../../../server/process/clock.js';
-import { natsContextFiles } from '../client-files.js';
+import { CLIENT_TLS_FLAGS, natsContextFiles } from '../client-files.js';
 import { ExistingCluster } from '../existing.js';
 import { Draft } from '../folder/draft.js';
 import type { Run } from '../folder/writing.js';
@@ -29,15 +29,13 @@ interface Change {
   make(cluster: ExistingCluster, values: ChangeValues, flagsFor: FlagsFor): Outcome | Promise<Outcome>;
 }
 
-const CLIENT_TLS = ['cacert', 'cert', 'key'];
-
 /** The first that is chosen counts. */
 const changes: readonly Change[] = [
-  { chosenBy: ['add-app'], alsoTakes: ['app-space', ...CLIENT_TLS], make: addApps },
+  { chosenBy: ['add-app'], alsoTakes: ['app-space', ...CLIENT_TLS_FLAGS], make: addApps },
   { chosenBy: ['remove-app'], make: removeApps },
   { chosenBy: ['add-member'], alsoTakes: Object.keys(perNodeOptions), make: addMember },
   { chosenBy: ['remove-member'], make: removeMember },
-  { chosenBy: ['new-password', 'drop-old-password'], alsoTakes: CLIENT_TLS, make: changePasswords },
+  { chosenBy: ['new-password', 'drop-old-password'], alsoTakes: CLIENT_TLS_FLAGS, make: changePasswords },
   { chosenBy: ['new-peer-key'], make: replacePeerKey },
   { chosenBy: ['app-space'], make: changeSpace },
   { chosenBy: [...TLS_FLAGS, 'drop-old-ca'], make: renewCertificates },

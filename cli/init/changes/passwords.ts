@@ -11,9 +11,9 @@ import { hashOf, nscAdd, nscPush, nscRevoke, userEntry, withServiceDiscovery } f
 import type { ChangeValues } from '../options.js';
 import type { Flags, FlagsFor } from '../plan.js';
 import { initCommand, setupStep, type Step } from '../steps.js';
-import { requireApp } from './apps.js';
-import { newClientTls } from './certificates.js';
+import { requireApp, requireNoOtherFile } from './apps.js';
 import { changedNodesSteps, deploySteps, natsSteps, type Outcome } from './outcome.js';
+import { newClientTls } from './tls-holders.js';
 import { nodeUserOf } from './up-to-date.js';
 
 /** The NATS users that come and go. Only operator mode needs these lists. */
@@ -144,6 +144,7 @@ async function renewClient(
     usersFile.addAfter(newest, owner === ROOT ? withServiceDiscovery(entry) : entry);
   }
   if (current === undefined) {
+    if (owner !== ROOT) requireNoOtherFile(cluster, owner);
     const write = owner === ROOT ? contextFile : appFile;
     draft.write(write(cluster, login, newClientTls(cluster, flagsFor(login.name))));
   } else if (owner === ROOT) {
