@@ -81,10 +81,9 @@ async function startInstance(options: ConnectOptions) {
   const stop = async (): Promise<void> => {
     isStopping = true;
     await writing;
-    await client.kv.put('/orders/load', 'x');
-    assert.deepEqual([failures, session.alive], [[], true]);
-    await session.close();
-    await client.close();
+    const wasAlive = session.alive;
+    await client.kv.put('/orders/load', 'x').finally(() => client.close());
+    assert.deepEqual([failures, wasAlive], [[], true]);
   };
   return { stop };
 }
@@ -93,14 +92,18 @@ let orders: Awaited<ReturnType<typeof startInstance>> | undefined;
 
 async function restartOrders(): Promise<void> {
   const next = await startInstance(optionsOf('orders'));
-  await orders?.stop();
-  orders = next;
+  await stopOrders().finally(() => {
+    orders = next;
+  });
 }
 
 async function stopOrders(): Promise<void> {
-  await orders?.stop();
+  const stopping = orders?.stop();
   orders = undefined;
+  await stopping;
 }
+
+after(stopOrders);
 
 async function put(options: ConnectOptions, key: string): Promise<void> {
   const client = await connect(options);

@@ -79,4 +79,3 @@ export function holdersWithPaths(cluster: ExistingCluster, flags: readonly TlsFl
     ...cluster.appsWithFile.filter((app) => ofClients.some((flag) => isPath(cluster.app(app).tls?.[clientTls[flag]]))),
   ];
 }
-
