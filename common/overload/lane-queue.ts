@@ -58,7 +58,8 @@ export class LaneQueue {
   /** Without a job, the entry is an open place. */
   add(caller: Caller, job: Job | null, queued_ms: number): Entry {
     const queue = this.of(caller) ?? this.#addClient(queueNameOf(caller), queued_ms);
-    const entry: Entry = { caller, job, queued_ms, number: this.#arrivals++, queue, inClient: null, inLane: null };
+    this.#arrivals++;
+    const entry: Entry = { caller, job, queued_ms, number: this.#arrivals, queue, inClient: null, inLane: null };
     queue.add(entry);
     entry.inLane = this.#byAge.push(entry);
     this.#noteChange(queue);

@@ -157,7 +157,10 @@ export class PendingReads {
   #serveOrKeep(read: PendingRead): void {
     const { queue } = this.context.ports.clientApi;
     const { pending } = read;
-    if (read.index > this.#applied) return void this.#awaitingState.push(read);
+    if (read.index > this.#applied) {
+      this.#awaitingState.push(read);
+      return;
+    }
     if (skipsQueue(pending)) return this.#serve(read, null);
     const lane = this.#laneOf(pending.request);
     if (queue.mayStart(lane, pending.origin)) this.#serve(read, lane);
