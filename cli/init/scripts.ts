@@ -46,6 +46,13 @@ data=${directories.data}/$name
 config=$etc/$name.yaml
 has_systemd() { [ -d /run/systemd/system ]; }
 is_running() { has_systemd && systemctl show --value -p ActiveState "quorate@$name" | grep -qvx -e inactive -e failed; }
+# This also finds a node that systemd has not started.
+is_store_open() {
+  for lock in "$data"/store/*/LOCK; do
+    for open in /proc/[0-9]*/fd/*; do [ ! "$open" -ef "$lock" ] || return 0; done
+  done
+  return 1
+}
 is_installed() { [ -e "$etc/$1" ]; }
 is_same() { is_installed "$1" && [ "$(cat "./$1")" = "$(cat "$etc/$1")" ]; }
 enable_unit() {
@@ -81,6 +88,7 @@ if is_running; then
   [ -z "$backup" ] || fail "$name is running. Before a restore, stop all nodes: systemctl stop quorate@$name"
   is_same peer.key || fail "$name is running. Before the peer key changes, stop all nodes: systemctl stop quorate@$name"
 fi
+[ -z "$backup" ] || ! is_store_open || fail "a process is using $data. Before a restore, stop all nodes"
 if is_changed setting nats-password; then
   ! grep -qs '^ *QUORATE_NATS_PASSWORD=' "$etc/$name.env" ||
     fail "QUORATE_NATS_PASSWORD in $etc/$name.env would override the new password: remove it, and restart the node"

@@ -5,7 +5,7 @@ import { ConfigError } from '../../../server/config/config.js';
 import { appFile, appPath } from '../client-files.js';
 import type { ExistingCluster } from '../existing.js';
 import { changeState, entryOf, readState, without } from '../folder/state.js';
-import { checkAppNames, natsUserOf, newClient, stampOf } from '../logins.js';
+import { checkAppNames, natsUserOf, newClient, newStamp, stampOf } from '../logins.js';
 import { nscAdd, nscPush, nscRevoke, userEntry } from '../nats-users.js';
 import type { ChangeValues } from '../options.js';
 import type { FlagsFor } from '../plan.js';
@@ -26,7 +26,9 @@ export async function addApps(cluster: ExistingCluster, values: ChangeValues, fl
       continue;
     }
     requireUnused(cluster, name);
-    const login = newClient(cluster.name, name);
+    // A backup may have the user of a removed application with this name, and its password.
+    const removal = entryOf(readState(cluster.draft).oldestValid, name);
+    const login = newClient(cluster.name, name, removal === undefined ? '' : newStamp(removal));
     cluster.usersFile?.addAfter(lastNatsUser(cluster), await userEntry(cluster.name, login));
     cluster.draft.write(appFile(cluster, login, newClientTls(cluster, flagsFor(name))));
     nsc.push(...nscAdd(cluster, login));
@@ -93,7 +95,8 @@ export function removeApps(cluster: ExistingCluster, { 'remove-app': apps = [] }
       toAdd: toAdd.filter((each) => each !== name),
       toRemove: [...toRemove, name],
       replaced: without(replaced, name),
-      oldestValid: without(oldestValid, name),
+      // [safety] None of its users is valid, also if a restore brings them back.
+      oldestValid: { ...oldestValid, [name]: name + newStamp(current) },
     }));
   }
   const deletions = apps.map((name) => `quoratectl --context ${readState(draft).context} del /${name}/ --prefix`);

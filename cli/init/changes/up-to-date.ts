@@ -45,7 +45,10 @@ export async function addMissingNatsUsers(cluster: ExistingCluster): Promise<rea
   const notes: string[] = [];
   for (const name of cluster.appsWithFile) {
     const { user = '', password = '' } = cluster.app(name);
-    if (ownerOf(user) !== natsUserOf(cluster.name, name) || usersFile.users.includes(user)) continue;
+    const owner = natsUserOf(cluster.name, name);
+    // [safety] A user that was replaced, or turned into a comment, stays revoked.
+    const words = draft.text(USERS_FILE).match(/[\w.-]+/g) ?? [];
+    if (ownerOf(user) !== owner || words.some((word) => ownerOf(word) === owner)) continue;
     const entry = await userEntry(cluster.name, { name, natsUser: user, natsPassword: password });
     usersFile.addAfter(nodeUserOf(cluster), entry);
     notes.push(`${USERS_FILE} lacked the user of ${name}, and now has it.`);

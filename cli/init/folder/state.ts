@@ -12,7 +12,7 @@ export interface State {
   readonly toRemove: readonly string[];
   /** For root and each application, its NATS users that were replaced, but are still valid. */
   readonly replaced: Readonly<Record<string, readonly string[]>>;
-  /** For root and each application, its oldest valid user. `setup.sh` deletes older ones, also after a restore. */
+  /** For root and each application, even a removed one, its oldest valid user. `setup.sh` deletes older ones. */
   readonly oldestValid: Readonly<Record<string, string>>;
   /** The nodes have a new password, and `setup.sh` has not yet seen that NATS accepts it. */
   readonly isNodePasswordNew: boolean;

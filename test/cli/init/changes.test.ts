@@ -70,6 +70,19 @@ test("changes keep the operator's edits, and a new member or password inherits t
   assert.match(stdout, /billing may store 500 MiB[^]*1\. .*new password for the nodes[^]*2\. Copy the users/);
 });
 
+test('a change does not bring back a NATS user that was revoked', async (t) => {
+  const { shell, read, write } = workplace(t);
+  await shell(`quorate init prod ${MEMBERS} --apps orders,billing`);
+  const outdated = read('prod/apps/orders.json');
+  const comment = (entry: string) => entry.replace(/^/gm, '#');
+  const users = read('prod/quorate-users.conf');
+  write('prod/quorate-users.conf', users.replace(/^ +\{\n +user: "quorate-billing"[^]*?\n {4}\}/m, comment));
+  await shell('quorate init prod --new-password orders --drop-old-password orders');
+  write('prod/apps/orders.json', outdated);
+  await shell('quorate init prod --add-app stock');
+  assert.doesNotMatch(read('prod/quorate-users.conf'), /^ +user: "quorate-(orders|billing)"/m);
+});
+
 test('a run that is killed halfway is finished by the next, with the same password', async (t) => {
   const { shell, write, flagsOf } = workplace(t);
   const passwords = () => new Set(['n1', 'n2', 'n3'].map((name) => flagsOf(name)['nats-password']));
@@ -157,4 +170,11 @@ test('a folder of 0.6.0 takes changes, keeps an application that was added by ha
   const admin = await connectRaw({ servers, user: user ?? '', pass: password ?? '', inboxPrefix: inbox_prefix ?? '' });
   t.after(() => admin.close());
   for (const subject of ['$SRV.INFO', '$SRV.STATS.quorate']) await admin.request(subject, '', { timeout: 30_000 });
+
+  // As after a restore, the user of a removed application is back.
+  await shell('quorate init prod --remove-app stock; sh prod/setup.sh');
+  await shell('quoratectl --context prod --dial-timeout 20s --command-timeout 30s user add stock --no-password');
+  assert.match((await shell('sh prod/setup.sh')).stdout, /User stock deleted/);
+  await shell('quorate init prod --add-app stock');
+  assert.match(optionsOf('stock').username ?? '', /^stock\./);
 });
