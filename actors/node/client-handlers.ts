@@ -44,6 +44,7 @@ export function clientHandlers(
       if (first !== undefined && isFollow(first)) followAtMember(system, clock, first);
       else post(system, 'requests', { type: 'admitWithinRates', requests });
     },
+    takeUndecoded: (job) => statusNow(system)?.takeUndecoded(job) ?? false,
     watching: (stream, opening, opener) => {
       if (system.get('watchHub') === undefined) throw errorOf('NoLeader');
       post(system, 'watchHub', { type: 'opened', stream, opening, principal: tokens.identify(opener) });

@@ -20,6 +20,7 @@ export function statusViewOf(parts: Parts): StatusView {
       return reader.stateHasMember() && reads.applied >= context.committed;
     },
     formatNeeded: () => logFormat.neededToJoin(reads.applied, timeline.isProposed),
+    takeUndecoded: (job) => parts.writeLine.takeUndecoded(job),
     routing: () => routingOf(context),
     explain: (error, pending) => explained(error, pending, circumstancesOf(context)),
     stats: () => nodeStatsOf({ ...context, writeLimits }, reads.applied, writes.size),

@@ -51,6 +51,11 @@ export class LaneQueue {
     return this.#byClient.get(queueNameOf(caller));
   }
 
+  mayHaveJobsOf({ sender }: Caller): boolean {
+    if (sender === undefined) return false;
+    return sender === ANY_SENDER || this.#byClient.has(sender) || this.#byClient.has(ANY_SENDER);
+  }
+
   clients(): Iterable<ClientQueue> {
     return this.#byClient.values();
   }

@@ -113,9 +113,15 @@ export class RequestQueue {
     return this.#lanes.get(lane)?.oldest?.queued_ms ?? Infinity;
   }
 
+  /** Whether the lane has a job that may be of the caller's connection. */
+  mayHaveJobsOf(lane: Lane, caller: Caller): boolean {
+    return this.#lanes.get(lane)?.mayHaveJobsOf(caller) === true;
+  }
+
   /** Whether a lane of this kind would reject the caller's next job. Its request then need not be decoded. */
   turnsAway(kind: LaneKind, caller: Caller): boolean {
     const situation = this.#situation();
+    if (!situation.isOverloaded) return false;
     for (const [lane, queues] of this.#lanes) {
       if (lane.kind === kind && queues.of(caller)?.isTooLongFor(caller, situation)) return true;
     }

@@ -13,29 +13,34 @@ export class WriteWindow {
   #term = 0;
   /** Of the whole term. A recent minimum would grow with the window, because a larger batch takes longer. */
   #quickest_ms = 0;
-  /** The clock's idle time when the last round trip ended. */
-  #idleBefore_ms = 0;
+  /** `#spare_ms` when the last round trip ended. */
+  #spareBefore_ms: number;
 
   constructor(
     private readonly clock: ProcessClock,
     private readonly writes_min: number,
-  ) {}
+  ) {
+    this.#spareBefore_ms = this.#spare_ms();
+  }
 
   noteRoundTrip(term: number, took_ms: number): void {
     if (term !== this.#term || took_ms < this.#quickest_ms) this.#quickest_ms = took_ms;
     this.#term = term;
-    this.#idleBefore_ms = this.#idle_ms();
+    this.#spareBefore_ms = this.#spare_ms();
   }
 
   admitsMore(writes: number, bytes: number): boolean {
     if (writes < this.writes_min && bytes < limits.write_bytes_in_flight_min) return true;
     if (writes >= limits.writes_in_flight_max || bytes >= limits.write_bytes_in_flight_max) return false;
-    const idle_ms = this.#idle_ms() - this.#idleBefore_ms;
+    const idle_ms = Math.max(0, this.#spare_ms() - this.#spareBefore_ms);
     const writes_wanted = Math.max(this.writes_min, WRITES_PER_MS * this.#quickest_ms) + WRITES_PER_MS * idle_ms;
     return writes < writes_wanted && bytes < limits.write_bytes_in_flight_min + BYTES_PER_MS * idle_ms;
   }
 
-  #idle_ms(): number {
-    return this.clock.idle_ms?.() ?? this.clock.now_ms();
+  /** The idle time less the busy time. A process that is mostly busy only waits for others that are busy too. */
+  #spare_ms(): number {
+    const now_ms = this.clock.now_ms();
+    const idle_ms = this.clock.idle_ms?.() ?? now_ms;
+    return idle_ms - (now_ms - idle_ms);
   }
 }

@@ -107,7 +107,8 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     intake: new Intake({
       queue,
       open,
-      decode: (message, waited_ms) => decode(state, message, waited_ms),
+      decode: (message, waited_ms, hasHadTurn) => decode(state, message, waited_ms, hasHadTurn),
+      takeUndecoded: (job) => options.handlers.takeUndecoded?.(job) ?? false,
       reject: (target, error, encoding) => reject(state, target, error, encoding),
     }),
     leaderWaiters: new LeaderWaiters(options.clock),
@@ -158,7 +159,7 @@ function receive(state: HandlerState, message: RequestMessage, joined: boolean):
 }
 
 /** `waited_ms`: how long the message was in the request queue. */
-function decode(state: HandlerState, message: RequestMessage, waited_ms: number): void {
+function decode(state: HandlerState, message: RequestMessage, waited_ms: number, hasHadTurn = false): void {
   const { options, sessions } = state;
   const { endpoint } = message;
   try {
@@ -167,7 +168,7 @@ function decode(state: HandlerState, message: RequestMessage, waited_ms: number)
     else if (endpoint === 'watch.create') openStream(state, message);
     else if (endpoint === 'inspect.start') openInspection(options, sessions, message);
     else if (isDrillEndpoint(endpoint)) runDrill(options, message, drillOf(endpoint));
-    else receiveOne(state, message, endpoint, waited_ms);
+    else receiveOne(state, message, endpoint, waited_ms, hasHadTurn);
   } catch (error) {
     refuse(state, message, error);
   }
@@ -222,7 +223,13 @@ function openStream({ options, sessions, counter, outlets }: HandlerState, messa
   counter.streamOpened();
 }
 
-function receiveOne(state: HandlerState, message: RequestMessage, op: Operation, waited_ms: number): void {
+function receiveOne(
+  state: HandlerState,
+  message: RequestMessage,
+  op: Operation,
+  waited_ms: number,
+  hasHadTurn = false,
+): void {
   const { options } = state;
   const { request: given, encoding } = decodeRequest(op, message.body, !mayBeOurClient(message));
   const request = given.op === 'watch.follow' ? inOneMessage(given, wholeBytes(message, options.maxPayload())) : given;
@@ -240,7 +247,7 @@ function receiveOne(state: HandlerState, message: RequestMessage, op: Operation,
   const { term, isPublished: isPublisher } = message;
   const sender = senderIn(message, origin);
   options.handlers.received([
-    { request, principal, origin, sender, isPublisher, id, timeout_ms, caller_timeout_ms, term, answer },
+    { request, principal, origin, sender, isPublisher, hasHadTurn, id, timeout_ms, caller_timeout_ms, term, answer },
   ]);
 }
 

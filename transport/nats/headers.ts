@@ -64,3 +64,14 @@ class OutgoingHeaders extends Map<string, string> {
 /** For `publish` only. */
 export const toNatsHeaders = (given: ReadonlyMap<string, string>): MsgHdrs =>
   new OutgoingHeaders(given) as unknown as MsgHdrs;
+
+let last: { readonly given: ReadonlyMap<string, string>; readonly headers: MsgHdrs } | undefined;
+
+/** Like `toNatsHeaders`, but the result is final. An overload sends the same headers thousands of times a second. */
+export function encodedHeaders(given: ReadonlyMap<string, string>): MsgHdrs {
+  if (last?.given === given) return last.headers;
+  let bytes: Uint8Array | undefined;
+  const encode = (): Uint8Array => (bytes ??= new OutgoingHeaders(given).encode());
+  last = { given, headers: { encode } as unknown as MsgHdrs };
+  return last.headers;
+}

@@ -32,7 +32,7 @@ import { encodingOf, headerNames, messageBytes } from '../wire/codec.js';
 import { pieceNumbering } from '../wire/piece-headers.js';
 import type { ControlLine } from './control-line.js';
 import type { CredentialsCheck } from './credentials-check.js';
-import { headerReader, toNatsHeaders } from './headers.js';
+import { encodedHeaders, headerReader, toNatsHeaders } from './headers.js';
 import { isNoResponders, NO_RESPONDERS, plainBytes } from './messages.js';
 import type { NodeConnection } from './connection/node-connection.js';
 
@@ -214,28 +214,28 @@ const newSender = (): string => nuid.next();
 
 /** The result does not keep the message in memory. */
 function replyingTo(
-  { sessionSubject, link, line, clock }: Responder,
+  responder: Responder,
   reply: string,
   root: string,
   received_on?: NatsConnection,
 ): SessionMessage['reply'] {
-  let replied_ms = -Infinity;
-  const numbered = pieceNumbering(newSender);
-  const withSession = (given: ReadonlyMap<string, string>, session: string) => {
-    const subject = sessionSubject(root, session);
-    const fits = line.fits(reply, subject);
-    if (fits && !isImported(reply)) return { reply: subject, ...(given.size > 0 && { headers: toNatsHeaders(given) }) };
-    const headers = toNatsHeaders(new Map([...given, [headerNames.session, withoutCluster(subject)]]));
-    if (!fits || clock.now_ms() - replied_ms < IMPORTED_REPLY_EVERY_MS) return { headers };
-    replied_ms = clock.now_ms();
-    return { reply: subject, headers };
-  };
+  // Made at the first message, because a flood keeps thousands of these closures for seconds.
+  let state: { replied_ms: number; readonly numbered: ReturnType<typeof pieceNumbering> } | undefined;
   return (body, headers, session) => {
+    const { sessionSubject, link, line, clock } = responder;
     // The bound may have fallen since the request came.
     if (reply === '' || !line.fits(reply)) return false;
-    const given = numbered(headers);
-    if (session !== undefined) return link.publish(reply, body, withSession(given, session), received_on);
-    return link.publish(reply, body, given.size === 0 ? {} : { headers: toNatsHeaders(given) }, received_on);
+    state ??= { replied_ms: -Infinity, numbered: pieceNumbering(newSender) };
+    const given = state.numbered(headers);
+    const plain = given.size === 0 ? {} : { headers: encodedHeaders(given) };
+    if (session === undefined) return link.publish(reply, body, plain, received_on);
+    const subject = sessionSubject(root, session);
+    const fits = line.fits(reply, subject);
+    if (fits && !isImported(reply)) return link.publish(reply, body, { reply: subject, ...plain }, received_on);
+    const named = { headers: toNatsHeaders(new Map([...given, [headerNames.session, withoutCluster(subject)]])) };
+    const namesReply = fits && clock.now_ms() - state.replied_ms >= IMPORTED_REPLY_EVERY_MS;
+    if (namesReply) state.replied_ms = clock.now_ms();
+    return link.publish(reply, body, namesReply ? { reply: subject, ...named } : named, received_on);
   };
 }
 

@@ -10,7 +10,7 @@ import { isReadOnly } from '../../common/api/transactions.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { LinkMeters, Refused, Self, Waiting } from './peers.js';
 import type { Origin, Sender } from '../../common/api/origin.js';
-import type { Place } from '../../common/overload/job.js';
+import type { Job, Place } from '../../common/overload/job.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { Tally } from '../../common/api/cost.js';
 
@@ -45,6 +45,8 @@ export interface PendingRequest<Op extends Operation = Operation> {
   readonly caller_timeout_ms?: number | undefined;
   /** Absent if its order among other writes does not matter. */
   readonly sender?: Sender | undefined;
+  /** It has waited in the lane of writes, before it was decoded. */
+  readonly hasHadTurn?: boolean;
   /** It has no reply subject. */
   readonly isPublisher?: boolean | undefined;
   /** Its position among its sender's writes, kept while it finds out whether it has to write. */
@@ -136,6 +138,8 @@ export interface ClientApiHandlers {
   watching(stream: WatchStream, opening: WatchOpening, principal: Principal): WatchListener;
   /** The requests of one message, in order. */
   received(requests: readonly PendingRequest[]): void;
+  /** Offers a write of keys that is not decoded yet. True: it waits in the request queue, as this job. */
+  takeUndecoded?(job: Job): boolean;
   link(state: 'silent' | 'heard'): void;
   /** The data that `$SRV.STATS` shows beside the counters. */
   stats(): Record<string, unknown>;

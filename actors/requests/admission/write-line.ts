@@ -12,6 +12,7 @@
  * (unfinished-writes.ts). In the same way, a renewal waits for the grant or the revocation of its lease.
  */
 import { errorOf } from '../../../common/api/errors.js';
+import { ANY_SENDER, type Sender } from '../../../common/api/origin.js';
 import { declarationOf, routeOf } from '../../../common/operations/registry.js';
 import { type Caller, type Job, type Lane, type Place, QUEUE_FULL, URGENT } from '../../../common/overload/job.js';
 import type { WriteWindow } from '../../../common/overload/write-window.js';
@@ -22,6 +23,7 @@ import type { Batch } from '../../shared/messages/requests.js';
 import type { Context } from '../context.js';
 import type { Responder } from '../responder.js';
 import type { PendingWrites } from '../writes/pending-writes.js';
+import { UndecodedWrites } from './undecoded-writes.js';
 import { UnfinishedWrites } from './unfinished-writes.js';
 
 interface Parts {
@@ -33,6 +35,7 @@ interface Parts {
 export class WriteLine {
   readonly #lane: Lane = { kind: 'write', hasCapacity: () => this.#hasCapacity() };
   readonly #unfinished: UnfinishedWrites;
+  readonly #undecoded = new UndecodedWrites();
   readonly #places = new Set<Place>();
   #isClosed = false;
 
@@ -60,10 +63,32 @@ export class WriteLine {
     if (!mayChangeKeys(request)) return followsWaiter ? this.#enqueue(pending, batch) : pending;
 
     const write = whenAnswered(pending, this.#unfinished.begin(pending));
+    if (pending.hasHadTurn === true) return this.#stillCounted(write);
     if (followsWaiter || !this.#queue.mayStart(this.#lane)) return this.#enqueue(write, batch);
     // Another actor proposes its write, once this message has been handled.
     if (routeOf(request) === 'delegate') batch.hasWaiter = true;
     return write;
+  }
+
+  /** Returns true if the write has to wait, and may do so undecoded. Its `job` then has its position in the lane. */
+  takeUndecoded(job: Job): boolean {
+    const { sender } = job;
+    if (sender === undefined || !this.#undecoded.allows(sender) || this.#queue.mayStart(this.#lane)) return false;
+    const { client, timeout_ms, bytes, run, reject } = job;
+    this.#undecoded.begin(sender);
+    this.#queue.add(this.#lane, {
+      client,
+      sender,
+      timeout_ms,
+      isPublisher: false,
+      bytes,
+      run: (waited_ms) => {
+        run(waited_ms);
+        this.#undecoded.end(sender);
+      },
+      reject: endingFirst(this.#undecoded, sender, reject),
+    });
+    return true;
   }
 
   close(): void {
@@ -89,10 +114,17 @@ export class WriteLine {
     return null;
   }
 
+  /** A request that waits for the undecoded writes of its sender waits until they are answered. */
+  #stillCounted(write: PendingRequest): PendingRequest {
+    const { sender = ANY_SENDER } = write;
+    this.#undecoded.begin(sender);
+    return whenAnswered(write, () => this.#undecoded.end(sender));
+  }
+
   #renew(pending: PendingRequest, batch: Batch): PendingRequest | null {
     const earlier = this.#unfinished.before(pending);
     if (earlier === null) return pending;
-    const job = this.#urgentJobFor(pending, batch);
+    const job = { ...this.#jobFor(pending, batch), sender: undefined };
     void earlier.finished.then(() => this.#queue.add(URGENT, job));
     return null;
   }
@@ -104,7 +136,8 @@ export class WriteLine {
       return null;
     }
     batch.hasWaiter = true;
-    const earlier = this.#unfinished.before(pending);
+    const known = this.#unfinished.before(pending);
+    const earlier = pending.sender === undefined ? known : this.#undecoded.before(pending.sender, known);
     const finish = this.#unfinished.begin(pending);
     const leave = (): void => {
       this.#places.delete(place);
@@ -113,20 +146,13 @@ export class WriteLine {
     };
     const place = { ...reserved, leave };
     this.#places.add(place);
-    const placed = { ...whenAnswered(pending, leave), place, earlier };
-    if (this.#queue.mayStart(URGENT)) return placed;
-    this.#queue.add(URGENT, this.#urgentJobFor(placed, batch));
-    return null;
+    return { ...whenAnswered(pending, leave), place, earlier };
   }
 
   /** After a repair, the actor that would get the message is not the one that has queued the request. */
   #admit(pending: PendingRequest, batch: Batch): void {
     if (this.#isClosed) return pending.answer({ ok: false, error: errorOf('NoLeader') });
     post(this.context.system, 'requests', { type: 'dequeued', pending, batch });
-  }
-
-  #urgentJobFor(pending: PendingRequest, batch: Batch): Job {
-    return { ...this.#jobFor(pending, batch), sender: undefined };
   }
 
   #jobFor(pending: PendingRequest, batch: Batch): Job {
@@ -157,6 +183,14 @@ const callerOf = ({ origin = '', sender, caller_timeout_ms, isPublisher }: Pendi
   timeout_ms: caller_timeout_ms,
   isPublisher,
 });
+
+/** A function of its own, so that the result does not keep the job's message in memory. */
+const endingFirst =
+  (undecoded: UndecodedWrites, sender: Sender, reject: Job['reject']): Job['reject'] =>
+  (error) => {
+    undecoded.end(sender);
+    reject(error);
+  };
 
 function whenAnswered(pending: PendingRequest, then: (() => void) | null): PendingRequest {
   if (then === null) return pending;

@@ -105,7 +105,7 @@ export class RateGate {
         continue;
       }
       waiter.heldBy.waiting_bytes -= waiter.bytes;
-      const rest = { ...pending, timeout_ms: pending.timeout_ms - waited_ms };
+      const rest = { ...pending, hasHadTurn: false, timeout_ms: pending.timeout_ms - waited_ms };
       if (blocker === undefined) exits.admit([this.#charge(rest, costs, now_ms)]);
       else exits.reject(rest, blocker);
     }

@@ -1,4 +1,5 @@
 /** The member's status, for code that cannot wait for a reply. The requests actor owns it; the others only read it. */
+import type { Job } from '../../../common/overload/job.js';
 import type { QuorateError } from '../../../common/api/errors.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import type { Index, MemberId } from '../../../common/raft-types.js';
@@ -45,6 +46,8 @@ export interface StatusView {
   knowsPermissions(): boolean;
   /** The log format that a new member must know; null while that is not known. */
   formatNeeded(): number | null;
+  /** As in `ClientApiHandlers`. */
+  takeUndecoded(job: Job): boolean;
   /** What the node's etcd API needs to route a call. */
   routing(): NodeStatus | null;
   /** The error with a `detail`, if its text alone misleads. */
