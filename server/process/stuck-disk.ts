@@ -7,7 +7,8 @@ import { loadLibc } from './libc.js';
  * the process ends by SIGKILL if a thread `isKnownStuck`.
  */
 export function exitWithoutWaiting(isKnownStuck: boolean): void {
-  process.once('exit', (code) => {
+  // The listener of the package rocksdb-js would wait for its threads.
+  process.prependOnceListener('exit', (code) => {
     try {
       loadLibc()('void _exit(int)', code);
     } catch {
@@ -25,5 +26,5 @@ export async function killAtExitIfDiskHangs(warn: () => void): Promise<void> {
   while (isBusy() && performance.now() < deadline_ms) await pause(20);
   if (!isBusy()) return;
   warn();
-  process.once('exit', () => process.kill(process.pid, 'SIGKILL'));
+  process.prependOnceListener('exit', () => process.kill(process.pid, 'SIGKILL'));
 }
