@@ -28,7 +28,7 @@ export interface Caller {
 /** The next step of one request. Exactly one of `run` and `reject` is called. */
 export interface Job extends Caller {
   readonly bytes: number;
-  run(waited_ms: number): void;
+  readonly run: (waited_ms: number) => void;
   /** Nothing of the step was done. */
   readonly reject: (error: QuorateError) => void;
 }
