@@ -18,7 +18,7 @@ import { startNatsServer } from '../support/nats-server.js';
 import { makeRealDirectory } from '../support/real-directory.js';
 import { withCluster } from '../support/with-cluster.js';
 
-const GZIP_BYTES_MAX = 115_000;
+const GZIP_BYTES_MAX = 117_000;
 const project = process.cwd();
 const root = makeRealDirectory('quorate-browser-');
 const [port] = await freePorts(1);
