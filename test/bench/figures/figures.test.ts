@@ -56,6 +56,14 @@ test('a part with a table of its own is recorded, and shown under its title', ()
   assert.ok(pages.some(({ shouldBe }) => shouldBe.includes('## Three sites\n\n| put | 1.0 / 2.0 |')));
 });
 
+test('a claim in the README names the version with which its part was last measured', () => {
+  const { records } = record({ threeSites: '| put | 1.0 / 2.0 |' });
+  const readme = figurePages({ ...readRecorded(), ...records })[0]?.shouldBe ?? '';
+  assert.deepEqual(readme.match(/\[measured with 9\.9\.9\]\(.*?\)/g), [
+    '[measured with 9.9.9](docs/reference/benchmark-results.md#three-sites)',
+  ]);
+});
+
 test('a part without etcd, or with another number of keys, is not recorded', () => {
   const start = (['Quorate', 'etcd'] as const).map((system) => ({ system, value: 1 }));
   const { records, incomplete } = record({ bulk: start.slice(0, 1), start, keys: 1_000 });

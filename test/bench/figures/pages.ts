@@ -24,7 +24,20 @@ const isInReadme = ({ work, client }: RowName): boolean =>
 
 function headlines({ headline }: Records, isShown: (row: RowName) => boolean): string {
   if (headline?.rows === undefined) return 'The part `headline` has not been measured yet.';
-  return `${headlineTable(headline.rows.filter(isShown), ETCD)}\n\nMeasured with ${headline.versions}.`;
+  const sync = /synced in (.+)$/.exec(headline.machine)?.[1];
+  const setting = `Measured with ${headline.versions}. A disk sync took ${sync}.`;
+  return `${headlineTable(headline.rows.filter(isShown), ETCD)}\n\n${setting}`;
+}
+
+/** A claim outside the tables names its version in a link to the section of the appendix that supports it. */
+const VERSION_LINK = /\[measured with [^\]]+\](\([\w/]*benchmark-results\.md#([\w-]+)\))/g;
+
+function withVersions(text: string, records: Records): string {
+  return text.replace(VERSION_LINK, (_, target: string, anchor: string) => {
+    const part = Object.keys(parts).find((name) => parts[name]?.title.toLowerCase().replaceAll(' ', '-') === anchor);
+    const version = /Quorate ([^,]+)/.exec(recordOf(records, part ?? anchor).versions)?.[1];
+    return `[measured with ${version}]${target}`;
+  });
 }
 
 /**
@@ -113,6 +126,7 @@ export function figurePages(records: Records): readonly { page: string; is: stri
     'README.md': { headlines: headlines(records, isInReadme) },
     'docs/performance.md': { headlines: headlines(records, () => true) },
     'docs/reference/benchmark-results.md': { parts: appendix(records) },
+    'docs/overload.md': {},
   };
   return Object.entries(pages).map(([page, blocks]) => {
     const is = readFileSync(new URL(page, root), 'utf8');
@@ -123,7 +137,7 @@ export function figurePages(records: Records): readonly { page: string; is: stri
       if (from < 0 || to < 0) throw new Error(`${page}: the marks ${begin} and ${END} are missing`);
       return `${text.slice(0, from)}${begin}\n\n${block}\n\n${text.slice(to)}`;
     }, is);
-    return { page, is, shouldBe };
+    return { page, is, shouldBe: withVersions(shouldBe, records) };
   });
 }
 

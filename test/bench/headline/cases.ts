@@ -122,7 +122,7 @@ export const headlineCases: readonly HeadlineCase[] = [
   oneCaller('rivals', 1, byEtcds('four rivals at one lock: a turn, ms')),
   {
     name: 'put-500',
-    rows: [byEtcds('500 puts a second: latency, ms', true)],
+    rows: [byEtcds('500 puts a second: latency, ms')],
     isOnlyPuts: true,
     measure: async ({ system }, cluster) => (await steadyPuts(system, cluster, 500, 2.5)).slice(0, 1),
   },
@@ -134,7 +134,7 @@ export const headlineCases: readonly HeadlineCase[] = [
   },
   {
     name: 'puts',
-    rows: [byEtcds('100 callers: puts a second', true)],
+    rows: [byEtcds('100 callers: puts a second')],
     isOnlyPuts: true,
     measure: ({ system }, cluster) => saturate(system, cluster, 'put'),
   },
@@ -145,12 +145,12 @@ export const headlineCases: readonly HeadlineCase[] = [
   },
   {
     name: 'own-gets',
-    rows: [byOwn('100 callers: linearizable gets a second', true)],
+    rows: [byOwn('100 callers: linearizable gets a second')],
     measure: ({ own }, cluster) => saturate(own, atOwnApi(cluster), 'get'),
   },
   {
     name: 'new-cluster',
-    rows: [byEtcds(`200 puts a second, in the first ${FIRST_SECONDS} s after a start: CPU time a put, ms`, true)],
+    rows: [byEtcds(`200 puts a second, in the first ${FIRST_SECONDS} s after a start: CPU time a put, ms`)],
     isCold: true,
     measure: firstSeconds,
   },
