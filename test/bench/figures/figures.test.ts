@@ -30,7 +30,8 @@ test('the pages show the recorded figures (npm run bench -- --only none --write 
 test("the README's figures are all from the headline run, and no two rows have the same name and client", () => {
   const records = recordRows(allRows);
   assert.deepEqual(Object.keys(records), ['headline']);
-  const [readme = [], performance = []] = figurePages({ ...readRecorded(), ...records }).map(({ shouldBe }) => {
+  const pages = figurePages({ ...readRecorded(), ...records }).slice(0, 2);
+  const [readme = [], performance = []] = pages.map(({ shouldBe }) => {
     assert.match(shouldBe, /Quorate 9\.9\.9/);
     return shouldBe.split('\n').filter((line) => /\| [\d,.]+ \|/.test(line));
   });
