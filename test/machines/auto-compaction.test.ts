@@ -1,4 +1,4 @@
-/** When the leader compacts by itself, minute by minute (B-28). */
+/** When the leader compacts automatically, simulated minute by minute (B-28). */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { beginRetention, retain, type AutoCompaction } from '../../machines/auto-compaction.js';
@@ -17,7 +17,7 @@ function run(mode: AutoCompaction, minutes: number): [number, number][] {
   return compactions;
 }
 
-test('B-28 periodic: first after one retention, then every retention, to the revision of one retention ago', () => {
+test('B-28 periodic mode compacts once per retention period, and keeps the revisions of the last period', () => {
   const compactions = run({ mode: 'periodic', retention_ms: 30 * MINUTE }, 95);
   assert.deepEqual(
     compactions.map(([minute]) => minute),
@@ -28,7 +28,7 @@ test('B-28 periodic: first after one retention, then every retention, to the rev
   }
 });
 
-test('B-28 periodic: a long retention compacts every hour', () => {
+test('B-28 periodic mode compacts every hour if the retention is longer than that', () => {
   const compactions = run({ mode: 'periodic', retention_ms: 120 * MINUTE }, 300);
   assert.deepEqual(
     compactions.map(([minute]) => minute),
@@ -36,13 +36,13 @@ test('B-28 periodic: a long retention compacts every hour', () => {
   );
 });
 
-test('B-28 revision: every five minutes to a distance behind the newest', () => {
+test('B-28 revision mode compacts every five minutes, and keeps the configured number of revisions', () => {
   assert.deepEqual(run({ mode: 'revision', retention: 8 }, 16), [
     [10, 2],
     [15, 7],
   ]);
 });
 
-test('off is off', () => {
+test('nothing is compacted when automatic compaction is off', () => {
   assert.deepEqual(run({ mode: 'off' }, 1000), []);
 });

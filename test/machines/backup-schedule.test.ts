@@ -22,7 +22,7 @@ class Member {
   skew_ms = 0;
   takes_ms = 10_000;
   fails = false;
-  /** Dead, of an earlier version, or without the flag: all look the same to the others. */
+  /** The member is dead, runs an earlier version, or lacks the flag. The others cannot tell these apart. */
   isSilent = false;
   readonly self;
 
@@ -67,14 +67,14 @@ test('the followers take turns, with one backup in each interval', () => {
   assert.equal(threeMembers().run(450), '23232');
 });
 
-test('clocks that differ by a year do not change how many are written', () => {
+test('clocks that differ by a year do not change the number of backups', () => {
   const { n2, n3, run } = threeMembers();
   n2.skew_ms = 365 * DAY_MS;
   n3.skew_ms = -365 * DAY_MS;
   assert.match(run(450), /^[23]{5}$/);
 });
 
-test('the leader writes if no follower can, and nobody does without a leader', () => {
+test('the leader writes the backup if no follower can, and no backup is written without a leader', () => {
   const { n1, n2, n3, run } = threeMembers();
   n2.isSilent = true;
   n3.role = 'unfit';
@@ -83,7 +83,7 @@ test('the leader writes if no follower can, and nobody does without a leader', (
   assert.equal(run(300), '');
 });
 
-test('a slow writer is waited for, and a dead one is not', () => {
+test('the other members wait for a slow backup, but take over if its writer dies', () => {
   const { n2, run } = threeMembers();
   n2.takes_ms = Infinity;
   assert.equal(run(300), '2');
@@ -91,14 +91,14 @@ test('a slow writer is waited for, and a dead one is not', () => {
   assert.equal(run(7), '3');
 });
 
-test('followers that fail slowly and in turn do not hold up the leader', () => {
+test('the leader writes the backup when the followers take turns to fail slowly', () => {
   const { n2, n3, run } = threeMembers();
   n2.fails = n3.fails = true;
   n2.takes_ms = n3.takes_ms = 30_000;
   assert.equal(run(66), '2321');
 });
 
-test('a member that failed retries ever more rarely, until it succeeds', () => {
+test('a member whose backup failed retries with a growing delay until it succeeds', () => {
   const { n2, all, run } = threeMembers();
   for (const member of all) member.interval_ms = DAY_MS;
   n2.fails = true;
@@ -123,7 +123,7 @@ test('the backup of a member counts while it is down, but not once it is removed
   assert.equal(run(20), '3');
 });
 
-test('of different intervals the shortest holds', () => {
+test('if the members have different backup intervals, the shortest applies', () => {
   const { n1, run } = threeMembers();
   n1.interval_ms = 20_000;
   assert.equal(run(80), '2111');
@@ -143,12 +143,12 @@ function kept(stamps: readonly number[], keep: number): readonly number[] {
 const twentyDays = Array.from({ length: 80 }, (_, at) => 100 * DAY_MS + at * 6 * HOUR_MS);
 const daily = Array.from({ length: 14 }, (_, day) => 27 + 4 * day);
 
-test('the newest are kept, and the last of each of 14 days', () => {
+test('retention keeps the newest backups, and the last backup of each of 14 days', () => {
   assert.deepEqual(kept(twentyDays, 1), daily);
   assert.deepEqual(kept(twentyDays, 3), [...daily.slice(0, -1), 77, 78, 79]);
 });
 
-test('a clock that jumps either way costs no more than one more day would', () => {
+test('a clock jump in either direction expires only one extra daily backup', () => {
   for (const stamp_ms of [0, 10_000 * DAY_MS]) {
     assert.deepEqual(kept([...twentyDays, stamp_ms], 1), [...daily.slice(1), 80]);
   }

@@ -21,26 +21,26 @@ function receive(known: Gathering, ...answers: (readonly [Member, Parameters<typ
   return verdict;
 }
 
-test('the founder founds only when all listed members have answered one round with empty logs', () => {
+test('the founder bootstraps the cluster only when all listed members report empty logs in one round', () => {
   const known = gathering(member('n1', 1n), names, 7);
   assert.deepEqual(receive(known, [member('n2', 2n), empty(7)]), { type: 'waiting', missing: ['n3'] });
   const verdict = receive(known, [member('n3', 3n), empty(7)], [member('n2', 2n), empty(7)]);
   assert.deepEqual(verdict, { type: 'found', members: [member('n1', 1n), member('n2', 2n), member('n3', 3n)] });
 });
 
-test('an answer to an earlier round does not count: that identity may be gone', () => {
+test('a response to an earlier round is ignored, because its sender may have a new identity', () => {
   const known = gathering(member('n1', 1n), names, 7);
   const verdict = receive(known, [member('n2', 2n), empty(6)], [member('n3', 3n), empty(7)]);
   assert.deepEqual(verdict, { type: 'waiting', missing: ['n2'] });
 });
 
-test('nobody but the first name founds', () => {
+test('only the first member in the list bootstraps the cluster', () => {
   const known = gathering(member('n2', 2n), names, 1);
   const verdict = receive(known, [member('n1', 1n), empty(1)], [member('n3', 3n), empty(1)]);
   assert.deepEqual(verdict, { type: 'waiting', missing: [] });
 });
 
-test('one member with a log keeps a second cluster from being bootstrapped', () => {
+test('the cluster is not bootstrapped again if any member already has a log', () => {
   const known = gathering(member('n1', 1n), names, 1);
   const bootstrapped = { round: 1, members: names, cluster: 5n as ClusterId };
   const verdict = receive(known, [member('n2', 2n), empty(1)], [member('n3', 3n), bootstrapped]);
@@ -48,7 +48,7 @@ test('one member with a log keeps a second cluster from being bootstrapped', () 
   assert.match(verdict.type === 'conflict' ? verdict.reason : '', /n3 is in a cluster already/);
 });
 
-test('lists that differ, and two identities of one name, are reported and not guessed', () => {
+test('different member lists, or two identities with one name, are reported as a conflict', () => {
   const known = gathering(member('n1', 1n), names, 1);
   const other = receive(known, [member('n2', 2n), empty(1, ['n1', 'n2'])]);
   assert.match(
@@ -59,7 +59,7 @@ test('lists that differ, and two identities of one name, are reported and not gu
   assert.match(twice.type === 'conflict' ? twice.reason : '', /different data directories are named n2/);
 });
 
-test('a member takes the first entry only when it stands in it with its identity', () => {
+test('a member accepts the first entry only if the entry lists its name and id', () => {
   const members = [member('n1', 1n), member('n2', 2n)];
   assert.equal(isFirstMember(member('n2', 2n), members), true);
   assert.equal(isFirstMember(member('n2', 3n), members), false);
@@ -73,7 +73,7 @@ function receiveLate(...answers: (readonly [Member, Parameters<typeof withAnswer
   return verdict?.type;
 }
 
-test('a slow round founds the cluster, unless a later answer has outdated it', () => {
+test('a slow round still bootstraps the cluster, unless a later response contradicts it', () => {
   const near = member('n2', 2n);
   const far = [member('n3', 3n), empty(1)] as const;
   const inCluster = { ...empty(3), cluster: 9n as ClusterId };

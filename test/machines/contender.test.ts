@@ -7,7 +7,7 @@ import { type ContenderEvent, type QueuePosition, contenderMachine } from '../..
 const position: QueuePosition = { key: '/lock/1', revision: 7 };
 const error = new Error('no');
 
-/** What the children come to, as events. */
+/** The events that the chart's child actors send when they finish or fail. */
 const done = (actor: string, output?: unknown) => ({ type: `xstate.done.actor.${actor}`, output });
 const failed = (actor: string) => ({ type: `xstate.error.actor.${actor}`, error });
 
@@ -31,7 +31,7 @@ function after(...events: readonly ChartEvent[]) {
   return { state: snapshot.value, reports, position: snapshot.context.position, settled: snapshot.hasTag('settled') };
 }
 
-/** How the contender came by the key that is taken back after the events. */
+/** How the contender got the key that it is withdrawing after these events. */
 function originAfter(...events: readonly ChartEvent[]) {
   let [snapshot] = initialTransition(contenderMachine);
   for (const event of events) [snapshot] = transition(contenderMachine, snapshot, event as ContenderEvent);
@@ -41,23 +41,23 @@ function originAfter(...events: readonly ChartEvent[]) {
 
 const claiming = (inner: 'wanted' | 'unwanted') => ({ claiming: inner });
 
-test('a lock that is free is held at once', () => {
+test('a free lock is acquired at once', () => {
   assert.deepEqual(after(contend), { state: claiming('wanted'), reports: [], position: null, settled: false });
   assert.deepEqual(after(contend, first), { state: 'held', reports: ['reportFirst'], position, settled: true });
 });
 
-test('one that is taken is waited for, and held if the own key is still there', () => {
+test('a contender waits for a held lock, and acquires it if its own key still exists', () => {
   assert.deepEqual(after(contend, queued), { state: 'waiting', reports: [], position, settled: false });
   const confirmed = after(contend, queued, done('awaitTurn', true));
   assert.deepEqual([confirmed.state, confirmed.reports], ['held', ['reportFirst']]);
 });
 
-test('a waiter whose key went with its lease is told that its session expired, and holds nothing', () => {
+test('a waiter whose key expired with its lease reports an expired session and holds nothing', () => {
   const gone = after(contend, queued, done('awaitTurn', false));
   assert.deepEqual(gone, { state: 'out', reports: ['reportExpired'], position: null, settled: true });
 });
 
-test('the end of the session ends the wait at once, wherever it stands', () => {
+test('a contender stops waiting as soon as its session ends, whether it is claiming or queued', () => {
   assert.deepEqual(after(contend, sessionEnded).state, claiming('unwanted'));
   for (const before of [[contend], [contend, queued]]) {
     assert.deepEqual(after(...before, sessionEnded).reports, ['reportExpired']);
@@ -65,7 +65,7 @@ test('the end of the session ends the wait at once, wherever it stands', () => {
   assert.equal(after(contend, queued, sessionEnded).state, 'withdrawing');
 });
 
-test('once its session is over it contends for nothing', () => {
+test('a contender whose session has ended fails every new attempt', () => {
   assert.deepEqual(after(sessionEnded, contend), {
     state: 'out',
     reports: ['reportExpired'],
@@ -75,7 +75,7 @@ test('once its session is over it contends for nothing', () => {
   assert.deepEqual(after(contend, first, sessionEnded, contend).reports, ['reportExpired']);
 });
 
-test('to try means to leave at once when another was there before', () => {
+test('an attempt that may not wait withdraws at once if another contender is ahead', () => {
   assert.deepEqual(after(tryIt, queued), {
     state: 'withdrawing',
     reports: ['reportOccupied'],
@@ -86,7 +86,7 @@ test('to try means to leave at once when another was there before', () => {
   assert.equal(after(tryIt, queued, done('withdraw')).state, 'out');
 });
 
-test('giving up tells the caller at once, and no key stays behind', () => {
+test('a contender that gives up tells the caller at once and withdraws its key', () => {
   for (const before of [[contend], [contend, queued]]) {
     assert.deepEqual(after(...before, giveUp).reports, ['reportRefused']);
   }
@@ -102,12 +102,12 @@ test('giving up tells the caller at once, and no key stays behind', () => {
   assert.equal(after(contend, queued, giveUp, failed('withdraw')).state, 'out');
 });
 
-test('a new attempt does not begin while an old one is being taken back', () => {
+test('a new attempt does not start while the previous one is being withdrawn', () => {
   assert.equal(after(contend, queued, giveUp, contend).state, 'withdrawing');
   assert.deepEqual(after(contend, giveUp, contend).state, claiming('unwanted'));
 });
 
-test('what fails on the way is reported, and leaves no key behind', () => {
+test('a failed claim or wait is reported once, and a queued key is withdrawn', () => {
   assert.deepEqual(after(contend, failed('claim')), {
     state: 'out',
     reports: ['reportRefused'],
@@ -119,7 +119,7 @@ test('what fails on the way is reported, and leaves no key behind', () => {
   assert.deepEqual([result.state, result.reports], ['withdrawing', ['reportRefused']]);
 });
 
-test('leaving deletes the key; where that fails it is still held', () => {
+test('releasing a lock deletes its key, and the lock stays held if the delete fails', () => {
   assert.equal(after(contend, first, leave).state, 'leaving');
   assert.deepEqual(after(contend, first, leave, done('remove')), {
     state: 'out',
@@ -133,12 +133,12 @@ test('leaving deletes the key; where that fails it is still held', () => {
   assert.deepEqual([over.state, over.reports], ['lost', ['reportStays']]);
 });
 
-test('who holds nothing has nothing to leave', () => {
+test('releasing a lock that is not held reports that nothing is held', () => {
   assert.deepEqual(after(leave).reports, ['reportNothingHeld']);
   assert.deepEqual(after(contend, first, leave, done('remove'), leave).reports, ['reportNothingHeld']);
 });
 
-test('what was held and is lost keeps its place, for the guard that will refuse; leaving it is no error', () => {
+test('a lost lock keeps its position so that guarded writes fail, and can be released without an error', () => {
   for (const end of [sessionEnded, deposed]) {
     assert.deepEqual(after(contend, first, end), { state: 'lost', reports: [], position, settled: true });
     const left = after(contend, first, end, leave);
@@ -147,7 +147,7 @@ test('what was held and is lost keeps its place, for the guard that will refuse;
   assert.deepEqual(after(contend, first, deposed, contend).state, claiming('wanted'));
 });
 
-test('the same session again is the same acquisition', () => {
+test('a contender that already holds the lock can acquire it again', () => {
   assert.deepEqual(after(contend, first, contend).state, claiming('wanted'));
   assert.equal(after(contend, first, contend, first).state, 'held');
 });
@@ -156,7 +156,7 @@ test('a position from before a restart is resumed as held', () => {
   assert.deepEqual(after({ type: 'resume', position }), { state: 'held', reports: [], position, settled: true });
 });
 
-test('a lock that is held and asked for again in vain is held as before', () => {
+test('a held lock stays held when a second attempt to acquire it fails or is abandoned', () => {
   assert.deepEqual(after(contend, first, contend, giveUp, first), {
     state: 'held',
     reports: [],
@@ -170,14 +170,14 @@ test('a lock that is held and asked for again in vain is held as before', () => 
   assert.equal(after(contend, first, contend, giveUp, another).state, 'withdrawing', 'the old one had gone');
 });
 
-test('who gives up says how it came by its key: one that was found is not its to take away', () => {
+test('a withdrawing contender knows whether it put its key, found it or won with it', () => {
   assert.equal(originAfter(contend, queued, giveUp), 'put');
   assert.equal(originAfter(contend, giveUp, found), 'found');
   assert.equal(originAfter(tryIt, found), 'found');
   assert.equal(originAfter(contend, first, deposed, leave), 'won');
 });
 
-test('a key that was found and is taken back by who put it there is put anew', () => {
+test('a waiter that found an existing key claims again when that key is deleted', () => {
   assert.equal(after(contend, found).state, 'waiting');
   const gone = after(contend, found, done('awaitTurn', false));
   assert.deepEqual([gone.state, gone.reports], [claiming('wanted'), []]);

@@ -1,4 +1,4 @@
-/** Keys as subjects, which every NATS client must be able to read; and numbers that show each event that was missed. */
+/** Keys are encoded as subjects that any NATS client can decode, and sequence numbers reveal missed events. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { newNumbers, numberEvent, tokensOf } from '../../machines/event-feed.js';
@@ -6,7 +6,7 @@ import { concatBytes, fromText } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import { createChance } from '../../test-kit/testing/simulated/random.js';
 
-/** As the document tells a client to read a subject: nothing of ours. */
+/** Decodes a subject by following the manual, without Quorate's code. */
 function keyOf(subject: string): Buffer {
   const segments = subject.split('.').map((token) => {
     if (token === '%') return Buffer.alloc(0);
@@ -20,7 +20,7 @@ function keyOf(subject: string): Buffer {
 
 const subjectOf = (key: Uint8Array): string => tokensOf(key).join('.');
 
-test('every key of any bytes is a legal subject, and its subject is read back as the key', () => {
+test('a key of arbitrary bytes becomes a valid subject, which decodes to the same key', () => {
   const chance = createChance(7);
   const bytes = [...Array(256).keys()].map((byte) => Uint8Array.of(byte));
   const random = Array.from({ length: 3_000 }, () =>
@@ -37,7 +37,7 @@ test('every key of any bytes is a legal subject, and its subject is read back as
   }
 });
 
-test('subjects as the document shows them', () => {
+test('the example keys in the manual have the subjects shown there', () => {
   const shown = [
     ['foo', 'foo'],
     ['services/web/10.0.0.1:80', 'services.web.10%2E0%2E0%2E1%3A80'],
@@ -50,7 +50,7 @@ test('subjects as the document shows them', () => {
   for (const [key, subject] of shown) assert.equal(subjectOf(fromText(key)), subject);
 });
 
-test('from the first token on that is too much, all is one token, which no key has by itself', () => {
+test('a subject over the length limit ends in %long, a token that no key can produce', () => {
   const most = limits.event_feed_subject_bytes_max;
   const fits = fromText(`a/${'b'.repeat(most - 2)}`);
   assert.equal(subjectOf(fits).length, most);
@@ -62,7 +62,7 @@ test('from the first token on that is too much, all is one token, which no key h
   assert.equal(subjectOf(parts('/'.repeat(1_500_000))).length, most + '%long'.length);
 });
 
-test('each ancestor of a subject has its own number, from that of all events down', () => {
+test('an event gets a sequence number for the whole feed and for each ancestor of its subject', () => {
   const numbers = newNumbers();
   const of = (key: string) => numberEvent(numbers, tokensOf(fromText(key)));
   assert.deepEqual(of('a/b/1'), [1, 1, 1]);
@@ -76,10 +76,10 @@ test('each ancestor of a subject has its own number, from that of all events dow
   assert.equal(deep.length, limits.event_feed_levels_max);
 });
 
-test('with more prefixes than are remembered no event can be missed without a gap, and memory stays bounded', () => {
+test('with more prefixes than the feed remembers, memory stays bounded and a missed event leaves a gap', () => {
   const chance = createChance(11);
   const numbers = newNumbers(40);
-  /** What a follower of each prefix saw last; it misses every tenth event. */
+  /** The last number that a subscriber to each prefix saw. A subscriber misses one event in ten. */
   const seen = new Map<string, { number: number; missed: boolean }>();
   let gaps = 0;
   for (let event = 0; event < 50_000; event++) {

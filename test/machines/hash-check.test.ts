@@ -1,4 +1,4 @@
-/** The finding that each member draws from the members' state hashes. */
+/** What each member concludes from comparing the members' state hashes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findingOf, noComparison, receiveHash, type Comparison } from '../../machines/hash-check.js';
@@ -13,16 +13,16 @@ const comparisonOf = (hashes: readonly number[], revision = 9): Comparison =>
 const findings = (hashes: readonly number[], members = voters) =>
   members.map((self) => findingOf(comparisonOf(hashes), members, self));
 
-test('[safety] only who differs from a majority of all voters is wrong', () => {
+test('[safety] a member is judged corrupt only if its hash differs from that of a majority of all voters', () => {
   assert.deepEqual(findings([7, 7, 7, 8, 7]), ['agreed', 'agreed', 'agreed', 'wrong', 'agreed']);
-  // Two that agree prove nothing about the third as long as the others are silent.
+  // Two matching hashes prove nothing about a third while the other voters have not responded.
   assert.deepEqual(findings([7, 7, 8]), ['open', 'open', 'open', 'open', 'open']);
   assert.deepEqual(findings([7, 7, 8, 8, 9]), ['split', 'split', 'split', 'split', 'split']);
   assert.deepEqual(findings([7, 8], voters.slice(0, 2)), ['split', 'split']);
   assert.deepEqual(findings([7, 8, 8], voters.slice(0, 3)), ['wrong', 'agreed', 'agreed']);
 });
 
-test('a hash of another revision or after another compaction is no part of the comparison', () => {
+test('hashes are compared only if they have the same revision and the same compacted revision', () => {
   const first = comparisonOf([7, 7]);
   const [third] = [voters[2] as MemberId];
   assert.deepEqual(receiveHash(first, third, { revision: 8, compact_revision: -1, hash: 8 }), first);

@@ -26,7 +26,7 @@ interface Seen {
   readonly due: Due;
 }
 
-/** Ticks from `from_ms` until `to_ms`; what was due, and when. */
+/** Ticks from `from_ms` until `to_ms`, and returns the expiries and checkpoints with their times. */
 function pass(timers: LeaseTimers, from_ms: number, to_ms: number, step_ms = 10, isAwaited = nobody): readonly Seen[] {
   const seen: Seen[] = [];
   for (let at_ms = from_ms; at_ms <= to_ms; at_ms += step_ms) {
@@ -40,8 +40,8 @@ const endOf = (seen: readonly Seen[]): number | undefined => seen.find(({ due })
 const notesOf = (seen: readonly Seen[]): readonly number[] =>
   seen.flatMap(({ due }) => due.notes.map(({ remaining_ms }) => remaining_ms));
 
-describe('when a lease is over', () => {
-  test('[safety] never before its TTL has passed, and at most a turn and a tick after', () => {
+describe('lease expiry', () => {
+  test('[safety] a lease never expires before its TTL, and at most a wheel turn and a tick after it', () => {
     for (let ttl_ms = 1; ttl_ms < 700; ttl_ms += 7) {
       for (const begun_ms of [0, 3, 49.5, 50, 1_000.25]) {
         const timers = startTimers([lease(1, ttl_ms)], begun_ms);
@@ -52,7 +52,7 @@ describe('when a lease is over', () => {
     }
   });
 
-  test('[safety] a renewal counts from when it was confirmed', () => {
+  test('[safety] a renewal restarts the TTL from the time at which it was confirmed', () => {
     const timers = startTimers([lease(1, 1_000)], 0);
     pass(timers, 0, 450);
     assert.equal(renewLease(timers, 1n, 450), 'renewed');
@@ -61,7 +61,7 @@ describe('when a lease is over', () => {
     assert.ok(end_ms >= 1_450 && end_ms <= 1_450 + TURN_MS + 10, `over at ${end_ms}`);
   });
 
-  test('[safety] not while a renewal of it is awaited, and soon after when none came', () => {
+  test('[safety] a lease does not expire while a renewal is pending, but soon after if none arrives', () => {
     const timers = startTimers([lease(1, 500)], 0);
     assert.equal(endOf(pass(timers, 0, 2_000, 10, () => true)), undefined);
     assert.equal(renewLease(timers, 1n, 2_000), 'renewed');
@@ -71,7 +71,7 @@ describe('when a lease is over', () => {
     assert.ok((endOf(pass(other, 2_000, 4_000)) ?? Infinity) <= 2_000 + 2 * TURN_MS);
   });
 
-  test('a leader that takes over counts what was noted of it, or else all of it', () => {
+  test('a new leader counts from the last checkpoint, or from the full TTL if there is none', () => {
     const timers = startTimers([lease(1, 10_000, 1_250), lease(2, 10_000)], 500);
     assert.equal(remainingOf(timers, 1n, 500), 1_250);
     assert.equal(remainingOf(timers, 2n, 500), 10_000);
@@ -79,7 +79,7 @@ describe('when a lease is over', () => {
     assert.equal(remainingOf(timers, 1n, 9_000), 0);
   });
 
-  test('one that is granted again under its id lies on the wheel once', () => {
+  test('a lease that is revoked and granted again under the same id has one timer and expires once', () => {
     const timers = startTimers([], 0);
     for (let n = 0; n < 100; n++) {
       addLease(timers, lease(1, 1_000), n);
@@ -95,7 +95,7 @@ describe('when a lease is over', () => {
     assert.deepEqual(turnWheel(timers, 1_200, nobody).expired, [1n], 'and it is over once');
   });
 
-  test('a tick revokes so many, and the next ones the others', () => {
+  test('one tick expires a limited number of leases, and later ticks expire the rest', () => {
     const count = 2 * limits.leases_expired_per_tick_max + 1;
     const timers = startTimers(
       Array.from({ length: count }, (_, n) => lease(n + 1, 100)),
@@ -106,8 +106,8 @@ describe('when a lease is over', () => {
   });
 });
 
-describe('what is noted', () => {
-  test('who renews at every third never causes a note', () => {
+describe('checkpoints', () => {
+  test('a lease that is renewed every third of its TTL needs no checkpoint', () => {
     for (const ttl_ms of [300, 1_000, 2_000, 60_000]) {
       const timers = startTimers([lease(1, ttl_ms)], 0);
       for (let n = 1; n <= 30; n++) {
@@ -118,7 +118,7 @@ describe('what is noted', () => {
     }
   });
 
-  test('at half of the TTL and at every further eighth, and never less than what remains', () => {
+  test('checkpoints come at half the TTL and each further eighth, and never understate the time left', () => {
     const timers = startTimers([lease(1, 8_000)], 0);
     const seen = pass(timers, 0, 9_000);
     assert.deepEqual(notesOf(seen), [4_000, 3_000, 2_000, 1_000]);
@@ -127,20 +127,20 @@ describe('what is noted', () => {
     }
   });
 
-  test('a note that comes late names what remains then, and those it is too late for are left out', () => {
+  test('a late checkpoint records the time left then, and missed checkpoints are skipped', () => {
     const timers = startTimers([lease(1, 8_000)], 0);
     assert.deepEqual(turnWheel(timers, 6_500.5, nobody).notes, [{ id: 1n, remaining_ms: 1_500 }]);
     assert.deepEqual(notesOf(pass(timers, 6_510, 9_000)), [1_000]);
   });
 
-  test('what was noted below half is noted again at the next eighth only', () => {
+  test('a lease resumed from a checkpoint gets its next checkpoint only at the next eighth', () => {
     const timers = startTimers([lease(1, 8_000, 2_500)], 0);
     assert.deepEqual(notesOf(pass(timers, 0, 3_000)), [2_000, 1_000]);
   });
 });
 
 describe('renewals', () => {
-  test('[safety] one of a noted lease counts only once the note is taken back', () => {
+  test('[safety] the renewal of a lease with a checkpoint takes effect only once the checkpoint is cleared', () => {
     for (const timers of [startTimers([lease(1, 1_000, 300)], 0), noted()]) {
       assert.equal(renewLease(timers, 1n, 100), 'clear');
       assert.equal(renewLease(timers, 1n, 110), 'clear', 'and so does another one meanwhile');
@@ -152,7 +152,7 @@ describe('renewals', () => {
     }
   });
 
-  test('[safety] where the taking back failed it is noted still', () => {
+  test('[safety] a lease keeps its checkpoint and its deadline if clearing the checkpoint fails', () => {
     const timers = startTimers([lease(1, 1_000, 300)], 0);
     renewLease(timers, 1n, 100);
     reviveLease(timers, 1n);
@@ -161,7 +161,7 @@ describe('renewals', () => {
     assert.ok(endOf(pass(timers, 300, 500)) !== undefined, 'and its time ran on');
   });
 
-  test('[safety] one that is over is not renewed, unless its revocation was refused', () => {
+  test('[safety] an expired lease is not renewed, and expires again if its revocation is rejected', () => {
     const timers = startTimers([lease(1, 500)], 0);
     assert.ok(endOf(pass(timers, 0, 600)) !== undefined);
     assert.equal(renewLease(timers, 1n, 610), 'revoking');
@@ -173,7 +173,7 @@ describe('renewals', () => {
     assert.equal(confirmCleared(timers, 1n, 900), false);
   });
 
-  test('100,000 of them touch nothing but their rows', () => {
+  test('renewing 100,000 leases moves no timer on the wheel', () => {
     const count = 100_000;
     const timers = startTimers(
       Array.from({ length: count }, (_, n) => lease(n + 1, 60_000)),
@@ -193,10 +193,10 @@ describe('renewals', () => {
   });
 });
 
-describe('a stall', () => {
+describe('a stalled event loop', () => {
   const tick_ms = 50;
 
-  test('holds back what is due until a tick comes in time', () => {
+  test('postpones expiries until a tick arrives on time', () => {
     const pulse = { ticked_ms: 0, held_ms: null };
     assert.equal(holdsBack(pulse, 50, tick_ms), false);
     assert.equal(holdsBack(pulse, 200, tick_ms), false, 'three ticks late is none');
@@ -205,7 +205,7 @@ describe('a stall', () => {
     assert.equal(holdsBack(pulse, 5_250, tick_ms), false);
   });
 
-  test('does not for ever: a loop that is always late lets leases end', () => {
+  test('lets leases expire after all if every tick is late', () => {
     const pulse = { ticked_ms: 0, held_ms: null };
     const held = [200, 400, 600, 800, 1_000].map((now_ms) => holdsBack(pulse, now_ms, tick_ms));
     assert.deepEqual(held, [true, true, true, false, false]);
@@ -218,7 +218,7 @@ function noted(): LeaseTimers {
   return timers;
 }
 
-test('distant leases share few turns of the wheel, and each still expires in its own', () => {
+test('leases with distant deadlines share a few turns of the wheel, and each still expires on time', () => {
   const TTL_MS = 120_000;
   const timers = startTimers([], 0);
   for (let id = 0; id < 1_000; id++) addLease(timers, lease(id, TTL_MS + id * TURN_MS), 0);

@@ -1,4 +1,4 @@
-/** The membership policy's refusals and gates, and the two formats of a configuration. */
+/** Which membership changes are accepted or rejected, and the two formats of a configuration. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeConfiguration, encodeConfiguration, pack, UnknownVersionError } from '../../common/formats/codec.js';
@@ -29,7 +29,7 @@ function command(op: MemberOperation, body: Fields, view: Partial<View> = {}): D
 const textOf = (decision: Decision): string =>
   'error' in decision ? withoutDetail(decision.error).message : decision.type;
 
-test("commands are refused in etcd's words", () => {
+test("invalid or unsafe membership commands are rejected with etcd's error texts", () => {
   const unstarted = [4, 5, 6].map((n) => member(n, { unstarted: true, auto_promote: true }));
   const cases: [keyof typeof errors, MemberOperation, Fields, Partial<View>?][] = [
     ['MemberBadURLs', 'cluster.add', {}],
@@ -52,7 +52,7 @@ test("commands are refused in etcd's words", () => {
   assert.equal(detailedError('Unhealthy', 'why').message, 'etcdserver: unhealthy cluster; why');
 });
 
-test('peer URLs are taken as etcd takes them, and kept in one spelling', () => {
+test('peer URLs are parsed as in etcd, and stored in a normalised form', () => {
   const kept = ['https://b.example:2380', 'http://C:2380', 'http://[fe80::1%25eth0]:2380', 'unix:///run/peer.sock'];
   const peer_urls = [' https://b.example:2380\t', 'HTTP://C:2380', ...kept.slice(2)];
   for (const decision of [command('cluster.add', { peer_urls }), command('cluster.update', { id: 2, peer_urls })]) {
@@ -63,7 +63,7 @@ test('peer URLs are taken as etcd takes them, and kept in one spelling', () => {
   assert.equal(textOf(command('cluster.add', { peer_urls: [' HTTP://a:1'] }, taken)), errors.PeerURLExist.message);
 });
 
-test('a lone member may grow, a joining node is not counted as a learner, and a leader hands over', () => {
+test('a lone member can add one, a joining node is not a learner, and a leader hands over to be removed', () => {
   assert.equal(command('cluster.add', { peer_urls: ['http://127.0.0.1:1234'] }, of(1)).type, 'append');
   const joining = of(3, member(4, { auto_promote: true }));
   assert.equal(command('cluster.add', { name: 'x', is_learner: true }, joining).type, 'append');
@@ -75,7 +75,7 @@ test('a learner that is being replaced is not promoted', () => {
   assert.match(textOf(command('cluster.promote', { id: 4 }, view)), /0005 is replacing n4/);
 });
 
-test('of two dead members that never reported a format, the first is removed in format 1', () => {
+test('if two dead members never reported a format, the first removal is written in format 1', () => {
   const view = { ...of(5), answered: ids(1, 2, 3), capable: ids(1, 2, 3) };
   const proposal = { change: { type: 'remove', member: 5n }, base: 7 };
   assert.deepEqual(command('cluster.remove', { id: 5 }, view), { type: 'append', member: 5n, proposal });
@@ -83,7 +83,7 @@ test('of two dead members that never reported a format, the first is removed in 
   assert.deepEqual(second.type === 'append' && second.proposal.history?.removed, [5n, 4n]);
 });
 
-test('a node is matched by its peer URL, and refused for an older format', () => {
+test('a joining node is matched by its peer URL, and rejected if its log format is too old', () => {
   const peer_urls = ['http://10.0.0.4:2380'];
   const view = { ...healthy, ...of(3, member(4, { name: '', unstarted: true, peer_urls })) };
   const request = { type: 'join.requested', cluster: null, format: 2, volunteers: false, peer_urls } as const;
@@ -107,7 +107,7 @@ test('once there are users, a node of format 2 neither joins nor claims an annou
   assert.deepEqual([join(2, null), join(3, null)], Array(2).fill(errors.CatchingUp.message));
 });
 
-test('format 1 keeps its bytes, format 2 keeps every field, and format 3 is refused', () => {
+test('format 1 keeps its bytes, format 2 keeps every field, and format 3 is rejected', () => {
   assert.deepEqual(encodeConfiguration(of(1).configuration), pack([[[1n, 'n1']], []]));
   const full = member(4, { peer_urls: ['u'], unstarted: true, directory: id(5), auto_promote: true, replaces: id(1) });
   const history = { removed: [id(6)], requests: [{ request: 'key', member: id(4) }] };

@@ -10,20 +10,20 @@ const timersOf = (ttls_ms: readonly number[]) =>
   );
 const idsOf = ({ timers }: ReturnType<typeof nextToExpire>): number[] => timers.map(({ id }) => Number(id));
 
-test('they are in the order of their deadlines, which a renewal changes', () => {
+test('leases are listed in the order of their deadlines, which a renewal changes', () => {
   const timers = timersOf([30_000, 10_000, 12_000]);
   assert.deepEqual(idsOf(nextToExpire(timers, 2)), [1, 2]);
   renewLease(timers, 1n, 4_000);
   assert.deepEqual(idsOf(nextToExpire(timers, 2)), [2, 1]);
 });
 
-test('short leases are found behind very many long ones', () => {
+test('a few short leases are found among 20,000 long ones', () => {
   const timers = timersOf([...Array<number>(20_000).fill(3_600_000), 90_000, 5_000, 40_000]);
   const found = nextToExpire(timers, 3);
   assert.deepEqual([idsOf(found), found.isSample], [[20_001, 20_002, 20_000], false]);
 });
 
-test('of very many similar leases, a bounded sample is examined, and is called one', () => {
+test('with 20,000 similar leases, only a bounded sample is examined, and the result says so', () => {
   const timers = timersOf(Array<number>(20_000).fill(60_000));
   const examined = new Set<bigint>();
   for (const timer of timers.rows.values()) {

@@ -52,7 +52,7 @@ function startLifecycle(steps: { recover?: Error; join?: Error | Promise<string>
   return { actor, did, ended, running, actorsEnd };
 }
 
-test('a normal lifecycle: recovers, joins, serves, drains, closes', async () => {
+test('a node recovers, joins and serves, and drains and closes when it is stopped', async () => {
   const { actor, did, ended, running } = startLifecycle();
   const started = running();
   actor.start();
@@ -65,7 +65,7 @@ test('a normal lifecycle: recovers, joins, serves, drains, closes', async () => 
   assert.deepEqual(did, ['recover', 'join log', 'leave', 'close']);
 });
 
-test('a removed member closes without being asked', async () => {
+test('a removed member shuts down by itself', async () => {
   const { actor, ended, running } = startLifecycle();
   const started = running();
   actor.start();
@@ -74,7 +74,7 @@ test('a removed member closes without being asked', async () => {
   assert.deepEqual(await ended, { ok: true, retired: true });
 });
 
-test('what can be mended closes the member and recovers again, unless it was told to stop meanwhile', async () => {
+test('after a repairable error a node closes and recovers again, unless it is stopped meanwhile', async () => {
   const { actor, did, ended, running, actorsEnd } = startLifecycle();
   actor.start();
   await running();
@@ -104,7 +104,7 @@ test('a node that meets a repairable error while it stops does not start again',
   assert.deepEqual(did, ['recover', 'join log', 'leave', 'close']);
 });
 
-test('it can be stopped while its cluster is not bootstrapped yet', async () => {
+test('a node can be stopped before its cluster is bootstrapped', async () => {
   const { actor, did, ended } = startLifecycle({ join: new Promise<string>(() => undefined) });
   actor.start();
   await new Promise((resolve) => setImmediate(resolve));
@@ -115,7 +115,7 @@ test('it can be stopped while its cluster is not bootstrapped yet', async () => 
 });
 
 for (const where of ['recover', 'join'] as const) {
-  test(`what fails in ${where} ends it with that reason, after closing what was opened`, async () => {
+  test(`a failure in the ${where} step closes the node and ends it with that error`, async () => {
     const { actor, did, ended } = startLifecycle({ [where]: new Error(`no ${where}`) });
     actor.start();
     const ending = await ended;

@@ -1,4 +1,4 @@
-/** Key ranges: what they hold, and an index that finds the same as looking at each of them. */
+/** Key ranges: merging, emptiness, and an index that finds the same ranges as a linear search. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KeyRange } from '../../common/api/watch-types.js';
@@ -11,7 +11,7 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const range = (key: string, range_end = ''): KeyRange => ({ key: bytes(key), range_end: bytes(range_end) });
 const shown = (ranges: readonly KeyRange[]) => ranges.map(({ key, range_end }) => [toName(key), toName(range_end)]);
 
-test('overlapping and touching ranges become one, single keys beside each other stay', () => {
+test('overlapping and adjacent ranges are merged, but neighbouring single keys stay separate', () => {
   assert.deepEqual(shown(normalize([range('c', 'e'), range('a', 'c'), range('d', 'f')])), [['a', 'f']]);
   assert.deepEqual(shown(normalize([range('b'), range('a'), range('b')])), [
     ['a', ''],
@@ -22,14 +22,14 @@ test('overlapping and touching ranges become one, single keys beside each other 
   assert.deepEqual(shown(normalize([range('a'), range('a\0', 'c')])), [['a', 'c']]);
 });
 
-test('a range that ends before it begins is empty; from a key on, and one key, are not', () => {
+test('a range is empty unless it ends after its start, is open-ended or is a single key', () => {
   assert.ok(isEmptyRange(range('b', 'a')));
   assert.ok(isEmptyRange(range('b', 'b')));
   assert.ok(!isEmptyRange(range('b', '\0')));
   assert.ok(!isEmptyRange(range('b')));
 });
 
-test('the index finds what looking at every range finds, whatever was added and removed before', () => {
+test('the range index finds the same ranges as a linear search, after random additions and removals', () => {
   const chance = createChance(7);
   const index = makeRangeIndex<number>();
   const known = new Map<number, KeyRange>();

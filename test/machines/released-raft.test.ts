@@ -20,7 +20,7 @@ import { members, n1, n2, n3 } from './raft/stage.js';
 type Event = EventFromLogic<typeof raftMachine>;
 
 interface RecordedStep {
-  /** Null: the start. */
+  /** Null for the step that starts the actor. */
   readonly event: Event | null;
   readonly log: { readonly start: SnapshotMark; readonly entries: readonly Entry[] };
   readonly after: { value: unknown; context: unknown; effects: unknown; error: string | undefined };

@@ -20,27 +20,27 @@ function after(...events: readonly (SessionEvent | ReturnType<typeof done> | Ret
   return { state: value, lease: context.lease, failure: context.failure, status };
 }
 
-test('opening → alive, with the lease as it was granted', () => {
+test('a session becomes alive with the lease that it was granted', () => {
   assert.deepEqual(after().state, { opening: 'wanted' });
   assert.deepEqual(after(opened), { state: 'alive', lease, failure: null, status: 'active' });
 });
 
-test('a lease that is refused is a session that never was', () => {
+test('a session fails if its lease is not granted', () => {
   assert.deepEqual(after(failed('open')), { state: 'failed', lease: null, failure: error, status: 'done' });
 });
 
-test('a lease that is granted when nobody wants it any more is revoked', () => {
+test('a lease that is granted after the session was closed is revoked', () => {
   assert.deepEqual(after(close).state, { opening: 'unwanted' });
   assert.deepEqual(after(close, opened), { state: 'closing', lease, failure: null, status: 'active' });
   assert.equal(after(close, failed('open')).state, 'failed');
 });
 
-test('a lease that is lost ends it with the reason, and nothing follows', () => {
+test('a session whose lease is lost ends with that error, and ignores a later close', () => {
   assert.deepEqual(after(opened, lost), { state: 'lost', lease, failure: error, status: 'done' });
   assert.equal(after(opened, lost, close).state, 'lost');
 });
 
-test('closed: the lease is revoked; where that fails it runs out, and closing may be tried again', () => {
+test('closing revokes the lease; if that fails, the session is orphaned and can be closed again', () => {
   assert.equal(after(opened, close).state, 'closing');
   assert.deepEqual(after(opened, close, done('revoke')), { state: 'closed', lease, failure: null, status: 'done' });
   assert.deepEqual(after(opened, close, failed('revoke')), {
@@ -52,7 +52,7 @@ test('closed: the lease is revoked; where that fails it runs out, and closing ma
   assert.equal(after(opened, close, failed('revoke'), close, done('revoke')).state, 'closed');
 });
 
-test('orphaned: the lease is neither renewed nor revoked, until it is closed', () => {
+test('an orphaned session neither renews nor revokes its lease until it is closed', () => {
   assert.equal(after(opened, orphan).state, 'orphaned');
   assert.equal(after(opened, orphan, lost).state, 'orphaned');
   assert.equal(after(opened, orphan, close).state, 'closing');

@@ -17,7 +17,7 @@ function after(...events: readonly (TaskEvent | ReturnType<typeof done> | Return
   return { state: snapshot.value, outcome: snapshot.context.outcome };
 }
 
-test('scheduled → starting → running → finished', () => {
+test('a task goes from scheduled through starting, running and recording to finished', () => {
   assert.equal(after().state, 'scheduled');
   assert.equal(after(done('claim', claim)).state, 'starting');
   assert.equal(after(...running).state, 'running');
@@ -25,20 +25,20 @@ test('scheduled → starting → running → finished', () => {
   assert.equal(after(...worked, done('record', 'Finished')).state, 'finished');
 });
 
-test('a task that another worker claimed is left to it', () => {
+test('a worker does not start a task that it could not claim', () => {
   assert.equal(after(done('claim', null)).state, 'taken');
   assert.equal(after(ended).state, 'taken');
   assert.equal(after(failed('claim')).state, 'refused');
 });
 
-test('work that fails is named, and scheduled again or given up as the record says', () => {
+test('a failed task records its error, and is rescheduled or given up as its record says', () => {
   const broken = [...running, failed('run')];
   assert.deepEqual(after(...broken), { state: 'recording', outcome: { ok: false, error: 'no' } });
   assert.equal(after(...broken, done('record', 'Scheduled')).state, 'rescheduled');
   assert.equal(after(...broken, done('record', 'Failed')).state, 'failed');
 });
 
-test('once the claim or the session is gone, nothing that the worker brings counts', () => {
+test('a task is lost once its claim or session is gone, and a later result is ignored', () => {
   assert.equal(after(done('claim', claim), done('begin', false)).state, 'lost');
   assert.equal(after(done('claim', claim), failed('begin')).state, 'lost');
   assert.equal(after(...worked, done('record', null)).state, 'lost');

@@ -11,7 +11,7 @@ const statuses = [
   { isJoining: true, isLearner: true, mode: { joining: 'asLearner' } },
 ] as const;
 
-test('whatever the earlier status was, the last one decides the mode', () => {
+test('the latest status decides the mode of the hub, whatever the earlier status was', () => {
   for (const earlier of statuses) {
     for (const last of statuses) {
       const hub = createActor(watchHubMachine).start();

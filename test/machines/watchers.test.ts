@@ -4,20 +4,20 @@ import { describe, test } from 'node:test';
 import { advance, newWatcher, type Watcher } from '../../machines/watchers.js';
 
 describe('a watcher', () => {
-  test('that wants what is still to come is live at once, one of the past catches up first', () => {
+  test('is live at once if it starts at a future revision, and otherwise catches up first', () => {
     assert.deepEqual(newWatcher(8, 7), { phase: 'live', next: 8 });
     assert.deepEqual(newWatcher(100, 7), { phase: 'live', next: 100 });
     assert.deepEqual(newWatcher(7, 7), { phase: 'catchingUp', next: 7 });
   });
 
-  test('[safety] goes live only where nothing lies between what it read and what is published next', () => {
+  test('[safety] goes live only when it has read every revision that has been published', () => {
     const behind: Watcher = { phase: 'catchingUp', next: 3 };
     assert.deepEqual(advance(behind, { type: 'caughtUp', upTo: 9, published: 10 }), { phase: 'catchingUp', next: 10 });
     assert.deepEqual(advance(behind, { type: 'caughtUp', upTo: 10, published: 10 }), { phase: 'live', next: 11 });
     assert.deepEqual(advance(behind, { type: 'caughtUp', upTo: 12, published: 10 }), { phase: 'live', next: 13 });
   });
 
-  test('never goes back, and only one that catches up reads', () => {
+  test('never moves backwards, and reads history only while it is catching up', () => {
     const behind: Watcher = { phase: 'catchingUp', next: 5 };
     assert.throws(() => advance(behind, { type: 'caughtUp', upTo: 3, published: 3 }), /never decreases/);
     const live: Watcher = { phase: 'live', next: 5 };
@@ -27,7 +27,7 @@ describe('a watcher', () => {
     );
   });
 
-  test('that is held back keeps where it goes on: what was published counts, a start to come too', () => {
+  test('with a full window resumes after the last published revision, or at its later start revision', () => {
     const live: Watcher = { phase: 'live', next: 3 };
     assert.deepEqual(advance(live, { type: 'windowFull', published: 7 }), { phase: 'lagging', next: 8 });
     const future: Watcher = { phase: 'live', next: 50 };
@@ -37,7 +37,7 @@ describe('a watcher', () => {
     assert.equal(advance(live, { type: 'windowOpened' }), live);
   });
 
-  test('[safety] catches up when the state is replaced under it', () => {
+  test('[safety] catches up when revisions are skipped, as after a snapshot', () => {
     assert.deepEqual(advance({ phase: 'live', next: 3 }, { type: 'passedOver', published: 7 }), {
       phase: 'catchingUp',
       next: 8,
@@ -46,7 +46,7 @@ describe('a watcher', () => {
     assert.equal(advance(lagging, { type: 'passedOver', published: 7 }), lagging);
   });
 
-  test('that needs what is compacted is closed; the compacted revision itself is still there', () => {
+  test('is closed if it needs a revision before the compacted revision', () => {
     const compacted = { type: 'compacted', revision: 6 } as const;
     assert.deepEqual(advance({ phase: 'lagging', next: 5 }, compacted), {
       phase: 'closed',
@@ -57,7 +57,7 @@ describe('a watcher', () => {
     assert.equal(advance({ phase: 'live', next: 2 }, compacted).phase, 'live');
   });
 
-  test('that is closed stays closed', () => {
+  test('stays closed once it is cancelled', () => {
     const closed = advance({ phase: 'live', next: 2 }, { type: 'cancelled' });
     assert.equal(closed.phase, 'closed');
     assert.equal(advance(closed, { type: 'caughtUp', upTo: 9, published: 9 }), closed);

@@ -1,11 +1,11 @@
-/** When the state is flushed, and that no reader is left waiting. */
+/** When applied batches are flushed, and that a request for a flush is never forgotten. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
 import { limits } from '../../common/limits.js';
 import { writeBehindMachine, writer } from '../../machines/write-behind.machine.js';
 
-/** A chart whose writes end when the test says so. */
+/** Starts a chart whose writes finish when the test says so. */
 function begin() {
   const under_way: { done(outcome: string): void; fail(error: Error): void }[] = [];
   const flushed: unknown[] = [];

@@ -11,7 +11,7 @@ export { stories as causesStories };
 
 const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 
-/** One word for each announcement: the role, why, and through whom. */
+/** One line for each status report: the role, the cause, and the member that caused it. */
 const causesOf = (effects: readonly Effect[]): readonly string[] =>
   effectsOf(effects, 'reportStatus').map(({ role, cause }) => `${role}: ${cause.why} ${cause.by ?? '-'}`);
 
@@ -35,7 +35,7 @@ const vote = (stage: Stage, granted: boolean, from = n2) => {
   return stage.send({ type: 'requestVoteResponse', from, term: hardState.currentTerm, campaign, voteGranted: granted });
 };
 
-story('an election announces each of its steps', ({ raftOn }) => {
+story('each step of an election is reported with its cause', ({ raftOn }) => {
   const stage = raftOn();
   assert.deepEqual(causesOf(stage.take()), ['follower: started -']);
   assert.deepEqual(until(stage, 'preCandidate'), ['preCandidate: electionTimeout -']);
@@ -44,7 +44,7 @@ story('an election announces each of its steps', ({ raftOn }) => {
   assert.deepEqual(causesOf(vote(stage, true)), ['leader: electionWon -']);
 });
 
-story('who is refused says so', ({ raftOn }) => {
+story('a member that loses a pre-vote or a vote reports a lost election', ({ raftOn }) => {
   const stage = raftOn();
   until(stage, 'preCandidate');
   assert.deepEqual(
@@ -60,7 +60,7 @@ story('who is refused says so', ({ raftOn }) => {
   );
 });
 
-story('a rival that leads this term, and one that gets the vote, are named', ({ raftOn }) => {
+story('a member that stops campaigning reports the leader it found or the rival it voted for', ({ raftOn }) => {
   for (const type of ['appendEntries', 'heartbeat', 'installSnapshot'] as const) {
     const preCandidate = raftOn();
     until(preCandidate, 'preCandidate');
@@ -81,7 +81,7 @@ story('a rival that leads this term, and one that gets the vote, are named', ({ 
   ]);
 });
 
-story('a newer term is announced with its sender, whatever the message is', ({ raftOn, leaderOn }) => {
+story('a newer term is reported with its sender, whatever the type of the message', ({ raftOn, leaderOn }) => {
   const stage = raftOn();
   until(stage, 'preCandidate');
   assert.equal(causesOf(stage.send(messages['appendEntries'](stage, n2, 7)))[0], 'follower: newerTerm 2');
@@ -89,14 +89,14 @@ story('a newer term is announced with its sender, whatever the message is', ({ r
   assert.deepEqual(causesOf(leader.send(messages['appendEntriesResponse'](leader, n3, 9))), ['follower: newerTerm 3']);
 });
 
-story('a leader that steps down says whether it lost its quorum or cannot lead', ({ leaderOn }) => {
+story('a leader that steps down reports whether it lost its quorum or stalled', ({ leaderOn }) => {
   assert.deepEqual(until(leaderOn(), 'follower'), ['follower: quorumLost -']);
   const deaf = leaderOn();
   deaf.send({ type: 'link.down', link: 'client' });
   assert.deepEqual(until(deaf, 'follower'), ['follower: stalled -']);
 });
 
-story('who was asked to campaign by its leader says so', ({ followerOn }) => {
+story('a member that campaigns on timeoutNow reports that as the cause', ({ followerOn }) => {
   const stage = followerOn();
   const asked = { type: 'timeoutNow', from: n2, term: stage.context.hardState.currentTerm } as const;
   assert.deepEqual(causesOf(stage.send(asked)), ['candidate: timeoutNow 2']);
@@ -117,10 +117,10 @@ const append = (stage: Stage, entry: Entry, commit: number) =>
     leaderCommit: index(commit),
   });
 
-story('what comes of a change of the membership is announced as such', ({ raftOn, followerOn }) => {
+story('a role change that follows from a membership change is reported with that cause', ({ raftOn, followerOn }) => {
   const learning = raftOn({ configuration: members([n2, n3], [n1]) });
   assert.deepEqual(causesOf(learning.take()), ['learner: membershipChanged -']);
-  // Its cause is another one meanwhile.
+  // Sets another cause first, so that the check below cannot pass on the old one.
   learning.send(messages['heartbeat'](learning, n2, 5));
   assert.equal(causesOf(append(learning, changed(members([n1, n2, n3])), 1))[0], 'follower: membershipChanged -');
   const demoted = followerOn();
@@ -129,7 +129,7 @@ story('what comes of a change of the membership is announced as such', ({ raftOn
   assert.equal(causesOf(append(removed, changed(members([n2, n3])), 2)).at(-1), 'removed: removalCommitted -');
 });
 
-story('a learner that is promoted while it knows no leader says why too', ({ raftOn }) => {
+story('a learner that is promoted while it knows no leader also reports the membership change', ({ raftOn }) => {
   const stage = raftOn({ configuration: members([n2, n3], [n1]) });
   const beat = messages['heartbeat'](stage, n2, stage.context.hardState.currentTerm);
   stage.send(beat);

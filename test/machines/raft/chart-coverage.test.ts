@@ -1,6 +1,6 @@
 /**
- * The chart is the protocol itself: every event is answered or refused by name in every state, nothing is inline, and
- * with any one arrow, action or guard taken out some test fails.
+ * The chart is the protocol. Every state handles or explicitly ignores every event, and no guard or action is inline.
+ * Removing any transition, action or guard must make a test fail.
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
@@ -17,7 +17,7 @@ import { rules } from './rules.js';
 
 const states = leavesOf(chart);
 
-/** All arrows that an event can take in a leaf, in order. */
+/** All transitions that an event can take in a leaf state, in order. */
 function arrowsFor({ path }: Leaf, event: string): readonly Arrow[] {
   const found = path.flatMap((state) => list(state.on?.[event]));
   return found.length > 0 ? found : path.flatMap((state) => list(state.on?.['*']));
@@ -25,11 +25,11 @@ function arrowsFor({ path }: Leaf, event: string): readonly Arrow[] {
 
 for (const [name, rule] of rules) test(name, () => rule(raftChart, { roleOf, step, handlerOf }));
 
-test('every state is described', () => {
+test('every state has a description', () => {
   for (const state of everyState(chart)) assert.ok((state.description ?? '').length > 20, state.description);
 });
 
-/** What a state never listens to beyond a newer term: named here, so that the negative space is meant. */
+/** The events that each role ignores unless they carry a newer term. The list shows that this is intended. */
 const ignoredIn: Readonly<Record<string, readonly RaftEventType[]>> = {
   follower: [
     'preVoteResponse',
@@ -91,7 +91,7 @@ test('each role ignores exactly the events listed here', () => {
   }
 });
 
-test('a newer term is the first thing every message is checked for, but for votes and pre-votes', () => {
+test('every message except votes and pre-votes is first checked for a newer term', () => {
   const messages = Object.keys(everyEvent).filter((event) =>
     /^(appendEntries|heartbeat|readIndex|timeoutNow|installSnapshot)/.test(event),
   );
@@ -113,7 +113,7 @@ test('every state is reached by some scenario', () => {
   );
 });
 
-/** With any one thing of the chart taken out some test fails: one that did not is a test that is missing. */
+/** Some test must fail when any one part of the chart is removed. A surviving mutant means that a test is missing. */
 function everyOneIsMissed(what: string, mutants: () => readonly Mutant[], least: number): void {
   test(`${what}: some story or scenario fails without it`, (t) => {
     const found = mutants();
@@ -123,6 +123,6 @@ function everyOneIsMissed(what: string, mutants: () => readonly Mutant[], least:
     assert.equal(survivors.length, 0, `nobody misses\n${survivors.join('\n')}`);
   });
 }
-everyOneIsMissed('every arrow, entry and exit', withoutOne, 400);
-everyOneIsMissed('every action of an arrow that has more to say', withoutAction, 200);
-everyOneIsMissed('every guard of an arrow', withoutGuard, 200);
+everyOneIsMissed('every transition, entry action and exit action', withoutOne, 400);
+everyOneIsMissed('every action of a transition that has another action or a target', withoutAction, 200);
+everyOneIsMissed('every guard of a transition', withoutGuard, 200);

@@ -1,4 +1,4 @@
-/** The raft chart read as a table: its states, its arrows, and the same chart with one thing in it changed. */
+/** Reads the raft chart as a table of states and transitions, and makes copies of it with one change. */
 import type { RaftEventType } from '../../../common/raft-types.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 
@@ -17,7 +17,7 @@ export interface State {
 }
 export interface Leaf {
   readonly name: string;
-  /** From the leaf outwards: the first that has arrows for an event decides. */
+  /** From the leaf outwards. The first state that has transitions for an event handles it. */
   readonly path: readonly State[];
 }
 
@@ -37,7 +37,7 @@ export function leavesOf(state: State, name = '', outer: readonly State[] = []):
   return inner.flatMap(([key, child]) => leavesOf(child, name === '' ? key : `${name}.${key}`, path));
 }
 
-/** Where something stands: in the state at `path`, under `slot` (an event, or always, entry, exit), at `at` in it. */
+/** A place in the chart: item `at` of `slot` (an event, always, entry or exit) in the state at `path`. */
 export interface Location {
   readonly path: readonly string[];
   readonly slot: string;
@@ -49,7 +49,7 @@ function slotOf(state: State, slot: string): readonly unknown[] {
   return list(ofState.includes(slot) ? (state as Record<string, unknown>)[slot] : state.on?.[slot]);
 }
 
-/** Every arrow, and every action at an entry or exit, with its place. */
+/** Every transition and every entry or exit action, with its location. */
 export function everyLocation(
   state: State = chart,
   path: readonly string[] = [],
@@ -65,7 +65,7 @@ export function everyLocation(
   return [...own, ...inner];
 }
 
-/** The chart with something else (or nothing) at a place. */
+/** A copy of the chart in which the item at a location is replaced or removed. */
 export function changedAt(state: State, { path, slot, at }: Location, into: readonly unknown[]): State {
   const [key, ...deeper] = path;
   if (key !== undefined) {
@@ -119,7 +119,7 @@ export const everyEvent: Readonly<Record<RaftEventType, true>> = {
   'leader.gone': true,
 };
 
-/** What no state may do: let an event fall, or let it fall through its own arrows to those of a state around it. */
+/** Finds the states that have no transition for an event, or whose guards can all fail and pass it to a parent. */
 export function* leaks(config: State): Generator<string> {
   for (const { name, path } of leavesOf(config)) {
     for (const event of Object.keys(everyEvent)) {

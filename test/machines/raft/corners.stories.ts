@@ -1,4 +1,4 @@
-/** Corners of the protocol, one story each: what a handler would get wrong without anything else noticing. */
+/** Edge cases of the protocol, one story each. A handler could get them wrong without failing any other test. */
 import assert from 'node:assert/strict';
 import type { ConfigurationChange, Entry, ProposalId, ReadId, Round } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
@@ -21,21 +21,21 @@ const proposed = (id: number, bytes = 1) =>
 
 /* ---- elections --------------------------------------------------------------------------------------------------- */
 
-story('the only voter campaigns also with a silent connection: nobody else could lead', ({ raftOn }) => {
+story('the only voter campaigns even with a connection down, because no other member could lead', ({ raftOn }) => {
   const raft = raftOn({ configuration: members([n1]) });
   raft.send({ type: 'link.down', link: 'bulk' });
   raft.campaign();
   assert.equal(raft.role, 'candidate');
 });
 
-story('who is no voter any more does not campaign, its removal committed or not', ({ raftOn }) => {
+story('a member that is no longer a voter does not campaign, even before its removal is committed', ({ raftOn }) => {
   const removal: Entry = { ...mark(2, 1), kind: 'configuration', configuration: members([n2, n3]) };
   const raft = raftOn({ more: [removal] });
   raft.tick(60);
   assert.equal(raft.role, 'follower');
 });
 
-story('a leader that is in contact is defended, however long it has led', ({ followerOn }) => {
+story('a follower ignores vote requests while its leader is in contact, however long it has led', ({ followerOn }) => {
   const raft = followerOn();
   for (let i = 0; i < 6; i++) {
     raft.send(heartbeat(1));
@@ -45,7 +45,7 @@ story('a leader that is in contact is defended, however long it has led', ({ fol
   assert.deepEqual(raft.send(asked), []);
 });
 
-story('who gives its vote waits anew before it campaigns itself', ({ raftOn }) => {
+story('granting a vote resets the election timer', ({ raftOn }) => {
   const raft = raftOn();
   raft.tick(9);
   raft.send({ ...asked, term: term(2) });
@@ -53,7 +53,7 @@ story('who gives its vote waits anew before it campaigns itself', ({ raftOn }) =
   assert.equal(raft.role, 'follower');
 });
 
-story('an answer to an earlier campaign is no vote in this one', ({ raftOn }) => {
+story('a pre-vote for an earlier campaign does not count in the current one', ({ raftOn }) => {
   const raft = raftOn({ configuration: members([n1, n2, n3, n4, n5]) });
   raft.campaign();
   const { campaign } = raft.context;
@@ -63,7 +63,7 @@ story('an answer to an earlier campaign is no vote in this one', ({ raftOn }) =>
   assert.equal(raft.role, 'preCandidate');
 });
 
-story('a late question is answered with all that its sender needs to make sense of it', ({ raftOn }) => {
+story('the response to a request of an older term has the current term and every other field', ({ raftOn }) => {
   const raft = raftOn({ terms: [1, 3, 3], term: 4 });
   const late = { from: n2, term: term(2) } as const;
   const own = { from: n1, term: 4 };
@@ -91,7 +91,7 @@ story('a late question is answered with all that its sender needs to make sense 
 
 /* ---- following --------------------------------------------------------------------------------------------------- */
 
-story('a read that was just relayed is not void, however long its leader has led', ({ followerOn }) => {
+story('a forwarded read is not cancelled early, however long the leader has led', ({ followerOn }) => {
   const raft = followerOn();
   const beat = (): void => {
     raft.tick(9);
@@ -102,7 +102,7 @@ story('a read that was just relayed is not void, however long its leader has led
   assert.deepEqual(effectsOf(raft.tick(1), 'cancelReads'), []);
 });
 
-story('an append that begins before the own log is taken from where it brings something new', ({ followerOn }) => {
+story('an append that starts before the start of the log persists only its new entries', ({ followerOn }) => {
   const raft = followerOn({ terms: Array.from({ length: 12 }, () => 1), commit: 8 });
   raft.log.trim({ ...mark(5, 1), configuration: members([n1, n2, n3]) });
   const entries = Array.from({ length: 10 }, (_, i) => command(4 + i, 1));
@@ -115,20 +115,20 @@ story('an append that begins before the own log is taken from where it brings so
   assert.deepEqual(promised(effects), [{ type: 'appendEntriesResponse', from: n1, term: 1, matchIndex: 13 }]);
 });
 
-story('a late message of the own log takes back nothing of what is durable', ({ followerOn }) => {
+story('a late log.persisted does not lower the persisted index', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 1, 1] });
   raft.send({ type: 'log.persisted', term: term(1), lastLog: mark(2, 1) });
   assert.equal(raft.context.persistedIndex, 3);
 });
 
-story('a late report of the state takes back nothing of what is applied', ({ followerOn }) => {
+story('a late state.flushed does not lower the flushed index', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 1, 1], commit: 3 });
   raft.send({ type: 'state.flushed', index: index(3) });
   raft.send({ type: 'state.flushed', index: index(2) });
   assert.equal(raft.context.flushedIndex, 3);
 });
 
-story('who installs a snapshot still answers heartbeats: its leader counts on it', ({ raftOn }) => {
+story('a member that needs a snapshot still responds to heartbeats, which its leader relies on', ({ raftOn }) => {
   const raft = raftOn({ behind: true });
   assert.deepEqual(sent(raft.send(heartbeat(1)))[0], { type: 'heartbeatResponse', from: n1, term: 1, round: 3 });
 });
@@ -138,7 +138,7 @@ story('who installs a snapshot still answers heartbeats: its leader counts on it
 const change = (id: number, what: ConfigurationChange) =>
   ({ type: 'proposeConfChange', id: id as ProposalId, term: term(2), change: what }) as const;
 
-story('a new voter that holds nothing yet does not take back what was committed', ({ leaderOn }) => {
+story('adding a voter with an empty log does not lower the commit index', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.send(proposed(1));
   raft.send(proposed(2));
@@ -151,7 +151,7 @@ story('a new voter that holds nothing yet does not take back what was committed'
   assert.equal(raft.context.hardState.commitIndex, 4, 'a quorum of four is three');
 });
 
-story('changes of the membership that mean nothing are refused', ({ leaderOn }) => {
+story('adding an existing member, promoting a non-learner or removing a non-member is rejected', ({ leaderOn }) => {
   const member = (id: typeof n1) => ({ id, name: `n${id}` });
   const meaningless: readonly ConfigurationChange[] = [
     { type: 'addLearner', member: member(n2) },
@@ -166,7 +166,7 @@ story('changes of the membership that mean nothing are refused', ({ leaderOn }) 
   }
 });
 
-story('a change touches one member, and leaves the others where they are', ({ leaderOn }) => {
+story('a membership change affects one member and leaves the others unchanged', ({ leaderOn }) => {
   const after = (what: ConfigurationChange): unknown => {
     const effects = leaderOn({ configuration: members([n1, n2, n3], [n4]) }).send(change(1, what));
     const { configuration } = effectsOf(effects, 'reportStatus').at(-1) ?? { configuration: members([]) };
@@ -182,7 +182,7 @@ story('a change touches one member, and leaves the others where they are', ({ le
   assert.deepEqual(after({ type: 'remove', member: n4 }), [[n1, n2, n3], []]);
 });
 
-story('what is committed frees capacity for more, and no more than that', ({ leaderOn }) => {
+story('a commit frees exactly its own bytes of the limit on uncommitted entries', ({ leaderOn }) => {
   const raft = leaderOn();
   const third = Math.floor(limits.uncommitted_bytes_max / 3);
   const refused = (id: number): number => effectsOf(raft.send(proposed(id, third)), 'rejectProposals').length;
@@ -195,7 +195,7 @@ story('what is committed frees capacity for more, and no more than that', ({ lea
 
 /* ---- a leader that cannot make progress -------------------------------------------------------------------------- */
 
-/** Wins its election; nothing of its first entry is written or acknowledged yet. */
+/** A member that has just won its election. Its first entry is neither written nor acknowledged yet. */
 function elected({ raftOn }: Stages, options: StageOptions = {}): Stage {
   const raft = raftOn(options);
   raft.campaign();
@@ -205,7 +205,7 @@ function elected({ raftOn }: Stages, options: StageOptions = {}): Stage {
   assert.equal(raft.state, 'leader.committingNoOp');
   return raft;
 }
-/** Ticks while `active` answer every heartbeat, for a while or until it steps down. */
+/** Ticks `ticks` times or until the leader steps down, while `active` respond to every heartbeat. */
 function leadOn(raft: Stage, active: readonly (typeof n1)[], ticks: number): void {
   for (let i = 0; i < ticks && raft.role === 'leader'; i++) {
     for (const from of active) {
@@ -215,7 +215,7 @@ function leadOn(raft: Stage, active: readonly (typeof n1)[], ticks: number): voi
   }
 }
 
-story('a leader whose very first write does not end steps down', (stages) => {
+story('a leader steps down if its first log write never completes', (stages) => {
   const raft = elected(stages);
   raft.send(accepted(n2, 2));
   raft.send(accepted(n3, 2));
@@ -223,14 +223,14 @@ story('a leader whose very first write does not end steps down', (stages) => {
   assert.equal(raft.role, 'follower');
 });
 
-story('a leader whose very first entry nobody takes steps down, though all respond', (stages) => {
+story('a leader steps down if no follower accepts its first entry, although all respond', (stages) => {
   const raft = elected(stages);
   raft.write();
   leadOn(raft, [n2, n3], 12);
   assert.equal(raft.role, 'follower');
 });
 
-/** One write after the other, each durable here at once, while `active` answer heartbeats. */
+/** Proposes one entry a tick and persists it at once, while `active` respond to heartbeats. */
 function writeOn(raft: Stage, active: readonly (typeof n1)[], ticks: number, meanwhile = (_tick: number) => {}): void {
   for (let i = 1; i <= ticks && raft.role === 'leader'; i++) {
     raft.send(proposed(i));
@@ -240,19 +240,19 @@ function writeOn(raft: Stage, active: readonly (typeof n1)[], ticks: number, mea
   }
 }
 
-story('a leader that commits nothing steps down, however much its own log takes', ({ leaderOn }) => {
+story('a leader that commits nothing steps down, even if its own log keeps growing', ({ leaderOn }) => {
   const raft = leaderOn();
   writeOn(raft, [n2, n3], 12);
   assert.equal(raft.role, 'follower');
 });
 
-story('a leader steps down where one follower takes everything and the quorum is three', ({ leaderOn }) => {
+story('a leader of five steps down if only one follower accepts its entries', ({ leaderOn }) => {
   const raft = leaderOn({ configuration: members([n1, n2, n3, n4, n5]) });
   writeOn(raft, [n2, n3, n4, n5], 12, () => raft.send(accepted(n2, raft.context.persistedIndex)));
   assert.equal(raft.role, 'follower');
 });
 
-story('a leader whose quorum is catching up leads on, though nothing is committed yet', (stages) => {
+story('a leader stays while its quorum is catching up, although nothing is committed yet', (stages) => {
   const raft = elected(stages, { terms: Array.from({ length: 20 }, () => 1) });
   raft.write();
   for (let held = 1; held < 20; held += 3) {
@@ -262,7 +262,7 @@ story('a leader whose quorum is catching up leads on, though nothing is committe
   assert.equal(raft.state, 'leader.committingNoOp');
 });
 
-story('a leader whose every write takes most of an election timeout leads on', ({ leaderOn }) => {
+story('a leader stays if each of its writes takes most of an election timeout', ({ leaderOn }) => {
   const raft = leaderOn();
   for (let i = 1; i < 6; i++) {
     raft.send(proposed(i));
@@ -273,7 +273,7 @@ story('a leader whose every write takes most of an election timeout leads on', (
   assert.equal(raft.role, 'leader');
 });
 
-story('a leader waits for the snapshot that its quorum is installing', ({ leaderOn }) => {
+story('a leader stays while a member that it needs for a quorum waits for a snapshot', ({ leaderOn }) => {
   const raft = leaderOn();
   const needs = { prevLogIndex: index(2), hint: mark(1, 1), needsSnapshot: true };
   raft.send({ type: 'appendEntriesRejection', from: n2, term: term(2), ...needs });
@@ -283,7 +283,7 @@ story('a leader waits for the snapshot that its quorum is installing', ({ leader
   assert.equal(raft.role, 'leader');
 });
 
-story('the only voter leads on with a silent connection: nobody else could', ({ raftOn }) => {
+story('the only voter stays leader with a connection down, because no other member could lead', ({ raftOn }) => {
   const raft = raftOn({ configuration: members([n1], [n2]) });
   raft.campaign();
   raft.write();
@@ -293,7 +293,7 @@ story('the only voter leads on with a silent connection: nobody else could', ({ 
   assert.equal(raft.state, 'leader.serving');
 });
 
-story('leadership goes to the voter that is in contact and holds most', ({ leaderOn }) => {
+story('leadership is transferred to the reachable voter with the longest log', ({ leaderOn }) => {
   const successor = (raft: Stage): unknown => {
     raft.send({ type: 'transferLeadership', target: null });
     return raft.context.leaderTransferee?.id;
@@ -334,7 +334,7 @@ function longLog({ raftOn }: Stages, options: StageOptions = {}): Stage {
 const applied = { type: 'state.flushed', index: index(3001) } as const;
 const trims = (stage: Stage) => effectsOf(stage.send(applied), 'trimLog').map((effect) => effect.lastIncluded.index);
 
-story('what a member that is in contact still needs is not trimmed, and asked to be trimmed once', (stages) => {
+story('a leader keeps the entries that a reachable member needs, and requests each trim once', (stages) => {
   const raft = longLog(stages);
   raft.send(accepted(n3, 2000));
   assert.deepEqual(trims(raft), [2000]);
@@ -354,7 +354,7 @@ story('trimming does not wait for a member that is not in contact', (stages) => 
   assert.deepEqual(trims(raft), [2501]);
 });
 
-story('what follows a snapshot on its way to a member is not trimmed', (stages) => {
+story('a leader keeps the entries that follow a snapshot that it is preparing or sending', (stages) => {
   const needs = { prevLogIndex: index(3000), hint: mark(1, 1), needsSnapshot: true };
   const raft = longLog(stages);
   raft.send({ type: 'appendEntriesRejection', from: n3, term: term(2), ...needs });

@@ -40,7 +40,7 @@ function play(isInspected: boolean) {
   return { steps, direct };
 }
 
-test('direct steps equal those of XState, which takes them all during an inspection', () => {
+test('direct steps give the same results as XState, which runs every step during an inspection', () => {
   const [inspected, plain] = [play(true), play(false)];
   assert.deepEqual([...inspected.direct], []);
   for (const type of [

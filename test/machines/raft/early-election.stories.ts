@@ -1,4 +1,4 @@
-/** Members that start together, or whose leader is gone: none waits for an election timeout, and one campaigns. */
+/** When members start together or their leader is gone, one of them campaigns before any election timeout. */
 import assert from 'node:assert/strict';
 import type { MemberId, Round } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
@@ -10,11 +10,11 @@ export { stories as earlyElectionStories };
 
 const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 
-/** Another member asks who would vote for it, with a log that ends there. */
+/** Another member sends a pre-vote request, with a log that ends at `last`. */
 const seeks = (raft: Stage, from: MemberId, last = mark(1, 1)) =>
   raft.send({ type: 'preVote', from, term: term(9), lastLog: last, campaign: 1 });
 
-story('who seeks a leader asks all others, and no answer counts in the campaign that may follow', ({ raftOn }) => {
+story('leader discovery asks all other members, and their responses do not count in a later campaign', ({ raftOn }) => {
   const raft = raftOn();
   const asked = sent(raft.send({ type: 'discoverLeader' }));
   const question = { type: 'preVote', from: n1, term: 2, lastLog: mark(1, 1), campaign: 0 };
@@ -27,7 +27,7 @@ story('who seeks a leader asks all others, and no answer counts in the campaign 
   assert.equal(raft.role, 'preCandidate');
 });
 
-story('a campaign begins once all others have asked, and asks for pre-votes like any other', ({ raftOn }) => {
+story('a member campaigns early once all others have asked for pre-votes, and starts with a pre-vote', ({ raftOn }) => {
   const raft = raftOn();
   const [answer] = sent(seeks(raft, n2));
   assert.ok(answer?.type === 'preVoteResponse' && answer.voteGranted);
@@ -47,7 +47,7 @@ story('a campaign begins once all others have asked, and asks for pre-votes like
   assert.equal(raft.context.hardState.currentTerm, 1);
 });
 
-story('the longest log goes first, of equal ones that of the smallest id', ({ raftOn }) => {
+story('a member campaigns early only if no other voter has a more up-to-date log', ({ raftOn }) => {
   const options = { terms: [1, 2, 2], term: 2 };
   const roleAfter = (...others: readonly (readonly [MemberId, ReturnType<typeof mark>])[]): string => {
     const raft = raftOn(options);
@@ -61,13 +61,13 @@ story('the longest log goes first, of equal ones that of the smallest id', ({ ra
   assert.equal(roleAfter([n2, mark(3, 2)], [0n as MemberId, mark(3, 2)]), 'follower', 'a stranger is no voter');
 });
 
-story('of equal logs that of a greater id waits for the other', ({ raftOn }) => {
+story('with equal logs, the member with the higher id leaves the early campaign to the other', ({ raftOn }) => {
   const raft = raftOn({ configuration: members([0n as MemberId, n1]) });
   seeks(raft, 0n as MemberId);
   assert.equal(raft.role, 'follower');
 });
 
-story('what was asked before a leader was known says nothing once it is lost', ({ raftOn }) => {
+story('pre-vote requests from before the last leader do not count towards an early campaign', ({ raftOn }) => {
   const raft = raftOn();
   seeks(raft, n2);
   raft.send({ type: 'heartbeat', from: n2, term: term(1), leaderCommit: index(0), round: 1 as Round });
@@ -80,14 +80,14 @@ story('what was asked before a leader was known says nothing once it is lost', (
   assert.equal(raft.role, 'preCandidate');
 });
 
-story('who could not lead lets the timeout pass', ({ raftOn }) => {
+story('a member with a connection down does not campaign early', ({ raftOn }) => {
   const raft = raftOn();
   raft.send({ type: 'link.down', link: 'bulk' });
   for (const id of [n2, n3]) seeks(raft, id);
   assert.equal(raft.role, 'follower');
 });
 
-story('a lone voter leads at once', ({ raftOn }) => {
+story('a lone voter becomes leader at once', ({ raftOn }) => {
   const raft = raftOn({ configuration: members([n1]) });
   raft.write();
   assert.equal(raft.role, 'leader');
@@ -96,7 +96,7 @@ story('a lone voter leads at once', ({ raftOn }) => {
 const heartbeat = { type: 'heartbeat', from: n2, term: term(1), leaderCommit: index(0), round: 1 as Round } as const;
 const gone = { type: 'leader.gone', leader: n2, term: term(1) } as const;
 
-story('a hint is void once the leader is heard again', ({ raftOn }) => {
+story('a hint that the leader is gone is discarded when that leader sends a heartbeat', ({ raftOn }) => {
   const raft = raftOn();
   raft.send(heartbeat);
   raft.send(gone);
@@ -109,7 +109,7 @@ story('a hint is void once the leader is heard again', ({ raftOn }) => {
   assert.equal(raft.state, 'follower.leaderless', 'n2 has not asked, and may lead');
 });
 
-story('who refuses a candidate with a shorter log campaigns after two ticks', ({ raftOn }) => {
+story('a member that rejects a candidate with a shorter log campaigns after two ticks', ({ raftOn }) => {
   const raft = raftOn({ terms: [1, 1] });
   const request = { type: 'requestVote', from: n3, term: term(2), campaign: 1, leaderTransfer: false } as const;
   const [answer] = sent(raft.send({ ...request, lastLog: mark(1, 1) }));
@@ -120,7 +120,7 @@ story('who refuses a candidate with a shorter log campaigns after two ticks', ({
   assert.equal(raft.role, 'preCandidate');
 });
 
-story('the best of a quorum waits four hints for a voter that may be down', ({ raftOn }) => {
+story('the best candidate of a quorum waits four hints for a voter that may be down', ({ raftOn }) => {
   const [n4, n5] = [4n as MemberId, 5n as MemberId];
   const raft = raftOn({ configuration: members([n1, n2, n3, n4, n5]) });
   assert.deepEqual(raft.send(gone), [], 'it never followed that leader');

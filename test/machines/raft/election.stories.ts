@@ -19,19 +19,16 @@ const asked = (inTerm: number, last = mark(1, 1), transfer = false) =>
 const preAsked = (inTerm: number, last = mark(1, 1)) =>
   ({ type: 'preVote', from: n3, term: term(inTerm), lastLog: last, campaign: 1 }) as const;
 
-story(
-  'an election is due between one and two election timeouts, and raises no term before a quorum would vote',
-  ({ raftOn }) => {
-    const raft = raftOn();
-    raft.tick(9);
-    assert.equal(raft.role, 'follower');
-    raft.tick(11);
-    assert.equal(raft.role, 'preCandidate');
-    assert.equal(raft.context.hardState.currentTerm, 1);
-  },
-);
+story('a member campaigns after one to two election timeouts, and keeps its term during the pre-vote', ({ raftOn }) => {
+  const raft = raftOn();
+  raft.tick(9);
+  assert.equal(raft.role, 'follower');
+  raft.tick(11);
+  assert.equal(raft.role, 'preCandidate');
+  assert.equal(raft.context.hardState.currentTerm, 1);
+});
 
-story('a vote is granted once a term, on disk first, and again to the same candidate only', ({ raftOn }) => {
+story('a member votes for one candidate per term, and persists the vote before it responds', ({ raftOn }) => {
   const raft = raftOn();
   const effects = raft.send(asked(2));
   assert.deepEqual(sent(effects), []);
@@ -42,7 +39,7 @@ story('a vote is granted once a term, on disk first, and again to the same candi
   assert.equal(promised(raft.send(asked(2))).length, 1, 'the same candidate gets it again');
 });
 
-story('nobody votes for a log that ends in an older term, or earlier in the same', ({ raftOn }) => {
+story('a vote is rejected if the candidate’s log ends in an older term, or earlier in the same term', ({ raftOn }) => {
   for (const last of [mark(9, 1), mark(2, 2)]) {
     const raft = raftOn({ terms: [1, 2, 2], term: 2 });
     const answer = sent(raft.send(asked(3, last)))[0];
@@ -52,7 +49,7 @@ story('nobody votes for a log that ends in an older term, or earlier in the same
 });
 
 story(
-  'while a leader is in contact a vote or pre-vote is not answered, unless the leader asked for it',
+  'a follower with a live leader ignores votes and pre-votes, except for a leadership transfer',
   ({ followerOn }) => {
     const raft = followerOn();
     assert.deepEqual(raft.send(asked(5)), []);
@@ -62,7 +59,7 @@ story(
   },
 );
 
-story('a pre-vote changes nothing at the one that grants it', ({ raftOn }) => {
+story('granting a pre-vote changes neither the hard state nor the election timer', ({ raftOn }) => {
   const raft = raftOn();
   const before = raft.context;
   const [answer] = sent(raft.send(preAsked(2)));
@@ -71,7 +68,7 @@ story('a pre-vote changes nothing at the one that grants it', ({ raftOn }) => {
   assert.equal(raft.context.election_reset_tick, before.election_reset_tick);
 });
 
-story('requests for votes wait for the write of the own vote', ({ raftOn }) => {
+story('a candidate requests votes only after it has persisted its own vote', ({ raftOn }) => {
   const raft = raftOn();
   raft.campaign();
   const effects = raft.send({ type: 'preVoteResponse', from: n2, term: term(2), campaign: 1, voteGranted: true });
@@ -84,7 +81,7 @@ story('requests for votes wait for the write of the own vote', ({ raftOn }) => {
   assert.deepEqual(effectsOf(effects, 'persist')[0]?.hardState, { currentTerm: 2, votedFor: n1, commitIndex: 1 });
 });
 
-story('answers to another campaign, repeated answers and strangers make no quorum', ({ raftOn }) => {
+story('pre-votes for another campaign, duplicates and non-members do not count towards a quorum', ({ raftOn }) => {
   const raft = raftOn({ configuration: members([n1, n2, n3, n4, 5n as MemberId]) });
   raft.campaign();
   const grant = { type: 'preVoteResponse', term: term(2), voteGranted: true } as const;
@@ -97,7 +94,7 @@ story('answers to another campaign, repeated answers and strangers make no quoru
   assert.equal(raft.role, 'candidate');
 });
 
-story('a campaign that a quorum refuses ends', ({ raftOn }) => {
+story('a pre-candidate that a quorum rejects becomes a follower', ({ raftOn }) => {
   const raft = raftOn();
   raft.campaign();
   const refusal = { type: 'preVoteResponse', term: term(1), campaign: 1, voteGranted: false } as const;
@@ -107,40 +104,34 @@ story('a campaign that a quorum refuses ends', ({ raftOn }) => {
   assert.equal(raft.role, 'follower');
 });
 
-story(
-  'a newer term in any message makes a follower of every role, and is persisted before anything is sent in it',
-  ({ leaderOn }) => {
-    const raft = leaderOn();
-    const effects = raft.send({ type: 'heartbeatResponse', from: n2, term: term(7), round: 0 as Round });
-    assert.equal(raft.state, 'follower.leaderless');
-    assert.deepEqual(effectsOf(effects, 'persist')[0]?.hardState, { currentTerm: 7, votedFor: null, commitIndex: 2 });
-    assert.equal(effectsOf(effects, 'stopServing')[0]?.term, 2);
-  },
-);
+story('a leader that sees a newer term persists it, stops serving and becomes a follower', ({ leaderOn }) => {
+  const raft = leaderOn();
+  const effects = raft.send({ type: 'heartbeatResponse', from: n2, term: term(7), round: 0 as Round });
+  assert.equal(raft.state, 'follower.leaderless');
+  assert.deepEqual(effectsOf(effects, 'persist')[0]?.hardState, { currentTerm: 7, votedFor: null, commitIndex: 2 });
+  assert.equal(effectsOf(effects, 'stopServing')[0]?.term, 2);
+});
 
-story(
-  'a request of an older term is answered with the own one, an answer of an older term with silence',
-  ({ raftOn }) => {
-    const raft = raftOn({ term: 4 });
-    const late = { from: n2, term: term(3) };
-    const [refused] = sent(
-      raft.send({ type: 'appendEntries', ...late, prevLog: mark(1, 1), entries: [], leaderCommit: index(1) }),
-    );
-    assert.equal(refused?.type, 'appendEntriesRejection');
-    assert.equal(refused?.term, 4);
-    const [answered] = sent(raft.send({ type: 'heartbeat', ...late, leaderCommit: index(1), round: 1 as Round }));
-    assert.equal(answered?.term, 4);
-    assert.deepEqual(raft.send({ type: 'appendEntriesResponse', ...late, matchIndex: index(1) }), []);
-  },
-);
+story('a request of an older term gets the current term back, and such a response is ignored', ({ raftOn }) => {
+  const raft = raftOn({ term: 4 });
+  const late = { from: n2, term: term(3) };
+  const [refused] = sent(
+    raft.send({ type: 'appendEntries', ...late, prevLog: mark(1, 1), entries: [], leaderCommit: index(1) }),
+  );
+  assert.equal(refused?.type, 'appendEntriesRejection');
+  assert.equal(refused?.term, 4);
+  const [answered] = sent(raft.send({ type: 'heartbeat', ...late, leaderCommit: index(1), round: 1 as Round }));
+  assert.equal(answered?.term, 4);
+  assert.deepEqual(raft.send({ type: 'appendEntriesResponse', ...late, matchIndex: index(1) }), []);
+});
 
-story('two leaders of one term are a broken invariant, not a choice', ({ leaderOn }) => {
+story('a leader stops with an invariant error if its term has a second leader', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.send({ type: 'heartbeat', from: n2, term: term(2), leaderCommit: index(1), round: 1 as Round });
   assert.match(String(raft.error), /a term has one leader/);
 });
 
-story('an invitation to campaign counts from the leader of the term only, and needs no pre-vote', ({ followerOn }) => {
+story('timeoutNow is accepted only from the current leader, and skips the pre-vote', ({ followerOn }) => {
   const raft = followerOn();
   assert.deepEqual(raft.send({ type: 'timeoutNow', from: n3, term: term(1) }), []);
   const effects = raft.send({ type: 'timeoutNow', from: n2, term: term(1) });
@@ -149,7 +140,7 @@ story('an invitation to campaign counts from the leader of the term only, and ne
   assert.ok(question?.type === 'requestVote' && question.leaderTransfer);
 });
 
-story('a learner does not campaign; asked for its vote it answers like any other', ({ raftOn }) => {
+story('a learner does not campaign, but responds to vote requests like a voter', ({ raftOn }) => {
   const raft = raftOn({ configuration: members([n2, n3], [n1]) });
   raft.tick(60);
   assert.equal(raft.role, 'learner');
@@ -157,7 +148,7 @@ story('a learner does not campaign; asked for its vote it answers like any other
   assert.ok(answer?.type === 'requestVoteResponse' && answer.voteGranted);
 });
 
-story('a member whose connection is silent does not campaign until it works again', ({ raftOn }) => {
+story('a member does not campaign while one of its connections is down', ({ raftOn }) => {
   const raft = raftOn();
   raft.send({ type: 'link.down', link: 'bulk' });
   raft.tick(60);

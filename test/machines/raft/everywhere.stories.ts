@@ -1,4 +1,4 @@
-/** What holds in every state of the chart: the term gate, and what a member does that does not lead. */
+/** Rules that hold in many states of the chart: the checks of the term, and how a non-leader behaves. */
 import assert from 'node:assert/strict';
 import type { ProposalId, ReadId } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
@@ -22,12 +22,12 @@ const answers = [
   'timeoutNow',
 ] as const;
 
-/** A story in every state whose name fits, on a stage of its own. */
+/** Adds a story for each state whose name matches `fits`. Each story gets a new stage. */
 function everywhere(sentence: string, fits: RegExp, check: (stage: Stage, name: string) => void): void {
   everyStage(sentence, fits, (stageOf, name) => check(stageOf(), name));
 }
 
-/** The same for every kind of message. Each has its own story, so that a mutant plays only what concerns it. */
+/** Adds a story for each state and each kind of message, so that a mutant runs only the stories that affect it. */
 function everyMessage(sentence: string, kinds: readonly Kind[], check: (stage: Stage, kind: Kind) => void): void {
   for (const kind of kinds) everywhere(`${sentence} (${kind})`, /./, (stage) => check(stage, kind));
 }
@@ -49,7 +49,7 @@ function everyStage(sentence: string, fits: RegExp, check: (stageOf: () => Stage
   }
 }
 
-/** What a candidate's rival and a leader's follower say comes from n3, what a leader says from n2. */
+/** n2 sends appends, their responses, readIndexResponse and timeoutNow. n3 sends all other messages. */
 const messageOf = (stage: Stage, kind: Kind, inTerm: number) =>
   messages[kind](stage, /^(appendEntries|readIndexResponse|timeoutNow)/.test(kind) ? n2 : n3, inTerm);
 
@@ -59,7 +59,7 @@ const leaderKnown = (stage: Stage): boolean => stage.context.leader !== null;
 /* ---- terms ------------------------------------------------------------------------------------------------------- */
 
 everyMessage(
-  'a newer term is kept on disk before all else, and announced',
+  'a newer term is persisted before anything is sent in it, and is reported',
   [...questions, ...answers],
   (stage, kind) => {
     const before = stage.state;
@@ -79,7 +79,7 @@ everyMessage(
   },
 );
 
-everyMessage('a newer term voids what was asked of the leader', [...questions, ...answers], (stage, kind) => {
+everyMessage('a newer term cancels the pending reads', [...questions, ...answers], (stage, kind) => {
   const { forwardedReads: relayed, readRound: reading } = stage.context;
   const effects = stage.send(messageOf(stage, kind, 9));
   const open = relayed.length > 0 || reading !== null;
@@ -88,7 +88,7 @@ everyMessage('a newer term voids what was asked of the leader', [...questions, .
 });
 
 everyMessage(
-  'a question in a newer term is handled again in it, an answer is not',
+  'a request with a newer term is handled in that term, but a response only raises the term',
   [...questions, ...answers],
   (stage, kind) => {
     const asked = messageOf(stage, kind, 9);
@@ -113,31 +113,27 @@ const answeredBy: Partial<Record<Kind, Kind>> = {
   readIndex: 'readIndexResponse',
   requestVote: 'requestVoteResponse',
 };
-everyMessage(
-  'a question in an older term is answered with the own one, and changes nothing',
-  questions,
-  (stage, kind) => {
-    stage.tick(1);
-    const before = [stage.state, stage.context];
-    const effects = stage.send(messageOf(stage, kind, 3));
-    assert.deepEqual([stage.state, stage.context], before, kind);
-    const outgoing = sent(effects).map((message) => [message.type, message.term]);
-    assert.deepEqual([effects.length, outgoing], [1, [[answeredBy[kind], 4]]]);
-    const [answer] = sent(effects);
-    if (answer?.type === 'requestVoteResponse') assert.equal(answer.voteGranted, false);
-    if (answer?.type === 'readIndexResponse') assert.equal(answer.index, null);
-  },
-);
+everyMessage('a request of an older term gets the current term back, and changes nothing', questions, (stage, kind) => {
+  stage.tick(1);
+  const before = [stage.state, stage.context];
+  const effects = stage.send(messageOf(stage, kind, 3));
+  assert.deepEqual([stage.state, stage.context], before, kind);
+  const outgoing = sent(effects).map((message) => [message.type, message.term]);
+  assert.deepEqual([effects.length, outgoing], [1, [[answeredBy[kind], 4]]]);
+  const [answer] = sent(effects);
+  if (answer?.type === 'requestVoteResponse') assert.equal(answer.voteGranted, false);
+  if (answer?.type === 'readIndexResponse') assert.equal(answer.index, null);
+});
 
-everyMessage('an answer in an older term is ignored', answers, (stage, kind) => {
-  if (stage.role === 'preCandidate' && kind === 'preVoteResponse') return; // A refusal is in the answerer's term.
+everyMessage('a response of an older term is ignored', answers, (stage, kind) => {
+  if (stage.role === 'preCandidate' && kind === 'preVoteResponse') return; // A rejection carries its sender's term.
   stage.tick(1);
   const before = stage.context;
   for (const from of [n2, n3]) assert.deepEqual(stage.send(messages[kind](stage, from, 3)), [], kind);
   assert.deepEqual(stage.context, before, kind);
 });
 
-/* ---- what comes too late ----------------------------------------------------------------------------------------- */
+/* ---- late messages ----------------------------------------------------------------------------------------------- */
 
 const late: readonly Kind[] = [
   'appendEntriesResponse',
@@ -145,13 +141,13 @@ const late: readonly Kind[] = [
   'heartbeatResponse',
   'installSnapshotRejection',
 ];
-everywhere('what was meant for a leader says nothing to who does not lead', notLeading, (stage) => {
+everywhere('a non-leader ignores responses that are meant for a leader', notLeading, (stage) => {
   const before = stage.context;
   for (const kind of late) assert.deepEqual(stage.send(messages[kind](stage, n3, 4)), [], kind);
   assert.deepEqual(stage.context, before);
 });
 
-everywhere('an answer to a campaign says nothing to who does not campaign', /^(follower|learner|leader)/, (stage) => {
+everywhere('vote and pre-vote responses are ignored outside a campaign', /^(follower|learner|leader)/, (stage) => {
   const before = stage.context;
   for (const kind of ['requestVoteResponse', 'preVoteResponse'] as const) {
     assert.deepEqual(stage.send(messages[kind](stage, n3, 4)), [], kind);
@@ -159,9 +155,9 @@ everywhere('an answer to a campaign says nothing to who does not campaign', /^(f
   assert.deepEqual(stage.context, before);
 });
 
-/* ---- who does not lead ------------------------------------------------------------------------------------------- */
+/* ---- members that do not lead ------------------------------------------------------------------------------------ */
 
-everywhere('who does not lead refuses proposals, and drops a snapshot made for someone', notLeading, (stage) => {
+everywhere('a non-leader rejects proposals, and drops any snapshot that it had prepared', notLeading, (stage) => {
   const change = { type: 'remove', member: n3 } as const;
   const id = 1 as ProposalId;
   const inTerm = term(4);
@@ -172,7 +168,7 @@ everywhere('who does not lead refuses proposals, and drops a snapshot made for s
   assert.deepEqual(stage.send({ type: 'snapshot.prepared', to: n3, snapshot }), [{ type: 'dropSnapshot', to: n3 }]);
 });
 
-everywhere('who does not lead gives no read index; it asks its leader, or voids the read', notLeading, (stage) => {
+everywhere('a non-leader gives no read index, and forwards its own reads or cancels them', notLeading, (stage) => {
   const [answer] = sent(stage.send(messages['readIndex'](stage, n3, 4)));
   assert.deepEqual(answer, { type: 'readIndexResponse', from: n1, term: 4, id: 8, index: null });
   const effects = stage.send({ type: 'clientRead', id: 6 as ReadId });
@@ -182,7 +178,7 @@ everywhere('who does not lead gives no read index; it asks its leader, or voids 
   assert.deepEqual(stage.send({ type: 'readIndexResponse', ...response }), [{ type: 'answerRead', id: 6, index: 3 }]);
 });
 
-everywhere('a read that the leader does not answer for an election timeout is void', /ing$/, (stage) => {
+everywhere('a forwarded read is cancelled if the leader does not respond for an election timeout', /ing$/, (stage) => {
   if (!/follower|learner/.test(stage.role)) return;
   const beat = () => stage.send(messages['heartbeat'](stage, n2, 4));
   const effects = Array.from({ length: 12 }, () => [...beat(), ...stage.tick(1)]).flat();
@@ -193,7 +189,7 @@ everywhere('a read that the leader does not answer for an election timeout is vo
 /* ---- leaders and their absence ----------------------------------------------------------------------------------- */
 
 everyStage(
-  'a leader of the own term that shows itself is followed, and its message handled',
+  'a member without a leader follows a leader of its term, and handles its first message',
   /follower.leaderless|andidate/,
   (stageOf) => {
     for (const kind of ['appendEntries', 'heartbeat', 'installSnapshot'] as const) {
@@ -215,7 +211,7 @@ everyStage(
 );
 
 everywhere(
-  'when its election is due a member that may not campaign waits anew, without a leader',
+  'a member that may not campaign forgets its leader and restarts its timer when it times out',
   notLeading,
   (stage) => {
     stage.send({ type: 'link.down', link: 'client' });
@@ -235,7 +231,7 @@ everywhere(
   },
 );
 
-everywhere('a heartbeat puts the election off', /^(follower|learner)/, (stage) => {
+everywhere('a heartbeat resets the election timer', /^(follower|learner)/, (stage) => {
   const before = stage.state;
   for (let i = 0; i < 10; i++) {
     stage.send(messages['heartbeat'](stage, n2, 4));
@@ -247,9 +243,9 @@ everywhere('a heartbeat puts the election off', /^(follower|learner)/, (stage) =
   }
 });
 
-/* ---- everybody --------------------------------------------------------------------------------------------------- */
+/* ---- every role -------------------------------------------------------------------------------------------------- */
 
-everywhere('what is written counts, reported in its own term', /./, (stage) => {
+everywhere('log.persisted advances the persisted index only if it has the current term', /./, (stage) => {
   const { persistedIndex: durable } = stage.context;
   const last = lastIndex(stage.context);
   const end = { index: last, term: term(last > 3 && stage.role !== 'candidate' ? 4 : 3) };
@@ -259,19 +255,19 @@ everywhere('what is written counts, reported in its own term', /./, (stage) => {
   assert.equal(stage.context.persistedIndex, last);
 });
 
-everywhere('a silent connection is noted, until it works again', /./, (stage) => {
+everywhere('a connection is recorded as down until it comes back', /./, (stage) => {
   stage.send({ type: 'link.down', link: 'client' });
   assert.deepEqual([...stage.context.linksDown], ['client']);
   stage.send({ type: 'link.up', link: 'client' });
   assert.deepEqual([...stage.context.linksDown], []);
 });
 
-everywhere('what is applied is noted', /./, (stage) => {
+everywhere('state.flushed advances the flushed index', /./, (stage) => {
   stage.send({ type: 'state.flushed', index: index(1) });
   assert.equal(stage.context.flushedIndex, 1);
 });
 
-everywhere('every tick is counted, whatever comes of it', /./, (stage) => {
+everywhere('every tick is counted in every state', /./, (stage) => {
   const { ticks } = stage.context;
   stage.tick(100);
   assert.equal(stage.context.ticks, ticks + 100);

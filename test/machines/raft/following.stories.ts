@@ -1,4 +1,4 @@
-/** A follower's log and snapshots at their edges, and the inputs that must stop a member. */
+/** Edge cases of a follower's log and snapshots, and the inputs that must stop a member. */
 import assert from 'node:assert/strict';
 import { LostDataError } from '../../../common/base/invariant.js';
 import { type Effect, index, type ReadId, type SnapshotMark, term } from '../../../common/raft-types.js';
@@ -35,7 +35,7 @@ story('a heartbeat commits what the follower has acknowledged', ({ followerOn })
   assert.deepEqual(applied(followerOn({ terms: ones(4) }).send(heartbeat(3))), [2, 3]);
 });
 
-story('a heartbeat that commits beyond the log shows that data was lost', ({ followerOn }) => {
+story('a heartbeat that commits beyond the end of the log stops the member with LostDataError', ({ followerOn }) => {
   const raft = followerOn();
   raft.send(heartbeat(2));
   assert.ok(raft.error instanceof LostDataError);
@@ -53,7 +53,7 @@ story('a late append is acknowledged up to the commit index', ({ followerOn }) =
   assert.deepEqual(sent(raft.send(append(mark(1, 1), [command(2, 1)]))), [acknowledgement(4)]);
 });
 
-story('a second append does not make the first one durable', ({ followerOn }) => {
+story('a repeated append still waits for its write when another append came in between', ({ followerOn }) => {
   const raft = followerOn();
   const first = append(mark(1, 1), [command(2, 1)]);
   raft.send(first);
@@ -62,20 +62,20 @@ story('a second append does not make the first one durable', ({ followerOn }) =>
   assert.deepEqual([sent(effects), promised(effects)], [[], [acknowledgement(2)]]);
 });
 
-story('a conflict among entries that are not written yet replaces them from there on', ({ followerOn }) => {
+story('a conflict among unwritten entries replaces them from the conflicting index on', ({ followerOn }) => {
   const raft = followerOn();
   raft.send(append(mark(1, 1), [command(2, 1), command(3, 1), command(4, 1)]));
   raft.send(append(mark(2, 1), [command(3, 2)], 1, 2));
   assert.deepEqual(raft.context.unstable, { first: 2, entries: [command(2, 1), command(3, 2)] });
 });
 
-story('an append beyond the log is rejected with the end of the log, whatever its term', ({ followerOn }) => {
+story('an append beyond the end of the log is rejected with the last entry as its hint', ({ followerOn }) => {
   const [rejection] = sent(followerOn({ terms: [1, 3, 3], term: 4 }).send(append(mark(9, 2), [], 1, 4)));
   assert.ok(rejection?.type === 'appendEntriesRejection');
   assert.deepEqual(rejection.hint, mark(3, 3));
 });
 
-story('an append with a hole stops the member', ({ followerOn }) => {
+story('an append with a gap between its entries stops the member', ({ followerOn }) => {
   const raft = followerOn();
   raft.send(append(mark(1, 1), [command(3, 1)]));
   assert.match(String(raft.error), /the log has no holes/);
@@ -99,7 +99,7 @@ story('a log that returns other entries than were asked for stops the member', (
   assert.match(String(raft.error), /entries are applied in order/);
 });
 
-story('a response to another read answers nothing', ({ followerOn }) => {
+story('a read index response with an unknown id is ignored', ({ followerOn }) => {
   const raft = followerOn();
   raft.send(read(2));
   const response = { type: 'readIndexResponse', from: n2, term: term(1), id: 1 as ReadId, index: index(1) } as const;
@@ -112,7 +112,7 @@ story('an empty batch has no effect in any role', ({ followerOn, leaderOn }) => 
 
 /* ---- membership -------------------------------------------------------------------------------------------------- */
 
-story('a change of the membership is reported once, and undone with its entry', ({ followerOn }) => {
+story('a membership change is reported once, and reverted when its entry is overwritten', ({ followerOn }) => {
   const raft = followerOn();
   const reported = (effects: readonly Effect[]) => effectsOf(effects, 'reportStatus').map((each) => each.configuration);
   const larger = members([n1, n2, n3], [n4]);
@@ -136,12 +136,12 @@ function install(raft: Stage, lastIncluded: SnapshotMark): readonly Effect[] {
   return raft.send({ type: 'snapshot.installed', lastIncluded });
 }
 
-story('a member without a state answers a heartbeat with a request for a snapshot', ({ raftOn }) => {
+story('a member that lost its store responds to a heartbeat by requesting a snapshot', ({ raftOn }) => {
   const [, request] = sentTo(n2, raftOn({ behind: true }).send(heartbeat()));
   assert.ok(request?.type === 'appendEntriesRejection' && request.needsSnapshot);
 });
 
-story('a member without a state takes a snapshot that ends where its log begins, and no older one', ({ raftOn }) => {
+story('a member that lost its store accepts a snapshot at the start of its log, but no older one', ({ raftOn }) => {
   const raft = raftOn({ terms: ones(5), start: 3, behind: true });
   const reason = 'the log here begins after index 3';
   assert.deepEqual(sent(raft.send(offer(2))), [
@@ -150,13 +150,13 @@ story('a member without a state takes a snapshot that ends where its log begins,
   assert.deepEqual(typesOf(raft.send(offer(3))), ['fetchSnapshot']);
 });
 
-story('a needless offer is acknowledged only up to what is durable', ({ followerOn }) => {
+story('an unneeded snapshot offer is acknowledged only up to the persisted index', ({ followerOn }) => {
   const raft = followerOn();
   raft.send(append(mark(1, 1), [command(2, 1)], 2));
   assert.deepEqual(sent(raft.send(offer(2))), [acknowledgement(1)]);
 });
 
-story('a learner acknowledges a needless offer that is the first message of its leader', ({ raftOn }) => {
+story('a learner acknowledges an unneeded snapshot offer that is its leader’s first message', ({ raftOn }) => {
   const raft = raftOn({ configuration: members([n2, n3], [n1]) });
   assert.deepEqual(sentTo(n2, raft.send(offer(1))), [acknowledgement(1)]);
 });
@@ -169,7 +169,7 @@ story('while a snapshot is fetched, committed entries are applied once they are 
   assert.deepEqual(applied(raft.take()), [2]);
 });
 
-story('while a snapshot is fetched, entries that are not written yet count against a candidate', ({ followerOn }) => {
+story('while a snapshot is fetched, unwritten entries still count against a candidate’s log', ({ followerOn }) => {
   const raft = followerOn();
   raft.send(append(mark(1, 1), [command(2, 1)]));
   raft.send(offer(9));
@@ -177,7 +177,7 @@ story('while a snapshot is fetched, entries that are not written yet count again
   assert.deepEqual(raft.context.hardState, { currentTerm: 2, votedFor: null, commitIndex: 1 });
 });
 
-story('an installed snapshot counts as flushed and trimmed, and its term as begun', ({ followerOn }) => {
+story('installing a snapshot advances the flushed index, the trimmed index and the term', ({ followerOn }) => {
   const raft = followerOn();
   raft.send(offer(9));
   install(raft, snapshotAt(9, 3));
@@ -185,7 +185,7 @@ story('an installed snapshot counts as flushed and trimmed, and its term as begu
   assert.deepEqual([flushedIndex, trimmedIndex, hardState.currentTerm], [9, 9, 3]);
 });
 
-story('changes of the membership after a snapshot stay only if their entries do', ({ followerOn }) => {
+story('membership changes after a snapshot are kept only if their entries are kept', ({ followerOn }) => {
   const more = [changeAt(2, members([n1, n2, n3])), changeAt(3, members([n1, n2, n3], [n4]))];
   const changesAfter = (snapshot: SnapshotMark): readonly number[] => {
     const raft = followerOn({ more, term: 2 });
@@ -197,14 +197,14 @@ story('changes of the membership after a snapshot stay only if their entries do'
   assert.deepEqual(changesAfter(snapshotAt(2, 2)), [2]);
 });
 
-story('the report of a snapshot that brings nothing new rewinds nothing', ({ followerOn }) => {
+story('snapshot.installed for an index that is already committed leaves the log unchanged', ({ followerOn }) => {
   const raft = followerOn({ terms: ones(5), commit: 3 });
   raft.send(offer(9));
   assert.deepEqual(sent(raft.send({ type: 'snapshot.installed', lastIncluded: snapshotAt(3) })), [acknowledgement(3)]);
   assert.deepEqual([raft.state, lastIndex(raft.context), raft.error], ['follower.following', 5, null]);
 });
 
-story('a snapshot at which the log was not cut stops the member', ({ followerOn }) => {
+story('a member stops if its log does not start at the snapshot that it installed', ({ followerOn }) => {
   for (const isCutInOtherTerm of [false, true]) {
     const raft = followerOn({ terms: ones(5) });
     raft.send(offer(3));

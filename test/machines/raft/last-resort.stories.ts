@@ -1,4 +1,4 @@
-/** A member whose state is gone leads if no other can, until a whole member has its log. */
+/** A member that lost its store leads if no other member can, until an intact member has its log. */
 import assert from 'node:assert/strict';
 import type { Effect, MemberId, ProposalId, ReadId } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
@@ -35,7 +35,7 @@ function waitForCampaign(stage: Stage): number {
   return Infinity;
 }
 
-/** Leads term 2 without a state; its log holds entries 3 to 6, and 7 opened its term. */
+/** A leader of term 2 that lost its store. Its log holds entries 3 to 6, and the no-op entry 7 of its term. */
 function caretaker({ raftOn }: Stages, options: StageOptions = {}): Stage {
   const configuration = options.configuration ?? members([n1, n2, n3]);
   const stage = raftOn({ terms: [1, 1, 1, 1, 1, 1], commit: 4, behind: true, ...options });
@@ -56,7 +56,7 @@ function caretaker({ raftOn }: Stages, options: StageOptions = {}): Stage {
   return stage;
 }
 
-story('without a state a member campaigns once it has had no leader for three election timeouts', (stages) => {
+story('a member that lost its store campaigns after three election timeouts without a leader', (stages) => {
   const waited = waitForCampaign(stages.raftOn({ behind: true }));
   assert.ok(waited >= 30 && waited < 45, `${waited} ticks`);
   const following = stages.raftOn({ behind: true });
@@ -65,7 +65,7 @@ story('without a state a member campaigns once it has had no leader for three el
   assert.ok(waitForCampaign(following) >= 30, 'counted from the last leader on');
 });
 
-story('without a state a member does not campaign while it fetches one, nor as a learner', (stages) => {
+story('a member does not campaign while it fetches a snapshot, nor does a learner that lost its store', (stages) => {
   const fetching = stages.raftOn({ behind: true });
   fetching.send({ type: 'installSnapshot', from: n2, term: term(1), snapshot: { ...snapshot, ...mark(9, 1) } });
   const learner = stages.raftOn({ behind: true, configuration: members([n2, n3], [n1]) });
@@ -77,31 +77,28 @@ story('without a state a member does not campaign while it fetches one, nor as a
   }
 });
 
-story(
-  '[safety] a leader without a state serves nothing and applies nothing, also once its log is committed',
-  (stages) => {
-    const stage = caretaker(stages, { configuration: members([n1, n2], [n3]) });
-    const batch = [{ id: 1 as ProposalId, data: Uint8Array.of(1) }];
-    const change = { type: 'remove', member: n3 } as const;
-    const reasons = (effects: readonly Effect[]) => effectsOf(effects, 'rejectProposals').map(({ reason }) => reason);
-    for (const [inTerm, reason] of [
-      [1, 'staleTerm'],
-      [2, 'transferringLeadership'],
-    ] as const) {
-      assert.deepEqual(reasons(stage.send({ type: 'propose', term: term(inTerm), batch })), [reason]);
-      const proposal = { type: 'proposeConfChange', id: 2 as ProposalId, term: term(inTerm), change } as const;
-      assert.deepEqual(reasons(stage.send(proposal)), [reason]);
-    }
-    assert.deepEqual(stage.send({ type: 'clientRead', id: 1 as ReadId }), [{ type: 'cancelReads', ids: [1] }]);
-    const [answer] = sent(stage.send(messages['readIndex'](stage, n2, 2)));
-    assert.ok(answer?.type === 'readIndexResponse' && answer.index === null);
-    const effects = stage.send(accepted(n2, 7));
-    assert.deepEqual([stage.context.hardState.commitIndex, stage.context.lastApplied], [7, 4]);
-    assert.deepEqual([...effectsOf(effects, 'apply'), ...effectsOf(effects, 'startServing')], []);
-  },
-);
+story('[safety] a leader that lost its store serves and applies nothing, even once its log is committed', (stages) => {
+  const stage = caretaker(stages, { configuration: members([n1, n2], [n3]) });
+  const batch = [{ id: 1 as ProposalId, data: Uint8Array.of(1) }];
+  const change = { type: 'remove', member: n3 } as const;
+  const reasons = (effects: readonly Effect[]) => effectsOf(effects, 'rejectProposals').map(({ reason }) => reason);
+  for (const [inTerm, reason] of [
+    [1, 'staleTerm'],
+    [2, 'transferringLeadership'],
+  ] as const) {
+    assert.deepEqual(reasons(stage.send({ type: 'propose', term: term(inTerm), batch })), [reason]);
+    const proposal = { type: 'proposeConfChange', id: 2 as ProposalId, term: term(inTerm), change } as const;
+    assert.deepEqual(reasons(stage.send(proposal)), [reason]);
+  }
+  assert.deepEqual(stage.send({ type: 'clientRead', id: 1 as ReadId }), [{ type: 'cancelReads', ids: [1] }]);
+  const [answer] = sent(stage.send(messages['readIndex'](stage, n2, 2)));
+  assert.ok(answer?.type === 'readIndexResponse' && answer.index === null);
+  const effects = stage.send(accepted(n2, 7));
+  assert.deepEqual([stage.context.hardState.commitIndex, stage.context.lastApplied], [7, 4]);
+  assert.deepEqual([...effectsOf(effects, 'apply'), ...effectsOf(effects, 'startServing')], []);
+});
 
-story('a leader without a state offers nobody a snapshot', (stages) => {
+story('a leader that lost its store offers no snapshots', (stages) => {
   const stage = caretaker(stages);
   assert.deepEqual(stage.send(refused(n2, 6, 6, true)), []);
   stage.tick(4);
@@ -109,7 +106,7 @@ story('a leader without a state offers nobody a snapshot', (stages) => {
   assert.equal(stage.state, 'leader.replicatingOnly');
 });
 
-story('a leader without a state leaves to the first whole voter that has its log, committed or not', (stages) => {
+story('a leader that lost its store hands over to the first intact voter that has its whole log', (stages) => {
   const stage = caretaker(stages, { configuration: { ...five, learners: [{ id: 6n as MemberId, name: 'n6' }] } });
   for (const damaged of [n2, n3, n4]) stage.send(refused(damaged, 6, 6, true));
   stage.send(accepted(6n as MemberId, 7));
@@ -121,7 +118,7 @@ story('a leader without a state leaves to the first whole voter that has its log
   assert.ok(waitForCampaign(stage) >= 30, 'the one it asked has its chance');
 });
 
-story('a leader whose log begins too late for a whole voter leaves to a damaged one with more of it', (stages) => {
+story('a leader that lost its store steps down if an intact voter needs entries that it has trimmed', (stages) => {
   const stage = caretaker(stages, { configuration: { ...members([n1, n2, n3]), learners: [{ id: n4, name: 'n4' }] } });
   assert.deepEqual(effectsOf(stage.send(refused(n4, 6, 1, false)), 'prepareSnapshot'), []);
   assert.equal(stage.state, 'leader.replicatingOnly', 'a learner cannot lead');
@@ -130,7 +127,7 @@ story('a leader whose log begins too late for a whole voter leaves to a damaged 
   assert.deepEqual([...invited(effects), ...effectsOf(effects, 'prepareSnapshot')], []);
 });
 
-story('a leader without a state also steps down if a voter acknowledges a snapshot from before its log', (stages) => {
+story('a leader that lost its store steps down if a voter acknowledges an index before its log', (stages) => {
   const stage = caretaker(stages);
   stage.send(accepted(n3, 2));
   assert.equal(stage.state, 'leader.replicatingOnly', 'its log has all that follows');
@@ -138,7 +135,7 @@ story('a leader without a state also steps down if a voter acknowledges a snapsh
   assert.equal(stage.state, 'follower.installingSnapshot');
 });
 
-story('once the state has come, what was committed after it is applied, each entry once', (stages) => {
+story('a member that lost its store installs a snapshot, then applies each later committed entry once', (stages) => {
   const stage = caretaker(stages);
   stage.send(accepted(n3, 7));
   assert.equal(stage.context.hardState.commitIndex, 7);
@@ -151,7 +148,7 @@ story('once the state has come, what was committed after it is applied, each ent
   assert.deepEqual([stage.state, applied], ['follower.following', [6, 7]]);
 });
 
-story('a leader without a state checks its quorum like any other', (stages) => {
+story('a leader that lost its store still steps down without a quorum', (stages) => {
   const stage = stagesByState['leader.replicatingOnly']?.(stages);
   stage?.tick(11);
   assert.equal(stage?.state, 'follower.installingSnapshot', 'it reaches no quorum');

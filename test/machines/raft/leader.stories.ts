@@ -14,7 +14,7 @@ const answer = (from: typeof n1, round: number, inTerm = 2) =>
 const answered = (effects: Parameters<typeof effectsOf>[0]) =>
   effectsOf(effects, 'answerRead').map(({ id, index: at }) => [id, at]);
 
-story('until its first entry is committed a leader gives no read index', ({ raftOn }) => {
+story('a leader gives no read index until its first entry is committed', ({ raftOn }) => {
   const raft = raftOn();
   raft.campaign();
   raft.send({ type: 'preVoteResponse', from: n2, term: term(2), campaign: 1, voteGranted: true });
@@ -26,7 +26,7 @@ story('until its first entry is committed a leader gives no read index', ({ raft
   assert.ok(relayed?.type === 'readIndexResponse' && relayed.index === null);
 });
 
-story('reads share a round, later ones wait for the next; an old answer confirms nothing', ({ leaderOn }) => {
+story('a read waits for the next heartbeat round, and an older round does not confirm it', ({ leaderOn }) => {
   const raft = leaderOn();
   const [beat] = sent(raft.send(read(1)));
   assert.ok(beat?.type === 'heartbeat');
@@ -37,7 +37,7 @@ story('reads share a round, later ones wait for the next; an old answer confirms
   assert.deepEqual(answered(raft.send(answer(n3, beat.round + 1))), [[2, 2]]);
 });
 
-story('with pipelining each read has a round at once, and no earlier answer confirms it', ({ leaderOn }) => {
+story('with pipelining each read starts its own round, and no earlier round confirms it', ({ leaderOn }) => {
   const raft = leaderOn({ pipelines: true });
   const [first = 0, second = 0, third = 0] = [1, 2, 3].map((id) => {
     const [beat] = sent(raft.send(read(id)));
@@ -63,7 +63,7 @@ story('with pipelining a commit is announced although later entries are in fligh
   assert.ok(messages.some((message) => message.type === 'appendEntries' && message.leaderCommit === 3));
 });
 
-story('who asks for a read index confirms the leader: of three nobody else is asked, of five one more', (stages) => {
+story('a voter that requests a read index counts towards the quorum that confirms the leader', (stages) => {
   const question = { type: 'readIndex', from: n3, term: term(2), id: 4 as ReadId } as const;
   const given = { type: 'readIndexResponse', from: n1, term: 2, id: 4, index: 2 };
   assert.deepEqual(sent(stages.leaderOn().send(question)), [given]);
@@ -78,7 +78,7 @@ story('who asks for a read index confirms the leader: of three nobody else is as
   assert.deepEqual(sent(raft.send(answer(n4, raft.context.round))), [given]);
 });
 
-story('one member that answers twice is no quorum of five', ({ leaderOn }) => {
+story('two responses from one member count once towards the quorum of a read', ({ leaderOn }) => {
   const raft = leaderOn({ configuration: members([n1, n2, n3, n4, 5n as MemberId]) });
   raft.send(read(1));
   const round = raft.context.round;
@@ -87,7 +87,7 @@ story('one member that answers twice is no quorum of five', ({ leaderOn }) => {
   assert.equal(answered(raft.send(answer(n3, round))).length, 1);
 });
 
-story('an older answer that comes after a newer one takes nothing back', ({ leaderOn }) => {
+story('a late response to an older round does not undo a member’s confirmation', ({ leaderOn }) => {
   const raft = leaderOn({ configuration: members([n1, n2, n3, n4, 5n as MemberId]) });
   raft.send(read(1));
   const { round } = raft.context;
@@ -104,7 +104,7 @@ story('stepping down cancels reads and stops serving clients', ({ leaderOn }) =>
   assert.deepEqual(effectsOf(effects, 'stopServing'), [{ type: 'stopServing', term: 2 }]);
 });
 
-story('a follower relays a read under its own id, and a change of leader voids it', ({ followerOn }) => {
+story('a follower forwards a read to its leader, and cancels it when the leader changes', ({ followerOn }) => {
   const raft = followerOn();
   assert.deepEqual(sent(raft.send(read(5))), [{ type: 'readIndex', from: n1, term: 1, id: 5 }]);
   const late = { type: 'readIndexResponse', term: term(1), id: 5 as ReadId, index: index(1) } as const;
@@ -128,7 +128,7 @@ story(
   },
 );
 
-story('a slow log that moves deposes nobody', ({ leaderOn }) => {
+story('a leader stays while its log is slow but makes progress', ({ leaderOn }) => {
   const raft = leaderOn();
   for (let i = 0; i < 6; i++) {
     raft.send({ type: 'propose', term: term(2), batch: [{ id: i as ProposalId, data: Uint8Array.of(i) }] });
@@ -140,7 +140,7 @@ story('a slow log that moves deposes nobody', ({ leaderOn }) => {
   }
 });
 
-story('membership changes one at a time, in force when appended', ({ leaderOn }) => {
+story('a membership change takes effect when it is appended, and only one may be in progress', ({ leaderOn }) => {
   const raft = leaderOn();
   const add = (id: number) =>
     ({
@@ -155,7 +155,7 @@ story('membership changes one at a time, in force when appended', ({ leaderOn })
   assert.equal(effectsOf(raft.send(add(2)), 'rejectProposals')[0]?.reason, 'changeInProgress');
 });
 
-story('a member whose state is gone votes, and acknowledges nothing before a snapshot is installed', ({ raftOn }) => {
+story('a member that lost its store votes, but acknowledges nothing until it installs a snapshot', ({ raftOn }) => {
   const raft = raftOn({ behind: true });
   assert.equal(raft.state, 'follower.installingSnapshot');
   raft.tick(29);
@@ -178,7 +178,7 @@ story('a member whose state is gone votes, and acknowledges nothing before a sna
   assert.equal(raft.context.lastApplied, 7);
 });
 
-story('the log may be cut at the snapshot before raft learns that it is installed', ({ followerOn }) => {
+story('a member tolerates a log that is cut at the snapshot before snapshot.installed arrives', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 1, 1] });
   const previous = mark(3, 1);
   raft.send({
@@ -192,7 +192,7 @@ story('the log may be cut at the snapshot before raft learns that it is installe
   const snapshot = { ...mark(9, 1), configuration: members([n1, n2, n3]), id: 's1', size_bytes: 10 };
   raft.send({ type: 'installSnapshot', from: n2, term: term(1), snapshot });
   assert.equal(raft.state, 'follower.installingSnapshot');
-  // Entry 4 was written together with the installation: its message comes when the log no longer holds it.
+  // Entry 4 was written together with the snapshot, so its log.persisted arrives after the log has dropped it.
   raft.log.install(snapshot);
   assert.deepEqual(effectsOf(raft.send({ type: 'log.persisted', term: term(1), lastLog: mark(4, 1) }), 'apply'), []);
   const heartbeat = { type: 'heartbeat', from: n3, term: term(2), leaderCommit: index(0), round: 1 as Round } as const;
@@ -205,7 +205,7 @@ story('the log may be cut at the snapshot before raft learns that it is installe
 });
 
 story(
-  'a snapshot that failed is refused by name, and offered again when the leader probes',
+  'a follower reports why a snapshot failed, and the leader drops the snapshot and probes again',
   ({ followerOn, leaderOn }) => {
     const raft = followerOn();
     const snapshot = { ...mark(7, 1), configuration: members([n1, n2, n3]), id: 's1', size_bytes: 10 };

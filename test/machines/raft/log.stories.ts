@@ -1,4 +1,4 @@
-/** The log, event by event: appends, own durability, commit, apply, trim (Raft §5.3, §5.4). */
+/** The log, event by event: appending, persisting, committing, applying and trimming (Raft §5.3, §5.4). */
 import assert from 'node:assert/strict';
 import type { Entry, ProposalId, MemberId, Round } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
@@ -29,29 +29,26 @@ const proposed = (inTerm: number, ...ids: number[]) =>
 const accepted = (from: typeof n1, inTerm: number, upTo: number) =>
   ({ type: 'appendEntriesResponse', from, term: term(inTerm), matchIndex: index(upTo) }) as const;
 
-story(
-  'an acknowledgement waits for the write; a repeated append is acknowledged at once only when it is on disk',
-  ({ followerOn }) => {
-    const raft = followerOn();
-    const message = append(1, mark(1, 1), [command(2, 1)]);
-    const first = raft.send(message);
-    assert.deepEqual(sent(first), []);
-    assert.deepEqual(promised(first), [{ type: 'appendEntriesResponse', from: n1, term: 1, matchIndex: 2 }]);
-    const again = raft.send(message);
-    assert.deepEqual(sent(again), [], 'it is not durable yet');
-    assert.equal(promised(again).length, 1);
-    raft.write();
-    assert.deepEqual(sent(raft.send(message)), [{ type: 'appendEntriesResponse', from: n1, term: 1, matchIndex: 2 }]);
-  },
-);
+story('an append is acknowledged only once it is persisted, even if the leader repeats it', ({ followerOn }) => {
+  const raft = followerOn();
+  const message = append(1, mark(1, 1), [command(2, 1)]);
+  const first = raft.send(message);
+  assert.deepEqual(sent(first), []);
+  assert.deepEqual(promised(first), [{ type: 'appendEntriesResponse', from: n1, term: 1, matchIndex: 2 }]);
+  const again = raft.send(message);
+  assert.deepEqual(sent(again), [], 'it is not durable yet');
+  assert.equal(promised(again).length, 1);
+  raft.write();
+  assert.deepEqual(sent(raft.send(message)), [{ type: 'appendEntriesResponse', from: n1, term: 1, matchIndex: 2 }]);
+});
 
-story('a late append whose entries are all there truncates nothing', ({ followerOn }) => {
+story('a late append whose entries are already in the log truncates nothing', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 1, 1, 1], term: 1 });
   raft.send(append(1, mark(1, 1), [command(2, 1)]));
   assert.equal(lastIndex(raft.context), 4);
 });
 
-story('from the first conflict on the log is replaced, and own durability with it', ({ followerOn }) => {
+story('a conflicting append overwrites the log from there on, and lowers the persisted index', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 2, 2, 2], term: 3 });
   const effects = raft.send(append(3, mark(2, 2), [command(3, 3)]));
   assert.deepEqual(
@@ -62,7 +59,7 @@ story('from the first conflict on the log is replaced, and own durability with i
   assert.equal(raft.context.persistedIndex, 2);
 });
 
-story('an append after a gap or a conflict is refused with the place where the logs may agree', ({ followerOn }) => {
+story('an append after a gap or a conflict is rejected with a hint of where the logs may match', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 2, 2, 2], term: 5 });
   const [gap] = sent(raft.send(append(5, mark(9, 5), [])));
   assert.ok(gap?.type === 'appendEntriesRejection');
@@ -72,19 +69,19 @@ story('an append after a gap or a conflict is refused with the place where the l
   assert.deepEqual(conflict.hint, mark(1, 1), 'all of term 2 is skipped at once');
 });
 
-story('an append from the stored log ends before the entries whose write is not reported yet', ({ raftOn }) => {
+story('an append that is read from the stored log stops before entries not yet reported as persisted', ({ raftOn }) => {
   const raft = elect(raftOn({ terms: [1, 1, 1] }));
   raft.log.write({ hardState: raft.context.hardState, entries: raft.context.unstable.entries });
   assert.deepEqual(appendsTo(n2, raft.send(rejected(n2, 3, mark(1, 1)))), ['2 after 1']);
 });
 
-story('commit moves only as far as the append showed that the logs agree', ({ followerOn }) => {
+story('a follower commits only up to the last entry that the append has matched', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 1, 1, 1], term: 1 });
   raft.send(append(1, mark(1, 1), [command(2, 1)], 4));
   assert.equal(raft.context.hardState.commitIndex, 2);
 });
 
-story('the state is handed nothing that the own log does not hold durably', ({ followerOn }) => {
+story('a committed entry is applied only after the local log has persisted it', ({ followerOn }) => {
   const raft = followerOn();
   const effects = raft.send(append(1, mark(1, 1), [command(2, 1)], 2));
   assert.equal(raft.context.hardState.commitIndex, 2);
@@ -96,22 +93,19 @@ story('the state is handed nothing that the own log does not hold durably', ({ f
   );
 });
 
-story(
-  'a message of the own log counts in its own term, and where the log still holds what it names',
-  ({ followerOn }) => {
-    const raft = followerOn();
-    raft.send(append(1, mark(1, 1), [command(2, 1)]));
-    assert.deepEqual(raft.send({ type: 'log.persisted', term: term(1), lastLog: mark(2, 9) }), []);
-    assert.equal(raft.context.persistedIndex, 1);
-    raft.send({ type: 'heartbeat', from: n2, term: term(2), leaderCommit: index(0), round: 1 as Round });
-    raft.send({ type: 'log.persisted', term: term(1), lastLog: mark(2, 1) });
-    assert.equal(raft.context.persistedIndex, 1, 'reported in an older term');
-    raft.write();
-    assert.equal(raft.context.persistedIndex, 2, 'the write of the new term reported it again');
-  },
-);
+story('log.persisted is ignored if it has an older term or names an entry that is not in the log', ({ followerOn }) => {
+  const raft = followerOn();
+  raft.send(append(1, mark(1, 1), [command(2, 1)]));
+  assert.deepEqual(raft.send({ type: 'log.persisted', term: term(1), lastLog: mark(2, 9) }), []);
+  assert.equal(raft.context.persistedIndex, 1);
+  raft.send({ type: 'heartbeat', from: n2, term: term(2), leaderCommit: index(0), round: 1 as Round });
+  raft.send({ type: 'log.persisted', term: term(1), lastLog: mark(2, 1) });
+  assert.equal(raft.context.persistedIndex, 1, 'reported in an older term');
+  raft.write();
+  assert.equal(raft.context.persistedIndex, 2, 'the write of the new term reported it again');
+});
 
-story('a batch is one write and one append for each follower; ids are confirmed with their place', ({ leaderOn }) => {
+story('a batch of proposals is confirmed together, with one write and one append per follower', ({ leaderOn }) => {
   const raft = leaderOn();
   const effects = raft.send(proposed(2, 1, 2, 3));
   assert.deepEqual(
@@ -123,7 +117,7 @@ story('a batch is one write and one append for each follower; ids are confirmed 
   assert.equal(sent(effects).length, 2);
 });
 
-story('commit needs a quorum of distinct voters, each counted for what is durable there', ({ leaderOn }) => {
+story('an entry is committed only when a quorum of distinct voters has persisted it', ({ leaderOn }) => {
   const raft = leaderOn({ configuration: members([n1, n2, n3, n4, 5n as MemberId]) });
   raft.send(proposed(2, 1));
   const before = raft.context.hardState.commitIndex;
@@ -137,7 +131,7 @@ story('commit needs a quorum of distinct voters, each counted for what is durabl
   assert.equal(raft.context.hardState.commitIndex, 3);
 });
 
-story('an entry of an older term is not committed by counting (figure 8)', ({ raftOn }) => {
+story('an entry of an older term is not committed by counting replicas (figure 8)', ({ raftOn }) => {
   const raft = raftOn({ terms: [1, 2, 2], term: 2 });
   raft.campaign();
   raft.send({ type: 'preVoteResponse', from: n2, term: term(3), campaign: 1, voteGranted: true });
@@ -153,7 +147,7 @@ story('an entry of an older term is not committed by counting (figure 8)', ({ ra
 });
 
 story(
-  'proposals of another term, at a follower, or beyond the bound are refused by name',
+  'a proposal is rejected with a reason if its term is stale, it exceeds the limit, or it reaches a follower',
   ({ followerOn, leaderOn }) => {
     const raft = leaderOn();
     assert.equal(effectsOf(raft.send(proposed(1, 7)), 'rejectProposals')[0]?.reason, 'staleTerm');
@@ -164,7 +158,7 @@ story(
   },
 );
 
-story('a slow follower gets no more than its window', ({ leaderOn }) => {
+story('a slow follower is sent no more appends than its window allows', ({ leaderOn }) => {
   const raft = leaderOn();
   for (let i = 0; i < limits.appends_in_flight_max + 50; i++) raft.send(proposed(2, i));
   const row = raft.context.progress.get(n2);
@@ -173,7 +167,7 @@ story('a slow follower gets no more than its window', ({ leaderOn }) => {
   assert.ok(sent(effects).length > 0, 'an acknowledgement lets the next appends go');
 });
 
-story('a refusal brings the leader back to where the logs agree; a late one is ignored', ({ leaderOn }) => {
+story('a rejection makes the leader resend from where the logs match, and a late one is ignored', ({ leaderOn }) => {
   const raft = leaderOn({ terms: [1, 1, 1, 1], term: 1 });
   const refusal = { type: 'appendEntriesRejection', from: n3, term: term(2), needsSnapshot: false } as const;
   raft.send(proposed(2, 1));
@@ -187,7 +181,7 @@ story('a refusal brings the leader back to where the logs agree; a late one is i
   assert.deepEqual(again.prevLog, mark(5, 2));
 });
 
-story('a heartbeat carries no more of the commit index than the follower acknowledged in this term', ({ leaderOn }) => {
+story('a heartbeat’s commit index is capped at what the follower has acknowledged in this term', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.send(proposed(2, 1));
   raft.write();
@@ -197,19 +191,19 @@ story('a heartbeat carries no more of the commit index than the follower acknowl
   assert.deepEqual(beats, [3, 2]);
 });
 
-story('an acknowledgement of what the leader does not hold is a broken invariant', ({ leaderOn }) => {
+story('an acknowledgement beyond the leader’s log stops the leader with an invariant error', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.send(accepted(n2, 2, 99));
   assert.match(String(raft.error), /nobody acknowledges what its leader does not hold/);
 });
 
-story('a state beyond what is committed is a broken invariant', ({ followerOn }) => {
+story('a flush beyond the commit index stops the member with an invariant error', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 1, 1], commit: 2 });
   raft.send({ type: 'state.flushed', index: index(3) });
   assert.match(String(raft.error), /only what is committed is applied/);
 });
 
-story('a log of large entries is trimmed by its bytes, long before it has many of them', ({ raftOn }) => {
+story('a log with few but large entries is trimmed by its size in bytes', ({ raftOn }) => {
   const raft = raftOn({ terms: Array.from({ length: 100 }, () => 1), commit: 100, text: 'x'.repeat(1024 * 1024) });
   const [trim] = effectsOf(raft.send({ type: 'state.flushed', index: index(90) }), 'trimLog');
   assert.ok(trim, 'a hundred MiB are more than a log may hold');
@@ -218,7 +212,7 @@ story('a log of large entries is trimmed by its bytes, long before it has many o
   assert.ok(kept_bytes > 0, 'a follower close behind is still served');
 });
 
-story('a leader keeps entries for a slow follower only until the log fills its memory', ({ leaderOn }) => {
+story('a leader keeps entries for a slow follower only until the log reaches its memory limit', ({ leaderOn }) => {
   const raft = leaderOn();
   const data = new Uint8Array(10 * 1024 * 1024);
   const trimAfter = (count: number): number => {
@@ -236,7 +230,7 @@ story('a leader keeps entries for a slow follower only until the log fills its m
   assert.ok(trimAfter(2) > 2);
 });
 
-story('the log is trimmed below what is applied, with the membership in force there, once', ({ followerOn }) => {
+story('a flush trims the log once, and the trim records the membership at that point', ({ followerOn }) => {
   const raft = followerOn({ terms: Array.from({ length: 1200 }, () => 1), commit: 1200 });
   const [trim] = effectsOf(raft.send({ type: 'state.flushed', index: index(1200) }), 'trimLog');
   assert.deepEqual([trim?.lastIncluded.index, trim?.lastIncluded.term], [700, 1]);
@@ -244,7 +238,7 @@ story('the log is trimmed below what is applied, with the membership in force th
   assert.deepEqual(raft.send({ type: 'state.flushed', index: index(1200) }), []);
 });
 
-story('a trimmed log begins with the membership at its mark, not with a later one', ({ followerOn }) => {
+story('a trim records the membership at the trim point, not a later one', ({ followerOn }) => {
   const raft = followerOn({ terms: Array.from({ length: 1200 }, () => 1), commit: 1200 });
   const later = { index: index(1201), term: term(1), kind: 'configuration', configuration: members([n1, n2]) } as const;
   const previous = { index: index(1200), term: term(1) };

@@ -10,7 +10,7 @@ import { allStories } from './stories.js';
 
 export interface Judge {
   readonly name: string;
-  /** Throws where the chart is not what it should be. */
+  /** Throws if the chart misbehaves. */
   readonly judge: (machine: RaftMachine) => void;
 }
 
@@ -27,7 +27,7 @@ export const judges: readonly Judge[] = [
   ...scenarioNames().map(scenarioJudge),
 ];
 
-/** Which judges see which arrow taken (or entry, exit done), by its number in everyLocation. Likely catchers first. */
+/** The judges that take each transition, entry or exit, by its number in everyLocation. Likely killers first. */
 function witnesses(): ReadonlyMap<number, readonly Judge[]> {
   let taken: number[] = [];
   const names: Record<string, () => void> = {};
@@ -57,13 +57,13 @@ export interface Mutant {
   readonly config: State;
   /** The tests that can catch it: those that take one of these transitions, or all. */
   readonly seenBy: readonly number[] | 'anybody';
-  /** All it takes out is that an event is refused by name. */
+  /** The mutant only removes a transition that explicitly ignores an event. */
   readonly refusal: boolean;
 }
 
 const isRefusal = (arrow: Arrow): boolean => arrow.guard === undefined && arrow.actions === 'ignored';
 
-/** Each arrow taken out, one at a time; and each entry or exit action. */
+/** One mutant for each transition, entry action and exit action, with that part removed. */
 export function withoutOne(): readonly Mutant[] {
   return everyLocation().map(([location, arrow], n) => ({
     name: `${describeLocation(location)}: ${arrowWords(arrow)}`,
@@ -73,7 +73,7 @@ export function withoutOne(): readonly Mutant[] {
   }));
 }
 
-/** Each action of each arrow that names several, or one and a target. */
+/** One mutant for each action of a transition that has several actions, or an action and a target. */
 export function withoutAction(): readonly Mutant[] {
   return everyLocation().flatMap(([location, arrow], n) => {
     const actions = list(arrow.actions);
@@ -90,7 +90,7 @@ export function withoutAction(): readonly Mutant[] {
 
 const sameList = (a: Location, b: Location): boolean => a.slot === b.slot && a.path.join('.') === b.path.join('.');
 
-/** Each guarded arrow with its guard taken away. */
+/** One mutant for each guarded transition, with its guard removed. */
 export function withoutGuard(): readonly Mutant[] {
   const locations = everyLocation();
   return locations.flatMap(([location, arrow], n) => {
@@ -100,7 +100,7 @@ export function withoutGuard(): readonly Mutant[] {
       {
         name: `${describeLocation(location)}: ${arrowWords(arrow)} without its guard`,
         config: changedAt(chart, location, [{ ...arrow, guard: undefined }]),
-        // Whether an eventless arrow is open is asked at every step.
+        // The guard of an eventless transition is evaluated at every step.
         seenBy: location.slot === 'always' ? 'anybody' : later,
         refusal: false,
       },
@@ -108,12 +108,12 @@ export function withoutGuard(): readonly Mutant[] {
   });
 }
 
-/** Runs the stories and plays the scenarios of a mutant until one fails: its name, or undefined where none does. */
+/** Runs stories and scenarios on a mutant. Returns the name of the first that fails, or undefined if none does. */
 function caughtBy(
   { config, seenBy, refusal }: Mutant,
   seen: ReadonlyMap<number, readonly Judge[]>,
 ): string | undefined {
-  // That an event is refused by name changes nothing but what the chart says: only its rule can miss it.
+  // Explicitly ignoring an event changes no behaviour, so only the rule on unhandled events can catch this mutant.
   if (refusal && !leaks(config).next().done) return 'the rule that no event falls';
   const machine = machineOf(config);
   const candidates = seenBy === 'anybody' ? judges : new Set(seenBy.flatMap((n) => seen.get(n) ?? []));
@@ -129,7 +129,7 @@ function caughtBy(
 
 let witnessed: ReturnType<typeof witnesses> | undefined;
 
-/** Those that nobody caught, and how many were caught by whom. */
+/** Returns the surviving mutants, and how many the stories, the scenarios and the rule each caught. */
 export function hunt(mutants: readonly Mutant[]): { readonly survivors: readonly string[]; readonly summary: string } {
   const seen = (witnessed ??= witnesses());
   const survivors: string[] = [];

@@ -14,7 +14,7 @@ export { stories as progressStories };
 const withLearner = members([n1, n2, n3], [n4]);
 const progressOf = (raft: Stage, id: MemberId) => raft.context.progress.get(id) ?? assert.fail(`n${id} is no member`);
 
-/** The appends that the member gets if it responds to a heartbeat after so many ticks. */
+/** The appends that the member is sent if it responds to a heartbeat after `ticks` ticks. */
 function resentAfter(raft: Stage, ticks: number, id = n2): readonly string[] {
   raft.tick(ticks);
   return appendsTo(id, raft.send(alive(id)));
@@ -44,20 +44,20 @@ story('an append ends with the entry that reaches its limit of bytes', ({ leader
   assert.deepEqual(appendsTo(n2, effects), ['2 after 2', '1 after 4']);
 });
 
-story('an acknowledgement frees its own bytes of a full window, and no more', ({ leaderOn }) => {
+story('an acknowledgement frees exactly the acknowledged bytes of a full window', ({ leaderOn }) => {
   const raft = leaderOn();
   const lastSent = overfillWindow(raft);
   assert.deepEqual(appendsTo(n2, raft.send(accepted(n2, 3))), [`1 after ${lastSent}`]);
 });
 
-story('an acknowledgement of a part of an append frees nothing', ({ leaderOn }) => {
+story('an acknowledgement of part of an append frees nothing in the window', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.send(proposed(2));
   raft.send(accepted(n2, 3));
   assert.deepEqual(progressOf(raft, n2).inflights, [{ last: 4, bytes: 66 }]);
 });
 
-story('a member that holds more than it was sent is not sent that again', ({ leaderOn }) => {
+story('a member that acknowledges more than it was sent is not sent those entries', ({ leaderOn }) => {
   const raft = leaderOn();
   const lastSent = overfillWindow(raft);
   assert.deepEqual(appendsTo(n2, raft.send(accepted(n2, lastSent + 3))), [`1 after ${lastSent + 3}`]);
@@ -75,7 +75,7 @@ story('uncommitted entries may reach their limit exactly, and count until they a
 
 /* ---- the commit index -------------------------------------------------------------------------------------------- */
 
-story('a heartbeat does not commit what only its receiver has acknowledged', ({ leaderOn }) => {
+story('a heartbeat does not commit an entry that only its receiver has acknowledged', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.send(proposed());
   raft.send(accepted(n2, 3));
@@ -84,7 +84,7 @@ story('a heartbeat does not commit what only its receiver has acknowledged', ({ 
   assert.equal(beat.leaderCommit, 2);
 });
 
-story('a commit index that went with entries is not sent again alone', ({ leaderOn }) => {
+story('a commit index that was sent with entries is not sent again in an empty append', ({ leaderOn }) => {
   const raft = leaderOn({ configuration: members([n1, n2, n3, n4, n5]) });
   raft.send(proposed());
   raft.write();
@@ -93,7 +93,7 @@ story('a commit index that went with entries is not sent again alone', ({ leader
   assert.deepEqual(appendsTo(n2, raft.send(accepted(n2, 4))), []);
 });
 
-story('a member is known to have a commit index only as far as it was sent entries', ({ leaderOn }) => {
+story('the commit index recorded as sent to a member is capped at the entries sent to it', ({ leaderOn }) => {
   const most = limits.entries_per_append_max;
   const raft = leaderOn({ configuration: withLearner, terms: ones(most + 9) });
   raft.send(rejected(n4, most + 9, mark(1, 1)));
@@ -112,7 +112,7 @@ story('a lone member is elected and answers a read without any message', ({ raft
 
 /* ---- resending --------------------------------------------------------------------------------------------------- */
 
-story('entries are sent again two heartbeats after the first of them, however many follow', ({ leaderOn }) => {
+story('entries are resent two heartbeats after the first was sent, even if more were sent since', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.tick(5);
   raft.send(proposed());
@@ -140,7 +140,7 @@ story('a probe is sent again only two heartbeats after it has left the link', ({
   assert.deepEqual(resentAfter(raft, 1, n4), ['1 after 1']);
 });
 
-story('up to 32 KiB are sent again without asking whether they are missing', ({ leaderOn }) => {
+story('up to 32 KiB of entries are resent without first checking that they are missing', ({ leaderOn }) => {
   const resent = (bytes: number): readonly string[] => {
     const raft = leaderOn();
     raft.send(proposed(1, bytes));
@@ -161,7 +161,7 @@ story('a member whose overdue entries were trimmed gets a snapshot', ({ leaderOn
 
 /* ---- late and stray responses ------------------------------------------------------------------------------------ */
 
-story('a late acknowledgement takes nothing back, and ends no probing', ({ leaderOn }) => {
+story('a late acknowledgement neither lowers the match index nor ends probing', ({ leaderOn }) => {
   const raft = leaderOn();
   const known = () => [progressOf(raft, n2).state, progressOf(raft, n2).matchIndex];
   raft.send(proposed());
@@ -174,20 +174,20 @@ story('a late acknowledgement takes nothing back, and ends no probing', ({ leade
   assert.deepEqual(known(), ['replicate', 2]);
 });
 
-story('a rejection never leads back before what the member has acknowledged', ({ leaderOn }) => {
+story('a rejection never makes the leader resend entries that the member has acknowledged', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.send(proposed());
   assert.deepEqual(raft.send(rejected(n2, 2, mark(1, 1))), []);
   assert.deepEqual(appendsTo(n2, raft.send(rejected(n2, 3, mark(0, 0)))), ['1 after 2']);
 });
 
-story('only the rejection of the last probe counts, and always leads further back', ({ leaderOn }) => {
+story('only the rejection of the latest probe counts, and the next probe always starts earlier', ({ leaderOn }) => {
   const raft = leaderOn({ configuration: withLearner, terms: ones(5) });
   assert.deepEqual(raft.send(rejected(n4, 3, mark(1, 1))), []);
   assert.deepEqual(appendsTo(n4, raft.send(rejected(n4, 5, mark(9, 2)))), ['2 after 4']);
 });
 
-story('a probe skips the entries of terms after that of the hint', ({ leaderOn }) => {
+story('a probe skips entries whose term is newer than the hint’s', ({ leaderOn }) => {
   const raft = leaderOn({ configuration: withLearner, terms: [1, 1, 3, 3] });
   assert.deepEqual(appendsTo(n4, raft.send({ ...rejected(n4, 4, mark(3, 2)), term: term(4) })), ['3 after 2']);
 });
@@ -201,7 +201,7 @@ story('a response to a round that was not sent yet confirms no read', ({ leaderO
 const failedSnapshot = (from: MemberId, at: number) =>
   ({ type: 'installSnapshotRejection', from, term: term(2), index: index(at), reason: 'no space' }) as const;
 
-story('responses of a node that is no member are ignored', ({ leaderOn }) => {
+story('responses from a node that is not a member are ignored', ({ leaderOn }) => {
   const raft = leaderOn();
   for (const event of [accepted(n5, 2), lostState(n5), alive(n5), failedSnapshot(n5, 2)]) {
     assert.deepEqual([raft.send(event), raft.error], [[], null], event.type);
@@ -231,7 +231,7 @@ story('a member that needs no snapshot is not offered one, nor probed when one i
   assert.equal(progressOf(raft, n2).state, 'replicate');
 });
 
-story('an offer is repeated two heartbeats after it was made, however long its preparation took', ({ leaderOn }) => {
+story('a snapshot offer is repeated after two heartbeats, however long it took to prepare', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.send(lostState(n2));
   raft.tick(4);
@@ -251,7 +251,7 @@ story('late responses neither end a snapshot nor begin a second one', ({ leaderO
   assert.deepEqual(progressOf(raft, n2).pendingSnapshot, prepared.snapshot);
 });
 
-story('after a failed snapshot, a member is left alone for two heartbeats and then probed', ({ leaderOn }) => {
+story('after a failed snapshot, the leader waits two heartbeats and then probes the member', ({ leaderOn }) => {
   for (const failure of [dropped, failedSnapshot(n2, 2)]) {
     const raft = offering(leaderOn());
     raft.tick(3);
@@ -272,7 +272,7 @@ story('every kind of response shows that its sender is active', ({ leaderOn }) =
   }
 });
 
-story('a member’s record keeps nothing of its previous mode', ({ leaderOn }) => {
+story('a member’s progress is reset when it changes between probe, replicate and snapshot', ({ leaderOn }) => {
   const cleared = { inflights: [], bytes_in_flight: 0, probeSent: false, pendingSnapshot: null };
   const raft = leaderOn();
   const after = (event: Parameters<Stage['send']>[0], expected: object): void => {
@@ -295,7 +295,7 @@ story('a member’s record keeps nothing of its previous mode', ({ leaderOn }) =
 
 /* ---- stepping down ----------------------------------------------------------------------------------------------- */
 
-story('a leader that steps down keeps nothing of its work, and counts rounds anew when it returns', ({ leaderOn }) => {
+story('a leader that steps down clears its leader state, and restarts its rounds if re-elected', ({ leaderOn }) => {
   const raft = leaderOn();
   for (const event of [proposed(), read(1), read(2)]) raft.send(event);
   raft.send({ type: 'transferLeadership', target: n2 });
@@ -308,7 +308,7 @@ story('a leader that steps down keeps nothing of its work, and counts rounds ane
   assert.equal(beat.round, 1);
 });
 
-story('a leader that never served does not stop serving, and hands over to a voter that holds nothing', (stages) => {
+story('a leader that stalls before it serves hands over to a voter, and emits no stopServing', (stages) => {
   const raft = elect(stages.raftOn());
   raft.send({ type: 'link.down', link: 'client' });
   const effects = raft.tick(1);
@@ -316,7 +316,7 @@ story('a leader that never served does not stop serving, and hands over to a vot
   assert.deepEqual(typesOf(sentTo(n2, effects)), ['timeoutNow']);
 });
 
-story('a stalled leader without a successor only steps down', ({ leaderOn }) => {
+story('a stalled leader steps down without a handover if no voter can succeed it', ({ leaderOn }) => {
   const raft = leaderOn();
   for (const from of [n2, n3]) raft.send(lostState(from));
   raft.send({ type: 'link.down', link: 'client' });
@@ -330,7 +330,7 @@ const changed = (change: ConfigurationChange) =>
 const history = { removed: [], requests: [{ request: 'r1', member: n3 }] };
 const addLearner = { type: 'addLearner', member: { id: n4, name: 'n4' } } as const;
 
-story('a change is appended only on the configuration on which it was decided', ({ leaderOn }) => {
+story('a membership change is rejected if it is based on an outdated configuration', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.send({ ...changed(addLearner), base: index(1) });
   raft.write();
@@ -340,13 +340,13 @@ story('a change is appended only on the configuration on which it was decided', 
   assert.ok(typesOf(raft.send({ ...promotion, base: index(3) })).includes('confirmAppended'));
 });
 
-story('a change may bring a new history', ({ leaderOn }) => {
+story('a membership change can replace the configuration’s history', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.send({ ...changed(addLearner), history });
   assert.deepEqual(activeConfiguration(raft.context), { ...withLearner, history });
 });
 
-story('each kind of change keeps the history and the other members', ({ leaderOn }) => {
+story('each kind of membership change keeps the history and the other members', ({ leaderOn }) => {
   const before = members([n1, n2], [n3, n4]);
   const after = (change: ConfigurationChange) => {
     const raft = leaderOn({ configuration: { ...before, history } });
@@ -364,7 +364,7 @@ story('each kind of change keeps the history and the other members', ({ leaderOn
   assert.equal(after({ type: 'update', member: { id: n4, name: 'new' } }), 'n1 n2 | n3 new');
 });
 
-story('neither is a stranger updated, nor the last voter removed', ({ raftOn }) => {
+story('updating a non-member or removing the last voter is rejected', ({ raftOn }) => {
   const raft = raftOn({ configuration: members([n1], [n2]) });
   raft.write();
   raft.write();

@@ -1,4 +1,4 @@
-/** Runs the stories against the unmodified raft chart. Those that differ only in state or message share a test. */
+/** Runs the stories against the unmodified raft chart. Stories that differ only in state or message share a test. */
 import test from 'node:test';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { stagesOf } from './stage.js';

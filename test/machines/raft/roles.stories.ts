@@ -1,4 +1,4 @@
-/** What only some states do: learners, members that install a snapshot, candidates, leaders that leave. */
+/** Behaviour of single states: learners, members that install a snapshot, candidates, leaders and removed members. */
 import assert from 'node:assert/strict';
 import type { Entry, EventOf, ProposalId, ReadId, Round, MemberId } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
@@ -46,7 +46,7 @@ const heartbeat = (stage: Stage) => messages['heartbeat'](stage, n2, 4);
 /* ---- a snapshot is installed ------------------------------------------------------------------------------------- */
 
 for (const role of ['follower', 'learner']) {
-  story(`${role}: who installs a snapshot votes, and judges by its log`, (stages) => {
+  story(`${role}: a member that installs a snapshot still votes, based on its log`, (stages) => {
     for (const name of [`${role}.installingSnapshot`, `${role}.installingSnapshot, behind`]) {
       const stage = on(stages, name);
       stage.tick(21);
@@ -58,13 +58,13 @@ for (const role of ['follower', 'learner']) {
     }
   });
 
-  story(`${role}: a member that installs a snapshot defends a live leader`, (stages) => {
+  story(`${role}: a member that installs a snapshot grants no vote while its leader is live`, (stages) => {
     const stage = on(stages, `${role}.installingSnapshot`);
     for (const message of [asked(false), preAsked(5)]) assert.deepEqual(stage.send(message), []);
     assert.deepEqual(granted(sent(stage.send(asked(true)))), refusal, 'it follows the leader of this term');
   });
 
-  story(`${role}: a newer term gives up the snapshot that is being fetched, and nothing else`, (stages) => {
+  story(`${role}: a newer term abandons a snapshot only if one is being fetched`, (stages) => {
     const given = (stage: Stage): number => {
       const effects = stage.send(messages['heartbeat'](stage, n3, 9));
       return effectsOf(effects, 'abandonSnapshot').length;
@@ -88,7 +88,7 @@ for (const role of ['follower', 'learner']) {
     assert.equal(behind.context.leader, n2);
   });
 
-  story(`${role}: whose state is gone asks for a snapshot with every heartbeat, until one is offered`, (stages) => {
+  story(`${role}: a member that lost its store requests a snapshot at each heartbeat until it gets one`, (stages) => {
     const behind = on(stages, `${role}.installingSnapshot, behind`);
     const kinds = () => sent(behind.send(messages['heartbeat'](behind, n2, 4))).map(({ type }) => type);
     assert.deepEqual(kinds(), ['heartbeatResponse', 'appendEntriesRejection'], 'where nobody writes no append comes');
@@ -98,7 +98,7 @@ for (const role of ['follower', 'learner']) {
     assert.equal(sent(whole.send(messages['heartbeat'](whole, n2, 4))).length, 1);
   });
 
-  story(`${role}: an offer is taken when it helps, refused when it does not, and taken once`, (stages) => {
+  story(`${role}: a useful snapshot offer is accepted once, and one that is too old is rejected`, (stages) => {
     const behind = on(stages, `${role}.installingSnapshot, behind`);
     assert.equal(effectsOf(behind.send(offer(9)), 'fetchSnapshot').length, 1);
     behind.tick(3);
@@ -115,7 +115,7 @@ for (const role of ['follower', 'learner']) {
     assert.equal(cut.state, `${role}.installingSnapshot`);
   });
 
-  story(`${role}: an installation that failed is reported; without a state it waits for the next offer`, (stages) => {
+  story(`${role}: a failed install is reported, and a member that lost its store awaits the next offer`, (stages) => {
     const failed = { type: 'snapshot.failed', index: index(9), reason: 'a piece is damaged' } as const;
     const busy = on(stages, `${role}.installingSnapshot`);
     const [outgoing] = sent(busy.send(failed));
@@ -129,21 +129,21 @@ for (const role of ['follower', 'learner']) {
     assert.equal(effectsOf(behind.send(offer(9)), 'fetchSnapshot').length, 1);
   });
 
-  story(`${role}: an offer of what is committed here is acknowledged, not taken`, (stages) => {
+  story(`${role}: a snapshot of entries that are already committed is acknowledged but not fetched`, (stages) => {
     const stage = on(stages, role === 'follower' ? 'follower.following' : 'learner.replicating');
     const effects = stage.send(offer(1));
     assert.deepEqual(sent(effects), [{ type: 'appendEntriesResponse', from: n1, term: 4, matchIndex: 2 }]);
   });
 }
 
-/** Long enough that nobody leads as far as it knows. */
+/** Ticks until the member has forgotten its leader. */
 function forgotten(stage: Stage): Stage {
   stage.tick(21);
   assert.equal(stage.context.leader, null);
   return stage;
 }
 
-story('follower: a snapshot installed after its leader was forgotten is adopted all the same', (stages) => {
+story('follower: a snapshot is still adopted if the leader timed out during the install', (stages) => {
   const stage = forgotten(on(stages, 'follower.installingSnapshot'));
   stage.log.install(snapshot);
   const effects = stage.send({ type: 'snapshot.installed', lastIncluded: snapshot });
@@ -158,7 +158,7 @@ story('follower: a snapshot installed after its leader was forgotten is adopted 
   assert.deepEqual([failing.state, failing.context.incomingSnapshot], ['follower.leaderless', null]);
 });
 
-story('a learner that the snapshot promoted is a follower, also when its leader was forgotten', (stages) => {
+story('a learner that a snapshot promotes becomes a follower, even if its leader has timed out', (stages) => {
   const stage = forgotten(on(stages, 'learner.installingSnapshot'));
   stage.log.install(snapshot);
   stage.send({ type: 'snapshot.installed', lastIncluded: snapshot });
@@ -167,7 +167,7 @@ story('a learner that the snapshot promoted is a follower, also when its leader 
 
 /* ---- learners ---------------------------------------------------------------------------------------------------- */
 
-story('a learner answers for its vote like any other', (stages) => {
+story('a learner grants and rejects votes by the same rules as a follower', (stages) => {
   const stage = on(stages, 'learner.replicating');
   assert.deepEqual(stage.send(asked(false)), [], 'its leader is in contact');
   assert.deepEqual(stage.send(preAsked(5)), []);
@@ -184,7 +184,7 @@ story('a learner answers for its vote like any other', (stages) => {
   assert.deepEqual(granted(promised(free.send(asked(false)))), [{ voteGranted: true, term: 4 }]);
 });
 
-story('a learner refuses an append after a gap', (stages) => {
+story('a learner rejects an append after a gap', (stages) => {
   const stage = on(stages, 'learner.replicating');
   const gap = { ...messages['appendEntries'](stage, n2, 4), prevLog: mark(7, 4) };
   const [answer] = sent(stage.send(gap));
@@ -193,7 +193,7 @@ story('a learner refuses an append after a gap', (stages) => {
 
 /* ---- candidates -------------------------------------------------------------------------------------------------- */
 
-story('a candidate that a quorum refuses is a follower', (stages) => {
+story('a candidate that a quorum rejects becomes a follower', (stages) => {
   const stage = on(stages, 'candidate');
   const refused = { ...messages['requestVoteResponse'](stage, n2, 4), voteGranted: false };
   stage.send(refused);
@@ -201,19 +201,19 @@ story('a candidate that a quorum refuses is a follower', (stages) => {
   assert.equal(stage.state, 'follower.leaderless');
 });
 
-story('an election without an outcome begins anew with the question who would vote', (stages) => {
+story('a candidate whose election times out starts again with a pre-vote', (stages) => {
   const stage = on(stages, 'candidate');
   for (let i = 0; stage.role === 'candidate' && i < 20; i++) stage.tick(1);
   assert.deepEqual([stage.role, stage.context.hardState.currentTerm], ['preCandidate', 4]);
 });
 
-story('a candidate grants and refuses pre-votes like any other', (stages) => {
+story('a candidate grants and rejects pre-votes by the same rules as a follower', (stages) => {
   const stage = on(stages, 'candidate');
   assert.deepEqual(granted(sent(stage.send(preAsked(5)))), [{ voteGranted: true, term: 5 }]);
   assert.deepEqual(granted(sent(stage.send(preAsked(5, mark(1, 1))))), refusal);
 });
 
-story('who only asks whether others would vote gives its own vote, and ends asking', (stages) => {
+story('a pre-candidate can vote for a rival, and then becomes a follower', (stages) => {
   const stage = on(stages, 'preCandidate');
   assert.deepEqual(granted(sent(stage.send(asked(false, 4, mark(1, 1))))), refusal);
   assert.equal(stage.role, 'preCandidate');
@@ -221,7 +221,7 @@ story('who only asks whether others would vote gives its own vote, and ends aski
   assert.deepEqual([stage.role, stage.context.hardState.votedFor], ['follower', n3]);
 });
 
-story('a campaign voids what was asked of the leader', (stages) => {
+story('starting a campaign cancels the reads that were forwarded to the leader', (stages) => {
   const due = on(stages, 'follower.following');
   for (let i = 0; due.context.ticks + 1 - due.context.election_reset_tick < due.context.timeout_ticks && i < 20; i++)
     due.tick(1);
@@ -245,21 +245,18 @@ const change = (inTerm: number): EventOf<'proposeConfChange'> => ({
 const batch = [{ id: 3 as ProposalId, data: Uint8Array.of(3) }];
 const reason = (effects: Parameters<typeof effectsOf>[0]) => effectsOf(effects, 'rejectProposals')[0]?.reason;
 
-story(
-  'membership changes are refused by name: of another term, before the own first entry, while handing over',
-  (stages) => {
-    for (const name of ['leader.committingNoOp', 'leader.serving', 'leader.transferringLeadership']) {
-      assert.equal(reason(on(stages, name).send(change(3))), 'staleTerm', name);
-      assert.equal(reason(on(stages, name).send({ type: 'propose', term: term(3), batch })), 'staleTerm', name);
-    }
-    assert.equal(reason(on(stages, 'leader.committingNoOp').send(change(4))), 'changeInProgress');
-    const leaving = on(stages, 'leader.transferringLeadership');
-    assert.equal(reason(leaving.send(change(4))), 'transferringLeadership');
-    assert.equal(reason(leaving.send({ type: 'propose', term: term(4), batch })), 'transferringLeadership');
-  },
-);
+story('a membership change is rejected in a stale term, before the no-op commits, and during a handover', (stages) => {
+  for (const name of ['leader.committingNoOp', 'leader.serving', 'leader.transferringLeadership']) {
+    assert.equal(reason(on(stages, name).send(change(3))), 'staleTerm', name);
+    assert.equal(reason(on(stages, name).send({ type: 'propose', term: term(3), batch })), 'staleTerm', name);
+  }
+  assert.equal(reason(on(stages, 'leader.committingNoOp').send(change(4))), 'changeInProgress');
+  const leaving = on(stages, 'leader.transferringLeadership');
+  assert.equal(reason(leaving.send(change(4))), 'transferringLeadership');
+  assert.equal(reason(leaving.send({ type: 'propose', term: term(4), batch })), 'transferringLeadership');
+});
 
-story('whatever only a leader says breaks an invariant at another leader of its term', (stages) => {
+story('a leader stops with an invariant error on any message from another leader of its term', (stages) => {
   for (const kind of ['appendEntries', 'heartbeat', 'installSnapshot', 'timeoutNow'] as const) {
     const stage = on(stages, 'leader.serving');
     stage.send(messages[kind](stage, n2, 4));
@@ -267,13 +264,13 @@ story('whatever only a leader says breaks an invariant at another leader of its 
   }
 });
 
-story('a leader that reaches a quorum is not disturbed by a candidate of a newer term', (stages) => {
+story('a leader that reaches a quorum ignores a candidate of a newer term', (stages) => {
   const stage = on(stages, 'leader.serving');
   assert.deepEqual(stage.send(asked(false, 9)), []);
   assert.deepEqual([stage.role, stage.context.hardState.currentTerm], ['leader', 4]);
 });
 
-story('a member whose offered snapshot was dropped is probed again when it next answers', (stages) => {
+story('a member whose offered snapshot was dropped is probed again when it next responds', (stages) => {
   const stage = on(stages, 'leader.serving');
   stage.send({ type: 'snapshot.dropped', to: n3 });
   assert.equal(stage.context.progress.get(n3)?.state, 'probe');
@@ -282,7 +279,7 @@ story('a member whose offered snapshot was dropped is probed again when it next 
   assert.equal(again[0]?.type, 'appendEntries');
 });
 
-story('the own write may be what makes a quorum: the others learn of it at once', (stages) => {
+story('if the leader’s own write completes a quorum, the new commit index is sent at once', (stages) => {
   const stage = on(stages, 'leader.committingNoOp');
   stage.send({ type: 'appendEntriesResponse', from: n2, term: term(4), matchIndex: index(5) });
   assert.equal(stage.context.hardState.commitIndex, 2, 'the own log is not written yet');
@@ -295,7 +292,7 @@ story('the own write may be what makes a quorum: the others learn of it at once'
   );
 });
 
-story('a leader with a silent connection resigns in favour of who holds most', (stages) => {
+story('a leader with a connection down steps down and sends timeoutNow to a successor', (stages) => {
   const stage = on(stages, 'leader.serving');
   stage.send({ type: 'link.down', link: 'bulk' });
   const { ticks } = stage.context;
@@ -304,7 +301,7 @@ story('a leader with a silent connection resigns in favour of who holds most', (
   assert.equal(sent(effects).find((message) => message.type === 'timeoutNow')?.term, 4);
 });
 
-story('while it hands over a leader still gives read indexes, once a round confirms it', (stages) => {
+story('a leader still gives read indexes during a handover, once a quorum confirms it', (stages) => {
   const stage = on(stages, 'leader.transferringLeadership');
   const answers = (effects: Parameters<typeof effectsOf>[0]) => [
     ...effectsOf(effects, 'answerRead').map(({ id }) => id),
@@ -321,7 +318,7 @@ story('while it hands over a leader still gives read indexes, once a round confi
   assert.deepEqual(answers(stage.send({ ...messages['heartbeatResponse'](stage, n2, 4), round: next })), [6]);
 });
 
-story('a successor that does not catch up in time is given up, and the leader serves again', (stages) => {
+story('a handover is abandoned if the successor does not catch up in time, and the leader serves again', (stages) => {
   const stage = on(stages, 'leader.transferringLeadership');
   for (let i = 0; i < 10; i++) {
     stage.send(messages['heartbeatResponse'](stage, n2, 4));
@@ -330,7 +327,7 @@ story('a successor that does not catch up in time is given up, and the leader se
   assert.deepEqual([stage.state, stage.context.leaderTransferee], ['leader.serving', null]);
 });
 
-story('leadership is handed to another voter, or to nobody', (stages) => {
+story('a request to transfer leadership to the leader itself, a learner or a non-member is ignored', (stages) => {
   const configuration = members([n1, n2], [n3]);
   for (const target of [n1, n3, 9n as MemberId]) {
     const stage = stages.leaderOn({ configuration });
@@ -352,7 +349,7 @@ const removing = (stage: Stage, commit: number) =>
     leaderCommit: index(commit),
   });
 
-story('a member whose removal is committed is removed, retires, and says so', (stages) => {
+story('a member leaves the cluster and reports it once its removal is committed', (stages) => {
   for (const configuration of [members([n1, n2, n3]), members([n2, n3], [n1])]) {
     const stage = stages.raftOn({ configuration, terms: [1, 3, 3], term: 4 });
     stage.send(heartbeat(stage));
@@ -369,7 +366,7 @@ story('a member whose removal is committed is removed, retires, and says so', (s
   assert.equal(restarted.role, 'removed', 'also when it starts again');
 });
 
-story('who is removed promises nothing, and refuses what it is asked', (stages) => {
+story('a removed member ignores other members, and rejects proposals and reads', (stages) => {
   const stage = stages.raftOn({ terms: [1, 3, 3], term: 4 });
   removing(stage, 4);
   const { persistedIndex: durable } = stage.context;

@@ -1,4 +1,4 @@
-/** Rules for the form of the chart, and for what surrounds it. Like the stories, they can be checked on a mutant. */
+/** Rules for the structure of the chart and its helpers. Like the stories, they can be checked on a mutant. */
 import assert from 'node:assert/strict';
 import { createActor } from 'xstate';
 import { index, type HardState, term } from '../../../common/raft-types.js';
@@ -8,7 +8,7 @@ import type { RaftMachine } from '../../../playground/player/raft-actor.js';
 import { type Arrow, everyState, leaks, leavesOf, list, type State } from './chart.js';
 import { n1, n2, n3, stagesOf } from './stage.js';
 
-/** What machines/raft/ offers beside the chart. */
+/** The exports of machines/raft/ other than the chart. */
 export interface Exports {
   readonly roleOf: typeof roleOf;
   readonly step: typeof step;
@@ -36,12 +36,12 @@ function rule(name: string, check: Rule): void {
   rules.set(name, ({ config, implementations }) => check(config as unknown as State, implementations));
 }
 
-rule('every event has arrows in every state, and the last of them is open', (chart) => {
+rule('every state has transitions for every event, and the last of them has no guard', (chart) => {
   assert.equal(leavesOf(chart).length, 12);
   assert.deepEqual([...leaks(chart)], []);
 });
 
-rule('every arrow does something that has a name', (chart) => {
+rule('every transition has an action or a target', (chart) => {
   for (const state of everyState(chart)) {
     for (const arrow of arrowsOf(state)) {
       const named = list(arrow.actions).length > 0 || arrow.target !== undefined;
@@ -50,7 +50,7 @@ rule('every arrow does something that has a name', (chart) => {
   }
 });
 
-rule('no guard or action stands inline, and each name is one that setup knows', (chart, { actions, guards }) => {
+rule('no guard or action is inline, and every name is defined in setup', (chart, { actions, guards }) => {
   for (const state of everyState(chart)) {
     for (const action of actionsOf(state)) {
       assert.equal(typeof action, 'string', `an inline action in '${state.description}'`);
@@ -64,10 +64,10 @@ rule('no guard or action stands inline, and each name is one that setup knows', 
   }
 });
 
-rule('every word that setup knows stands in a chart', (chart, { actions, guards }) => {
+rule('every guard and action that setup defines is used in the chart', (chart, { actions, guards }) => {
   const used = new Set(everyState(chart).flatMap(actionsOf));
   const asked = new Set(everyState(chart).flatMap((state) => arrowsOf(state).map((arrow) => arrow.guard)));
-  // Handlers use `ready` and `updateContext`; no arrow names them.
+  // Handlers use `ready` and `updateContext`; no transition names them.
   assert.deepEqual(
     Object.keys(actions).filter((name) => name !== 'ready' && name !== 'updateContext' && !used.has(name)),
     [],
@@ -83,7 +83,7 @@ rules.set('the role is the name of the top-level state', (_machine, { roleOf }) 
   assert.equal(roleOf({ value: { leader: 'serving' } }), 'leader');
 });
 
-rules.set('no handler may take back the term, the commit index or a vote', (machine, { step, handlerOf }) => {
+rules.set('no handler may lower the term or the commit index, or change a vote', (machine, { step, handlerOf }) => {
   const { context } = stagesOf(machine).raftOn({ term: 2, vote: n2 });
   const changing = (change: Partial<HardState>) => () => {
     const action = step(() => ({ next: { hardState: { ...context.hardState, ...change } }, out: [] }));
@@ -104,7 +104,7 @@ rules.set('an endless loop of transitions stops the member', (machine) => {
   assert.match(String(error), /Infinite loop/);
 });
 
-rules.set('a chart that nobody gave a way out says so', (machine) => {
+rules.set('a chart whose ready action is not provided fails with a clear error', (machine) => {
   const raft = stagesOf(machine).raftOn();
   const actor = createActor(machine, {
     input: {

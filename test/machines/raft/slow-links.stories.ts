@@ -1,4 +1,4 @@
-/** A leader whose appends take long: it tells a slow link from a lost message and from a slow disk. */
+/** When appends take long, a leader distinguishes a slow link from a lost message and from a slow disk. */
 import assert from 'node:assert/strict';
 import { index, type MemberId, type ProposalId, term } from '../../../common/raft-types.js';
 import { members, n1, n2, n3, n4, sent, type Stage, storybook } from './stage.js';
@@ -24,7 +24,7 @@ const respond = (raft: Stage, from: MemberId, inTransitAfter?: number) =>
     }),
   );
 
-story('entries that are crossing a link are not sent again, and their leader stays', ({ leaderOn }) => {
+story('entries in transit on a slow link are not resent, and the leader does not step down', ({ leaderOn }) => {
   const raft = proposeLarge(leaderOn());
   for (let beats = 0; beats < 5; beats++) {
     raft.tick(5);
@@ -33,11 +33,11 @@ story('entries that are crossing a link are not sent again, and their leader sta
   assert.equal(raft.role, 'leader');
 });
 
-story('entries in transit that bring no commit do not keep a leader', ({ leaderOn }) => {
+story('a leader steps down if the entries in transit cannot lead to a commit', ({ leaderOn }) => {
   const raft = proposeLarge(leaderOn({ configuration: members([n1, n2, n3], [n4]) }));
   for (let beats = 0; beats < 3; beats++) {
     raft.tick(5);
-    // The voter has received entry 3 and does not store it. The other member has no vote.
+    // The voter n2 has received entry 3 but does not persist it. n4 is a learner.
     respond(raft, n2, 3);
     respond(raft, n4, 0);
   }

@@ -52,7 +52,7 @@ export interface StageOptions {
   readonly configuration?: Configuration;
   /** The terms of the entries from 1 on; the first entry is the membership. */
   readonly terms?: readonly number[];
-  /** What follows them. */
+  /** Entries that follow those of `terms`. */
   readonly more?: readonly Entry[];
   readonly term?: number;
   readonly commit?: number;
@@ -62,10 +62,10 @@ export interface StageOptions {
   readonly settings?: Partial<RaftSettings>;
   /** The log is trimmed up to here. */
   readonly start?: number;
-  /** Overrides what the other options lead to. */
+  /** Overrides the input that the other options produce. */
   readonly input?: Partial<RaftInput>;
   readonly vote?: MemberId | null;
-  /** For its election timeouts. */
+  /** Seeds the random election timeouts. */
   readonly seed?: number;
   /** The text of every command; short by default. */
   readonly text?: string;
@@ -81,7 +81,7 @@ export interface Stage {
   take(): readonly Effect[];
   send(event: RaftEvent): readonly Effect[];
   tick(times: number): readonly Effect[];
-  /** Ticks until its election is due and it is no follower any more. */
+  /** Ticks until the election timeout has passed and the member has left the follower state. */
   campaign(): void;
   /** Completes the pending writes, delivers their messages to this member, and returns those for the others. */
   write(): readonly Exclude<Envelope, { readonly to: 'self' }>[];
@@ -214,7 +214,7 @@ function followerOn(machine: RaftMachine, options: StageOptions): Stage {
   return stage;
 }
 
-/** What a story stands on: the chart itself, or one with something taken out. */
+/** Creates a story's stages, from the real chart or from a mutant. */
 export interface Stages {
   readonly raftOn: (options?: StageOptions) => Stage;
   readonly leaderOn: (options?: StageOptions) => Stage;
@@ -238,7 +238,7 @@ export function storybook(): { readonly stories: Stories; readonly story: (name:
 export const effectsOf = <T extends Effect['type']>(effects: readonly Effect[], type: T): readonly EffectOf<T>[] =>
   effects.filter((effect): effect is EffectOf<T> => effect.type === type);
 
-/** The messages that leave at once. */
+/** The messages that are sent at once. */
 export const sent = (effects: readonly Effect[]): readonly PeerMessage[] =>
   effectsOf(effects, 'send').flatMap((effect) => effect.messages.map((envelope) => envelope.message as PeerMessage));
 

@@ -1,4 +1,4 @@
-/** One stage for every state of the chart: its own term is 4, n2 leads where a leader is known, n3 is a rival. */
+/** One stage for every state of the chart. Its term is 4, n2 is the leader if one is known, and n3 is a rival. */
 import type { EventOf, MemberId, PeerMessage, ReadId, Round, ProposalId } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
 import { lastIndex } from '../../../machines/raft/unstable-log.js';
@@ -8,13 +8,13 @@ import type { Stage, StageOptions, Stages } from './stage.js';
 const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 export const snapshot = { ...mark(9, 4), configuration: members([n1, n2, n3]), id: 's1', size_bytes: 10 };
 
-/** The read that every state with a leader has asked it for. */
+/** The id of the read that is pending in every state that knows a leader. */
 export const pending = 5 as ReadId;
 
 const inTerm = (t: number, options: StageOptions = {}): StageOptions => ({ terms: [1, 3, 3], term: t, ...options });
 const asLearner = { configuration: members([n2, n3], [n1]) };
 
-/** Follows n2, which sent it an entry that is still on its way to the disk, and has asked it for a read. */
+/** A follower of n2, with one entry that is not yet persisted and one read forwarded to n2. */
 function following(stage: Stage): Stage {
   const t = stage.context.hardState.currentTerm;
   stage.send({
@@ -34,7 +34,7 @@ function offered(stage: Stage): Stage {
   return stage;
 }
 
-/** An entry is on its way to its disk, and its leader is not in contact any more. */
+/** A pre-candidate that has lost contact with its leader, with one entry that is not yet persisted. */
 function preCandidate(stages: Stages): Stage {
   const stage = following(stages.raftOn(inTerm(4)));
   stage.campaign();
@@ -59,7 +59,7 @@ function settling(stages: Stages): Stage {
   return stage;
 }
 
-/** Its state is gone, and nobody else has led for long. */
+/** A member that lost its store, and was elected after a long time without a leader. */
 function replicatingOnly(stages: Stages): Stage {
   const stage = stages.raftOn(inTerm(3, { behind: true }));
   for (let i = 0; stage.role === 'follower' && i < 50; i++) stage.tick(1);
@@ -70,7 +70,7 @@ function replicatingOnly(stages: Stages): Stage {
   return stage;
 }
 
-/** Its read waits for a round, its last entry for n2; n3 is offered a snapshot. */
+/** A leader with a pending read, an entry that n2 has not acknowledged, and a snapshot offered to n3. */
 function serving(stages: Stages): Stage {
   const stage = settling(stages);
   stage.write();

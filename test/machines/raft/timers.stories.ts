@@ -30,7 +30,7 @@ story('each stage of a campaign has an election timeout of its own', ({ raftOn }
   assert.ok(ticksInState(raft) >= 10);
 });
 
-story('a campaign after a failed transfer is an ordinary one', ({ followerOn }) => {
+story('a campaign after a failed transfer does not carry the transfer flag', ({ followerOn }) => {
   const raft = followerOn();
   raft.send({ type: 'timeoutNow', from: n2, term: term(1) });
   ticksInState(raft);
@@ -42,7 +42,7 @@ story('a campaign after a failed transfer is an ordinary one', ({ followerOn }) 
   assert.equal(request.leaderTransfer, false);
 });
 
-story('a granted vote of a newer term ends the own term', ({ raftOn }) => {
+story('a granted vote with a newer term makes the member adopt that term', ({ raftOn }) => {
   const raft = raftOn();
   raft.send({ type: 'requestVoteResponse', from: n2, term: term(5), campaign: 1, voteGranted: true });
   assert.equal(raft.context.hardState.currentTerm, 5);
@@ -55,13 +55,13 @@ story('a member that may not campaign reports the timeout of its leader', ({ fol
   assert.deepEqual(causes, ['electionTimeout']);
 });
 
-story('a member without a state campaigns after exactly three election timeouts', ({ raftOn }) => {
+story('a member that lost its store campaigns after exactly three election timeouts', ({ raftOn }) => {
   assert.equal(ticksInState(raftOn({ behind: true, settings: { election_ticks: 2 } })), 6);
 });
 
 /* ---- rivals and hints -------------------------------------------------------------------------------------------- */
 
-story('a rival hastens no campaign if it is late, ranks higher, or another has the vote', ({ raftOn }) => {
+story('a rival speeds up a campaign unless it is stale, ranks higher, or another got the vote', ({ raftOn }) => {
   const ticksAfter = (vote: MemberId | null, request: ReturnType<typeof voteRequest>): number => {
     const raft = raftOn({ terms: [1, 1], term: 3, vote });
     raft.send(request);
@@ -82,14 +82,14 @@ story('a rival does not delay a campaign that is due', ({ raftOn }) => {
 
 const gone = (leader: MemberId, inTerm: number) => ({ type: 'leader.gone', leader, term: term(inTerm) }) as const;
 
-story('a hint counts only in its own term, and is reported as the cause', ({ followerOn }) => {
+story('a hint that the leader is gone counts only in its own term, and is reported as the cause', ({ followerOn }) => {
   const raft = followerOn({ term: 2 });
   assert.deepEqual(raft.send(gone(n2, 1)), []);
   assert.deepEqual(effectsOf(raft.send(gone(n2, 2)), 'reportStatus')[0]?.cause, { why: 'leaderGone', by: n2 });
   assert.deepEqual(raft.send(gone(n2, 1)), []);
 });
 
-story('hints end a second term only an election timeout after the first', ({ followerOn }) => {
+story('a hint about the next leader is ignored for one election timeout after the first hint', ({ followerOn }) => {
   const raft = followerOn();
   raft.tick(5);
   raft.send(gone(n2, 1));
@@ -118,7 +118,7 @@ story('each forwarded read is cancelled an election timeout after it was sent', 
 
 /* ---- leading ----------------------------------------------------------------------------------------------------- */
 
-story('heartbeats are counted from the election', ({ raftOn }) => {
+story('the heartbeat interval starts when the leader is elected', ({ raftOn }) => {
   const raft = raftOn({ settings: { heartbeat_ticks: 3 } });
   nominate(raft);
   raft.tick(1);
@@ -126,19 +126,19 @@ story('heartbeats are counted from the election', ({ raftOn }) => {
   assert.deepEqual(typesOf(sent(raft.tick(1))), ['heartbeat', 'heartbeat']);
 });
 
-story('a transfer has its own limit, however long the election timeout is', ({ leaderOn }) => {
+story('a leadership transfer times out at its own limit, however long the election timeout is', ({ leaderOn }) => {
   const raft = leaderOn({ settings: { election_ticks: limits.transfer_ticks_max + 5 } });
   raft.send({ type: 'transferLeadership', target: n2 });
   assert.equal(ticksInState(raft), limits.transfer_ticks_max);
 });
 
-story('a write may take an election timeout, also while entries cross a link', ({ raftOn }) => {
+story('a leader steps down if its write takes over an election timeout, even with entries in transit', ({ raftOn }) => {
   const raft = elect(raftOn());
   const inTransit = () => raft.send({ ...alive(n2), inTransitAfter: index(1) });
   assert.equal(ticksInState(raft, inTransit), 11);
 });
 
-story('entries in transit to a voter that has the next one to commit are no progress', ({ leaderOn }) => {
+story('entries in transit are not progress if their voter already has the next entry to commit', ({ leaderOn }) => {
   const raft = leaderOn({ configuration: members([n1, n2, n3, n4, n5]) });
   raft.send(proposed(2));
   raft.write();
@@ -150,7 +150,7 @@ story('entries in transit to a voter that has the next one to commit are no prog
   assert.equal(ticksInState(raft, respond), 12);
 });
 
-story('the leader’s own write is progress towards a commit', ({ leaderOn }) => {
+story('the leader’s own write counts as progress towards a commit', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.send(proposed());
   leadOn(raft, [n2], 8);
@@ -159,7 +159,7 @@ story('the leader’s own write is progress towards a commit', ({ leaderOn }) =>
   assert.equal(raft.role, 'leader');
 });
 
-story('a commit is progress, although the next entry waits already', ({ leaderOn }) => {
+story('a commit counts as progress, even if the next entry is already waiting', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.send(proposed());
   raft.write();

@@ -17,7 +17,7 @@ const bytesBeforeTrim = limits.log_bytes_before_trim;
 const trimAfter = (raft: Stage, flushed: number): number | undefined =>
   effectsOf(raft.send({ type: 'state.flushed', index: index(flushed) }), 'trimLog')[0]?.lastIncluded.index;
 
-/** The log claims this size, which spares the story the memory. */
+/** Fakes the size of the log, so that the story need not allocate that much. */
 function withBytes(raft: Stage, bytes: number): Stage {
   Object.defineProperty(raft.log, 'bytes', { value: bytes });
   return raft;
@@ -25,20 +25,20 @@ function withBytes(raft: Stage, bytes: number): Stage {
 
 /* ---- when a trim is due ------------------------------------------------------------------------------------------ */
 
-story('entries are counted from the last trim, although the log has not carried it out yet', ({ followerOn }) => {
+story('entries are counted from the last requested trim, even if it is not performed yet', ({ followerOn }) => {
   const raft = followerOn(longLog);
   assert.deepEqual([trimAfter(raft, 20), trimAfter(raft, 26), trimAfter(raft, 27)], [16, undefined, 23]);
   assert.equal(raft.context.flushedIndex, 27);
 });
 
-story('a log beyond its bytes keeps half of them at most, and is trimmed once for them', ({ followerOn }) => {
+story('a log over its byte limit is trimmed once, to at most half of that limit', ({ followerOn }) => {
   assert.equal(trimAfter(withBytes(followerOn(longLog), bytesBeforeTrim), 8), undefined);
   assert.equal(trimAfter(withBytes(followerOn(longLog), bytesBeforeTrim + 1), 20), 16);
   const raft = withBytes(followerOn(longLog), 2 * bytesBeforeTrim);
   assert.deepEqual([trimAfter(raft, 8), trimAfter(raft, 9)], [6, undefined]);
 });
 
-story('a trim at a change of the membership forgets the configurations before it', ({ followerOn }) => {
+story('a trim at a membership change drops the configurations before it', ({ followerOn }) => {
   const more = [changeAt(16, members([n1, n2])), ...[17, 18, 19, 20].map((at) => command(at, 1))];
   const raft = followerOn({ terms: ones(15), more, commit: 20, settings });
   assert.equal(trimAfter(raft, 20), 16);
@@ -63,7 +63,7 @@ function lagging({ leaderOn }: Stages, more: Partial<RaftSettings> = {}): Stage 
   return raft;
 }
 
-story('the log waits for the member that lags most', (stages) => {
+story('the leader keeps the entries that the member furthest behind needs', (stages) => {
   const replicating = lagging(stages);
   assert.equal(trimAfter(replicating, 30), 8);
   const installing = lagging(stages);
@@ -79,13 +79,13 @@ story('a repeated report of a flush trims nothing', (stages) => {
   assert.equal(trimAfter(raft, 30), undefined);
 });
 
-story('for a member that lags, the log grows to eight times its entries or its bytes', (stages) => {
+story('for a lagging member, the log may grow to eight times its limit of entries or bytes', (stages) => {
   assert.deepEqual([trimAfter(lagging(stages), 85), trimAfter(lagging(stages), 86)], [8, 82]);
   const at = (bytes: number) => trimAfter(withBytes(lagging(stages, { log_bytes_max: Infinity }), bytes), 20);
   assert.deepEqual([at(8 * bytesBeforeTrim), at(8 * bytesBeforeTrim + 1)], [8, 20]);
 });
 
-story('a log that fills its memory waits for nobody; each entry beyond the usual number counts', (stages) => {
+story('a log over its memory limit, overhead per entry included, is trimmed despite a lagging member', (stages) => {
   const at = (log_bytes_max: number) => trimAfter(withBytes(lagging(stages, { log_bytes_max }), 1000), 30);
   const needed = 1000 + (95 - 10) * 256;
   assert.deepEqual([at(needed), at(needed - 1)], [8, 26]);
@@ -93,7 +93,7 @@ story('a log that fills its memory waits for nobody; each entry beyond the usual
   assert.equal(trimAfter(withBytes(few, bytesBeforeTrim + 1), 30), 26);
 });
 
-story('the log waits one election timeout for a silent voter', (stages) => {
+story('trimming waits one election timeout for a silent voter', (stages) => {
   const after = (ticks: number) => {
     const raft = lagging(stages);
     leadOn(raft, [n2, n3], ticks);
@@ -102,7 +102,7 @@ story('the log waits one election timeout for a silent voter', (stages) => {
   assert.deepEqual([after(9), after(10)], [8, 26]);
 });
 
-story('the log waits eight election timeouts for a silent learner that has begun to catch up', ({ leaderOn }) => {
+story('trimming waits eight election timeouts for a silent learner that has begun to catch up', ({ leaderOn }) => {
   const after = (ticks: number, matchIndex: number) => {
     const configuration = members([n1, n2, n3], [n4]);
     const raft = leaderOn({ ...longLog, configuration, settings: { ...settings, election_ticks: 2 } });
