@@ -144,8 +144,8 @@ export const commands: Readonly<Record<string, Subcommand>> = {
     ],
     essential: ['name', 'data-dir', 'prefix', 'servers', 'listen-client-urls'],
     load: async () => {
-      const { replicaOptions } = await import('../server/replica/options.js');
-      const { runReplica } = await import('../server/replica/command.js');
+      const { replicaOptions } = await import('../replica/options.js');
+      const { runReplica } = await import('../replica/command.js');
       return { options: replicaOptions, run: runReplica };
     },
   },

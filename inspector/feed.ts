@@ -1,7 +1,7 @@
 /** The messages from the inspector's server to its pages (`/feed`), and its responses to `/drill` and `/put`. */
 import type { InspectionFrame } from '../common/api/inspection.js';
 import type { ReplicaState } from '../common/api/replica-status.js';
-import type { Diagnosis } from '../server/doctor/rules/examination.js';
+import type { Diagnosis } from '../doctor/rules/examination.js';
 
 export interface MemberShown {
   readonly name: string;

@@ -8,7 +8,7 @@ import { isContent } from '../transport/nats/given-content.js';
 import { secretsIn } from '../transport/nats/server-urls.js';
 import { shownServers, loginOf } from '../server/config/client-settings.js';
 import { realClock } from '../server/process/clock.js';
-import { examine, withLocalNode } from '../server/doctor/examine.js';
+import { examine, withLocalNode } from '../doctor/examine.js';
 import { ConfigError, type Given, type Options, resolveOptions, type Values } from '../server/config/config.js';
 import { isLoopback } from '../common/base/hosts.js';
 import { exitCodes } from '../server/process/exit-codes.js';

@@ -2,7 +2,7 @@
 import type { ReplicaStatus } from '../common/api/replica-status.js';
 import { sizeText } from '../common/text/amounts.js';
 import { durationText } from '../common/text/durations.js';
-import { serviceText, stateText } from '../server/doctor/rules/replica-rules.js';
+import { serviceText, stateText } from '../doctor/rules/replica-rules.js';
 import { replicaMachine } from '../machines/replica/replica.machine.js';
 import type { ReplicaShown, ReplicasShown } from './feed.js';
 

@@ -42,6 +42,7 @@ const longestFirst = [
   'interop/',
   'process/',
   'server/',
+  'replica/',
   'cli/',
   'inspector/',
   'access/',

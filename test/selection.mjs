@@ -14,6 +14,7 @@ const standard = [
   'client/',
   'common/',
   'deploy/files.',
+  'doctor/',
   'inspector/',
   'machines/',
   'model-check/',
@@ -21,18 +22,17 @@ const standard = [
   'playground/session.',
   'process/chaos/checks/',
   'process/chaos/schedule.',
+  'replica/router.',
   'run.',
   'scenarios/',
   'scripts/',
   'server/config.',
   'server/container.',
-  'server/doctor/',
   'server/exit-codes.',
   'server/limits-file.',
   'server/metrics.',
   'server/nats-options.',
   'server/peer-key.',
-  'server/replica/router.',
   'simulation/',
   'store/',
   'test-kit/test-server/',
@@ -62,20 +62,20 @@ const needsAnotherProgram = [
   'store/engine/rocks-engine.',
 ];
 /** The set-up may find NATS 2.9, whose routes have bugs. `.ci/run` runs these on the server that Quorate packages. */
-const opensRoutes = ['transport/nats-server-pool.', 'transport/reconnect/nearest.'];
+const opensRoutes = ['transport/nats/server-pool.', 'transport/nats/connection/nearest.'];
 const long = [
   'actors/report.',
-  'actors/watch/transfers.',
+  'actors/watch-hub/transfers.',
   'auth/every-way.',
   'cli/quoratectl/top.',
   'cli/up-members.',
   'client/arguments/two-copies.',
   'client/failover/cluster.',
-  'client/locks/disposal.',
-  'client/locks/exclusively.',
-  'client/locks/listing.',
-  'client/locks/lock-service.',
-  'client/locks/outages.',
+  'client/recipes/locks/disposal.',
+  'client/recipes/locks/exclusively.',
+  'client/recipes/locks/listing.',
+  'client/recipes/locks/lock-service.',
+  'client/recipes/locks/outages.',
   'client/values/view.',
   'machines/raft/chart-coverage.',
   'machines/released-raft.',
@@ -95,7 +95,7 @@ const long = [
   'store/usage/',
   'transport/etcd-api/abuse.',
   'transport/etcd-api/server.',
-  'transport/request-handler.',
+  'transport/client-api/request-handler.',
 ];
 
 /** `--rest` leaves these out at the small size (size.ts). They repeat at length, or mostly drive other programs. */
@@ -116,7 +116,7 @@ const nightly = [
 /** `npm run test:quick` runs these. They start no server. */
 const quick = ['actors/', 'client/', 'common/', 'machines/', 'scenarios/', 'store/', 'tidy.'];
 /** These read declaration files, which the quick build does not write. */
-const needsDeclarations = ['client/locks/disposal.', 'client/arguments/two-copies.'];
+const needsDeclarations = ['client/recipes/locks/disposal.', 'client/arguments/two-copies.'];
 
 /** The flags that choose a suite. `--rest` is what `--all` adds to `npm test`. */
 export const suites = ['--all', '--rest', '--quick'];

@@ -2,7 +2,7 @@
  * The key browser's requests (`POST /keys/NAME`) and their results. Keys travel in the spelling of `key-text.ts`, and
  * values as base64.
  */
-import type { Finding } from '../../server/doctor/rules/examination.js';
+import type { Finding } from '../../doctor/rules/examination.js';
 import type { Caller } from '../feed.js';
 
 export interface KeyCalls {

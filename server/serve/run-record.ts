@@ -5,8 +5,7 @@ import { join } from 'node:path';
 import type { Logger } from '../../actors/shared/ports.js';
 import { PATH } from '../../store/identity-format.js';
 import { realClock } from '../process/clock.js';
-import { type LastRun, lastRunFile, NO_RUN, readLastRun } from '../doctor/last-run.js';
-import { isRunningIn, withAges } from '../doctor/local-node.js';
+import { isRunningIn, type LastRun, lastRunFile, NO_RUN, readLastRun, withAges } from './last-run.js';
 import { plain } from '../process/logger.js';
 
 /** The file keeps this size and is overwritten in place, so that it can be written on a full disk. */

@@ -9,7 +9,7 @@ import { op } from '../../client/index.js';
 import { index, term, type Round } from '../../common/raft-types.js';
 import type { ClusterId, Epoch, Member, MemberId, PeerMessage } from '../../common/raft-types.js';
 import { createFrameAuth, setMembership } from '../../transport/peers/frame-auth.js';
-import { sealBootstrap, sealMessages, sealPiece, sealPull } from '../transport/sealing.js';
+import { sealBootstrap, sealMessages, sealPiece, sealPull } from '../transport/peers/sealing.js';
 import { createFramePacker } from '../../transport/peers/pieces.js';
 import { bootstrapSubject, CHANNELS, peerSubject } from '../../transport/subjects.js';
 import { assertKept, assertSameState, startLoad } from '../process/support/load.js';

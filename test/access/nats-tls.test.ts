@@ -6,7 +6,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { TLSSocket } from 'node:tls';
-import { until } from '../transport/reconnect/support.js';
+import { until } from '../transport/nats/connection/support.js';
 import { freePorts } from '../process/support/ports.js';
 import { realClock } from '../../server/process/clock.js';
 import { CertificateFiles } from '../../server/tls/certificate-files.js';

@@ -5,7 +5,7 @@ import { exclusively, openSession, openView } from '../../client/index.js';
 import { INBOX, Withdrawals } from '../../transport/nats/link/withdrawals.js';
 import { startNatsServer } from '../process/support/nats-server.js';
 import { withCluster } from '../process/support/with-cluster.js';
-import { until } from '../transport/reconnect/support.js';
+import { until } from '../transport/nats/connection/support.js';
 
 const allowing = (permissions = '') => ({
   config: `accounts { A { users: [{ user: all }, { user: app, password: app, permissions: { ${permissions} } }] } }

@@ -8,7 +8,7 @@ import { memberId } from '../../common/raft-types.js';
 import { withToken } from '../../server/auth/as-root.js';
 import { createClient } from '../../client/client.js';
 import type { MorePorts } from '../../test-kit/testing/member.js';
-import { start } from '../actors/limits/limited-cluster.js';
+import { start } from '../actors/requests/limits/limited-cluster.js';
 
 const DAY_MS = 86_400_000;
 const TTL_MS = 60_000;

@@ -11,7 +11,7 @@ import { resolveOptions } from '../../server/config/config.js';
 import { etcdApiListeners } from '../../server/options/listeners.js';
 import { exitCodes } from '../../server/process/exit-codes.js';
 import { version } from '../../server/process/version.js';
-import { replicaMetrics } from '../../server/replica/pages.js';
+import { replicaMetrics } from '../../replica/pages.js';
 import { RequestQueue } from '../../common/overload/request-queue.js';
 import { realClock } from '../../server/process/clock.js';
 import { createExposition, allMetrics } from '../../server/metrics/exposition.js';

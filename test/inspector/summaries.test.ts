@@ -10,7 +10,7 @@ import { defaultWatch } from '../../common/api/default-requests.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { WatchAdapter } from '../../server/cluster-client/watch-adapter.js';
 import { memberSubject } from '../../transport/subjects.js';
-import { start as startCluster } from '../actors/limits/limited-cluster.js';
+import { start as startCluster } from '../actors/requests/limits/limited-cluster.js';
 
 const SECRET = 'a value that nobody may see';
 

@@ -7,10 +7,10 @@ import type { DiagnosisMessage, Trouble } from '../../inspector/feed.js';
 import type { Freshness } from '../../inspector/page/model/freshness.js';
 import { healthOf } from '../../inspector/page/model/health.js';
 import { realClock } from '../../server/process/clock.js';
-import { diagnose } from '../../server/doctor/rules/diagnose.js';
-import type { Examination } from '../../server/doctor/rules/examination.js';
-import { type Changes, examined } from '../server/doctor/examined.js';
-import { limited, topOf } from '../server/doctor/loads.js';
+import { diagnose } from '../../doctor/rules/diagnose.js';
+import type { Examination } from '../../doctor/rules/examination.js';
+import { type Changes, examined } from '../doctor/examined.js';
+import { limited, topOf } from '../doctor/loads.js';
 
 /** An examiner whose examinations and pauses end when the test says so. */
 function startExaminer() {

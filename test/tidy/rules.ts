@@ -115,7 +115,7 @@ export const layers: readonly Layer[] = [
       'common/api/inspection.ts',
       'common/api/actor-summaries.ts',
       'common/compat/feed-names.ts',
-      'server/doctor/rules/examination.ts',
+      'doctor/rules/examination.ts',
       'machines/chart-labels.ts',
     ],
     packages: { react: all, 'react-dom': all, elkjs: all },
@@ -132,12 +132,21 @@ export const layers: readonly Layer[] = [
     imports: ['playground/', 'docs/raft-step-by-step.md', 'inspector/page/', 'machines/', 'common/'],
     packages: { react: all, 'react-dom': all },
   },
-  { prefix: 'server/doctor/rules/', imports: ['server/doctor/rules/', 'machines/', 'common/'], packages: {} },
+  { prefix: 'doctor/rules/', imports: ['doctor/rules/', 'machines/', 'common/'], packages: {} },
+  {
+    prefix: 'doctor/',
+    imports: ['doctor/', 'server/', 'client/internal.ts', ...belowClient],
+    packages: { 'node:': all },
+  },
+  {
+    prefix: 'replica/',
+    imports: ['replica/', 'server/', 'client/internal.ts', ...belowClient],
+    packages: { 'node:': all, xstate: /\/core\// },
+  },
   {
     prefix: 'server/',
     imports: ['server/', 'client/internal.ts', ...belowClient],
     packages: {
-      xstate: /\/replica\/core\//,
       'node:': all,
       tsyringe: /\/container\.ts$/,
       'reflect-metadata': /\/container\.ts$/,
@@ -151,10 +160,10 @@ export const layers: readonly Layer[] = [
     },
   },
   { prefix: 'test-kit/', imports: ['test-kit/', ...serverAndBelow], packages: { 'node:': all, bcryptjs: all } },
-  { prefix: 'inspector/', imports: ['inspector/', ...serverAndBelow], packages: { 'node:': all } },
+  { prefix: 'inspector/', imports: ['inspector/', 'doctor/', ...serverAndBelow], packages: { 'node:': all } },
   {
     prefix: 'cli/',
-    imports: ['cli/', 'inspector/', 'test-kit/', ...serverAndBelow],
+    imports: ['cli/', 'inspector/', 'test-kit/', 'doctor/', 'replica/', ...serverAndBelow],
     packages: { 'node:': all, commander: all, yaml: all, 'cli-table3': all, 'stream-json': all, 'stream-chain': all },
   },
   { prefix: 'scripts/', imports: ['scripts/', ...serverAndBelow], packages: { 'node:': all } },
@@ -172,16 +181,21 @@ export const confined: readonly { readonly what: string; readonly allowedIn: Reg
   // A dial times real sockets, with their own timers.
   {
     what: 'performance.now',
-    allowedIn: /^((server|cli|inspector|test-kit|scripts|transport\/nats\/dial)\/|client\/clock\.ts$|test\/)/,
+    allowedIn:
+      /^((server|doctor|replica|cli|inspector|test-kit|scripts|transport\/nats\/dial)\/|client\/clock\.ts$|test\/)/,
   },
   { what: 'setTimeout', allowedIn: /^((server\/process|client)\/clock\.ts$|test\/)/ },
   { what: 'setInterval', allowedIn: /^test\// },
   { what: 'setImmediate', allowedIn: /^((server\/process|client)\/clock\.ts$|test\/)/ },
   {
     what: 'process',
-    allowedIn: /^((server|cli|inspector|test-kit|scripts|test|examples)\/|client\/arguments\/options\.ts$)/,
+    allowedIn:
+      /^((server|doctor|replica|cli|inspector|test-kit|scripts|test|examples)\/|client\/arguments\/options\.ts$)/,
   },
-  { what: 'Buffer', allowedIn: /^(store|transport|server|cli|inspector|test-kit|scripts|test|examples)\// },
+  {
+    what: 'Buffer',
+    allowedIn: /^(store|transport|server|doctor|replica|cli|inspector|test-kit|scripts|test|examples)\//,
+  },
 ];
 
 /** Tables that are read from top to bottom, and better in one piece. */

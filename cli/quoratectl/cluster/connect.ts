@@ -17,7 +17,7 @@ import { discoverReplicas } from '../../../transport/wire/replica-status.js';
 import type { ReplicaStatus } from '../../../common/api/replica-status.js';
 import { withToken } from '../../../server/auth/as-root.js';
 import { realClock, within } from '../../../server/process/clock.js';
-import { isGone, runningMembers } from '../../../server/doctor/running-members.js';
+import { isGone, runningMembers } from '../../../doctor/running-members.js';
 import { accessFlags, hasCredentials, readSeed } from '../../../server/options/nats-options.js';
 import { campaign, type Held, type HoldOptions, lock } from './lock-session.js';
 import { badArguments, CommandFailure, exitCodes } from '../command-error.js';

@@ -1,12 +1,12 @@
 /** Connects for `doctor`, and has the cluster examined within the time that is left. Loaded on demand. */
 import { subjectRootOf } from '../../../client/convert/connect-options.js';
-import { diagnose } from '../../../server/doctor/rules/diagnose.js';
-import type { Diagnosis, Examination } from '../../../server/doctor/rules/examination.js';
+import { diagnose } from '../../../doctor/rules/diagnose.js';
+import type { Diagnosis, Examination } from '../../../doctor/rules/examination.js';
 import type { ClientLink } from '../../../transport/ports/link.js';
 import { realClock } from '../../../server/process/clock.js';
-import { examineAcrossServers } from '../../../server/doctor/across-servers.js';
-import { unconnected, withLocalNode } from '../../../server/doctor/examine.js';
-import { failedFor } from '../../../server/doctor/questions.js';
+import { examineAcrossServers } from '../../../doctor/across-servers.js';
+import { unconnected, withLocalNode } from '../../../doctor/examine.js';
+import { failedFor } from '../../../doctor/questions.js';
 import { readPath } from '../../../server/config/spellings.js';
 import { type Globals } from '../globals.js';
 import { loginOf, type Settings, shownServers } from '../../../server/config/client-settings.js';

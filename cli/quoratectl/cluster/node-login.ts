@@ -7,7 +7,7 @@ import { besides, namesIn, type Settings, shownServers } from '../../../server/c
 import { readConfigFile } from '../../../server/config/config-file.js';
 import { ConfigError } from '../../../server/config/config.js';
 import { bare, readPath } from '../../../server/config/spellings.js';
-import { type LastRun, readLastRun } from '../../../server/doctor/last-run.js';
+import { type LastRun, readLastRun } from '../../../server/serve/last-run.js';
 import { natsOptions, serveOptions } from '../../../server/options/node-options.js';
 import { peerKeyIn } from '../../../server/options/peer-key.js';
 import { parseIdentity, PATH } from '../../../store/identity-format.js';

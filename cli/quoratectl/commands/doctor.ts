@@ -1,7 +1,7 @@
 /** `doctor`: what is wrong with the cluster, and what to do about it. */
 import type { Command } from 'commander';
 import type { Settings } from '../../../server/config/client-settings.js';
-import type { Diagnosis, Finding } from '../../../server/doctor/rules/examination.js';
+import type { Diagnosis, Finding } from '../../../doctor/rules/examination.js';
 import { type Output, unsupportedFormat } from '../output/printer.js';
 import { defineCommand, type Run } from '../command-context.js';
 import { SilentFailure, wrongWords } from '../command-error.js';

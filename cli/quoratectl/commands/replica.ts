@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { ReplicaStatus } from '../../../common/api/replica-status.js';
 import { printable } from '../../../common/text/escaping.js';
-import { ageText, reasonText, stateText } from '../../../server/doctor/rules/replica-rules.js';
+import { ageText, reasonText, stateText } from '../../../doctor/rules/replica-rules.js';
 import { defineCommand, defineGroup, type Run } from '../command-context.js';
 import { wrongWords } from '../command-error.js';
 import { alignedLines, type Output } from '../output/printer.js';

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import type { Command, Option } from 'commander';
-import { readLastRun } from '../../../server/doctor/last-run.js';
+import { readLastRun } from '../../../server/serve/last-run.js';
 import { bare, readPath } from '../../../server/config/spellings.js';
 import { filesIn } from '../../../server/own-nats/files.js';
 import { pathOf } from '../command-line/command-names.js';

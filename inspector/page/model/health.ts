@@ -1,5 +1,5 @@
 /** The page's one verdict: the last diagnosis while it holds, together with what keeps the page from seeing. */
-import type { Diagnosis, Finding } from '../../../server/doctor/rules/examination.js';
+import type { Diagnosis, Finding } from '../../../doctor/rules/examination.js';
 import type { DiagnosisMessage, Trouble } from '../../feed.js';
 import { type Freshness, member_silent_ms } from './freshness.js';
 import type { ListedMember } from './membership.js';

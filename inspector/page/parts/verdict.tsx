@@ -1,6 +1,6 @@
 /** The banner with the verdict of `quoratectl doctor` and its first step. The full findings open on request. */
 import { useEffect, useState } from 'react';
-import type { Finding } from '../../../server/doctor/rules/examination.js';
+import type { Finding } from '../../../doctor/rules/examination.js';
 import { call } from '../keys/live.js';
 import type { Health } from '../model/health.js';
 import type { View } from '../view.js';

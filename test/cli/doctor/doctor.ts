@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { pause } from '../../../server/process/clock.js';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
 import { connectCluster } from '../../../cli/quoratectl/cluster/connect.js';
-import type { Diagnosis, Finding } from '../../../server/doctor/rules/examination.js';
+import type { Diagnosis, Finding } from '../../../doctor/rules/examination.js';
 import type { CtlResult } from '../quoratectl/fake-cluster.js';
 import { scriptedTerminal } from '../quoratectl/scripted-terminal.js';
 import type { TestCluster } from '../../process/support/cluster.js';

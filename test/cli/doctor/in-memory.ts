@@ -6,9 +6,9 @@ import type { Connection } from '../../../cli/quoratectl/cluster/connect.js';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
 import { createClient, openConnection } from '../../../client/client.js';
 import type { ConnectOptions } from '../../../client/types.js';
-import { diagnose } from '../../../server/doctor/rules/diagnose.js';
-import type { Finding } from '../../../server/doctor/rules/examination.js';
-import { examine, type ExamineOptions } from '../../../server/doctor/examine.js';
+import { diagnose } from '../../../doctor/rules/diagnose.js';
+import type { Finding } from '../../../doctor/rules/examination.js';
+import { examine, type ExamineOptions } from '../../../doctor/examine.js';
 import {
   type MemoryCluster,
   type MemoryClusterOptions,

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
-import type { Replica } from '../../../server/replica/core/replica.js';
+import type { Replica } from '../../../replica/core/replica.js';
 import type { ClientLink } from '../../../transport/ports/link.js';
 import { replicasSubject } from '../../../transport/subjects.js';
 import { encodeReplicaStatus } from '../../../transport/wire/replica-status.js';
-import { edge } from '../../server/replica/memory-replica.js';
+import { edge } from '../../replica/memory-replica.js';
 import { dataDirectories } from './data-directories.js';
 import { doctorAt, textOf } from './in-memory.js';
 

@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { testCluster } from 'quorate/testing';
 import * as quorate from '../../../client/index.js';
 import { errorOf } from '../../../common/api/errors.js';
-import { start } from '../../actors/limits/limited-cluster.js';
+import { start } from '../../actors/requests/limits/limited-cluster.js';
 import { follow } from '../client-of.js';
 
 async function stage(t: TestContext) {

@@ -1,7 +1,7 @@
 /**
  * Watches: B-30 … B-42 as a stream's client sees them. B-40 is in test/process/faults/minority.test.ts and
- * test/actors/watch/hub.test.ts; B-43 and B-44 are the client's: test/client/watch.test.ts and, with processes,
- * test/process/clients/watch.test.ts. B-45 is in test/access/logins.test.ts.
+ * test/actors/watch-hub/hub.test.ts; B-43 and B-44 are the client's: test/client/watch/watch.test.ts and,
+ * with processes, test/process/clients/watch.test.ts. B-45 is in test/access/logins.test.ts.
  */
 import assert from 'node:assert/strict';
 import type { Case, CaseContext, Group } from '../suite.js';

@@ -9,7 +9,7 @@ import { pathToFileURL } from 'node:url';
 import { connect as connectNats } from 'nats';
 import ts from 'typescript';
 import { connect, type ConnectOptions } from '../../../client/index.js';
-import type { Diagnosis } from '../../../server/doctor/rules/examination.js';
+import type { Diagnosis } from '../../../doctor/rules/examination.js';
 import { openEtcdFile } from '../../../store/etcd-file/etcd-file.js';
 import { kindsOf } from '../../cli/doctor/doctor.js';
 import { blocks } from '../../examples/blocks.js';

@@ -4,7 +4,7 @@ import { after, test } from 'node:test';
 import { connect } from 'nats';
 import { replicasSubject } from '../../../transport/subjects.js';
 import { runCtl } from '../../cli/quoratectl/fake-cluster.js';
-import { replicaStatus } from '../../server/doctor/replicas.js';
+import { replicaStatus } from '../../doctor/replicas.js';
 import { findBrowser, startBrowser } from '../../process/support/browser.js';
 import { startInspect } from '../../process/support/inspecting.js';
 import { startNatsServer } from '../../process/support/nats-server.js';

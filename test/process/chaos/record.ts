@@ -1,5 +1,5 @@
 /** What is recorded in one round of a chaos run. It is plain data, and all that the checks see. */
-import type { Diagnosis } from '../../../server/doctor/rules/examination.js';
+import type { Diagnosis } from '../../../doctor/rules/examination.js';
 import type { Recorded } from '../../simulation/checks/checker.js';
 import type { Input, ModelKv, Output } from '../../simulation/checks/model.js';
 import type { Acknowledged } from '../support/fencing-judge.js';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect as connectNats, headers } from 'nats';
 import { runtimeFlags } from '../../../cli/up/node-process.js';
-import { relay, until } from '../../transport/reconnect/support.js';
+import { relay, until } from '../../transport/nats/connection/support.js';
 import { ReplicaProcess } from '../edge/replica-process.js';
 import { startNatsCluster } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect } from 'nats';
-import { relay, until } from '../../transport/reconnect/support.js';
+import { relay, until } from '../../transport/nats/connection/support.js';
 import { startNatsCluster, startNatsServer } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';

@@ -10,7 +10,7 @@ import { messageType } from '../../../transport/etcd-api/schema.js';
 import { createServiceContext } from '../../../transport/etcd-api/service-context.js';
 import type { Streaming } from '../../../transport/etcd-api/service-types.js';
 import { watchService } from '../../../transport/etcd-api/services/watch.js';
-import { type Scene, stalledCluster } from '../../actors/behind/stalled-cluster.js';
+import { type Scene, stalledCluster } from '../../actors/peers/stalled-cluster.js';
 import type { Member } from '../../../test-kit/testing/member.js';
 import { only } from '../../model/replace.js';
 

@@ -2,7 +2,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { momentText } from '../../../../common/text/moments.js';
-import type { Diagnosis } from '../../../../server/doctor/rules/examination.js';
+import type { Diagnosis } from '../../../../doctor/rules/examination.js';
 import { parseArchiveName, parseBackupName } from '../../../../store/archive/names.js';
 import { PATIENCE_MS } from '../patience.js';
 import { DOCUMENTS, now_ms, type Resource } from '../record.js';

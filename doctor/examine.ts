@@ -1,0 +1,128 @@
+/** Asks NATS and every member that can be found for what the doctor's rules need. It takes no leader or quorum. */
+import type { Clock } from '../common/base/clock.js';
+import type { Examination } from './rules/examination.js';
+import { readAddress } from '../transport/nats/server-urls.js';
+import type { ClientLink } from '../transport/ports/link.js';
+import { clusterSubject } from '../transport/subjects.js';
+import { isLimitedToOneResponse } from '../transport/wire/probe.js';
+import { discoverReplicas } from '../transport/wire/replica-status.js';
+import { realClock, within } from '../server/process/clock.js';
+import { localNode } from './local-node.js';
+import { Questions } from './questions.js';
+import { Survey, type SurveyOptions } from './survey.js';
+
+export interface ExamineOptions extends SurveyOptions {
+  /** The NATS addresses without secrets, with commas between them. */
+  readonly servers: string;
+  /** How long it waits for members that do not answer. */
+  readonly timeout_ms?: number | undefined;
+  /** The time for a second examination, if the first was unfinished. Without it there is none. */
+  readonly busy_ms?: number | undefined;
+  /** Also tries the subjects that clients use. NATS logs each that it denies, so this is not for repeated use. */
+  readonly probes?: boolean;
+}
+
+const PROBED = [
+  { endpoint: 'batch', is_write: true, is_needed: true },
+  { endpoint: 'kv.put', is_write: true, is_needed: false },
+  { endpoint: 'lease.keepalive', is_write: true, is_needed: false },
+  { endpoint: 'batch.read', is_write: false, is_needed: true },
+  { endpoint: 'watch.create', is_write: false, is_needed: true },
+] as const;
+
+const EXAMINATION_MS = 1_800;
+/** The share of the time for which service discovery is awaited if no member list says who there is. */
+const DISCOVERY_PART = 0.25;
+/** The same for replicas, which may be far away. Where there are none, NATS says so at once. */
+const REPLICAS_PART = 0.5;
+
+/** Never rejects, and leaves nothing open on the link. */
+export async function examine(link: ClientLink, options: ExamineOptions, clock = realClock): Promise<Examination> {
+  const first = await examineOnce(link, options, clock);
+  if (!first.is_unfinished || options.busy_ms === undefined) return first;
+  return examineOnce(link, { ...options, timeout_ms: options.busy_ms }, clock);
+}
+
+async function examineOnce(link: ClientLink, options: ExamineOptions, clock: Clock): Promise<Examination> {
+  const { servers, timeout_ms = EXAMINATION_MS } = options;
+  // NATS denies in order, so these are decided before the survey has its first answer.
+  const probing = new Questions(link);
+  const probed = (options.probes ? PROBED : []).map(({ endpoint, ...use }) => ({
+    subject: clusterSubject(options.root ?? options.cluster, endpoint),
+    ...use,
+  }));
+  for (const { subject } of probed) probing.probe(subject);
+  const survey = new Survey(link, options, clock);
+  const done = survey.run(timeout_ms * DISCOVERY_PART);
+  // A caller that may not ask the replicas can still examine the cluster.
+  const asked = discoverReplicas(link, options.cluster, timeout_ms * REPLICAS_PART).catch(() => []);
+  await within(timeout_ms, done, clock);
+  // If this process was held up, answers may have arrived that it has not read yet.
+  await new Promise<void>((resolve) => clock.soon(resolve));
+  survey.end();
+  probing.end();
+  await done;
+  const replicas = (await asked) ?? [];
+  const found = survey.result();
+  if (found.answers.length === 0 && !link.connected) {
+    const reason = link.trouble?.message.replace(/^quorate: /, '') ?? 'the connection was lost';
+    return unconnected(options, { is_refused: link.trouble?.reason === 'refused', reason });
+  }
+  const streams = [...(link.streams ?? [])].sort();
+  // NATS reports "no responders" on no subject of a stream.
+  if (found.answers.length === 0 && survey.isNatsSilent && streams.length === 0) {
+    link.suspect?.();
+    return unconnected(options, { is_refused: false, reason: 'connected, but no answer from the server' });
+  }
+  const probes = probed.map((probe) => ({ ...probe, is_denied: probing.denied.has(probe.subject) }));
+  const one_response_subjects = found.has_read
+    ? await within(timeout_ms, oneResponseSubjects(link, probes), clock)
+    : [];
+  const nats = {
+    is_clustered: link.isClustered === true,
+    is_local: servers.split(',').every((server) => readAddress(server.trim())?.isLocal === true),
+    is_open: link.isOpenToAll === true,
+  };
+  const server_without_routes = link.hasNoRoutes ? link.server : undefined;
+  const ofNats = { nats, server_without_routes, streams, probes, one_response_subjects };
+  return { ...unconnected(options, null), ...ofNats, replicas, ...found };
+}
+
+/** Those of the needed subjects on which NATS passes on only the first response. */
+async function oneResponseSubjects(
+  link: ClientLink,
+  probes: NonNullable<Examination['probes']>,
+): Promise<readonly string[]> {
+  const subjects = probes.filter((each) => each.is_needed && !each.is_denied).map(({ subject }) => subject);
+  const isLimited = await Promise.all(subjects.map((subject) => isLimitedToOneResponse(link, subject)));
+  return subjects.filter((_, at) => isLimited[at]);
+}
+
+/** Adds what a data directory shows of its node, if one is given. */
+export async function withLocalNode(examination: Examination, directory = ''): Promise<Examination> {
+  if (directory === '') return examination;
+  const answered = examination.answers.map(({ status }) => status.name);
+  return { ...examination, local: await localNode(directory, examination.cluster_name, answered) };
+}
+
+/** The examination of a caller that has no connection to NATS. */
+export const unconnected = (
+  { cluster, servers }: ExamineOptions,
+  no_connection: Examination['no_connection'],
+): Examination => ({
+  cluster_name: cluster,
+  servers,
+  no_connection,
+  nats: { is_clustered: false, is_local: false, is_open: false },
+  denied: [],
+  other_clusters: [],
+  member_list: [],
+  answers: [],
+  unresponsive: [],
+  disconnected: [],
+  has_silent_subscribers: false,
+  has_waiting_nodes: false,
+  has_read: false,
+  is_report_denied: false,
+  login_failure: '',
+});

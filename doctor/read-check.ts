@@ -1,0 +1,79 @@
+/** Checks with a linearizable read whether the cluster serves, and logs in for the requests that need a token. */
+import { isAboutRights, isError, isOverRate } from '../common/api/errors.js';
+import type { Clock } from '../common/base/clock.js';
+import { rangeRequest } from '../common/fields/kv-request-codec.js';
+import type { AddressOf, Questions } from './questions.js';
+
+export interface Credentials {
+  readonly token?: string | undefined;
+  /** In place of a token. A login needs a quorum; without one, the members are asked anonymously. */
+  readonly login?: { readonly name: string; readonly password: string } | undefined;
+}
+
+/** A read that is made only for its header, and needs no permission. */
+const HEADER_READ = rangeRequest.readRequest({ key: new Uint8Array(1), keys_only: true, limit: 1 });
+
+export function deferred<T = void>(): { readonly promise: Promise<T>; readonly resolve: (value: T) => void } {
+  let resolve: (value: T) => void = () => undefined;
+  const promise = new Promise<T>((given) => (resolve = given));
+  return { promise, resolve };
+}
+
+export class ReadCheck {
+  hasRead = false;
+  took_ms = 0;
+  lastError: Error | undefined;
+  loginFailure = '';
+  readonly answered = deferred();
+  /** Resolves when the first read has failed, or when any read and its login are done. */
+  readonly decided = deferred();
+  /** Empty if there is none. */
+  readonly token = deferred<string>();
+
+  constructor(
+    private readonly questions: Questions,
+    readonly credentials: Credentials,
+    private readonly clock: Clock,
+  ) {
+    if (credentials.login === undefined) this.token.resolve(credentials.token ?? '');
+  }
+
+  /** Makes the first read. If that fails, the other requests no longer wait for a token. */
+  async start(addressOf: AddressOf): Promise<void> {
+    await this.read(addressOf);
+    this.decided.resolve();
+    if (!this.hasRead) this.token.resolve('');
+  }
+
+  /** Sends the login together with the read, because each request waits long at a busy leader. */
+  async read(addressOf: AddressOf): Promise<void> {
+    const sent_ms = this.clock.now_ms();
+    const reading = this.questions.request('kv.range', HEADER_READ, addressOf('kv.range'));
+    const loggingIn = this.logIn(addressOf);
+    const { error } = await reading;
+    if (this.hasRead) return;
+    // Only a leader that serves refuses a read for lack of rights, or for a rate limit.
+    if (error !== undefined && !isAboutRights(error) && !isOverRate(error)) {
+      this.lastError = error;
+      return;
+    }
+    this.hasRead = true;
+    this.took_ms = this.clock.now_ms() - sent_ms;
+    this.answered.resolve();
+    this.token.resolve(await loggingIn);
+    this.decided.resolve();
+  }
+
+  /** NATS has denied the read both on the cluster's subject and at the leader, so waiting does not help. */
+  get isDenied(): boolean {
+    return [...this.questions.denied].filter((subject) => subject.endsWith('.kv.range')).length > 1;
+  }
+
+  private async logIn(addressOf: AddressOf): Promise<string> {
+    const { login } = this.credentials;
+    if (login === undefined) return '';
+    const { body, error } = await this.questions.request('auth.authenticate', login, addressOf('auth.authenticate'));
+    if (error !== undefined && isError(error, 'AuthFailed')) this.loginFailure = error.message;
+    return body?.token ?? '';
+  }
+}

@@ -1,0 +1,132 @@
+/** What was found by asking NATS and the members, and the diagnosis that the rules make of it. */
+import type { ReplicaStatus } from '../../common/api/replica-status.js';
+import type { Usage } from '../../common/fields/usage.js';
+import type { Top } from '../../common/traffic/top.js';
+import type { LoggedWarning, MemberReport, StatusResult } from '../../common/operations/status.js';
+import type { ClusterId, MemberId } from '../../common/raft-types.js';
+
+export type Peer = MemberReport['members'][number];
+
+/** What a data directory on the caller's machine shows of its node. */
+export interface LocalNode {
+  readonly name: string;
+  readonly is_running: boolean;
+  readonly has_own_nats: boolean;
+  /** It has created or joined a cluster. */
+  readonly is_member: boolean;
+  readonly start_ages_ms: readonly number[];
+  /** The last exit that it has recorded. */
+  readonly end: { readonly age_ms: number; readonly exit_code: number; readonly error: string } | null;
+  /** It does not run, and has recorded no exit since its last start. */
+  readonly was_killed: boolean;
+  readonly warnings: readonly LoggedWarning[];
+  readonly disk_free_bytes: number | null;
+  /** The peer URLs of the members that did not answer, and what connecting to each showed. */
+  readonly peers: readonly {
+    readonly name: string;
+    readonly url: string;
+    readonly port: 'open' | 'closed' | 'silent' | 'unresolved';
+  }[];
+}
+
+export interface MemberAnswer {
+  readonly id: MemberId;
+  readonly cluster_id: ClusterId;
+  readonly status: StatusResult;
+  /** Null if it is of an earlier version, or if the caller may not see it. */
+  readonly report: MemberReport | null;
+  /** Its limits. Null if its version has none, and undefined if they were not seen. */
+  readonly usage?: Usage | null | undefined;
+  /** Its version does not know the request for a report. */
+  readonly predates_reports: boolean;
+  /** By how much its clock is ahead of the caller's at least, or behind if below 0. The round trip is taken off. */
+  readonly clock_offset_ms: number;
+}
+
+export interface Examination {
+  readonly cluster_name: string;
+  /** The NATS addresses that were dialled, without secrets. */
+  readonly servers: string;
+  /** Why there is no connection to NATS, if there is none. Then nothing else is known. */
+  readonly no_connection: { readonly is_refused: boolean; readonly reason: string } | null;
+  /** Whether NATS is a cluster; whether all are on loopback; whether the caller needed no credentials. */
+  readonly nats: { readonly is_clustered: boolean; readonly is_local: boolean; readonly is_open: boolean };
+  /** The server that was asked, if it is set up as one of several and names no other. */
+  readonly server_without_routes?: string | undefined;
+  /** The NATS servers at which nobody serves the cluster's subjects, while a member does at another. */
+  readonly cut_off_servers?: readonly string[];
+  /** The JetStream streams that have stored the examination's requests. */
+  readonly streams?: readonly string[];
+  /** What NATS did not let the caller do, such as `publish to quorate.kv.range`. */
+  readonly denied: readonly string[];
+  /** The other clusters that answer at these servers. Null: NATS denies service discovery. */
+  readonly other_clusters: readonly string[] | null;
+  /** The member list of any one member, for callers that get no reports. Empty if there is none. */
+  readonly member_list: readonly Pick<Peer, 'id' | 'name' | 'state'>[];
+  readonly answers: readonly MemberAnswer[];
+  /** Nodes that service discovery lists under this cluster's name, but that gave no status, and why. */
+  readonly unresponsive: readonly { readonly name: string; readonly reason: string }[];
+  /** Members for which NATS reports "no responders". */
+  readonly disconnected: readonly string[];
+  /** A request on the cluster's subjects got neither an answer nor "no responders". */
+  readonly has_silent_subscribers: boolean;
+  /** No member answers, but nodes of this name listen for each other: they are in no cluster yet. */
+  readonly has_waiting_nodes: boolean;
+  /** Whether a linearizable read was answered, which takes a leader and a quorum. A refusal for rights is an answer. */
+  readonly has_read: boolean;
+  /** How long that read took. */
+  readonly read_ms?: number;
+  /** While that read waited, a member applied entries that were new to it. So the cluster takes writes. */
+  readonly has_commits?: boolean;
+  /** The time ran out while the leader's answers, or any answers, were awaited. A flood does that. */
+  readonly is_unfinished?: boolean;
+  /** The load by client, user and prefix, if the caller may see all of it. */
+  readonly top?: Top | undefined;
+  /** Reports were withheld because the caller is not root, or NATS denies their subject. */
+  readonly is_report_denied: boolean;
+  /** Why the cluster refused the caller's password or token; empty if it did not. */
+  readonly login_failure: string;
+  /** Subjects that clients use and the examination does not, if they were tried. */
+  readonly probes?: readonly {
+    readonly subject: string;
+    readonly is_write: boolean;
+    /** `quoratectl` and the client use it; the others are for plain NATS clients. */
+    readonly is_needed: boolean;
+    readonly is_denied: boolean;
+  }[];
+  /** Those of them on which NATS passes on only the first response. */
+  readonly one_response_subjects?: readonly string[] | undefined;
+  /** The replicas that have answered. */
+  readonly replicas?: readonly ReplicaStatus[] | undefined;
+  readonly local?: LocalNode | undefined;
+}
+
+/** `down`: requests fail. `warning`: they work, but somebody should act. */
+export type Severity = 'down' | 'warning';
+
+export interface Finding {
+  /** Stable, for scripts. It is also the anchor of its section in docs/troubleshooting.md. */
+  readonly kind: string;
+  readonly severity: Severity;
+  /** The members that it is about. */
+  readonly members: readonly string[];
+  /** The problem, as a sentence. */
+  readonly what: string;
+  readonly evidence: readonly string[];
+  /** The steps, in order. */
+  readonly remedy: readonly string[];
+}
+
+export interface Diagnosis {
+  readonly health: 'healthy' | Severity;
+  /** One line. */
+  readonly verdict: string;
+  /** The gravest first. */
+  readonly findings: readonly Finding[];
+  /** What is worth knowing and calls for nothing: a line or two. */
+  readonly facts: readonly string[];
+  /** The members' recent warnings that no finding quotes. */
+  readonly logged?: readonly string[];
+  /** No member has answered, so whether the cluster serves others was not seen. */
+  readonly is_unreached?: boolean;
+}

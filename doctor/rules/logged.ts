@@ -1,0 +1,82 @@
+/** The warnings that the nodes have logged lately, as evidence for other rules. */
+import type { LogCode } from '../../common/log-codes.js';
+import type { LoggedWarning } from '../../common/operations/status.js';
+import { durationText } from '../../common/text/durations.js';
+import type { ClusterView } from './cluster-view.js';
+
+/** A node logs a lasting trouble with a peer once a minute, so a trouble that lasts has a line this young. */
+const RECENT_MS = 150_000;
+/** These are common while a member starts or restarts, and other rules see whether they last. */
+const PASSING =
+  /^(waiting|nats|memory|member-(silent|behind)|name-taken|leader-lost|peer-unreachable|overloaded|disk-slow|quota)/;
+/** These end when the node enters a cluster. Until then another rule has the remedy. */
+const BEFORE_ENTERING = /^(cluster-exists|restored-beside-cluster|restored-states-differ|member-lists-differ)$/;
+/** The fields of the refusals that `doctor` itself causes when it runs without the role root. */
+const OWN_REQUEST = /^op: (maintenance\.(report|usage|traffic)|cluster\.list),/;
+
+/** Versions up to 0.3.0 log no codes, so their lines are known by their text. The first row that matches counts. */
+const RELEASED_TEXTS: readonly (readonly [RegExp, LogCode])[] = [
+  [/^waiting to join .*the name \S+ belongs to member/, 'name-taken'],
+  [/^waiting to join/, 'waiting-to-join'],
+  [/^waiting for a NATS/, 'waiting-for-nats'],
+  [/^waiting for the peer key/, 'waiting-for-peer-key'],
+  [/^waiting /, 'waiting-for-members'],
+  [/a restored directory joins none/, 'restored-beside-cluster'],
+  [/is in a cluster already/, 'cluster-exists'],
+  [/must restore the same file/, 'restored-states-differ'],
+  [/all must list the same/, 'member-lists-differ'],
+  [/^two data directories answer to the name/, 'duplicate-name'],
+  [/^(a process with an empty data directory asks|\S+ may not join: quorate: the name)/, 'name-claimed'],
+  [/^no leader/, 'leader-lost'],
+  [/^a member is silent/, 'member-silent'],
+  [/^a peer cannot/, 'peer-unreachable'],
+  [/^(a peer (has|is|belongs) |the TLS handshake with a peer)/, 'peer-refused'],
+  [/^NATS refuses/, 'nats-refused'],
+  [/^NATS has dropped/, 'nats-slow-consumer'],
+  [/^NATS /, 'nats-unreachable'],
+  [/^the disk is slow/, 'disk-slow'],
+  [/^the quota is full/, 'quota-full'],
+];
+
+const codeOf = ({ code, text, details }: LoggedWarning): string =>
+  code || (RELEASED_TEXTS.find(([pattern]) => pattern.test(`${text} ${details}`))?.[1] ?? 'other');
+
+export const hasCode = (warning: LoggedWarning, ...codes: readonly LogCode[]): boolean =>
+  codes.some((code) => code === codeOf(warning));
+
+/** The member whose name a new node claims, if the line is about that. */
+export function claimedName(warning: LoggedWarning): string | undefined {
+  if (!hasCode(warning, 'name-claimed')) return undefined;
+  return warning.member || /(?:asks to be|the name) ([\w.-]+)[; ]/.exec(warning.text)?.[1];
+}
+
+/** A warning, with the name of the node that logged it. */
+export interface Logged extends LoggedWarning {
+  readonly name: string;
+}
+
+export function lineOf({ name, age_ms, text, details }: Logged): string {
+  const line = `${name} logged ${durationText(age_ms)} ago: ${text}`;
+  return details === '' ? line : `${line} (${details})`;
+}
+
+/** The `do` fields of these lines, as sentences. */
+export function adviceIn(warnings: readonly LoggedWarning[]): string[] {
+  const all = warnings.map(({ advice }) => advice).filter((advice) => advice !== '');
+  return [...new Set(all)].map((advice) => `${advice.charAt(0).toUpperCase()}${advice.slice(1)}.`);
+}
+
+/** From the members' reports, and from the caller's data directory if its node runs and gave no report. */
+export function recentlyLogged({ reports, local }: ClusterView): readonly Logged[] {
+  const byName = new Map(reports.map(({ name, report }) => [name, report.warnings]));
+  if (local?.is_running && !byName.has(local.name)) byName.set(local.name, local.warnings);
+  const all = [...byName].flatMap(([name, warnings]) => warnings.map((each) => ({ ...each, name })));
+  return all.filter(({ age_ms }) => age_ms < RECENT_MS);
+}
+
+/** The lines that are printed beside the findings, because they may name a cause that no rule knows. */
+export const loggedLines = (view: ClusterView): readonly string[] =>
+  recentlyLogged(view)
+    .filter((each) => !view.has_read || !(PASSING.test(codeOf(each)) || BEFORE_ENTERING.test(codeOf(each))))
+    .filter(({ details }) => !OWN_REQUEST.test(details))
+    .map(lineOf);

@@ -1,0 +1,160 @@
+/** The rule for a cluster that has answered no read: it lacks a quorum or a leader, or its leader is out of reach. */
+import { hex16 } from '../../common/base/bytes.js';
+import { counted, listed, plural } from '../../common/text/amounts.js';
+import { causesOf, emptiedMembers, refusedPeer, wrongKeys } from './cause-rules.js';
+import {
+  absentVoters,
+  type ClusterView,
+  DANGER,
+  down,
+  hasOneServer,
+  highest,
+  namesOf,
+  type Rule,
+} from './cluster-view.js';
+import { DIAGNOSE_NODE, OVERLOADED } from './connection-rules.js';
+import type { Finding } from './examination.js';
+import { peerPorts } from './node-rules.js';
+import { disksThatStopWrites } from './resource-rules.js';
+
+const IF_RUNNING = [
+  'If a missing member is running, run doctor on its machine: it may be paused, or serving other clients.',
+  'Check the network, the NATS routes, the peer key and the peer certificates.',
+];
+const IF_MACHINES_ARE_LOST = 'If their machines or disks are lost for good, read docs/disaster-recovery.md.';
+
+/** Whether anything shows that a member that gave no status still runs on its data. */
+export function seemsToRun(view: ClusterView, name: string): boolean {
+  const { disconnected, unresponsive, local } = view;
+  if (emptiedMembers(view).includes(name)) return false;
+  if (!disconnected.includes(name) || namesOf(unresponsive).includes(name) || wrongKeys(view).includes(name))
+    return true;
+  if (local === undefined) return false;
+  if (local.name === name) return local.is_running;
+  return local.peers.some((peer) => peer.name === name && peer.port === 'open');
+}
+
+export function whyAbsent(view: ClusterView, name: string): string {
+  const hasAnswered = view.own.some(({ status }) => status.name === name);
+  if (hasAnswered) return `${name} responds to this client, but its messages do not reach the leader.`;
+  if (view.disconnected.includes(name)) return `${name} is not connected to NATS as a member, as seen from here.`;
+  return `${name} did not return its status. It may be paused or overloaded.`;
+}
+
+/**
+ * [safety] Whether the missing voters were seen to be out of service. That NATS does not know them proves it only
+ * where there is one server: beyond a broken route they may be a majority that serves.
+ */
+function isLossSeen(view: ClusterView): boolean {
+  const isClosed = (name: string): boolean => {
+    const urls = (view.local?.peers ?? []).filter((peer) => peer.name === name);
+    return urls.length > 0 && urls.every(({ port }) => port === 'closed');
+  };
+  const lost = namesOf(absentVoters(view)).filter(
+    (name) => !seemsToRun(view, name) && (hasOneServer(view) || isClosed(name)),
+  );
+  return lost.length > 0 && view.voters.length - lost.length < view.quorum;
+}
+
+const rolesOf = ({ own }: ClusterView): string[] =>
+  own.map(({ status: { name, role, raft_term, errors } }) =>
+    [`${name} has the role ${role} in term ${raft_term}`, ...errors].join('; '),
+  );
+
+/** The first step of each cause that was seen. The causes are findings too, and have the rest. */
+function curesOf(view: ClusterView): string[] {
+  const firstSteps = [...causesOf(view), ...refusedPeer(view)].flatMap(({ remedy }) => remedy.slice(0, 1));
+  const disks = disksThatStopWrites(view);
+  if (disks.length > 0) firstSteps.push(`Check the disk of ${listed(disks)}: votes and writes both wait for it.`);
+  return [...new Set(firstSteps)];
+}
+
+/** A leader steps down without a quorum. So while members follow one, none of them is given up. */
+function unansweredLeader(view: ClusterView): readonly Finding[] {
+  const { leader_name: name } = view;
+  const cures = curesOf(view);
+  const guesses = view.is_leader_disconnected
+    ? ['Try again: the leader may have just exited.', 'If it is running, read its log and check the NATS routes.']
+    : [OVERLOADED, "If the leader's process is paused, resume it, or restart it on its data directory."];
+  const remedy = cures.length > 0 ? cures : guesses;
+  return down('no-leader', `The leader ${name ? `${name} ` : ''}does not respond to reads.`, {
+    evidence: rolesOf(view),
+    remedy,
+  });
+}
+
+function noElection(view: ClusterView): readonly Finding[] {
+  const cures = curesOf(view);
+  const guesses = [
+    'Try again: an election may be in progress. If this persists, fix any other finding first.',
+    'Check that the NATS servers reach each other, and that the members have the same peer key.',
+  ];
+  const remedy = cures.length > 0 ? cures : guesses;
+  return down('no-leader', 'No leader is elected.', { evidence: rolesOf(view), remedy });
+}
+
+const NO_MEMBER_LIST = 'The missing members cannot be named: the member list needs a login, which needs a quorum.';
+
+function unknownMembersMissing(view: ClusterView): readonly Finding[] {
+  const names = view.own.map(({ status }) => status.name);
+  const remedy = [
+    ...curesOf(view),
+    `Restart the members other than ${listed(names)} on their old data directories. This loses no data.`,
+    ...IF_RUNNING,
+  ];
+  if (view.unresponsive.length === 0) remedy.push(IF_MACHINES_ARE_LOST);
+  return down('no-quorum', `There is no leader, and only ${listed(names)} responded.`, {
+    evidence: [...rolesOf(view), ...peerPorts(view.local), NO_MEMBER_LIST],
+    remedy,
+  });
+}
+
+function forceNewCluster({ own }: ClusterView): string[] {
+  const survivor = highest(own, ({ status }) => status.raft_index);
+  const start = `start ${survivor?.status.name} with --force-new-cluster ${hex16(survivor?.cluster_id ?? 0n)}`;
+  return [
+    'Confirm on their machines that the missing members are lost for good. Go on only if they are.',
+    `${DANGER} Stop all members, and ${start}. Writes that it never received are lost.`,
+    `${DANGER} Or restore a backup (docs/disaster-recovery.md). Writes made after it are lost.`,
+  ];
+}
+
+function wayToQuorum(view: ClusterView, missing: readonly string[]): string[] {
+  const explained = causesOf(view).flatMap(({ members }) => members);
+  const unexplained = missing.filter((name) => !explained.includes(name));
+  const needed = view.quorum - view.voters.length + missing.length;
+  const count = needed < unexplained.length ? `at least ${needed} of ` : '';
+  const start = [`Restart ${count}${listed(unexplained)} with the existing data. This loses nothing.`, DIAGNOSE_NODE];
+  const seemAlive = refusedPeer(view).length > 0 || missing.some((name) => seemsToRun(view, name));
+
+  const remedy = curesOf(view);
+  if (unexplained.length > 0) remedy.push(...(seemAlive ? [...IF_RUNNING, ...start] : [...start, ...IF_RUNNING]));
+  if (isLossSeen(view)) remedy.push(...forceNewCluster(view));
+  else if (!seemAlive) remedy.push(IF_MACHINES_ARE_LOST);
+  return remedy;
+}
+
+function votersMissing(view: ClusterView): readonly Finding[] {
+  const missing = namesOf(absentVoters(view));
+  return down('no-quorum', `No quorum: ${listed(missing)} ${plural(missing.length, 'is', 'are')} unreachable.`, {
+    members: missing,
+    evidence: [
+      `A quorum needs ${view.quorum} of ${counted(view.voters.length, 'voter')}.`,
+      ...rolesOf(view),
+      ...missing.map((name) => whyAbsent(view, name)),
+      ...peerPorts(view.local),
+    ],
+    remedy: wayToQuorum(view, missing),
+  });
+}
+
+export const noQuorum: Rule = (view) => {
+  const { voters, quorum, has_leader, leader } = view;
+  if (view.is_serving || (has_leader && view.denied.length > 0)) return [];
+  if (voters.length === 0) return has_leader ? unansweredLeader(view) : unknownMembersMissing(view);
+  const hasEnoughVoters = voters.length - absentVoters(view).length >= quorum;
+  if (hasEnoughVoters) return has_leader ? unansweredLeader(view) : noElection(view);
+  // That members do not answer the caller says little beside a leader that runs, unless that leader misses them too.
+  const mayBeLoad = has_leader && !view.is_leader_disconnected && !leader?.report;
+  return mayBeLoad ? unansweredLeader(view) : votersMissing(view);
+};

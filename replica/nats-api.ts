@@ -1,0 +1,138 @@
+/** Serves a replica's NATS clients from its router. */
+import { createLogThrottle } from '../actors/shared/logging/log-throttle.js';
+import { onAbort } from '../client/internal.js';
+import { asQuorateError, errorOf } from '../common/api/errors.js';
+import type { ReplicaStatus } from '../common/api/replica-status.js';
+import { toName } from '../common/api/ranges.js';
+import type { Header } from '../common/api/store-types.js';
+import type { Clock } from '../common/base/clock.js';
+import { limits } from '../common/limits.js';
+import { routeOf } from '../common/operations/registry.js';
+import type { Position } from '../common/operations/timeline.js';
+import type { ClusterPort } from '../transport/etcd-api/cluster-port.js';
+import { NatsReplicaApi, type ReplicaApiOptions } from '../transport/nats/replica-api.js';
+import type { Answer, ClientApiHandlers, PendingRequest } from '../transport/ports/client-api.js';
+import { encodeReplicaStatus } from '../transport/wire/replica-status.js';
+import { ConfigError } from '../server/config/config.js';
+import { errorText } from '../server/process/error-text.js';
+import { MergedStream, type WatchSource } from './nats-watches.js';
+
+interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 'status' | 'nameTaken'> {
+  readonly router: Pick<ClusterPort, 'request' | 'watch'>;
+  readonly replica: {
+    readonly isConnected: boolean;
+    readonly age_ms: number | null;
+    readonly positions: readonly Position[];
+    header(): Header;
+    status(): ReplicaStatus;
+  };
+  /** The replica has never had a copy. */
+  readonly isNew: boolean;
+  readonly warn: (message: string) => void;
+}
+
+/**
+ * If NATS cannot be reached, this resolves too, and connects later. Throws a ConfigError if a new replica finds its
+ * name in use. A replica with a copy then goes on, and serves only etcd's clients.
+ */
+export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(): boolean; close(): Promise<void> }> {
+  const { router, replica, clock, warn } = parts;
+  const warnings = createLogThrottle(clock, (text) => warn(text));
+  const source: WatchSource = {
+    router,
+    clock,
+    streams: new Set(),
+    header: () => ({ ...replica.header(), age_ms: replica.age_ms ?? Infinity }),
+    isConnected: () => replica.isConnected,
+    positions: () => replica.positions,
+  };
+  const stop = new AbortController();
+  const handlers: ClientApiHandlers = {
+    ...onlyForMembers,
+    received: requestsTo(router, clock, stop.signal),
+    watching: (stream, { create, window_bytes }, principal) => {
+      const merged = new MergedStream(source, stream, window_bytes);
+      if (source.streams.size <= limits.watch_sessions_max) merged.received({ type: 'create', create }, principal);
+      else {
+        stream.refuse(errorOf('RequestTooManyRequests'));
+        merged.gone();
+      }
+      return merged;
+    },
+    refused: (kind, reason) => warnings.note(kind, `NATS clients may be unable to reach this replica: ${reason}`),
+    failed: (error) => warnings.note('failed', `a request over NATS failed: ${errorText(error)}`),
+  };
+  const taken = `another replica is named ${JSON.stringify(parts.name)}: give this one a --name of its own`;
+  let isTaken = false as boolean;
+  const api = new NatsReplicaApi({
+    ...parts,
+    handlers,
+    cluster: () => replica.header().cluster_id || null,
+    status: () => encodeReplicaStatus(replica.status()),
+    nameTaken: () => {
+      isTaken = true;
+      warnings.note('name', `NATS clients cannot reach this replica, because ${taken}`);
+    },
+  });
+  await api.open();
+  if (isTaken && parts.isNew) {
+    await api.close();
+    throw new ConfigError(taken);
+  }
+  return {
+    isConnected: () => api.connected,
+    close: () => {
+      for (const stream of source.streams) stream.end('the replica is shutting down');
+      stop.abort();
+      return api.close();
+    },
+  };
+}
+
+/** A replica has no subjects that lead to these handlers. */
+const onlyForMembers = {
+  inspecting: () => ({ gone: () => undefined }),
+  drills: false,
+  drill: () => Promise.resolve(''),
+  stats: () => ({}),
+  link: () => undefined,
+};
+
+/** A long wait would delay the replica's stop, and then leave its caller without an answer. */
+function unlessStopped(answer: Promise<Answer>, stopped: AbortSignal, maybe_applied: boolean): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    const unhook = onAbort(stopped, () => reject(errorOf('Stopped', maybe_applied)));
+    answer.then(resolve, reject).finally(unhook);
+  });
+}
+
+/** As at the leader, a linearizable read sees the writes that its client has sent before it. */
+function requestsTo(router: NatsApiParts['router'], clock: Clock, stopped: AbortSignal): ClientApiHandlers['received'] {
+  /** By client: settles when all of its open writes have their answers. */
+  const openWrites = new Map<string, Promise<unknown>>();
+  const noteWrite = (client: string, answered: Promise<void>): void => {
+    const all = Promise.all([openWrites.get(client), answered]).then(() => {
+      if (openWrites.get(client) === all) openWrites.delete(client);
+    });
+    openWrites.set(client, all);
+  };
+  const run = async (pending: PendingRequest, after: Promise<unknown> | undefined): Promise<Answer> => {
+    const { request, principal, origin, sender, isPublisher, id } = pending;
+    const deadline_ms = clock.now_ms() + pending.timeout_ms;
+    if (after !== undefined) await after;
+    const timeout_ms = Math.max(1, deadline_ms - clock.now_ms());
+    const answer = router.request(request, { principal, origin, sender, isPublisher, id: id ?? undefined, timeout_ms });
+    return 'wait_ms' in request.body ? unlessStopped(answer, stopped, request.op !== 'watch.follow') : answer;
+  };
+  return (requests) => {
+    for (const pending of requests) {
+      const client = pending.batch?.orderedBy ? toName(pending.batch.orderedBy) : '';
+      const route = routeOf(pending.request);
+      const answered = run(pending, route === 'readIndex' ? openWrites.get(client) : undefined).then(
+        (answer) => pending.answer(answer),
+        (error: unknown) => pending.answer({ ok: false, error: asQuorateError(error, 'Internal') }),
+      );
+      if (client !== '' && route === 'propose') noteWrite(client, answered);
+    }
+  };
+}

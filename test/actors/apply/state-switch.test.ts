@@ -1,0 +1,128 @@
+/** The apply actor and the state writer while a flush hangs, or a snapshot replaces the state. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createActor, fromCallback, setup } from 'xstate';
+import { applyActor } from '../../../actors/apply/apply.js';
+import { post, type System } from '../../../actors/shared/messages/dispatch.js';
+import type { MessagesByActor } from '../../../actors/shared/messages/addresses.js';
+import type { ApplyJob } from '../../../actors/shared/messages/apply.js';
+import { stateWriterActor } from '../../../actors/state/state.js';
+import { limits } from '../../../common/limits.js';
+import type { Index, SnapshotMark, Term } from '../../../common/raft-types.js';
+import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
+import { MvccStore } from '../../../store/mvcc.js';
+import { stillVitals } from '../../../test-kit/testing/simulated/still-vitals.js';
+import { Driver, eagerClock, entryOf, memberOf, put } from '../../store/kv-steps.js';
+
+type Received = MessagesByActor['raft'] | MessagesByActor['requests'] | MessagesByActor['leaseTicker'];
+
+/** The two actors, and recorders of the messages they send. */
+function startActors(kv: MvccStore, received: (message: Received) => void): System {
+  const none = (): Promise<never> => Promise.reject(new Error('not in this test'));
+  const snapshots = {
+    receive: none,
+    damage: none,
+    markDamaged: none,
+    unused: none,
+    discard: none,
+    forgetDamage: none,
+    repair: none,
+    rebase: none,
+    sweep: () => Promise.resolve(),
+  };
+  const listener = fromCallback<Received>(({ receive }) => receive(received));
+  const actors = setup({
+    actors: {
+      apply: applyActor({ kv, snapshots, vitals: stillVitals }),
+      state: stateWriterActor(kv, stillVitals),
+      raft: listener,
+      requests: listener,
+      // These are notified too, for the watchers and the leases.
+      bystander: fromCallback(() => undefined),
+    },
+  }).createMachine({
+    invoke: [
+      { src: 'raft', systemId: 'raft' },
+      { src: 'requests', systemId: 'requests' },
+      { src: 'bystander', systemId: 'watchHub' },
+      { src: 'bystander', systemId: 'leaseTicker' },
+      { src: 'bystander', systemId: 'coordination' },
+      { src: 'bystander', systemId: 'eventFeed' },
+      { src: 'bystander', systemId: 'beat' },
+      { src: 'state', systemId: 'state' },
+      { src: 'apply', systemId: 'apply' },
+    ],
+  });
+  const actor = createActor(actors);
+  actor.start();
+  return actor.system as System;
+}
+
+test('writes ordered for the old state are over before an installed snapshot takes its place', async () => {
+  const factory = new MemoryEngineFactory();
+  const clock = eagerClock;
+  const installed = new MvccStore(factory, clock);
+  await installed.open('store/1');
+  await new Driver(installed).run(...Array.from({ length: 20 }, (_, i) => put('a', String(i))));
+  await installed.close();
+
+  const kv = new MvccStore(factory, clock);
+  await kv.open('store/0');
+  let open = (): void => undefined;
+  const gate = new Promise<void>((resolve) => (open = resolve));
+  factory.beforeWrite = () => gate;
+  const reported: string[] = [];
+  let done = (): void => undefined;
+  const switched = new Promise<void>((resolve) => (done = resolve));
+  let applied = (): void => undefined;
+  const system = startActors(kv, (message) => {
+    if ('entries' in message) applied();
+    if (message.type === 'state.flushed') reported.push(`applied ${message.index}`);
+    if (message.type !== 'snapshot.installed') return;
+    reported.push(`installed ${message.lastIncluded.index}`);
+    done();
+  });
+  const apply = async (index: number): Promise<void> => {
+    const answered = new Promise<void>((resolve) => (applied = resolve));
+    const job: ApplyJob = { type: 'apply', entries: [entryOf(index, put('b', String(index)))] };
+    post(system, 'apply', { type: 'add', items: [job] });
+    await answered;
+  };
+  await apply(1);
+  await apply(2);
+  const configuration = { voters: [memberOf(1n, 'n1')], learners: [] };
+  const mark: SnapshotMark = { index: 20 as Index, term: 1 as Term, configuration };
+  post(system, 'apply', { type: 'add', items: [{ type: 'switch', mark, stateDirectory: 'store/1' }] });
+  post(system, 'state', { type: 'flushRequested' });
+  open();
+  await switched;
+  assert.deepEqual(reported, ['applied 2', 'installed 20']);
+  assert.equal(kv.status.revision, 21);
+  await kv.close();
+});
+
+test('applying waits for the flush of many entries, however few bytes they have', async () => {
+  const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
+  await kv.open('store/0');
+  let applied = (): void => undefined;
+  const system = startActors(kv, (message) => {
+    if ('entries' in message) applied();
+  });
+  const apply = (from: number, length: number): Promise<void> => {
+    const entries = Array.from({ length }, (_, n) => ({
+      index: (from + n) as Index,
+      term: 1 as Term,
+      kind: 'empty' as const,
+    }));
+    post(system, 'apply', { type: 'add', items: [{ type: 'apply', entries }] });
+    return new Promise((resolve) => (applied = resolve));
+  };
+  const many = limits.unflushed_entries_max + 1;
+  await apply(1, many);
+  const next = apply(many + 1, 1);
+  for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate);
+  assert.equal(kv.applied.index, many);
+  post(system, 'state', { type: 'flushRequested' });
+  await next;
+  await kv.close();
+});

@@ -1,0 +1,49 @@
+/** `await using` needs no particular `lib`, no Node.js types, and no `Symbol.asyncDispose` of the runtime. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { runInNewContext } from 'node:vm';
+import ts from 'typescript';
+
+const built = (name: string): string => fileURLToPath(new URL(`../../../../client/${name}.js`, import.meta.url));
+
+test('a program compiles with an older lib and without Node’s types', (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-disposal-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, 'program.mts');
+  writeFileSync(
+    file,
+    `import { connect, createMutex, openSession } from ${JSON.stringify(built('index'))};
+    await using client = await connect();
+    await using session = await openSession(client);
+    await using held = await createMutex(session, 'lock').acquire();`,
+  );
+  const program = ts.createProgram([file], {
+    lib: ['lib.es2020.d.ts', 'lib.dom.d.ts'],
+    types: [],
+    target: ts.ScriptTarget.ES2020,
+    module: ts.ModuleKind.NodeNext,
+    strict: true,
+  });
+  const problems = program.getSemanticDiagnostics(program.getSourceFile(file));
+  assert.deepEqual(
+    problems.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n')),
+    [],
+  );
+});
+
+test('down-levelled code disposes in a context to which Node.js has not added the symbol', async () => {
+  const source = `${readFileSync(built('disposable'), 'utf8')}
+    export async function run() {
+      let closed = false;
+      { await using handle = disposable({}, async () => { closed = true; }); }
+      return closed;
+    }`;
+  const compilerOptions = { target: ts.ScriptTarget.ES2020, module: ts.ModuleKind.CommonJS };
+  const exports: { run?: () => Promise<boolean> } = {};
+  runInNewContext(ts.transpileModule(source, { compilerOptions }).outputText, { exports });
+  assert.equal(await exports.run?.(), true);
+});

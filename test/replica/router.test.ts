@@ -1,0 +1,126 @@
+/** A replica's router, between a copy and a cluster that the test controls. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { defaultPut, defaultRange, defaultWatch } from '../../common/api/default-requests.js';
+import { errorOf, errors } from '../../common/api/errors.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
+import { contains } from '../../common/api/ranges.js';
+import type { Header } from '../../common/api/store-types.js';
+import { fromText, toText } from '../../common/base/bytes.js';
+import type { ClusterClient } from '../../server/cluster-client/cluster-client.js';
+import type { Replica } from '../../replica/core/replica.js';
+import { Router } from '../../replica/router/router.js';
+import type { Answered, ClusterPort, WatchListener } from '../../transport/etcd-api/cluster-port.js';
+
+const UNREACHED = 99;
+const how = { principal: ANONYMOUS, timeout_ms: 1_000 };
+const range = (key: string, end = '') => ({ key: fromText(key), range_end: fromText(end) });
+const at = (revision: number) => ({ revision }) as Header;
+const answer = (revision: number) => Promise.resolve<Answered>({ ok: true, header: at(revision), truncated: true });
+const put = { op: 'kv.put', body: defaultPut(fromText('/a/1')) } as const;
+const nothing = (): void => undefined;
+const idle = { pause: nothing, resume: nothing, requestProgress: nothing, cancel: nothing };
+
+function routed(cluster: Partial<ClusterPort>) {
+  const store = { revision: 10, floor: 10 };
+  const seen: string[] = [];
+  let changed = nothing;
+  const copy = {
+    isConnected: true as boolean,
+    eventsFrom: 8,
+    get floor() {
+      return store.floor;
+    },
+    header: () => at(store.revision),
+    holds: ({ key }) => toText(key)?.startsWith('/a/') === true,
+    subscribe: (subscriber) => (changed = subscriber),
+    awaitCopy: async ({ revision }) => {
+      if (revision === UNREACHED) throw errorOf('NoLeader');
+      store.floor = Math.max(store.floor, revision);
+    },
+    canWatch: ({ start_revision }) => start_revision === 0 || start_revision >= 8,
+    watch: ({ start_revision }) => {
+      seen.push(`local from ${start_revision}`);
+      return idle;
+    },
+  } satisfies Partial<Replica>;
+  const router = new Router(copy as unknown as Replica, cluster as ClusterClient);
+  const listener: WatchListener = {
+    ...{ created: nothing, fragment: nothing, dropFragments: nothing, progress: nothing },
+    events: (_header, revision) => void seen.push(`events ${revision}, floor ${store.floor}`),
+    ended: ({ compact_revision }) => void seen.push(`compacted ${compact_revision}`),
+  };
+  const watch = (start_revision: number) =>
+    router.watch({ ...defaultWatch(range('/a/1')), start_revision }, ANONYMOUS, listener);
+  const cut = (): void => {
+    copy.isConnected = false;
+    changed();
+  };
+  return { router, store, seen, watch, cut };
+}
+
+test('a range is held only if all of its keys are', () => {
+  const holds = (each: ReturnType<typeof range>) => contains([range('a', 'c'), range('d', 'e')], each);
+  assert.ok([range('a'), range('a', 'c'), range('d1', 'e')].every(holds));
+  assert.ok(![range('c'), range('a', 'e'), range('d', '\0'), range('\0', 'b')].some(holds));
+});
+
+test('a write raises the floor, and a member list does not', async () => {
+  const { router, store } = routed({ request: () => answer(12) });
+  const listed = await router.request({ op: 'cluster.list', body: { linearizable: true } }, how);
+  assert.deepEqual([listed.header.revision, store.floor], [10, 10]);
+  await router.request(put, how);
+  assert.equal(store.floor, 12);
+});
+
+test('an answer whose revision the copy does not reach is not given, and raises no floor', async () => {
+  const { router, store } = routed({ request: () => answer(UNREACHED) });
+  await assert.rejects(router.request(put, how), { maybe_applied: true });
+  assert.equal(store.floor, 10);
+});
+
+test('a lock raises the floor to the revision at which it was won', async () => {
+  const key = fromText('/a/lock');
+  const contend = () => Promise.resolve({ header: at(11), key, revision: 11 });
+  const { router, store } = routed({ request: () => answer(20), contend });
+  await router.contend(key, 1n, null, { principal: ANONYMOUS, signal: new AbortController().signal });
+  assert.equal(store.floor, 20);
+});
+
+test('a read from a member that is behind the replica is repeated', async () => {
+  const { router } = routed({ request: ({ op, body }) => answer(op === 'kv.range' && body.serializable ? 9 : 11) });
+  const body = { ...defaultRange(fromText('/other')), serializable: true };
+  assert.equal((await router.request({ op: 'kv.range', body }, how)).header.revision, 11);
+});
+
+test('when the link fails, a sent write has an unknown outcome, and a later one is not sent', async () => {
+  let sent = 0;
+  const { router, cut } = routed({
+    request: (_request, { signal }) => {
+      sent++;
+      return new Promise((_, reject) => signal?.addEventListener('abort', () => reject(errorOf('Canceled', true))));
+    },
+  });
+  const inFlight = router.request(put, how);
+  await turn();
+  cut();
+  await assert.rejects(inFlight, { ...errors.TimeoutDueToConnectionLost, maybe_applied: true });
+  await assert.rejects(router.request(put, how), { ...errors.NoLeader, maybe_applied: false });
+  assert.equal(sent, 1);
+});
+
+test('a watcher from before the copy raises the floor and moves to the copy; cut off, it is compacted', async () => {
+  const { seen, watch, cut } = routed({
+    watch: (_create, _principal, listener) => {
+      queueMicrotask(() => listener.events(at(12), 12, []));
+      return { ...idle, revision: 12 };
+    },
+  });
+  watch(3);
+  await turn();
+  cut();
+  watch(3);
+  await turn();
+  assert.deepEqual(seen, ['events 12, floor 12', 'local from 13', 'compacted 8']);
+});

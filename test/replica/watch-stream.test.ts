@@ -1,0 +1,90 @@
+/** How a replica merges local and passed-on watchers into one stream over NATS. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ANONYMOUS } from '../../common/api/principal.js';
+import type { Header } from '../../common/api/store-types.js';
+import type { WatchCreate, WatchEvent, WatchMessage } from '../../common/api/watch-types.js';
+import { EMPTY } from '../../common/base/bytes.js';
+import { MergedStream } from '../../replica/nats-watches.js';
+import type { WatchListener } from '../../transport/etcd-api/cluster-port.js';
+import type { WatchStream } from '../../transport/ports/client-api.js';
+import { manualClock } from '../client/manual-clock.js';
+
+const header = { revision: 20 } as Header;
+const event = { event: { kv: { key: EMPTY, value: EMPTY } }, prev_kv: null } as WatchEvent;
+
+class Source {
+  state = 'running';
+  revision = 20;
+  constructor(readonly listener: WatchListener) {}
+  pause = () => void (this.state = 'paused');
+  resume = () => void (this.state = 'running');
+  cancel = () => void (this.state = 'cancelled');
+  requestProgress = () => undefined;
+}
+
+/** Each message counts as one byte. */
+function twoWatchers(window_bytes: number) {
+  const clock = manualClock();
+  const sent: WatchMessage[] = [];
+  const sources: Source[] = [];
+  const stream: Partial<WatchStream> = {
+    isOpen: true,
+    send: (message) => sent.push(message) && 1,
+    close: () => undefined,
+  };
+  const watch = (_create: unknown, _principal: unknown, listener: WatchListener): Source => {
+    const source = new Source(listener);
+    sources.push(source);
+    listener.created(header, 5);
+    return source;
+  };
+  const replica = {
+    router: { watch },
+    clock,
+    streams: new Set<MergedStream>(),
+    header: () => header,
+    isConnected: () => true,
+    positions: () => [],
+  };
+  const merged = new MergedStream(replica, stream as WatchStream, window_bytes);
+  for (const watch_id of [1, 2]) merged.received({ type: 'create', create: { watch_id } as WatchCreate }, ANONYMOUS);
+  const [first = assert.fail(), second = assert.fail()] = sources;
+  return { clock, sent, merged, first, second };
+}
+
+test('[safety] heartbeats and progress do not pass the slowest watcher', async () => {
+  const { clock, sent, merged, second } = twoWatchers(0);
+  second.revision = 7;
+  merged.received({ type: 'progress' }, ANONYMOUS);
+  await clock.pass(1_000);
+  assert.deepEqual([sent[2]?.responses[0]?.revision, sent[3]?.header.revision], [7, 7]);
+});
+
+test('[safety] a full window pauses a watcher, which is behind until the client acknowledges', async () => {
+  const { clock, sent, merged, first, second } = twoWatchers(1);
+  first.listener.events(header, 20, [event]);
+  await clock.pass(1_000);
+  assert.deepEqual([first.state, sent[2]?.number, sent[3]?.heartbeat?.behind], ['paused', 3, [1]]);
+  merged.received({ type: 'acknowledge', number: 2 }, ANONYMOUS);
+  assert.equal(first.state, 'paused');
+  merged.received({ type: 'acknowledge', number: 3 }, ANONYMOUS);
+  assert.equal(first.state, 'running');
+  merged.gone();
+  assert.deepEqual([first.state, second.state], ['cancelled', 'cancelled']);
+});
+
+test('the parts of a response that begins again are sent once', () => {
+  const { sent, first } = twoWatchers(0);
+  first.listener.fragment(20, [event]);
+  first.listener.dropFragments();
+  first.listener.fragment(20, [event]);
+  first.listener.events(header, 20, [event]);
+  assert.equal(sent[2]?.responses[0]?.events.length, 2);
+});
+
+test('[safety] the header of a passed-on event that the copy lacks has its timeline and its revision', () => {
+  const { sent, first } = twoWatchers(0);
+  first.listener.events({ ...header, timeline: 7, revision: 60 }, 50, [event]);
+  assert.deepEqual(sent[2]?.header, { timeline: 7, revision: 50 });
+});

@@ -1,0 +1,104 @@
+/** The servers that NATS announces come after the given ones, and cost the program nothing. */
+import assert from 'node:assert/strict';
+import dns from 'node:dns/promises';
+import { once } from 'node:events';
+import { syncBuiltinESMExports } from 'node:module';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { test, type TestContext } from 'node:test';
+import { realClock } from '../../../../server/process/clock.js';
+import type { ConnectionOptions } from '../../../../transport/nats/credentials.js';
+import { ServerPool } from '../../../../transport/nats/dial/server-pool.js';
+import { connectLink } from '../../../../transport/nats/link.js';
+import { nodeConnection, until } from './support.js';
+
+/** Without `info` it accepts sockets, and never greets. While it is down, it hangs up. */
+async function scriptedServer(t: TestContext, info?: object, pong_ms = 0) {
+  const sockets = new Set<Socket>();
+  const script = { isUp: true, dials: 0, logins: 0 };
+  const server = createServer((socket) => {
+    script.dials++;
+    sockets.add(socket.on('error', () => undefined));
+    if (!script.isUp) return void socket.destroy();
+    if (info === undefined) return;
+    socket.write(`INFO ${JSON.stringify({ version: '2.9.10', headers: true, max_payload: 1024, ...info })}\r\n`);
+    socket.on('data', (bytes) => {
+      if (bytes.includes('CONNECT')) script.logins++;
+      if (bytes.includes('PING')) setTimeout(() => socket.write('PONG\r\n'), pong_ms);
+    });
+  });
+  const stop = (): void => {
+    script.isUp = false;
+    for (const socket of sockets) socket.destroy();
+  };
+  t.after(() => server.close());
+  t.after(stop);
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return Object.assign(script, { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, stop });
+}
+
+async function open(t: TestContext, address: string, options: Partial<ConnectionOptions> = {}) {
+  const link = await connectLink({ servers: [address], ...options }, realClock);
+  t.after(() => link.close());
+  return link;
+}
+
+test('announced addresses that never greet do not delay the return to the given server', async (t) => {
+  const silent = await Promise.all(Array.from({ length: 20 }, () => scriptedServer(t)));
+  const given = await scriptedServer(t, { cluster: 'ours', connect_urls: silent.map(({ address }) => address) });
+  // The dial that waits for them does not end within the test.
+  const link = await open(t, given.address, { dial_timeout_ms: 600_000 });
+  given.stop();
+  await until(() => silent.some(({ dials }) => dials > 0));
+  given.isUp = true;
+  await until(() => link.connected);
+  assert.equal(link.server, given.address);
+});
+
+for (const [what, info, options, isUsed] of [
+  ['of the same NATS cluster is used', { cluster: 'ours' }, {}, true],
+  ['is ignored if the option says so', { cluster: 'ours' }, { ignores_announced: true }, false],
+  ['of another NATS cluster gets no login', { cluster: 'theirs' }, {}, false],
+  ['that knows only strangers gets no login', { cluster: 'ours', connect_urls: ['127.0.0.1:1'] }, {}, false],
+] as const) {
+  test(`while the given server is down, an announced one ${what}`, async (t) => {
+    const announced = await scriptedServer(t, info);
+    const given = await scriptedServer(t, { cluster: 'ours', connect_urls: [announced.address] });
+    const link = await open(t, given.address, options);
+    given.stop();
+    await until(() => given.dials > 5 || announced.logins > 0);
+    if (isUsed) await until(() => link.isAtAnnouncedServer === true);
+    else assert.equal(announced.logins, 0);
+    assert.equal(announced.dials === 0, 'ignores_announced' in options);
+  });
+}
+
+test("a comparison leaves the system's resolver to the program, and ends with the close", async (t) => {
+  const lookup = t.mock.method(dns, 'lookup');
+  const resolve = t.mock.method(dns.Resolver.prototype, 'resolve', () => new Promise(() => undefined));
+  const cancel = t.mock.method(dns.Resolver.prototype, 'cancel');
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  const given = await scriptedServer(t, { cluster: 'ours', connect_urls: ['inner.test:4222'] }, 50);
+  const node = nodeConnection([given.address]);
+  await node.open();
+  await until(() => resolve.mock.callCount() > 0);
+  await node.close();
+  assert.ok(cancel.mock.callCount() > 0);
+  assert.ok(lookup.mock.calls.every(({ arguments: [host] }) => host !== 'inner.test'));
+});
+
+test('a greeting that met a busy process is not kept for later comparisons', async (t) => {
+  const scripted = await scriptedServer(t, {});
+  const { address } = scripted;
+  const server = { name: address, address, isGiven: true };
+  const pool = new ServerPool([address]);
+  const dial = { tls: undefined, signal: t.signal };
+  const first = pool.greetingOf(server, dial, Infinity);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_000);
+  await first;
+  await pool.greetingOf(server, dial, Infinity);
+  assert.equal(scripted.dials, 2);
+});
