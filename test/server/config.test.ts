@@ -1,4 +1,4 @@
-/** Where values come from, which are refused, and what the refusal says. */
+/** Where a node's settings come from, which values are rejected, and what the errors say. */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
@@ -21,11 +21,11 @@ const resolve = (flags: Given['flags'], environment: Given['environment'] = {}) 
   resolveOptions(serveOptions, { flags, environment });
 const settings = (flags: Given['flags']) => nodeSettings(resolve({ name: 'n1', ...flags }));
 
-describe('a value comes from', () => {
+describe('the source of a value', () => {
   const path = file('heartbeat-interval: 30\nelection-timeout: 300\ninitial-members: [n1, n2]\n');
   const environment = { QUORATE_HEARTBEAT_INTERVAL: '40', QUORATE_ELECTION_TIMEOUT: '400' };
 
-  test('the flag before the environment before the file before the default', () => {
+  test('a flag overrides the environment, which overrides the file, which overrides the default', () => {
     const values = resolve({ 'config-file': path, 'heartbeat-interval': '50' }, environment);
     assert.equal(values['heartbeat-interval'], 50);
     assert.equal(values['election-timeout'], 400);
@@ -34,12 +34,12 @@ describe('a value comes from', () => {
     assert.equal(values.name, undefined);
   });
 
-  test('the file that the environment names', () => {
+  test('QUORATE_CONFIG_FILE selects the configuration file', () => {
     assert.equal(resolve({}, { QUORATE_CONFIG_FILE: path })['heartbeat-interval'], 30);
   });
 });
 
-describe('a bad value is refused with the name of its flag, itself, and what would be right', () => {
+describe('an invalid value is rejected with its flag, the value, and what is expected', () => {
   const cases: readonly (readonly [Given['flags'], RegExp])[] = [
     [
       { 'heartbeat-interval': 'soon' },
@@ -63,21 +63,21 @@ describe('a bad value is refused with the name of its flag, itself, and what wou
     });
   }
 
-  test('all that is wrong is reported at once, with where it comes from', () => {
+  test('all invalid values are reported together, each with its source', () => {
     assert.throws(
       () => resolve({ 'max-txn-ops': 'x' }, { QUORATE_SNAPSHOT_COUNT: 'y' }),
       /--max-txn-ops: invalid value "x"[^]*--snapshot-count \(from QUORATE_SNAPSHOT_COUNT\): invalid value "y"/,
     );
   });
 
-  test('a secret is not repeated', () => {
+  test('an invalid value that contains a secret is hidden in the error', () => {
     assert.throws(
       () => resolve({ servers: 'http://u:SECRET@a' }),
       /^(?!.*SECRET).*--servers: invalid value \(hidden\)/,
     );
   });
 
-  test('a file with an unknown key, with bad YAML, or none', () => {
+  test('a file that is missing, has invalid YAML or has an unknown key is rejected', () => {
     assert.throws(
       () => resolve({ 'config-file': file('heartbeat: 1') }),
       /unknown key "heartbeat"; valid keys: name, /,
@@ -89,10 +89,10 @@ describe('a bad value is refused with the name of its flag, itself, and what wou
   });
 });
 
-describe('an empty value is none', () => {
+describe('an empty value', () => {
   const path = file('heartbeat-interval: 30\ncert-file:\nkey-file: ~\ntrusted-ca-file: null\ninitial-members: []\n');
 
-  test('in the environment and in the file, also with the quotes of an --env-file', () => {
+  test('counts as unset in the environment and in the file, even with the quotes of an --env-file', () => {
     const environment = { QUORATE_TRUSTED_CA_FILE: '', QUORATE_HEARTBEAT_INTERVAL: ' ', QUORATE_SERVERS: '""' };
     const values = resolve({ 'config-file': path }, environment);
     for (const flag of ['cert-file', 'key-file', 'trusted-ca-file', 'initial-members'] as const) {
@@ -102,7 +102,7 @@ describe('an empty value is none', () => {
     assert.deepEqual(values.servers, ['nats://127.0.0.1:4222']);
   });
 
-  test('as a flag it brings back the default, whatever else is set', () => {
+  test('restores the default when it is given as a flag, whatever else is set', () => {
     const environment = { QUORATE_CERT_FILE: 'x', QUORATE_CONFIG_FILE: path };
     const values = resolve({ 'heartbeat-interval': '', 'cert-file': '' }, environment);
     assert.deepEqual([values['heartbeat-interval'], values['cert-file']], [100, undefined]);
@@ -110,7 +110,7 @@ describe('an empty value is none', () => {
   });
 });
 
-describe('a value is understood as people write it', () => {
+describe('common spellings of a value are accepted', () => {
   const cases: readonly (readonly [keyof typeof serveOptions, unknown, readonly string[]])[] = [
     ['drill', true, ['true', 'True', 'TRUE', 'yes', 'On', '1', ' true\r', '"true"']],
     ['drill', false, ['false', 'FALSE', 'no', 'Off', '0']],
@@ -141,7 +141,7 @@ describe('a value is understood as people write it', () => {
     });
   }
 
-  test('what may mean two things is refused', () => {
+  test('an ambiguous or malformed number or duration is rejected', () => {
     for (const text of ['10.000', '10,000', '1x', '1 2', 'ten']) {
       assert.throws(
         () => resolve({ 'snapshot-count': text }),
@@ -156,7 +156,7 @@ describe('a value is understood as people write it', () => {
     }
   });
 
-  test('a directory that is called just as written is the one that was made by that name', () => {
+  test('a path keeps its trailing space only if a directory with that exact name exists', () => {
     const literal = `${directory}/odd `;
     assert.equal(resolve({ 'data-dir': literal })['data-dir'], `${directory}/odd`);
     mkdirSync(literal);
@@ -164,7 +164,7 @@ describe('a value is understood as people write it', () => {
   });
 });
 
-describe('the file is read as editors save it', () => {
+describe('the configuration file is read in any common format', () => {
   const text = '# of n1\nname: n1\nnats-password: grün\n';
   const marked = `\uFEFF${text}`;
   const saved: Readonly<Record<string, Buffer>> = {
@@ -182,18 +182,18 @@ describe('the file is read as editors save it', () => {
     });
   }
 
-  test('with the no-break spaces of a web page', () => {
+  test('with no-break spaces copied from a web page', () => {
     const path = file('name:\u00A0n1\nservers:\n\u00A0\u00A0-\u00A0nats://a:1\nnats-password: a\u00A0b\n');
     const values = resolve({ 'config-file': path });
     assert.deepEqual([values.name, values.servers, values['nats-password']], ['n1', ['nats://a:1'], 'a\u00A0b']);
   });
 
-  test('keys may be written as variables are', () => {
+  test('with keys that are spelled like environment variables', () => {
     const values = resolve({ 'config-file': file('heartbeat_interval: 30\nQUORATE_NAME: n1\n') });
     assert.deepEqual([values.name, values['heartbeat-interval']], ['n1', 30]);
   });
 
-  test('nothing in it is left out without a word', () => {
+  test('but content that would be lost or misread is an error', () => {
     const cases: readonly (readonly [string | Buffer, RegExp])[] = [
       [Buffer.from(text, 'latin1'), /: nats-password: the value is not valid UTF-8: save the file as/],
       ['max-txn-ops: 5\nmax_txn_ops: 6\n', /: max-txn-ops is set twice, the second time as max_txn_ops/],
@@ -206,7 +206,7 @@ describe('the file is read as editors save it', () => {
 });
 
 describe('settings', () => {
-  test('protocol time is counted in ticks of half a heartbeat', () => {
+  test('a tick is half a heartbeat interval', () => {
     const { tick_ms, heartbeat_ticks, election_ticks } = settings({});
     assert.deepEqual(
       { tick_ms, heartbeat_ticks, election_ticks },
@@ -214,11 +214,11 @@ describe('settings', () => {
     );
   });
 
-  test('an election timeout outlasts five heartbeats', () => {
+  test('an election timeout of less than five heartbeats is rejected', () => {
     assert.throws(() => settings({ 'heartbeat-interval': '300' }), /--election-timeout: 1000 .*at least 5 times/);
   });
 
-  test('a node is one of the first members', () => {
+  test('a node needs a name, and must be one of the initial members', () => {
     assert.deepEqual(settings({}).initial_members, ['n1']);
     assert.throws(
       () => settings({ 'initial-members': 'n2,n3' }),
@@ -227,18 +227,18 @@ describe('settings', () => {
     assert.throws(() => nodeSettings(resolve({})), /--name is required.*QUORATE_NAME/);
   });
 
-  test('a quota of 0 is the preset one, and below 0 none', () => {
+  test('the quota defaults to 2 GiB, and can be set to another size or to -1', () => {
     assert.equal(settings({}).quota_bytes, 2 * 1024 ** 3);
     assert.equal(settings({ 'quota-backend-bytes': '-1' }).quota_bytes, -1);
     assert.equal(settings({ 'quota-backend-bytes': '1000' }).quota_bytes, 1000);
   });
 
-  test('a trimmed log keeps a tail', () => {
+  test('a trim keeps 5,000 entries by default, and 50 with --snapshot-count 100', () => {
     assert.equal(settings({ 'snapshot-count': '100' }).log_entries_kept, 50);
     assert.equal(settings({}).log_entries_kept, 5000);
   });
 
-  test('B-28: automatic compaction keeps a time or a number of revisions', () => {
+  test('B-28: the retention of automatic compaction is a duration or a number of revisions', () => {
     const compaction = (mode: string, retention: string) =>
       settings({ 'auto-compaction-mode': mode, 'auto-compaction-retention': retention }).auto_compaction;
     const hour_ms = 3_600_000;
@@ -258,7 +258,7 @@ describe('settings', () => {
   });
 });
 
-test('a value that YAML would swallow is refused', () => {
+test('YAML tags, anchors and merge keys that would lose a value are rejected', () => {
   for (const value of ['!secret', '&secret']) {
     assert.throws(() => resolve({ 'config-file': file(`nats-token: ${value}\n`) }), /nats-token: .*put it in quotes/);
   }

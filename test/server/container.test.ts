@@ -1,4 +1,4 @@
-/** A part that is replaced in a node's container reaches everything that uses it. */
+/** A part that is replaced in a node's container is passed to everything that uses it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { realRandom } from '../../server/process/clock.js';
@@ -16,7 +16,7 @@ const setup: NodeSetup = {
   logger: { info: ignore, warn: ignore, error: ignore },
 };
 
-test('a replaced clock, random source and logger reach the ports of the actors, and the services', () => {
+test('a replaced clock, random source and logger are passed to the actors’ ports and services', () => {
   const clock = { ...manualClock(), now_ms: () => 1_234 };
   const random = { ...realRandom };
   const warnings: string[] = [];
@@ -29,7 +29,7 @@ test('a replaced clock, random source and logger reach the ports of the actors, 
   assert.equal(warnings.length, 1);
 });
 
-test('a part is made once for a node, and two nodes share none', () => {
+test('each part is created once per node, and is not shared between nodes', () => {
   let made = 0;
   const clock = () => {
     made++;

@@ -1,4 +1,4 @@
-/** Which flags of the etcd API are refused, and with which error, so that it is never exposed by accident. */
+/** Which flags of the etcd API are rejected, and with which error, so that it is never exposed by accident. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -30,7 +30,7 @@ const values = (flags: Flags) => resolveOptions(etcdApiOptions, { flags, environ
 const url = (text: string): Flags => ({ 'listen-client-urls': text });
 const pair: Flags = { 'cert-file': cert, 'key-file': key };
 
-describe('refused', () => {
+describe('invalid or unsafe flags of the etcd API are rejected', () => {
   const cases: readonly (readonly [Flags, RegExp])[] = [
     [url('127.0.0.1:2379'), /--listen-client-urls: invalid value "127.0.0.1:2379": expected .*http:\/\/127.0.0.1:2379/],
     [url('http://127.0.0.1'), /--listen-client-urls: invalid value "http:\/\/127.0.0.1"/],
@@ -91,13 +91,13 @@ describe('refused', () => {
   }
 });
 
-describe('taken', () => {
-  test('no listener where none is asked for', () => {
+describe('valid flags of the etcd API', () => {
+  test('there is no listener without --listen-client-urls', () => {
     assert.equal(etcdApiListeners(values({})), null);
     assert.deepEqual(advertisedUrls(values({})), []);
   });
 
-  test('loopback needs nothing', () => {
+  test('loopback URLs need neither TLS nor other flags', () => {
     const read = values(url('http://127.0.0.1:2379,http://localhost:23790/,http://[::1]:2379'));
     assert.deepEqual(etcdApiListeners(read), [
       { url: 'http://127.0.0.1:2379', tls: null, namesUser: false },
@@ -108,7 +108,7 @@ describe('taken', () => {
     assert.deepEqual(openToOthers(etcdApiListeners(read) ?? []), []);
   });
 
-  test('URLs that others reach without a certificate are reported', () => {
+  test('a URL is reported as open if other hosts can use it without a client certificate', () => {
     const open = etcdApiListeners(values({ ...url('https://10.0.0.1:2379'), ...pair })) ?? [];
     assert.deepEqual(openToOthers(open), ['https://10.0.0.1:2379']);
     const shut = etcdApiListeners(values({ ...url('https://10.0.0.1:2379'), ...pair, 'trusted-ca-file': ca })) ?? [];
@@ -118,7 +118,7 @@ describe('taken', () => {
     assert.deepEqual(openToOthers(bare), ['http://10.0.0.1:2379']);
   });
 
-  test('clients are given another address than the one that is listened on, also where nothing is', () => {
+  test('--advertise-client-urls sets the address for clients, even without a listener', () => {
     const read = values({
       ...url('http://0.0.0.0:2379'),
       'insecure-listen': 'true',

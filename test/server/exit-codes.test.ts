@@ -1,4 +1,4 @@
-/** Which exit code and which last words an error leads to. */
+/** The exit code and the final message that each kind of error leads to. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvariantError, LostDataError } from '../../common/base/invariant.js';
@@ -6,7 +6,7 @@ import { DamagedError, DirectoryError, DiskError } from '../../store/errors.js';
 import { adviceAfter, exitCodeOf, exitCodes, failureText } from '../../server/process/exit-codes.js';
 import { ConfigError } from '../../server/config/config.js';
 
-test('a full disk has its own exit code and no stack, whichever step meets it', () => {
+test('a full disk gives the disk exit code and no stack trace, even inside another error', () => {
   for (const code of ['ENOSPC', 'EDQUOT']) {
     const cause = Object.assign(new Error('no space'), { code });
     for (const error of [cause, new ConfigError('--data-dir', { cause })]) {
@@ -16,7 +16,7 @@ test('a full disk has its own exit code and no stack, whichever step meets it', 
   }
 });
 
-test('a failing disk has the same code and no stack, but a flag that names a read-only path is a wrong flag', () => {
+test('a failing disk gives the disk exit code, but a read-only path in a flag is a configuration error', () => {
   const failed = (code: string): Error => Object.assign(new Error(code), { code });
   const wrapped = ['EIO', 'EROFS'].map((code) => new DirectoryError('lock', { cause: failed(code) }));
   for (const error of [failed('EIO'), failed('EROFS'), ...wrapped, new ConfigError('', { cause: failed('EIO') })]) {
@@ -26,7 +26,7 @@ test('a failing disk has the same code and no stack, but a flag that names a rea
   assert.equal(exitCodeOf(new ConfigError('--data-dir', { cause: failed('EROFS') })), exitCodes.badConfiguration);
 });
 
-test('a fatal error gets the next step of its kind, and lost data never leads to a restart', () => {
+test('each kind of fatal error gets its own advice, and lost data means replacing the member', () => {
   const adviceFor = (cause: Error): string => adviceAfter(new Error('failed to start', { cause })) ?? '';
   assert.match(adviceFor(new DamagedError('log')), /replace this member/);
   assert.match(adviceFor(new LostDataError('log', {})), /replace this member/);

@@ -1,4 +1,4 @@
-/** How a process finds the size of its memory, and gets a heap that uses it. */
+/** How a process finds its memory limit, and sizes its heap to match. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -23,7 +23,7 @@ function rootWith(files: Record<string, string | number>): string {
   return root;
 }
 
-test('the soft limit of cgroup v1 does not count, although Node.js reports it', () => {
+test('the soft limit of cgroup v1 is ignored, although Node.js reports it', () => {
   const root = rootWith({
     'proc/self/cgroup': '5:cpu:/docker/a\n4:memory:/docker/a\n0::/',
     'sys/fs/cgroup/memory/memory.soft_limit_in_bytes': 128 * MiB,
@@ -32,7 +32,7 @@ test('the soft limit of cgroup v1 does not count, although Node.js reports it', 
   assert.equal(memorySizeBytes(root, 128 * MiB), 512 * MiB);
 });
 
-test('the limit of a parent group counts', () => {
+test('the memory limit of a parent cgroup applies', () => {
   const root = rootWith({
     'proc/self/cgroup': '0::/data.slice/quorate.service',
     'sys/fs/cgroup/data.slice/memory.max': 512 * MiB,
@@ -73,13 +73,13 @@ function assertShare(NODE_OPTIONS: string, share_mib: number): void {
 
 const skip = process.platform !== 'linux' && 'the heap grows only on Linux';
 
-test('the heap grows with the machine, and the process keeps its id, arguments and descriptors', { skip }, () => {
+test('the heap is sized for the machine, and the process keeps its id, arguments and descriptors', { skip }, () => {
   assertShare('--max-semi-space-size=8', (64 * 1024 - 256) / 4);
 });
 
-test('a heap that the user has chosen stays', () => assertShare('--max-old-space-size=512', 192));
+test('a heap size that the user has set is kept', () => assertShare('--max-old-space-size=512', 192));
 
-test('the check for scarce memory does not end a process that has run out of descriptors', () => {
+test('the check for low memory does not crash a process that has run out of descriptors', () => {
   const program = `
     import { openSync } from 'node:fs';
     import { isMemoryScarce } from '${new URL('memory-pressure.js', HEAP_URL).href}';

@@ -1,4 +1,4 @@
-/** How `--limits-file` is read, matched, and read again. */
+/** How `--limits-file` is parsed, matched against keys and users, and reloaded. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +12,7 @@ test.after(() => rmSync(directory, { recursive: true }));
 const file = join(directory, 'limits.yaml');
 const read = (text: string) => (writeFileSync(file, text), readLimitsFile(file));
 
-test('a key has every rule above it, and a named rule inherits from the one with a star', () => {
+test('a key matches the rule of each of its prefixes, and a named rule inherits from the wildcard rule', () => {
   const rules = read(`
     prefixes:
       /t/:
@@ -39,7 +39,7 @@ test('the digest depends on the rules, and not on their spelling or order', () =
   assert.notEqual(read('prefixes: { b: {}, a: { bytes: 1025 } }').digest, digest);
 });
 
-test('what would not be obeyed is refused', () => {
+test('a limits file with a mistake or a rule that cannot work is rejected', () => {
   for (const [text, error] of [
     ['# nothing', /is empty/],
     ['prefixes:', /is empty/],

@@ -1,4 +1,4 @@
-/** A node's metrics and health pages, with a fake node that each test controls. */
+/** A node's metrics and health endpoints, with a fake node that each test controls. */
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { after, before, beforeEach, describe, test } from 'node:test';
@@ -105,7 +105,7 @@ const refuseReads = (serializable: boolean, error: ReturnType<typeof errorOf>) =
 };
 
 describe('/livez and /readyz', () => {
-  test('a well node is ok, in one word or check by check', async () => {
+  test('a healthy node responds with ok, and lists each check with ?verbose', async () => {
     assert.deepEqual([(await get('/livez')).status, (await get('/livez')).body], [200, 'ok\n']);
     assert.equal(
       (await get('/readyz?verbose')).body,
@@ -115,7 +115,7 @@ describe('/livez and /readyz', () => {
     assert.equal((await get('/livez/serializable_read')).body, 'ok\n');
   });
 
-  test('a linearizable read that fails makes it unready, and says why; it lives all the same', async () => {
+  test('a node whose linearizable read fails is live but not ready, and says why', async () => {
     answer = refuseReads(false, errorOf('NoLeader'));
     const { status, body } = await get('/readyz');
     assert.equal(status, 503);
@@ -127,21 +127,21 @@ describe('/livez and /readyz', () => {
     assert.equal((await get('/livez')).status, 200);
   });
 
-  test('states that differ without a majority make it unready', async () => {
+  test('a node with a CORRUPT alarm is neither ready nor healthy', async () => {
     const errors = ['memberID:1 alarm:CORRUPT'];
     stats = { ...wellFacts, status: { ...wellFacts.status, errors } };
     assert.match((await get('/readyz')).body, /^\[-\]data_corruption failed: alarm activated: CORRUPT\n/);
     assert.match((await get('/health')).body, /"reason":"ALARM CORRUPT"/);
   });
 
-  test('a serializable read that fails means that it does not live', async () => {
+  test('a node whose serializable read fails is not live', async () => {
     answer = refuseReads(true, errorOf('RequestTooManyRequests'));
     const { status, body } = await get('/livez');
     assert.equal(status, 503);
     assert.equal(body, '[-]serializable_read failed: etcdserver: too many requests\n\n');
   });
 
-  test('before it is in its cluster it lives, is not ready, and is asked nothing', async () => {
+  test('a node that has not joined its cluster is live but not ready, and no read is tried', async () => {
     stats = null;
     assert.equal((await get('/livez')).status, 200);
     const { status, body } = await get('/readyz');
@@ -150,7 +150,7 @@ describe('/livez and /readyz', () => {
     assert.equal(requested.length, 0);
   });
 
-  test('one whose connection to NATS is broken is not ready, whatever it reads from its own state', async () => {
+  test('a node with a broken NATS connection is not ready, even if its reads succeed', async () => {
     connections = connections.map(({ link }) => ({ link, connected: link !== 'door' }));
     const { status, body } = await get('/readyz');
     assert.equal(status, 503);
@@ -161,7 +161,7 @@ describe('/livez and /readyz', () => {
     assert.equal((await get('/health?serializable=true')).status, 200);
   });
 
-  test('a learner that catches up refuses every read, and lives', async () => {
+  test('a learner that rejects every read is still live, but a voter is not', async () => {
     stats = { ...wellFacts, status: { ...wellFacts.status, is_learner: true } };
     answer = (request) => request.answer({ ok: false, error: errorOf('NoLeader') });
     assert.deepEqual([(await get('/livez')).status, (await get('/readyz/serializable_read')).status], [200, 503]);
@@ -169,7 +169,7 @@ describe('/livez and /readyz', () => {
     assert.equal((await get('/livez')).status, 503);
   });
 
-  test('one that rebuilds its state lives, and is neither ready nor healthy, whatever it could read', async () => {
+  test('a node that rebuilds its store is live but neither ready nor healthy, and no read is tried', async () => {
     stats = { ...wellFacts, rebuilding: true };
     const pages = await Promise.all(
       ['/livez', '/readyz', '/health', '/health?serializable=true'].map((path) => get(path)),
@@ -181,7 +181,7 @@ describe('/livez and /readyz', () => {
     assert.deepEqual(requested, []);
   });
 
-  test('one that drains, and a learner, are not ready, and live', async () => {
+  test('a draining node is live but not ready, and a learner is not ready', async () => {
     stats = { ...wellFacts, draining: true };
     assert.match((await get('/readyz')).body, /\[-\]not_draining failed: this member is draining/);
     assert.equal((await get('/livez')).status, 200);
@@ -191,7 +191,7 @@ describe('/livez and /readyz', () => {
 });
 
 describe('/health', () => {
-  test('says what is wrong in the order of etcd: alarm, leader, read', async () => {
+  test('reports problems in etcd’s order: alarm, leader, read', async () => {
     assert.deepEqual((await get('/health')).body, '{"health":"true","reason":""}');
     answer = refuseReads(false, errorOf('Timeout'));
     const { status, body } = await get('/health');
@@ -206,14 +206,14 @@ describe('/health', () => {
     assert.match((await get('/health?exclude=NOSPACE')).body, /"reason":"RAFT NO LEADER"/);
   });
 
-  test('asked of this member alone, it needs no leader', async () => {
+  test('needs no leader with ?serializable=true', async () => {
     stats = { ...wellFacts, status: { ...wellFacts.status, leader: 0n } };
     answer = refuseReads(false, errorOf('NoLeader'));
     assert.equal((await get('/health?serializable=true')).status, 200);
   });
 });
 
-test('whatever is no GET is refused, and whatever is no page is not found', async () => {
+test('a POST is rejected with 405, and an unknown path with 404', async () => {
   for (const path of ['/metrics', '/health', '/livez', '/readyz', '/readyz/non_learner', '/version']) {
     const { status, headers, body } = await get(path, 'POST');
     assert.deepEqual([status, headers.get('allow'), body], [405, 'GET', 'Method Not Allowed\n'], path);
@@ -232,7 +232,7 @@ test('whatever is no GET is refused, and whatever is no page is not found', asyn
   }
 });
 
-test('/version is of this software, and undecided before there is a cluster', async () => {
+test('/version reports Quorate’s version, and an undecided cluster version before the node joins', async () => {
   assert.equal((await get('/version')).body, '{"etcdserver":"1.2.3","etcdcluster":"1.2.0","storage":"3.6.0"}');
   stats = null;
   assert.match((await get('/version')).body, /"etcdcluster":"not_decided"/);
@@ -245,13 +245,13 @@ describe('/metrics', () => {
       .find((line) => line.startsWith(`${name} `))
       ?.slice(name.length + 1);
 
-  test('names are unlike, and of the alphabet of Prometheus', () => {
+  test('metric names are unique and valid for Prometheus', () => {
     const names = allMetrics.map(({ name }) => name);
     assert.equal(new Set(names).size, names.length);
     for (const name of names) assert.match(name, /^(etcd|grpc|os|quorate)_[a-z_]+$/);
   });
 
-  test('what is counted is reported as it is at the moment of the scrape', async () => {
+  test('each scrape reports the current values', async () => {
     view.counts.puts = 5;
     const first = await get('/metrics');
     assert.match(first.headers.get('content-type') ?? '', /^text\/plain; version=0\.0\.4/);
@@ -262,14 +262,14 @@ describe('/metrics', () => {
     assert.equal(sampleOf((await get('/metrics')).body, 'etcd_mvcc_put_total'), '6');
   });
 
-  test('a node that is in no cluster says so, and nothing that it cannot know', async () => {
+  test('a node outside a cluster reports no leader, and omits the metrics that it cannot know', async () => {
     view = { ...view, stats: null };
     const { body } = await get('/metrics');
     assert.equal(sampleOf(body, 'etcd_server_has_leader'), '0');
     assert.equal(sampleOf(body, 'etcd_server_proposals_committed_total'), undefined);
   });
 
-  test('a histogram counts in each bucket what is in those below it', async () => {
+  test('histogram buckets are cumulative', async () => {
     const buckets = doubling(0.001, 3);
     for (const value of [0.0001, 0.001, 0.0011, 0.002, 0.004, 0.009]) count(buckets, value);
     view = { ...view, counts: { ...view.counts, took: { ...view.counts.took, log: buckets } } };
@@ -281,7 +281,7 @@ describe('/metrics', () => {
     assert.ok(Math.abs(Number(sampleOf(body, `${name}_sum`)) - 0.0172) < 1e-9);
   });
 
-  test('requests are reported by the types that etcd times, and by our own where it has none', async () => {
+  test('requests are labelled with etcd’s type, or with the operation if etcd has none', async () => {
     const counter = createClientApiCounter();
     const txn = { compare: [], success: [], failure: [] };
     const put = { put: { key: new Uint8Array(1) } } as unknown as TxnOperation;
@@ -302,7 +302,7 @@ describe('/metrics', () => {
     assert.equal(sampleOf(body, 'etcd_server_client_requests_total{type="unary",client_api_version="unknown"}'), '4');
   });
 
-  test('a partner that is silent for an election timeout is not active', async () => {
+  test('a peer that is silent for over an election timeout is reported as inactive', async () => {
     const heard = (received_ms: number) => ({
       sent_bytes: 1,
       received_bytes: 1,

@@ -1,4 +1,4 @@
-/** NATS credentials from flags, fields and URLs, and the errors for those that are refused before dialling. */
+/** NATS credentials from flags, fields and URLs, and the errors for those that are rejected before dialling. */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -44,7 +44,7 @@ const accessOf = (flags: Flags, environment: Flags = {}) => {
   return natsAccess(values, values.servers);
 };
 
-describe('flags that are not usable are refused with their names', () => {
+describe('unusable NATS flags are rejected with an error that names them', () => {
   const cases: readonly (readonly [string, Flags, RegExp])[] = [
     ['a slash in a password', { servers: 'nats://u:SUPERSECRET/1@a,b' }, /^--servers: the credentials in .* %2F/],
     ['a comma in a password', { servers: 'nats://u:SUPERSECRET,1@a' }, /^--servers: .*comma in a password/],
@@ -90,7 +90,7 @@ describe('flags that are not usable are refused with their names', () => {
     });
   }
 
-  test('a file that may not be read', (t) => {
+  test('a file without read permission', (t) => {
     const locked = file('locked', newUserKey().seed);
     chmodSync(locked, 0);
     // Root reads everything.
@@ -101,7 +101,7 @@ describe('flags that are not usable are refused with their names', () => {
     assert.throws(() => accessOf({ 'nats-nkey': locked }), /--nats-nkey: ".*locked" cannot be read: EACCES/);
   });
 
-  test('all that is wrong at once, from the environment too', () => {
+  test('several mistakes at once, from flags and the environment', () => {
     assert.throws(
       () => accessOf({ cacert: none }, { QUORATE_NATS_USER: 'u', QUORATE_NATS_TOKEN: 't' }),
       /--nats-password is missing[^]*--nats-user and --nats-token cannot be[^]*--cacert: .* cannot be read/,
@@ -109,7 +109,7 @@ describe('flags that are not usable are refused with their names', () => {
   });
 });
 
-describe('files are read as people save them', () => {
+describe('credential files are read in any common format', () => {
   const text = (path: string): string => readFileSync(path, 'utf8');
   const saves: Readonly<Record<string, (content: string) => string | Buffer>> = {
     'with a byte order mark': (content) => `\uFEFF${content}`,
@@ -127,7 +127,7 @@ describe('files are read as people save them', () => {
   /** The credentials that are sent to a server. */
   const output = (flags: Flags) =>
     [loginOptions(accessOf(flags)).authenticator].flat()[0]?.('') as unknown as Record<string, string>;
-  /** Whose certificates Node.js is given. */
+  /** The subjects of the certificates that are passed to Node.js. */
   const subjects = (flags: Flags) => {
     const { ca: theirs, cert: own, key: secret } = accessOptions(accessOf(flags)).tls as Record<string, string>;
     createSecureContext({ ca: theirs, cert: own, key: secret });
@@ -157,7 +157,7 @@ describe('files are read as people save them', () => {
     assert.deepEqual(subjects({ cacert: binary, cert, key }), subjects({ cacert: ca, cert, key }));
   });
 
-  test('one that is renewed counts at the next dial', () => {
+  test('a renewed CA file is used at the next dial, and an empty or missing one is ignored', () => {
     const renewed = file('renewed.pem', one.certificate);
     const { tls } = accessOptions(accessOf({ cacert: renewed }));
     writeFileSync(renewed, other.certificate);
@@ -168,7 +168,7 @@ describe('files are read as people save them', () => {
     assert.equal((tls as Record<string, string>)['ca'], other.certificate);
   });
 
-  test('a renewed certificate counts only once its key is there too', () => {
+  test('a renewed certificate is used only once its key has been renewed too', () => {
     const files = { cert: file('pair.pem', one.certificate), key: file('pair.key', one.key) };
     const { tls } = accessOptions(accessOf(files));
     writeFileSync(files.cert, other.certificate);
@@ -178,7 +178,7 @@ describe('files are read as people save them', () => {
   });
 });
 
-describe('content is taken in place of a path', () => {
+describe('credentials can be given as content instead of a path', () => {
   const text = (path: string): string => readFileSync(path, 'utf8');
   const forms: Readonly<Record<string, (content: string) => string>> = {
     'as it is': (content) => content,
@@ -213,7 +213,7 @@ describe('content is taken in place of a path', () => {
     assert.deepEqual(login({ servers: [], credentials_file: bytes }), login(accessOf({ 'nats-creds': creds })));
   });
 
-  test('damaged content is rejected, and neither the error nor a shown setting has any of it', () => {
+  test('damaged content is rejected, and appears neither in the error nor in the shown settings', () => {
     const damages: readonly ((content: string) => string)[] = [
       (content) => content.slice(0, 50),
       (content) => content.slice(12),
@@ -235,7 +235,7 @@ describe('content is taken in place of a path', () => {
   });
 });
 
-test('the same in code, by the names of the fields', async () => {
+test('connect() rejects unusable options with an error that names the field', async () => {
   const cases: readonly (readonly [ConnectOptions, RegExp])[] = [
     [{ user: 'u' }, /^quorate: password is missing: user requires it/],
     [{ token: 't', nkey: newUserKey().seed }, /^quorate: token and nkey cannot be used together/],
@@ -250,7 +250,7 @@ test('the same in code, by the names of the fields', async () => {
   for (const [options, message] of cases) await assert.rejects(connect(options), { name: 'LinkError', message });
 });
 
-test('quorate up has a server of its own, without TLS', async () => {
+test('quorate up rejects --cacert for its own NATS server, and a user without a password', async () => {
   const flags = { cacert: ca, 'data-dir': join(directory, 'up') };
   await assert.rejects(
     up({ flags, environment: {} }),
@@ -260,7 +260,7 @@ test('quorate up has a server of its own, without TLS', async () => {
   await assert.rejects(up({ flags: alone, environment: {} }), /^ConfigError: --nats-password is missing/);
 });
 
-test('what is secret in an address is not shown, whatever else is wrong with it', () => {
+test('a secret in an address or a configuration file is never shown, even in an error', () => {
   const shown = ['nats://u:p@a:1', 'u:p@a', 'nats://p@ss@a', 'tls://u:p@[::1]:4222'].map(withoutSecrets);
   assert.deepEqual(shown, ['nats://a:1', 'nats://a', 'nats://a', 'tls://[::1]:4222']);
   assert.throws(
@@ -271,13 +271,13 @@ test('what is secret in an address is not shown, whatever else is wrong with it'
   assert.throws(() => accessOf({ 'config-file': path }), /^(?![^]*SUPERSECRET).*--config-file: .* invalid YAML/);
 });
 
-test('a value of the file is the text that stands there', () => {
+test('a number in the configuration file keeps its leading zeros', () => {
   const path = file('digits.yaml', 'nats-user: 007\nnats-password: 0123\n');
   const { user, password } = accessOf({ 'config-file': path });
   assert.deepEqual({ user, password }, { user: '007', password: '0123' });
 });
 
-test('servers that others reach are open where nothing is asked of anybody', () => {
+test('NATS counts as open to others if it is not on loopback and no credentials are given', () => {
   const open = (flags: Flags): boolean => isOpenToOthers(accessOf(flags));
   assert.equal(open({ servers: 'nats://127.0.0.1,localhost:4222,nats://[::1]' }), false);
   assert.equal(open({ servers: 'nats://127.0.0.1,nats.example:4222' }), true);

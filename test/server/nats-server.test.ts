@@ -1,4 +1,4 @@
-/** The NATS servers of `quorate up`: started, found again, and refused where a port is taken. */
+/** The NATS servers of `quorate up`: starting them, stopping leftover ones, and ports that are in use. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -33,7 +33,7 @@ async function start(count: number, port: number, request_bytes_max?: number): P
   return servers;
 }
 
-test('one server listens on the port asked for, and accepts the largest request', async () => {
+test('a server listens on the given port, and accepts messages of the largest request size', async () => {
   const [port = 0] = await freePorts(1);
   const [server] = await start(1, port);
   assert.equal(server?.url, `nats://127.0.0.1:${port}`);
@@ -42,7 +42,7 @@ test('one server listens on the port asked for, and accepts the largest request'
   await connection.close();
 });
 
-test("a folder's name stays text in the configuration, and in the command to start by hand", async () => {
+test('special characters in a folder’s name are quoted in the configuration and the start command', async () => {
   const [port = 0] = await freePorts(1);
   const folder = join(directory, 'a"b\\n \'$HOME\b\u0085é\nport: 1');
   started.push(...(await startNatsServers(folder, 1, port)));
@@ -50,7 +50,7 @@ test("a folder's name stays text in the configuration, and in the command to sta
   assert.equal(spawnSync('sh', ['-c', `${started[0]?.command} -t`]).status, 0);
 });
 
-test('where larger requests are to be taken, the server takes larger messages', async () => {
+test('a higher request limit raises the server’s max_payload', async () => {
   const [port = 0] = await freePorts(1);
   const [server] = await start(1, port, 10 * 1024 * 1024);
   const connection = await connect({ servers: server?.url ?? '' });
@@ -58,7 +58,7 @@ test('where larger requests are to be taken, the server takes larger messages', 
   await connection.close();
 });
 
-test('three servers are one cluster: a message published at one is received at another', async () => {
+test('three servers form a cluster: a message published at one is received at another', async () => {
   const [port = 0] = await freePorts(3);
   const servers = await start(3, port);
   assert.deepEqual(
@@ -71,14 +71,14 @@ test('three servers are one cluster: a message published at one is received at a
   ]);
   const subscription = listener.subscribe('greeting', { max: 1 });
   await listener.flush();
-  // The servers find one another in their own time; a greeting is repeated until one arrives.
+  // The servers take a while to find each other, so the message is repeated until it arrives.
   const repeated = setInterval(() => speaker.publish('greeting', 'hello'), 20);
   for await (const message of subscription) assert.equal(message.string(), 'hello');
   clearInterval(repeated);
   await Promise.all([speaker.close(), listener.close()]);
 });
 
-test('a port in use is refused by name, with what to do', async () => {
+test('a port that is in use is reported with its flag and a remedy', async () => {
   const taken = createServer();
   await new Promise<void>((resolve) => taken.listen(0, '127.0.0.1', resolve));
   const address = taken.address();
@@ -91,7 +91,7 @@ test('a port in use is refused by name, with what to do', async () => {
   await new Promise((resolve) => taken.close(resolve));
 });
 
-test('a server left over by a killed `up` in the same directory is ended first', async () => {
+test('a server that a killed `up` left in the same directory is stopped before the new one starts', async () => {
   const [port = 0] = await freePorts(1);
   await start(1, port);
   const left = Number(readFileSync(join(directory, 'nats-1.pid'), 'utf8'));
@@ -100,7 +100,7 @@ test('a server left over by a killed `up` in the same directory is ended first',
   assert.equal(isAlive(left), false);
 });
 
-test('a frozen server is killed, and is gone before its port is needed; one that has ended is no error', async () => {
+test('endProcess kills a frozen server and waits for it, and accepts one that has already exited', async () => {
   const [port = 0] = await freePorts(1);
   const pid = (await start(1, port))[0]?.process.pid ?? NaN;
   process.kill(pid, 'SIGSTOP');
@@ -109,7 +109,7 @@ test('a frozen server is killed, and is gone before its port is needed; one that
   await endProcess(pid, 0);
 });
 
-test('a process that has ended is gone, even if nobody reaps it', { skip: process.platform !== 'linux' }, async (t) => {
+test('an exited process counts as dead even if it is not reaped', { skip: process.platform !== 'linux' }, async (t) => {
   // Node.js reaps only the children that it has started itself, and this one is inherited from the shell.
   const script = `sleep 60 & exec "$0" -e "console.log('$!'); setInterval(() => {}, 1000)"`;
   const parent = spawn('/bin/sh', ['-c', script, process.execPath], { stdio: ['ignore', 'pipe', 'ignore'] });

@@ -1,4 +1,4 @@
-/** The calls of a node's etcd API: which go to that node, which over NATS, and what a retry keeps. */
+/** Which calls of a node's etcd API are served locally, which are forwarded over NATS, and what a retry keeps. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openClusterClient } from '../../server/cluster-client/cluster-client.js';
@@ -55,7 +55,7 @@ async function apiOf(status: NodeStatus | null) {
   return { link, clock, nats, own, call, api };
 }
 
-test('a leader serves reads and writes itself, and no read is older than an earlier answer', async () => {
+test('a leader serves reads and writes locally, and a read waits for the index of an earlier response', async () => {
   const { link, call } = await apiOf(leading);
   const written = await call(write);
   const answer = okAnswer(write);
@@ -67,7 +67,7 @@ test('a leader serves reads and writes itself, and no read is older than an earl
   assert.deepEqual(link.sent, []);
 });
 
-test('a follower serves reads, and a node that does not run yet serves nothing', async () => {
+test('a follower serves reads and forwards writes, and a starting node forwards reads too', async () => {
   const follower = await apiOf({ ...leading, isLeader: false });
   assert.ok((await follower.call(range)).pending);
   assert.equal((await follower.call(write)).pending, undefined);
@@ -81,7 +81,7 @@ test('a follower serves reads, and a node that does not run yet serves nothing',
 const sentOver = (link: ScriptedLink) =>
   link.sent.flatMap(({ requests }) => requests.map(({ request, since }) => [request.op, since]));
 
-test('a follower forwards a write at once, with its own commit index and cluster, also after a pause', async () => {
+test('a follower forwards a write at once with its commit index and cluster id, even after a pause', async () => {
   const follower = { ...leading, isLeader: false };
   const { link, clock, own, call } = await apiOf(follower);
   await call(write);
@@ -96,7 +96,7 @@ test('a follower forwards a write at once, with its own commit index and cluster
   ]);
 });
 
-test('a node that knows no leader, or does not run, reads the index before it forwards a write', async () => {
+test('a node that is starting or knows no leader reads the index before it forwards a write', async () => {
   for (const status of [{ ...leading, isLeader: false, isReady: false }, null]) {
     const { link, call } = await apiOf(status);
     await call(write);
@@ -113,7 +113,7 @@ test("a write that expires because its follower lags is sent again with the lead
   assert.deepEqual([outcome.state, sentOver(link).map(([op]) => op)], ['ok', [write.op, 'kv.range', write.op]]);
 });
 
-test('[safety] a write that expires after two deliveries is not sent again, and stays in doubt', async () => {
+test('[safety] a write that expires after two deliveries is not resent, and may have been applied', async () => {
   const { link, clock, call } = await apiOf({ ...leading, isLeader: false });
   const { outcome } = await call(write);
   link.onSent = (sent) => sent.answerAll(() => noAnswer('RequestExpired'));
@@ -125,7 +125,7 @@ test('[safety] a write that expires after two deliveries is not sent again, and 
   ]);
 });
 
-test('a follower probes for a late answer after 50 ms, or as soon as its node loses that leader', async () => {
+test('a follower probes for a late response after 50 ms, or as soon as it loses that leader', async () => {
   for (const [change, wait_ms] of [
     [{}, 30],
     [{ isReady: false }, 10],
@@ -144,7 +144,7 @@ test('a follower probes for a late answer after 50 ms, or as soon as its node lo
   }
 });
 
-test('a call that requires a leader asks for the status only if its node knows none', async () => {
+test('a call that requires a leader requests the status only if its node knows no leader', async () => {
   for (const isReady of [true, false]) {
     const { api, clock, own } = await apiOf({ ...leading, isLeader: false, isReady });
     const context = createServiceContext({ cluster: api, clock, member: 'n1', version: '', message_bytes_max: 0 });
@@ -159,7 +159,7 @@ test('a call that requires a leader asks for the status only if its node knows n
   }
 });
 
-test('[safety] a write goes on over NATS with its id, first index and cluster, and stays in doubt', async () => {
+test('[safety] a write that is retried over NATS keeps its id, index, cluster and unknown outcome', async () => {
   const { link, clock, call } = await apiOf(leading);
   const { outcome, pending } = await call(write);
   assert.equal(pending?.id?.since, 40);
@@ -175,7 +175,7 @@ test('[safety] a write goes on over NATS with its id, first index and cluster, a
   assert.equal(outcome.error?.maybe_applied, true);
 });
 
-test('after a step down, a prompt answer counts, and a write without one goes to the new leader', async () => {
+test('after a step-down, a prompt response is used, and an unanswered write goes to the new leader', async () => {
   const { link, clock, own, call } = await apiOf(leading);
   const [soon, never] = [await call(write), await call(write)];
   own.stepDown();
@@ -186,7 +186,7 @@ test('after a step down, a prompt answer counts, and a write without one goes to
   assert.deepEqual([soon.outcome.state, resent], ['ok', [never.pending?.id?.number]]);
 });
 
-test('a read goes to the cluster if the node cannot serve it; an outcome and a transfer do not', async () => {
+test('a read that the node cannot serve is forwarded, but a final error or a leader transfer is not', async () => {
   for (const [request, error, messages] of [
     [range, 'NoLeader', 1],
     [range, 'NotSupportedForLearner', 1],
@@ -205,7 +205,7 @@ test('a read goes to the cluster if the node cannot serve it; an outcome and a t
   }
 });
 
-test('serializable reads wait for a forwarded write just after it, and once while the node is behind', async () => {
+test('a serializable read waits for a just-forwarded write, but only once while the node is behind', async () => {
   const follower = { ...leading, isLeader: false };
   const { link, clock, own, call } = await apiOf(follower);
   const forward = async (at: number): Promise<void> => {
@@ -230,7 +230,7 @@ test('serializable reads wait for a forwarded write just after it, and once whil
   assert.equal((await read())?.after_index, 43);
 });
 
-test('the write of a Lock call that has given up is resent under its id, long after its deadline', async () => {
+test('the write of an abandoned Lock call is resent under its id, long after its deadline', async () => {
   const { link, clock, own, api } = await apiOf(leading);
   const caller = new AbortController();
   follow(api.contend(bytesOf('job'), 5n, null, { principal: ANONYMOUS, signal: caller.signal }));
@@ -246,7 +246,7 @@ test('the write of a Lock call that has given up is resent under its id, long af
   assert.ok(resent.includes(pending?.id?.number ?? -1));
 });
 
-test('the verdict of NATS is shared by calls, renewed while in use, and kept while NATS is away', async () => {
+test('the NATS permission probe is cached for all calls, refreshed, and kept while NATS is down', async () => {
   const { clock, nats, call } = await apiOf(leading);
   const isServed = async (): Promise<boolean> => (await call(write)).pending !== undefined;
   assert.deepEqual([await isServed(), await isServed(), nats.probes], [true, true, 1]);

@@ -1,4 +1,4 @@
-/** The parts of a node's own NATS server that need no process: flags, certificates, routes and its log. */
+/** Unit tests of a node's own NATS server: its flags, certificates, routes and log. */
 import assert from 'node:assert/strict';
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
@@ -32,7 +32,7 @@ function file(text?: string): string {
   return path;
 }
 
-test('flags that would leave the server open or unusable are refused by name', () => {
+test('flags that would leave the server open or unusable are rejected with an error that names them', () => {
   const authority = newAuthority('peers');
   const [own, other] = [authority.issue('n1', []), authority.issue('n2', [])];
   const tls = {
@@ -62,7 +62,7 @@ test('flags that would leave the server open or unusable are refused by name', (
   }
 });
 
-test('a certificate is good for its hosts at any time, and only under the authority of the same secret', () => {
+test('a route certificate covers its hosts, never expires, and verifies only under the same secret', () => {
   const seed = randomBytes(32);
   const addresses = ['10.0.0.1', '[::1]', '[fd00::]', '[2001:db8::a:1]', '[1:2:3:4:5:6:7:8]', '[::ffff:10.0.0.2]'];
   const hosts = addresses.map((address) => listenAddressOf(`https://${address}:1`).host);
@@ -80,7 +80,7 @@ test('a certificate is good for its hosts at any time, and only under the author
   assert.ok(!certificate.verify(authorityOf(randomBytes(32)).publicKey));
 });
 
-test("a drawn key is random and kept, and the operator's is never handed on", async () => {
+test('a generated peer key is random and saved, and a key from the operator is never handed out', async () => {
   const kept = file();
   const [one, other] = [new Secrets(null, kept, 'quorate'), new Secrets(null, file(), 'quorate')];
   assert.notEqual(one.appPassword, other.appPassword, 'also before there is a key');
@@ -105,7 +105,7 @@ const self = member(1, 'n1', 'https://a:1');
 const routesIn = (path: string, initial: Record<string, string[]> = {}) =>
   new Routes(path, { name: 'n1', urls: ['https://a:1'] }, new Map(Object.entries(initial)), ['n2']);
 
-test('routes follow the members, announced ones too, and are there at the next start', async () => {
+test('routes follow the membership, unstarted members included, and survive a restart', async () => {
   const path = file('damaged');
   const routes = routesIn(path, { n1: ['https://a:1'], n2: ['https://b:1'] });
   assert.deepEqual(routes.urls(), ['https://b:1']);
@@ -122,7 +122,7 @@ test('routes follow the members, announced ones too, and are there at the next s
   assert.deepEqual(routesIn(path).urls(), expected);
 });
 
-test('a member and its successor both keep their routes, until one falls silent', () => {
+test('a member and its replacement both keep their routes until one of them falls silent', () => {
   const routes = routesIn(file());
   routes.membersChanged([self, member(2, 'n2')], self.id);
   const after = (url: string, now_ms: number) => (routes.heard('n2', [url], now_ms), routes.urls());
@@ -133,7 +133,7 @@ test('a member and its successor both keep their routes, until one falls silent'
   assert.deepEqual(after(next, 9_000), [next]);
 });
 
-test('the flags admit a node only until the members are known', () => {
+test('the initial members are admitted only until the real membership is known', () => {
   const routes = routesIn(file());
   const admitted = () => ['n2', 'n3', 'd', 'e'].filter((name) => routes.admits(name, [`https://${name}:1`]));
   assert.deepEqual(admitted(), ['n2']);
@@ -144,7 +144,7 @@ test('the flags admit a node only until the members are known', () => {
   assert.deepEqual(admitted(), ['n3', 'd']);
 });
 
-test('a caller is dialled back only once it is announced, and another cluster not until it is gone', () => {
+test('a caller is dialled back only once it is added, and a foreign cluster’s address is avoided', () => {
   const routes = routesIn(file());
   const members = [self, member(2, 'n2', 'http://b:1')];
   routes.membersChanged(members, self.id);
@@ -178,7 +178,7 @@ test('a node waits for the greeting of a peer whose port is open', async (t) => 
   assert.equal(asked, 3);
 });
 
-test('only a certificate that is refused again gets advice about keys, and no line has a password', () => {
+test('only a repeatedly rejected certificate gets advice on keys, and passwords are never logged', () => {
   let now_ms = 0;
   const warnings: string[] = [];
   const logger = { ...silentLogger, warn: (...words: unknown[]) => void warnings.push(JSON.stringify(words)) };
@@ -206,7 +206,7 @@ test('only a certificate that is refused again gets advice about keys, and no li
   assert.doesNotMatch(warnings.join() + log.last(), /abab/);
 });
 
-test('of two servers whose routes collide, the later one stops dialling for a while', async () => {
+test('when two servers’ routes collide, the one with the later name stops dialling for a while', async () => {
   const clock = manualClock();
   const routes = routesIn(file(''), { a: ['https://x:1'], b: ['https://y:1'], z: ['https://z:1'] });
   const heard = new Set<string>();

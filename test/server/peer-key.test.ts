@@ -11,7 +11,7 @@ import { silentLogger, testSettings } from '../actors/test-ports.js';
 const directory = mkdtempSync(join(tmpdir(), 'quorate-peer-key-'));
 after(() => rmSync(directory, { recursive: true }));
 
-/** The beginning of the key, and how many warnings there were. */
+/** The first bytes of the key, and the number of warnings. */
 function keyOf(content: string | Buffer): readonly [string, number] {
   const file = join(directory, 'peer.key');
   writeFileSync(file, content);
@@ -27,7 +27,7 @@ function keyIn(file: string): readonly [string, number] {
 
 const secret = '0123456789abcdef0123456789abcdef';
 
-test('line ends, white space and a byte order mark around the secret are no part of it', () => {
+test('line ends, white space and a byte order mark around the secret do not change the key', () => {
   for (const content of [secret, `${secret}\n`, `${secret}\r\n`, `\uFEFF${secret}\n`, ` ${secret}  \n\n`]) {
     assert.deepEqual(keyOf(content), ['703e24ed6708026e', 0], JSON.stringify(content));
   }
@@ -39,11 +39,11 @@ test('a file that is not UTF-8 keeps the key that it always had, with a warning'
   assert.deepEqual(keyOf(Buffer.from('schlüssel-schlüssel\n', 'latin1')), ['a1279b60282b518a', 1]);
 });
 
-test("a TLS key, which etcd's flag of this name takes, is warned of", () => {
+test("a TLS key, which etcd's flag of the same name expects, causes a warning", () => {
   assert.equal(keyOf(newAuthority('peer').key)[1], 1);
 });
 
-test('a key that every user of the machine can read is warned of, unless it is a mounted secret', (t) => {
+test('a world-readable key file causes a warning, unless it is a mounted secret', (t) => {
   delete process.env['KUBERNETES_SERVICE_HOST'];
   // A private TMPDIR would hide the key from other users.
   const folder = mkdtempSync('/tmp/quorate-peer-key-');

@@ -1,4 +1,4 @@
-/** Who may enter a data directory. */
+/** The permissions of a data directory. */
 import assert from 'node:assert/strict';
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,19 +22,19 @@ function existing(mode: number, ...folders: string[]): string {
 
 const prepared = (directory: string): number => modeOf(prepareDirectory(directory, (text) => assert.fail(text)));
 
-test('a new directory is private, and an existing one becomes so', () => {
+test('a new data directory is private, and an existing one is made private', () => {
   assert.deepEqual([join(root, 'new/data'), existing(0o755)].map(prepared), [0o700, 0o700]);
 });
 
-test('what a file system puts on a volume is no other use', () => {
+test('a directory is made private even if it holds lost+found or similar system folders', () => {
   assert.equal(prepared(existing(0o755, 'lost+found', '.snapshot', '.Trash-1000')), 0o700);
 });
 
-test('a group that somebody chose keeps its rights', () => {
+test('group permissions that were set on purpose are kept', () => {
   assert.deepEqual([existing(0o2775), existing(0o750)].map(prepared), [0o2770, 0o750]);
 });
 
-test("a directory that is not the node's alone stays open with a warning, and its store is closed", () => {
+test('a shared directory keeps its permissions with a warning, and only its store is made private', () => {
   const directories = [existing(0o1777), existing(0o755, 'www')];
   if (process.geteuid?.() === 0) {
     const foreign = existing(0o2777);

@@ -12,7 +12,7 @@ const blockFor = (duration_ms: number): void => {
   while (performance.now() < until_ms);
 };
 
-test('a write that is under way has an age, and one that has ended a time', () => {
+test('a write in progress is reported with its age, and a finished write with its duration', () => {
   const vitals = openRuntimeStats();
   assert.equal(vitals.read().log_sync_under_way_ms, 0, 'none is under way');
   const ended = vitals.begin('log');
@@ -29,7 +29,7 @@ test('a write that is under way has an age, and one that has ended a time', () =
   assert.equal(after.store_write_max_ms, 0);
 });
 
-test('a stall of the event loop is not held against the disk', (t) => {
+test('a stall of the event loop is not counted as disk time', (t) => {
   let now_ms = 0;
   t.mock.method(performance, 'now', () => now_ms);
   const vitals = openRuntimeStats();
@@ -52,7 +52,7 @@ test("Node.js's lag gauges show the delays of the ticks since the last scrape", 
   assert.equal(await scrape(), 'min 0, max 0, mean 0, stddev 0, p50 0, p90 0, p99 0');
 });
 
-test('an event loop that stood still shows', async () => {
+test('a blocked event loop shows up in the maximum delay', async () => {
   const vitals = openRuntimeStats();
   let ticked = (): void => undefined;
   const system = { get: () => ({ send: () => ticked() }) };

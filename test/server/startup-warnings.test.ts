@@ -1,4 +1,4 @@
-/** Settings that a node would otherwise pass over in silence. */
+/** Warnings about settings that a node would otherwise silently ignore. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,7 @@ function warningsOf(check: (logger: Logger) => void): readonly unknown[] {
   return warnings;
 }
 
-test("etcd's variables are named with their counterparts, and without their values", () => {
+test("a warning names etcd's variables and their replacements, but not their values", () => {
   const settings = { ETCD_INITIAL_CLUSTER: 'a=http://a:2380', ETCD_DATA_DIR: '/d', ETCD_PEER_KEY_FILE: 'peer.key' };
   const others = { ETCD_NAME: '', ETCD_SERVICE_HOST: 'a', ETCD_CLIENT_PORT_2379_TCP: 'a', ETCD_LOCK_KEY: 'l' };
   assert.deepEqual(
@@ -39,7 +39,7 @@ test("etcd's variables are named with their counterparts, and without their valu
   );
 });
 
-test('a configuration file without settings is warned of', (t) => {
+test('a configuration file without settings causes a warning', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-warnings-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const file = join(directory, 'n1.yaml');

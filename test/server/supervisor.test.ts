@@ -1,11 +1,11 @@
-/** A process that keeps ending is started less and less often, and at once again after it ran well. */
+/** A process that keeps exiting is restarted with a growing delay, which a long run resets. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { test } from 'node:test';
 import { realClock } from '../../server/process/clock.js';
 import { supervise } from '../../server/process/supervisor.js';
 
-test('the pause doubles up to half a minute, and begins anew once a process has run for a minute', async () => {
+test('the restart delay doubles up to 30 s, and is reset once the process has run for a minute', async () => {
   let now_ms = 0;
   const waited: unknown[] = [];
   const clock = {

@@ -1,4 +1,4 @@
-/** What systemd is told. A datagram socket in Python stands in for it, because Node.js has none. */
+/** Notifications to systemd. A datagram socket in Python stands in for it, because Node.js has none. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -20,7 +20,7 @@ print(text.decode(), 'from', struct.unpack('3i', sender)[0])`;
 const skip = (process.platform !== 'linux' || spawnSync('python3', ['-V']).status !== 0) && 'needs Linux and python3';
 
 for (const prefix of ['/tmp/', '@']) {
-  test(`READY=1 comes from the main process, to a socket in ${prefix}`, { skip }, async (t) => {
+  test(`the main process sends READY=1 to a socket in ${prefix}`, { skip }, async (t) => {
     const socket = `${prefix}quorate-${randomUUID()}`;
     const listener = spawn('python3', ['-c', LISTENER, socket]);
     t.after(() => {
@@ -34,7 +34,7 @@ for (const prefix of ['/tmp/', '@']) {
   });
 }
 
-test('a socket that is missing causes a warning, and an empty name none', { skip }, async () => {
+test('a missing notification socket causes a warning, but an empty name does not', { skip }, async () => {
   const errors: unknown[] = [];
   for (const socket of ['', `/tmp/quorate-${randomUUID()}`]) {
     await notifyReady({ warn: (_, fields) => void errors.push(fields?.['error']) }, socket);

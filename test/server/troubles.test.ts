@@ -29,7 +29,7 @@ function recorder() {
 
 const LINKS = ['control', 'bulk', 'snapshot', 'door'] as const;
 
-test('a lost NATS is one line for all connections and dials, and no refusal', () => {
+test('a NATS outage is logged once for all connections and dials, and is not counted as a refusal', () => {
   const { lines, clock, logger } = recorder();
   const nats = new NatsProblems(clock, logger);
   for (const link of LINKS) nats.linkChanged(link, 'silent');
@@ -40,7 +40,7 @@ test('a lost NATS is one line for all connections and dials, and no refusal', ()
   assert.deepEqual(lines, ['NATS is unreachable', 'NATS is reachable again']);
 });
 
-test('a refusal is reported while it repeats; silence without one is an outage', () => {
+test('a NATS refusal is reported while it repeats, and a later silence is logged as an outage', () => {
   const { lines, time, clock, logger } = recorder();
   const nats = new NatsProblems(clock, logger);
   nats.linkChanged('door', 'silent');
@@ -53,7 +53,7 @@ test('a refusal is reported while it repeats; silence without one is an outage',
   assert.deepEqual([lines, nats.refusals()], [['NATS refused an operation', 'NATS is unreachable'], []]);
 });
 
-test('a leader that misses its quorum, and then NATS, has lost NATS', () => {
+test('a leader that loses its quorum and then NATS is reported as having lost NATS', () => {
   const { clock } = recorder();
   const { id } = testSelf.member;
   const departures = new Departures(clock, id, 1_000);
@@ -63,7 +63,7 @@ test('a leader that misses its quorum, and then NATS, has lost NATS', () => {
   assert.equal(departures.report()[0]?.why, 'lost NATS');
 });
 
-test('a disk that turns slow shows after three writes, is logged once, and clears when idle', (t) => {
+test('a slow disk is detected after three writes, logged once, and cleared when it is idle', (t) => {
   const { lines, time, logger } = recorder();
   t.mock.method(performance, 'now', () => time.now_ms);
   const vitals = openRuntimeStats();
@@ -87,7 +87,7 @@ test('a disk that turns slow shows after three writes, is logged once, and clear
   assert.deepEqual(lines, ['the disk is slow', 'the disk is fast again']);
 });
 
-test('the claimed sender of a frame is read with or without a key, and only if it is a name', () => {
+test('a frame’s claimed sender is read with or without a key, but only if it is a valid name', () => {
   const frameOf = (name: string, key: Uint8Array | null): Uint8Array =>
     seal(
       createFrameAuth({ ...testSelf, member: { id: memberId(3n), name } }, key),
@@ -107,7 +107,7 @@ test('the claimed sender of a frame is read with or without a key, and only if i
   assert.deepEqual(logged, ['reason,unverified_sender,meaning']);
 });
 
-test("made-up senders are bounded, crowd out no member's name, and are forgotten after a minute", () => {
+test("forged sender names are capped, never displace a member's name, and expire after a minute", () => {
   const { time, clock } = recorder();
   const meters = { members: new Map(), heartbeats_unsent: 0, links: [] };
   const ports = testPorts({ clock, peers: { meters } });
@@ -120,7 +120,7 @@ test("made-up senders are bounded, crowd out no member's name, and are forgotten
   assert.deepEqual(observer.report().wrong_key_from, []);
 });
 
-test('the host reports disk space, open listeners, and the certificates that can be read', async (t) => {
+test('the host reports its disk space, its open listeners and its readable certificates', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-host-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const file = join(directory, 'cert.pem');

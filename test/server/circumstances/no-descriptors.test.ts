@@ -1,4 +1,4 @@
-/** A node outlives a time without a free file descriptor, and no listener takes them all. */
+/** A node survives running out of file descriptors, and no listener can use them all up. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -25,7 +25,7 @@ async function limitedNode(t: TestContext) {
   return { nodes, node, metrics, allow, client: await nodes.connect(node) };
 }
 
-test('a node serves without a descriptor, and waits for one to restart its NATS server', { skip }, async (t) => {
+test('a node without free descriptors keeps serving, and restarts its NATS server later', { skip }, async (t) => {
   const { nodes, node, allow, client } = await limitedNode(t);
   await client.kv.put('key', 'before');
   allow(0);
@@ -42,7 +42,7 @@ test('a node serves without a descriptor, and waits for one to restart its NATS 
   assert.equal(await node.stop(), 0);
 });
 
-test('leaked connections leave descriptors for the node, and for its health probes', { skip }, async (t) => {
+test('leaked connections are capped, so the node still serves puts and health probes', { skip }, async (t) => {
   const { node, metrics, client } = await limitedNode(t);
   for (const [url, kept] of [
     [metrics, DESCRIPTORS / 8],

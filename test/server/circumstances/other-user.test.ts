@@ -1,4 +1,4 @@
-/** After one start as root, the usual user is told the command that lets it start again. */
+/** After a start as root, the usual user is told which command makes the directory usable again. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,7 +18,7 @@ const skip =
   !(process.geteuid?.() === 0 && canRun(process.execPath, program, 'version') && canRun(findNatsServer().path, '-v')) &&
   'needs root, and programs that another user can run';
 
-/** Ends the program with `signal` once it is ready. */
+/** Runs the program as `uid`, and sends it `signal` once it is ready. */
 async function run(uid: number, words: readonly string[], signal: NodeJS.Signals = 'SIGTERM') {
   const child = spawn(process.execPath, [...shortLivedFlags, program, ...words], { uid, gid: uid });
   endWithThisProcess(child);
@@ -33,7 +33,7 @@ async function run(uid: number, words: readonly string[], signal: NodeJS.Signals
   return { code, output };
 }
 
-/** A new volume of the user. */
+/** A new data volume that belongs to the unprivileged user. */
 function volume(t: TestContext) {
   const nodes = new OwnNodes(t);
   chmodSync(nodes.directory, 0o711);
@@ -54,7 +54,7 @@ async function followAdvice(words: readonly string[], signal: NodeJS.Signals): P
   assert.equal(again.code, 0, again.output);
 }
 
-test("a node with its own NATS server, whose command spares other programs' files", { skip }, async (t) => {
+test('after a run as root, a node advises a chown that works and spares unrelated files', { skip }, async (t) => {
   const { nodes, directory } = volume(t);
   writeFileSync(join(directory, 'notes.txt'), '');
   const peers = `https://127.0.0.1:${await nodes.port()}`;
@@ -64,14 +64,14 @@ test("a node with its own NATS server, whose command spares other programs' file
   assert.equal(statSync(join(directory, 'notes.txt')).uid, 0);
 });
 
-test('quorate up', { skip }, async (t) => {
+test('after a run as root, quorate up advises a chown that works', { skip }, async (t) => {
   const { nodes, directory } = volume(t);
   const words = ['up', '--nodes=1', `--data-dir=${directory}`, `--nats-port=${await nodes.port()}`];
   await followAdvice(words, 'SIGTERM');
   await followAdvice(words, 'SIGTERM');
 });
 
-test('a replica, also with a lock that only root can test', { skip }, async (t) => {
+test('after a run as root, a replica advises a chown, and reports a lock it cannot check', { skip }, async (t) => {
   const { servers, clusterName } = await withCluster({ nodes: 1 }, t);
   const { directory } = volume(t);
   const cluster = [`--servers=${servers.join()}`, `--cluster-name=${clusterName}`];

@@ -1,4 +1,4 @@
-/** `--auto-peer-key`: the members draw one key, and hand it to those whom they admit. */
+/** `--auto-peer-key`: the members generate one key, and hand it to the nodes that they admit. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -7,7 +7,7 @@ import { drawing, existing, FOREIGN, isRunning, listOf, type OwnNode, OwnNodes, 
 
 const keyOf = (node: OwnNode): string => readFileSync(node.files.peerKey, 'utf8').trim();
 
-test('the first members agree on a key, and a wiped founder draws no second one', async (t) => {
+test('the initial members agree on one key, and a wiped founder receives it again', async (t) => {
   const nodes = new OwnNodes(t);
   const [n1, n2, n3] = await nodes.three(drawing);
   await Promise.all(
@@ -33,7 +33,7 @@ test('the first members agree on a key, and a wiped founder draws no second one'
   for (const { output } of [n1, n2, n3]) assert.ok(!output.includes(key));
 });
 
-test('a lone founder hands its key only to an announced node, and stays apart once it has lost it', async (t) => {
+test('a lone founder gives its key only to an added node, and forms a separate cluster if wiped', async (t) => {
   const nodes = new OwnNodes(t);
   const n1 = await nodes.add('n1', drawing);
   const n2 = await nodes.add('n2', { ...drawing, ...existing, 'initial-cluster': listOf(n1) });
@@ -49,7 +49,7 @@ test('a lone founder hands its key only to an announced node, and stays apart on
   await startAll(n2);
   assert.equal(keyOf(n2), keyOf(n1));
 
-  // n2 is away while n1 draws anew, which is what nothing can prevent.
+  // n1 generates a new key while n2 is down. Nothing can prevent that.
   await Promise.all([n1.stop('SIGKILL'), n2.stop('SIGKILL')]);
   n1.wipe();
   await startAll(n1);

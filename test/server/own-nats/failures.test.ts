@@ -8,7 +8,7 @@ import { isRunning, type OwnNode, OwnNodes, startAll, until } from './nodes.js';
 
 const killServer = (node: OwnNode, signal: NodeJS.Signals): void => void process.kill(node.serverPid(), signal);
 
-/** Each does its harm, awaits `others`, and brings the node back. */
+/** Each fault disrupts the node, awaits `others`, and brings the node back. */
 const faults: Record<string, (node: OwnNode, others: () => Promise<void>) => Promise<void>> = {
   'a killed node': async (node, others) => {
     await node.stop('SIGKILL');
@@ -52,7 +52,7 @@ const faults: Record<string, (node: OwnNode, others: () => Promise<void>) => Pro
   },
 };
 
-test('each fault hits the leader of the moment', async (t) => {
+test('no acknowledged write is lost when the leader or its NATS server is killed, frozen or stopped', async (t) => {
   const nodes = new OwnNodes(t);
   const three = await nodes.three();
   const names = three.map(({ name }) => name);

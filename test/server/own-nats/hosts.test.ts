@@ -22,8 +22,8 @@ async function runInside(file: string): Promise<void> {
   assert.deepEqual(await once(child, 'close'), [0, null], output);
 }
 
-test('a cluster on three hosts outlasts a partition and a slow link', { skip }, () => runInside('three-hosts.js'));
+test('a cluster on three hosts survives a partition and a slow link', { skip }, () => runInside('three-hosts.js'));
 
-test('a replica outlasts a slow link and a pulled cable', { skip }, () =>
+test('a replica survives a slow link and a pulled cable', { skip }, () =>
   runInside('../../process/edge/real-cable.js'),
 );

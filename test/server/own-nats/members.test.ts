@@ -1,4 +1,4 @@
-/** The routes between nodes with NATS servers of their own follow the members, and outlast restarts. */
+/** The routes between nodes with their own NATS servers follow the membership, and survive restarts. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -53,7 +53,7 @@ test('members join, move, are replaced and removed, and find each other without 
   });
 });
 
-test('a new cluster is forced only once the old one is gone, and a backup is restored beside DATA/nats', async (t) => {
+test('a new cluster is forced only once the old one is gone, and a restore works beside DATA/nats', async (t) => {
   const nodes = new OwnNodes(t);
   const n1 = await nodes.add('n1');
   const n2 = await nodes.add('n2', { join: 'true', 'initial-cluster': listOf(n1) });
@@ -71,7 +71,7 @@ test('a new cluster is forced only once the old one is gone, and a backup is res
   await until('n1 knows the address of n2', () => dials(n1, n2.url));
   await n1.stop('SIGKILL');
 
-  // Its new server has no route at first, and would say that n2 does not exist.
+  // n1's new server has no route at first, so asking it too early would suggest that n2 is gone.
   const force = { 'force-new-cluster': hex16(header.clusterId) };
   await n1.launch(force).logged(/n2 of the old cluster is running/);
   assert.equal(await n1.exitCode(), exitCodes.badConfiguration);
@@ -80,7 +80,7 @@ test('a new cluster is forced only once the old one is gone, and a backup is res
   await n2.launch().logged(/was replaced by/);
   await n1.stop();
 
-  // A node that has waited for a key in vain leaves the files of its server behind, and no others.
+  // A node that never received its key leaves only the files of its NATS server in the directory.
   const restored = await nodes.add('n3', { 'peer-key-file': undefined, 'auto-peer-key': 'true' });
   await restored
     .launch({ 'initial-cluster-state': 'existing', 'initial-cluster': listOf(n1) })

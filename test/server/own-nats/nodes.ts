@@ -36,9 +36,9 @@ export const isRunning = (pid: number): boolean => commandLineOf(pid).trim() !==
 
 export class OwnNode {
   readonly files: OwnNatsFiles;
-  /** Of its latest start, with one line for each entry. */
+  /** The output since its latest start, with one line for each log entry. */
   output = '';
-  /** Words before the command, such as those that enter a network namespace. */
+  /** A command prefix, for example to enter a network namespace. */
   prefix: readonly string[] = [];
   #child: ChildProcess | undefined;
   #ended: Promise<unknown[]> = Promise.resolve([]);
@@ -102,7 +102,7 @@ export class OwnNodes {
   readonly #nodes: OwnNode[] = [];
   readonly #clients: Client[] = [];
 
-  /** Everything ends with the test `t`. */
+  /** Stops all nodes and clients when the test `t` ends. */
   constructor(t: TestContext) {
     t.after(async () => {
       await Promise.all(this.#clients.map((client) => client.close()));
@@ -136,7 +136,7 @@ export class OwnNodes {
     return node;
   }
 
-  /** The first members n1, n2 and n3, not started yet. */
+  /** The initial members n1, n2 and n3, not started yet. */
   async three(flags: Flags = {}, hosts: readonly string[] = []): Promise<readonly [OwnNode, OwnNode, OwnNode]> {
     const add = (index: number) => this.add(`n${index + 1}`, flags, hosts[index]);
     const nodes = [await add(0), await add(1), await add(2)] as const;
@@ -144,7 +144,7 @@ export class OwnNodes {
     return nodes;
   }
 
-  /** A client of this node's server alone. */
+  /** Connects a client to this node's NATS server only. */
   async connect(node: OwnNode, options: ConnectOptions = {}): Promise<Client> {
     const { url, user, password, inbox_prefix: inboxPrefix } = node.access();
     const client = await connect({ servers: url, user, password, inboxPrefix, timeoutMs: 60_000, ...options });

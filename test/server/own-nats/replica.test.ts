@@ -11,7 +11,7 @@ import { OwnNodes, startAll } from './nodes.js';
 
 const program = fileURLToPath(new URL('../../../../deploy/bin/quorate', import.meta.url));
 
-test('a replica is listed, but no user reaches its keys, and `app` cannot take its place', async (t) => {
+test('a replica is listed, but no NATS user can read from it, and `app` cannot impersonate it', async (t) => {
   const nodes = new OwnNodes(t);
   const n1 = await nodes.add('n1');
   await startAll(n1);

@@ -1,4 +1,4 @@
-/** Who gets into a node's own NATS server, as a client or as a peer. */
+/** Which clients and peers may connect to a node's own NATS server. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
@@ -15,20 +15,20 @@ import { listOf, OwnNodes, startAll, until } from './nodes.js';
 
 const ANOTHER_KEY = /a peer has a different peer key.*127\.0\.0\.1:\d+.*the same peer key/;
 
-test('with a peer key', async (t) => {
+test('a node’s own NATS server with a peer key', async (t) => {
   const nodes = new OwnNodes(t);
   const n1 = await nodes.add('n1', { 'listen-nats-urls': undefined, 'event-feed': 'true', 'bcrypt-cost': '4' });
   await startAll(n1);
   const { url: servers, user, password: pass, inbox_prefix: inboxPrefix } = n1.access();
   const client = await nodes.connect(n1);
 
-  await t.test('a login gets through a reload of the server', async () => {
+  await t.test('a login in progress survives a reload of the server', async () => {
     const greeted = async (port?: string) => {
       const socket = connectTcp(Number(port), '127.0.0.1').on('error', () => undefined);
       await once(socket, 'data');
       return { socket, answer: once(socket, 'data').then(String, String) };
     };
-    // Under load the server's time for a login may run out first.
+    // Under load the server may time the login out first, so it is repeated.
     await until('the login is answered', async () => {
       const ours = await greeted(new URL(servers).port);
       const witness = await greeted(/^listen: .*:(\d+)/m.exec(n1.config())?.[1]);
@@ -53,13 +53,13 @@ test('with a peer key', async (t) => {
     assert.doesNotMatch(n1.config(), /http|jetstream/);
   });
 
-  await t.test('the server listens on loopback, and asks for a password even there', async () => {
+  await t.test('the server listens on loopback, and requires a password even there', async () => {
     assert.match(n1.config(), /^listen: "127\.0\.0\.1:/m);
     await assert.rejects(connectNats({ servers }), /Authorization Violation/);
     await assert.rejects(connectNats({ servers, user: 'node', pass }), /Authorization Violation/);
   });
 
-  await t.test("`app` gets the event feed, and not the members' subjects", async () => {
+  await t.test("`app` may subscribe to the event feed, but not to the members' subjects", async () => {
     const nats = await connectNats({ servers, user, pass, inboxPrefix });
     t.after(() => nats.close());
     const heard = (subject: string) => nats.subscribe(subject, { max: 1 })[Symbol.asyncIterator]().next();
@@ -70,7 +70,7 @@ test('with a peer key', async (t) => {
     assert.equal((await event).done, false);
   });
 
-  await t.test('a peer with another key is logged at both ends, and stays out', async () => {
+  await t.test('a peer with a different key is rejected, and both sides log it', async () => {
     const other = nodes.file('other.key', 'a key of another test cluster');
     const n2 = await nodes.add('n2', { join: 'true', 'initial-cluster': listOf(n1), 'peer-key-file': other });
     await Promise.all([n2.launch().logged(ANOTHER_KEY), n1.logged(ANOTHER_KEY)]);
@@ -79,7 +79,7 @@ test('with a peer key', async (t) => {
     await n2.stop('SIGKILL');
   });
 
-  await t.test('users log in', async () => {
+  await t.test('a Quorate user can log in once authentication is enabled', async () => {
     await client.auth.userAdd('root', 'secret');
     await client.auth.userGrantRole('root', 'root');
     await client.auth.enable();
@@ -88,7 +88,7 @@ test('with a peer key', async (t) => {
     assert.equal((await root.kv.get('key')).count, 1);
   });
 
-  await t.test("a client sees no other's login, answer or events, and is told of the refusal", async () => {
+  await t.test('a client sees no logins, responses or events of others, and gets a permission error', async () => {
     const nats = await connectNats({ servers, user, pass, inboxPrefix });
     t.after(() => nats.close());
     const statuses = nats.status()[Symbol.asyncIterator]();
@@ -106,7 +106,7 @@ test('with a peer key', async (t) => {
     await assert.rejects(direct, /Authorization Violation/);
   });
 
-  await t.test('--data-dir leads to the server while its node is frozen', async () => {
+  await t.test('--data-dir finds the NATS server even while its node is frozen', async () => {
     assert.equal(readOwnServer(n1.directory, new Map([['servers', servers]]), Error).get('nats-password'), pass);
     const found = readOwnServer(n1.directory, new Map(), Error);
     n1.signal('SIGSTOP');
@@ -115,7 +115,7 @@ test('with a peer key', async (t) => {
   });
 });
 
-test("with the operator's certificates, which are renewed without a signal", async (t) => {
+test("the operator's certificates are enforced, and renewed ones are loaded without a signal", async (t) => {
   const nodes = new OwnNodes(t);
   const certify = (name: string, authority: Authority) => {
     const { certificate, key } = authority.issue(name, ['127.0.0.1']);
@@ -138,7 +138,7 @@ test("with the operator's certificates, which are renewed without a signal", asy
   const n2 = await nodes.add('n2', { ...certify('n2', second), join: 'true', 'initial-cluster': listOf(n1) });
   await startAll(n1);
   const client = await nodes.connect(n1, { servers, tls: { ca: forClients['peer-trusted-ca-file'] } });
-  // The peer key is the same, and does not make up for the certificate.
+  // The matching peer key does not make up for a certificate from another authority.
   await n2.launch().logged(ANOTHER_KEY);
 
   nodes.file('n1.pem', 'half written');

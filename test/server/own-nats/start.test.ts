@@ -1,4 +1,4 @@
-/** How a node deals with a NATS server of its own that cannot start, is away, or was left behind. */
+/** How a node handles its own NATS server when that cannot start, is down, or is left over from an earlier run. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,7 +12,7 @@ import { isRunning, OwnNodes, startAll, until } from './nodes.js';
 
 const { path: nats } = findNatsServer();
 
-test('a node keeps its directory and port, is not ready without its server, and ends if none starts', async (t) => {
+test('a node guards its directory and port, is unready without NATS, and exits if NATS keeps failing', async (t) => {
   const nodes = new OwnNodes(t);
   const broken = `${nodes.directory}/broken`;
   const script = `#!/bin/sh\n[ -e '${broken}' ] && { echo 'out of order' >&2; exit 7; }\nexec '${nats}' "$@"\n`;
@@ -47,7 +47,7 @@ test('a node keeps its directory and port, is not ready without its server, and 
   assert.equal(await n1.exitCode(), exitCodes.failed);
 });
 
-test("the next start ends a server that was left behind, and no other process that has that server's id", async (t) => {
+test('a start kills a leftover NATS server, but not another process that now has its pid', async (t) => {
   const nodes = new OwnNodes(t);
   const n1 = await nodes.add('n1');
   await startAll(n1);
@@ -67,7 +67,7 @@ test("the next start ends a server that was left behind, and no other process th
   assert.ok(!hasEnded(bystander));
 });
 
-test('a server that never starts ends the node with its last lines', async (t) => {
+test('a node whose NATS server never starts exits with that server’s last output', async (t) => {
   const nodes = new OwnNodes(t);
   const script = `#!/bin/sh\n[ "$1" = -v ] && exec '${nats}' -v\necho 'out of order' >&2\nexit 7\n`;
   const n1 = await nodes.add('n1', { 'nats-server-path': nodes.file('nats-server', script, 0o700) });

@@ -8,7 +8,7 @@ import { leaderOf } from '../../process/support/cluster.js';
 import { assertSameState } from '../../process/support/load.js';
 import { type OwnNode, OwnNodes, startAll } from './nodes.js';
 
-// Ends with the test that started it, and its nodes end with it.
+// Exits when the parent test ends. The nodes exit with this process.
 process.stdin.on('end', () => process.exit(1)).resume();
 process.stdin.unref();
 
@@ -17,7 +17,7 @@ function run(line: string, prefix: readonly string[] = []): void {
   execFileSync(command, words);
 }
 
-/** The bridge's end of the host's cable has the node's name. The host lasts as long as this process. */
+/** Creates a host for the node, which lasts as long as this process. Its port on the bridge has the node's name. */
 async function plugIn(node: OwnNode): Promise<() => void> {
   const holder = spawn('unshare', ['-n', 'sh', '-c', 'echo; exec cat'], { stdio: ['pipe', 'pipe', 'inherit'] });
   await once(holder.stdout, 'data');
@@ -29,7 +29,7 @@ async function plugIn(node: OwnNode): Promise<() => void> {
   return () => holder.stdin.end();
 }
 
-test('three hosts', async (t) => {
+test('a cluster on three hosts', async (t) => {
   run('ip link set dev lo up');
   run('ip link add name hub up type bridge');
   run('ip address add 10.0.0.254/24 dev hub');
@@ -46,7 +46,7 @@ test('three hosts', async (t) => {
   const far = three[names.indexOf(first)] as OwnNode;
   const client = await nodes.connect(three.find((node) => node !== far) as OwnNode);
 
-  await t.test('a leader that is cut off is replaced, and returns with its server', async () => {
+  await t.test('a partitioned leader is replaced, and rejoins without restarting its NATS server', async () => {
     const server = far.serverPid();
     run(`ip link set dev ${far.name} nomaster`);
     await client.kv.put('during', 'the partition');

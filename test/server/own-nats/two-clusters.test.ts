@@ -6,7 +6,7 @@ import { newAuthority } from '../../access/certificates.js';
 import { buildReleased, releasedIsMissing } from '../../process/faults/released-build.js';
 import { drawing, existing, FOREIGN, listOf, type OwnNode, OwnNodes, startAll } from './nodes.js';
 
-/** Each cluster has its own write and no other. */
+/** Checks that each cluster sees its own write, and not that of the other. */
 async function assertApart(nodes: OwnNodes, ...members: OwnNode[]): Promise<void> {
   const clients = await Promise.all(members.map((node) => nodes.connect(node)));
   for (const [index, { kv }] of clients.entries()) await kv.put(`key${index}`, '');
@@ -18,7 +18,7 @@ async function assertApart(nodes: OwnNodes, ...members: OwnNode[]): Promise<void
 const announce = async (nodes: OwnNodes, at: OwnNode, { url }: OwnNode) =>
   (await nodes.connect(at)).cluster.memberAdd({ peerUrls: [url], isLearner: true });
 
-test('with drawn keys, a member restarts and a node joins at addresses that the other cluster dials', async (t) => {
+test('clusters with generated keys stay separate when one dials a node of the other', async (t) => {
   const nodes = new OwnNodes(t);
   const [a1, b1] = [await nodes.add('n1', drawing), await nodes.add('n1', drawing)];
   const b2 = await nodes.add('n2', { ...drawing, ...existing, 'initial-cluster': listOf(b1) });
@@ -37,7 +37,7 @@ test('with drawn keys, a member restarts and a node joins at addresses that the 
   await assertApart(nodes, a1, b2);
 });
 
-test('with certificates of one CA, and a key file each', async (t) => {
+test('clusters that share a CA but have different peer keys stay separate', async (t) => {
   const nodes = new OwnNodes(t);
   const authority = newAuthority('peers');
   const { certificate, key } = authority.issue('n1', ['127.0.0.1']);
@@ -54,13 +54,13 @@ test('with certificates of one CA, and a key file each', async (t) => {
   await assertApart(nodes, a1, b1);
 });
 
-test('with a version whose routes take no password', { skip: releasedIsMissing }, async (t) => {
+test('with an older version whose routes have no password', { skip: releasedIsMissing }, async (t) => {
   const { program: released } = await buildReleased('9a41aaf1');
   const nodes = new OwnNodes(t);
   const n1 = await nodes.add('n1', drawing);
   const n2 = await nodes.add('n2', { ...drawing, ...existing, 'initial-cluster': listOf(n1) });
 
-  await t.test('it hands the key to this version, and each finds the other after a restart', async () => {
+  await t.test('the older version hands its key to this one, and they find each other after restarts', async () => {
     await n1.launch({}, released).ready();
     await announce(nodes, n1, n2);
     await startAll(n2);
@@ -74,7 +74,7 @@ test('with a version whose routes take no password', { skip: releasedIsMissing }
     await Promise.all([startAll(n1), n2.launch({}, released).ready()]);
   });
 
-  await t.test('it joins this version', async () => {
+  await t.test('a node of the older version joins a cluster of this version', async () => {
     const n3 = await nodes.add('n3', { ...drawing, ...existing, 'initial-cluster': listOf(n1) });
     const { cluster } = await nodes.connect(n1);
     await cluster.memberPromote('n2');
@@ -89,7 +89,7 @@ test('with a version whose routes take no password', { skip: releasedIsMissing }
     await Promise.all([n2.stop(), n3.stop()]);
   });
 
-  await t.test('another cluster of that version is no longer dialled', async () => {
+  await t.test('a node stops dialling another cluster that runs the older version', async () => {
     await announce(nodes, n1, n2);
     await n1.stop();
     n2.wipe();
