@@ -7,11 +7,11 @@ import { createHmac } from 'node:crypto';
 import type { Inspected, InspectionFrame } from '../common/api/inspection.js';
 import { realRandom } from '../server/process/clock.js';
 
-/** The names that were used longest ago are forgotten. */
+/** The least recently used names are dropped first. */
 const NAMES_MAX = 1_000;
 
 export class ClientAliases {
-  /** Without it, a guessed name could be checked against its alias. */
+  /** Keys the hash, so that a guessed name cannot be checked against its alias. */
   readonly #secret = realRandom.bytes(16);
   readonly #names = new Map<string, string>();
 
@@ -19,7 +19,7 @@ export class ClientAliases {
     return { ...frame, events: frame.events.map((event) => this.#hideIn(event)) };
   }
 
-  /** [safety] Give them only to a page that may read keys. */
+  /** [safety] Give these names only to a page that may read keys. */
   names(): readonly (readonly [alias: string, name: string])[] {
     return [...this.#names];
   }

@@ -45,7 +45,7 @@ export class Examiner {
     }
   }
 
-  /** The last diagnosis as a message of the feed; none before the first examination has ended. */
+  /** The last diagnosis as a feed message. Empty until the first examination has ended. */
   known(): readonly DiagnosisMessage[] {
     if (this.last === null) return [];
     const { diagnosis, error, isRedacted, replicas, began_ms } = this.last;

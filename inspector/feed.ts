@@ -5,9 +5,9 @@ import type { Diagnosis } from '../doctor/rules/examination.js';
 
 export interface MemberShown {
   readonly name: string;
-  /** It has reported something lately; false: silent or dead. */
+  /** True if it has reported recently; false if it is silent or dead. */
   readonly heard: boolean;
-  /** Time since its last report; null: none since a page was opened. */
+  /** Time since its last report. Null if it has not reported since a page was opened. */
   readonly silent_ms: number | null;
   /** Whether the member accepts drills. */
   readonly drill: boolean;
@@ -16,7 +16,7 @@ export interface MemberShown {
 export interface ReplicaShown {
   readonly name: string;
   readonly state: ReplicaState;
-  /** It did not answer the last examination, so all else is of an earlier one. */
+  /** It did not respond to the last examination, so the other fields are from an earlier one. */
   readonly isSilent: boolean;
   /** The state in words. */
   readonly label: string;
@@ -36,14 +36,14 @@ export interface DiagnosisMessage {
   readonly diagnosis: Diagnosis | null;
   /** Why it failed; empty if it did not. */
   readonly error: string;
-  /** Prefixes were left out. The call `/keys/findings` has them. */
+  /** Key prefixes were removed from the diagnosis. The call `/keys/findings` returns them. */
   readonly isRedacted: boolean;
   readonly replicas?: ReplicasShown | undefined;
   /** Time since the examination began. */
   readonly age_ms: number;
 }
 
-/** As whom the inspector asks. A name is absent if none was given. */
+/** The users that the inspector logs in as. A name is absent if none was given. */
 export interface Caller {
   readonly user?: string | undefined;
   readonly natsUser?: string | undefined;
@@ -51,14 +51,14 @@ export interface Caller {
 
 /** Why members cannot be inspected. */
 export interface Trouble {
-  /** Empty: the trouble has ended. */
+  /** Empty once the problem has ended. */
   readonly text: string;
-  /** Absent if it passes by itself, or if the diagnosis has the remedy. */
+  /** Absent if the problem is temporary, or if the diagnosis has the remedy. */
   readonly remedy?: string;
 }
 
 export type FeedMessage =
-  /** Also twice a second where nothing has changed: a page that receives none of these has lost its server. */
+  /** Sent twice a second even if nothing has changed, so that a page notices when it has lost its server. */
   | {
       readonly kind: 'members';
       readonly cluster: string;
@@ -66,7 +66,7 @@ export type FeedMessage =
       readonly members: readonly MemberShown[];
     }
   | { readonly kind: 'frame'; readonly frame: InspectionFrame }
-  /** The page was too slow, and so many frames were not sent to it. */
+  /** The number of frames that were not sent because the page was too slow. */
   | { readonly kind: 'skipped'; readonly frames: number }
   | DiagnosisMessage
   | ({ readonly kind: 'trouble' } & Trouble);
@@ -80,7 +80,7 @@ export interface PutDone {
   readonly index: number;
   readonly term: number;
   readonly revision: number;
-  /** From the request to its answer, as the inspector's server saw it. */
+  /** The time from the request to its response, measured by the inspector's server. */
   readonly took_ms: number;
 }
 export type PutAnswer = PutDone | { readonly ok: false; readonly error: string };

@@ -118,7 +118,7 @@ export async function inspect(given: Given): Promise<number> {
   return exitCodes.stopped;
 }
 
-/** A node's own server may get another port at each start, so its directory stands for it. */
+/** A node's own NATS server may get a new port at each start, so the data directory identifies it instead. */
 function identityOf(values: Values<typeof inspectOptions>, isOwnServer: boolean): object {
   return {
     cluster: values['cluster-name'],

@@ -24,7 +24,7 @@ export function remember(before: Known | null, { life: runId, at_ms, events }: I
   return known;
 }
 
-/** As one frame, numbered before all others. */
+/** Packs the known state into one frame. Its number 0 puts it before all real frames. */
 export function frameOf(
   { life: runId, at_ms, actors, summary }: Known,
   member: string,

@@ -12,7 +12,7 @@ const definition = JSON.stringify(replicaMachine.config);
 export class KnownReplicas {
   private readonly known = new Map<string, { readonly status: ReplicaStatus; readonly at_ms: number }>();
 
-  /** Takes the answers of one examination. Undefined while no replica is known. */
+  /** Records the responses of one examination. Returns undefined while no replica is known. */
   update(answers: readonly ReplicaStatus[], now_ms: number): ReplicasShown | undefined {
     for (const status of answers) {
       if (this.known.has(status.name) || this.known.size < KNOWN_MAX)

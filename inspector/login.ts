@@ -5,14 +5,14 @@ import type { ClientLink } from '../transport/ports/link.js';
 import { headerNames } from '../transport/wire/codec.js';
 import type { Caller, Trouble } from './feed.js';
 
-/** After a refused login. Each attempt costs a member a run of bcrypt. */
+/** The pause after a rejected login. Each attempt costs a member a run of bcrypt. */
 const LOGIN_PAUSE_MS = 10_000;
 
 export interface UserLink extends Pick<ClientLink, 'request' | 'requestMany' | 'stream'> {
   readonly caller: Caller;
   /**
-   * Handles the error that refused or ended an inspection, and gets a fresh token if that may help. Returns a notice
-   * for the page; null if the error is not about rights.
+   * Handles the error that rejected or ended an inspection, and gets a fresh token if that may help. Returns a notice
+   * for the page, or null if the error is not about permissions.
    */
   refused(message: string): Trouble | null;
 }

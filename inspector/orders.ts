@@ -32,7 +32,7 @@ export function requestDrill(
   return sendDrill(link, subject, { for_ms: Math.min(for_ms, limits.drill_ms_max) });
 }
 
-/** A member that has ended can check no rights, so each of `members` is asked in turn to have it started. */
+/** A stopped member cannot check permissions, so each of the other `members` is asked in turn to start it. */
 export async function requestStart(
   link: UserLink,
   cluster: string,

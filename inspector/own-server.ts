@@ -1,4 +1,4 @@
-/** `quorate inspect --data-dir`: the flags that lead into a node's own NATS server. */
+/** `quorate inspect --data-dir`: finds the flags that connect to a node's own NATS server. */
 import { existsSync } from 'node:fs';
 import { readOwnServer } from '../server/own-nats/client-access.js';
 import { besides } from '../server/config/client-settings.js';
@@ -6,14 +6,14 @@ import { collectTexts, ConfigError, type Given, type Options } from '../server/c
 import { bare, readPath } from '../server/config/spellings.js';
 import { filesIn } from '../server/own-nats/files.js';
 
-/** Adds what the directory holds, except where a value is given. */
+/** Adds the connection settings from the data directory, except those that the user has given. */
 export function withOwnServer(options: Options, given: Given): Given {
   const texts = [...collectTexts(options, given)].map(([flag, { text }]) => [flag, text] as const);
   const settings = new Map(texts.filter(([, text]) => bare(text) !== ''));
   const text = settings.get('data-dir');
   if (text === undefined) return given;
   const directory = readPath(text);
-  // A node's environment and configuration file name its directory, whichever NATS servers it uses.
+  // A node's environment or configuration file sets --data-dir even if the node uses external NATS servers.
   const isInherited = given.flags['data-dir'] === undefined;
   if (isInherited && (settings.has('servers') || !existsSync(filesIn(directory).client))) return given;
   const saved = readOwnServer(directory, settings, (message) => new ConfigError(message));

@@ -40,11 +40,11 @@ interface TrackedMember {
   /** The time of its last report; -Infinity: none since a page was opened. */
   reported_ms: number;
   drill: boolean;
-  /** Null: none is under way. */
+  /** Stops its inspection. Null if none is running. */
   stop: (() => void) | null;
   requested_ms: number;
   known: Known | null;
-  /** Why it, or NATS, refused its last inspection. */
+  /** Why the member or NATS rejected its last inspection. */
   refusal: Trouble | null;
 }
 

@@ -16,7 +16,7 @@ import type { Relay } from './relay.js';
 export interface PageServer {
   /** Starts answering; earlier requests wait until then. */
   open(relay: Relay): void;
-  /** To every page that is open. */
+  /** Sends the message to every open page. */
   broadcast(message: FeedMessage): void;
   readonly url: string;
   close(): Promise<void>;

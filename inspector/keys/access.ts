@@ -17,11 +17,11 @@ export const KEY_MODES = ['off', 'read', 'edit'] as const;
 
 export interface KeyAccess {
   readonly mode: (typeof KEY_MODES)[number];
-  /** What a request must present, if anything. */
+  /** The token that a request must present, if one is required. */
   readonly token?: string;
   /** Also accepted: the token that earlier versions printed, which is the same for all inspectors of an account. */
   readonly sharedToken?: string;
-  /** The inspector has a `--user`, so no flag waives the token. */
+  /** The inspector has a `--user`, so the token is required whatever the other flags say. */
   readonly hasUser?: boolean;
 }
 
@@ -36,8 +36,8 @@ interface Given {
 }
 
 /**
- * [safety] A user's rights are lent only to a browser that has the token, whatever `--keys` says. The token opens no
- * inspector with other rights, and is derived from a secret that no link has ever held.
+ * [safety] Only a browser with the token may use the permissions of `--user`, whatever `--keys` says. The token is not
+ * valid for an inspector with other permissions, and is derived from a secret that has never been in a link.
  */
 export async function keyAccess(given: Given, environment: Environment): Promise<KeyAccess> {
   const { onLoopback, hasUser, hasNatsCredentials, identity } = given;
@@ -45,7 +45,7 @@ export async function keyAccess(given: Given, environment: Environment): Promise
   if (mode === 'off' || (given.mode !== undefined && !hasUser)) return { mode };
   const directory = configDirectory(environment);
   const sharedToken = await lastingSecret(directory, 'inspector-token');
-  // With the shared token in it, deleting that token's file ends all links.
+  // The shared token is part of the hash, so deleting its file invalidates all links.
   const token = createHmac('sha256', await lastingSecret(directory, 'inspector-secret'))
     .update(JSON.stringify([sharedToken, mode, identity]))
     .digest('hex')
@@ -53,7 +53,7 @@ export async function keyAccess(given: Given, environment: Environment): Promise
   return hasUser || hasNatsCredentials ? { mode, token, hasUser } : { mode, token, sharedToken };
 }
 
-/** Kept in a file if possible, so that open pages and bookmarks outlast a restart. */
+/** The secret is saved in a file if possible, so that open pages and bookmarks survive a restart. */
 async function lastingSecret(directory: string | undefined, name: string): Promise<string> {
   const fresh = toHex(realRandom.bytes(16));
   if (directory === undefined) return fresh;

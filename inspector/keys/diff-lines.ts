@@ -42,7 +42,7 @@ function linesOf(difference: Difference): readonly DiffLine[] {
   }
 }
 
-/** A line feed is marked only where it is the whole difference between two lines. */
+/** Marks a line feed only if it is the only difference between two lines. */
 function hunkLines({ afterLine, lines }: Hunk): readonly DiffLine[] {
   const unended = lines.filter(({ text }) => !text.endsWith('\n')).map(({ text }) => `${text}\n`);
   const shown = lines.map(({ type, text }) => ({
@@ -64,7 +64,7 @@ function counterpart(lines: readonly DiffLine[], at: number): string {
   return lines[before === at ? after : before]?.text ?? '';
 }
 
-/** Of a long line, keeps the part where it begins to differ from its counterpart. */
+/** Shortens a long line to the part where it begins to differ from its counterpart. */
 function shortened({ type, text }: DiffLine, counterpartText: () => string): DiffLine {
   if (text.length <= LINE_LENGTH_MAX) return { type, text };
   const other = counterpartText();

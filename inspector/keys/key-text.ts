@@ -4,7 +4,7 @@
  */
 import { toText } from '../../common/base/bytes.js';
 
-/** What may be one character of several bytes, or else one byte outside ASCII. */
+/** Matches a sequence that may be one UTF-8 character, or else a single byte outside ASCII. */
 const NON_ASCII = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[\x80-\xff]/g;
 /** Control characters, a backslash that looks like an escape, and a space at either end of a name. */
 const UNCLEAR_ASCII = /[^ -~\x80-\xff]|\\(?=x[\da-fA-F]{2})|(?<=^|\/) | (?=$|\/)/g;

@@ -6,9 +6,9 @@ import type { Finding } from '../../doctor/rules/examination.js';
 import type { Caller } from '../feed.js';
 
 export interface KeyCalls {
-  /** Those of the last diagnosis, with the key prefixes that the feed leaves out. */
+  /** The findings of the last diagnosis, with the key prefixes that the feed leaves out. */
   findings(request: object): readonly Finding[];
-  /** The names behind the aliases by which the feed calls the watchers' clients. */
+  /** The real names behind the aliases that the feed uses for the watchers' clients. */
   clientNames(request: object): readonly (readonly [alias: string, name: string])[];
   /** The Clients view's tables name keys too, so the same access rules hold for them. */
   top(request: object): ShownTables;
@@ -34,7 +34,7 @@ export type KeyAnswer<Result> = { readonly ok: true; readonly result: Result } |
 
 export interface KeyFailure {
   readonly ok: false;
-  /** That of a `QuorateError`. `PermissionDenied` also for what the inspector's flags forbid. */
+  /** The code of a `QuorateError`. It is also `PermissionDenied` if the inspector's flags forbid the call. */
   readonly code: string;
   readonly error: string;
 }
@@ -54,7 +54,7 @@ interface OfKey {
 }
 
 interface Consistency {
-  /** Read from any member, because no leader answers. */
+  /** Read from any member, because no leader responds. */
   readonly stale: boolean;
 }
 
@@ -72,7 +72,7 @@ export interface StoreStatus extends Consistency {
   readonly editable: boolean;
 }
 
-/** A page begins at the key `from`, or ends before the key `before`. An empty one is the folder's start or end. */
+/** A page begins at the key `from`, or ends before the key `before`. An empty key means the folder's start or end. */
 export type Cursor = { readonly from: string } | { readonly before: string };
 export type ListRequest = Cursor & { readonly prefix: string };
 
@@ -90,7 +90,7 @@ export type Entry =
   | { readonly kind: 'folder'; readonly path: string; readonly count: number }
   | { readonly kind: 'key'; readonly path: string; readonly modRevision: number; readonly leased: boolean };
 
-/** The numbers of a missing key are 0. */
+/** For a missing key, the key's revisions and version are 0. */
 export interface KeyFacts {
   /** The store's revision. */
   readonly revision: number;
@@ -102,7 +102,7 @@ export interface KeyFacts {
 
 export interface LeaseFacts {
   readonly id: string;
-  /** Null without a leader, or without the permission. */
+  /** Null if there is no leader, or no permission to read the lease. */
   readonly time: { readonly remaining_ms: number; readonly granted_ms: number } | null;
 }
 
@@ -123,7 +123,7 @@ export interface HistoryPage {
 
 export interface Change {
   readonly revision: number;
-  /** When and by whom, if an archive has the change. */
+  /** When the change was made and by whom, if an archive has it. */
   readonly stamp?: string;
   readonly what: 'created' | 'changed' | 'deleted' | 'lease expired' | 'lease revoked';
   /** Null for a deletion. */
@@ -142,10 +142,10 @@ export interface DiffLine {
 }
 
 export interface WriteOutcome {
-  /** False: the key is no longer as it was seen, and nothing was written. */
+  /** False if the key has changed since the user saw it, so nothing was written. */
   readonly written: boolean;
-  /** That of the write, or else the key's mod revision now. */
+  /** The revision of the write. If nothing was written, the key's current mod revision. */
   readonly revision: number;
-  /** In its canonical spelling. */
+  /** The key, in its canonical spelling. */
   readonly key: string;
 }

@@ -17,7 +17,7 @@ const PREVIEW_LENGTH = 120;
 const getter = (client: Client, body: JsonBody) => (key: Uint8Array, options?: GetOptions) =>
   client.kv.get(key, { ...options, serializable: body['stale'] === true });
 
-/** Without a leader, any member's state is better than none. */
+/** Falls back to a serializable read if there is no leader, because stale data is better than none. */
 export async function readStatus(readable: Readable): Promise<Omit<StoreStatus, 'cluster' | 'caller' | 'editable'>> {
   const read = async (stale: boolean) => {
     if (!stale) await readable.refresh(LEADER_WITHIN_MS);

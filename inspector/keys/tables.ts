@@ -15,7 +15,7 @@ import { keyBytes } from './key-text.js';
 import type { ShownTable, ShownTables } from './protocol.js';
 
 const TOP_ROWS_MAX = 8;
-/** A silent member holds up the others' figures for this long. */
+/** How long the table waits for a member that does not respond. */
 const MEMBER_TIMEOUT_MS = 2_000;
 
 const readUsage = createReader('maintenance.usage', (_, usage) => usage);

@@ -7,7 +7,7 @@ import { readMessage } from './model/feed.js';
 import { type Drawing, drawingOf, type ElkBox, labelledLayoutInput, layoutInput } from './model/layout.js';
 import { createLineCutter } from './model/lines.js';
 
-/** A page that receives nothing still shows how long that has been so. */
+/** The page is redrawn this often even without messages, so that the ages on it keep growing. */
 const passing_ms = 250;
 
 /** Listens until the returned function is called. The browser connects again by itself. */
@@ -38,7 +38,7 @@ export interface DrawnChart {
 let engine: InstanceType<typeof ELK> | undefined;
 const drawn = new Map<string, Promise<DrawnChart | null>>();
 
-/** Laid out once for each text of a definition, and each way to draw it. A labelled chart is drawn whole. */
+/** Lays out a chart, and caches the result for each definition and style. A labelled chart is never folded. */
 export function drawChart(
   definition: string,
   unfolded: string | undefined,
@@ -63,7 +63,7 @@ export function drawChart(
   return drawing;
 }
 
-/** Offers all that is recorded as a file: one frame a line. */
+/** Downloads the whole recording as a file, with one frame per line. */
 export function saveRecording(store: PageStore): void {
   const lines = store.recording.frames().map((frame) => `${JSON.stringify(frame)}\n`);
   const name = `quorate-${new Date(store.view().span.to_ms).toISOString().replace(/[:.]/g, '-')}.ndjson`;

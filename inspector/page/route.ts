@@ -54,7 +54,7 @@ addEventListener('hashchange', readAddress);
 
 export const savedToken = (): string => localStorage.getItem('token') ?? '';
 
-/** Only another key is a step for the browser's back button. */
+/** Only selecting another key adds an entry to the browser's history. */
 export function navigate(change: Partial<KeysRoute>): void {
   const next = { ...route, ...change };
   history[next.key === route.key ? 'replaceState' : 'pushState'](null, '', linkTo(next));

@@ -5,7 +5,7 @@ import { counted } from '../../common/text/amounts.js';
 /** Events buffered until the inspector listens; actor events are always kept. */
 const WAITING_MAX = 2_000;
 
-/** Only pages of the origin that the server was started for are let into the frame: its policy says so. */
+/** The page's content security policy lets the frame load only the origin that was given with --stately. */
 const inspector = new URL(new URLSearchParams(location.search).get('inspector') ?? 'https://stately.ai/inspect');
 const frame = document.querySelector('iframe');
 const state = document.getElementById('state');
@@ -23,7 +23,7 @@ const post = (event: object): void => {
   showStatus(`${counted(forwarded, 'event')} forwarded`);
 };
 
-/** Session ids count per process: the member in front makes them different. */
+/** Session ids are unique only within a process, so they are prefixed with the member's name. */
 function handedOn(member: string, event: Inspected): object | null {
   if (!event.type.startsWith('@xstate.') || !('sessionId' in event)) return null;
   const ids = ['sessionId', 'sourceId', 'parentId', 'rootId'].flatMap((name) => {
@@ -34,7 +34,7 @@ function handedOn(member: string, event: Inspected): object | null {
   return { ...event, ...(Object.fromEntries(ids) as object), ...name };
 }
 
-/** By member and system id: the actors that have no chart, with the summary that each was last given. */
+/** The actors without a chart, by member and system id, each with the last summary that was forwarded for it. */
 const chartless = new Map<string, { readonly actor: ActorReport; summary: string }>();
 
 /** Stately shows an actor's context, so the summary of an actor without a chart is sent as that. */

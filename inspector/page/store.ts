@@ -14,17 +14,17 @@ export interface PageStore {
   readonly recording: Recording;
   readonly eventLog: EventLog;
   readonly receive: (message: FeedMessage, bytes: number) => void;
-  /** The browser says whether the inspector's server is connected. */
+  /** Records whether the browser is connected to the inspector's server. */
   readonly connected: (isConnected: boolean) => void;
-  /** The page has closed the feed, so the silence that follows is no fault. */
+  /** The page has closed the feed, so the silence that follows is not reported as a failure. */
   readonly suspend: () => void;
-  /** Time has passed, and what is shown may be older than it says. */
+  /** Redraws the page because time has passed, so that the ages on it stay correct. */
   readonly passed: () => void;
   readonly goTo: (at_ms: number) => void;
   readonly goLive: () => void;
-  /** Frames from a file take the place of the cluster. */
+  /** Shows the frames of a recorded file instead of the live cluster. */
   readonly open: (name: string, lines: AsyncIterable<string>) => Promise<void>;
-  /** Back from a file. */
+  /** Returns from a recorded file to the live cluster. */
   readonly leaveFile: () => void;
   readonly drill: (member: string, drill: Drill, for_ms: number) => Promise<DrillAnswer>;
   /** Writes the inspector's own key. */
@@ -73,7 +73,7 @@ export function createPageStore(fetcher: typeof fetch): PageStore {
     },
     connected(isConnected) {
       live.freshness.connected(isConnected);
-      // A new feed tells of a trouble that lasts, but not of one that has ended meanwhile.
+      // A new feed reports a problem that persists, but does not report that an earlier one has ended.
       if (isConnected) live.trouble = undefined;
       if (known === live) screen.changed();
     },

@@ -29,7 +29,7 @@ export function Title({ current }: { readonly current: Route['view'] }) {
   );
 }
 
-/** Which cluster is shown, and with whose rights. A recording has no caller. */
+/** Shows the cluster's name, and the users that the inspector logs in as. A recording has no caller. */
 export function Names({ cluster, caller }: { readonly cluster: string; readonly caller: Caller | undefined }) {
   const users = [caller?.user && `user “${caller.user}”`, caller?.natsUser && `NATS user “${caller.natsUser}”`];
   return (

@@ -16,9 +16,9 @@ export interface View {
   readonly file: string | null;
   /** Whether the server and the members are reporting now, whatever time is selected. */
   readonly freshness: Freshness;
-  /** Of the cluster now, whatever time is selected. Unknown for a file. */
+  /** The cluster's current health, whatever time is selected. Unknown for a file. */
   readonly health: Health;
-  /** As of the last examination, while that holds. */
+  /** The replicas of the last examination. Undefined once that is outdated. */
   readonly replicas: ReplicasShown | undefined;
   readonly cluster: string;
   readonly caller: Caller | undefined;
@@ -28,7 +28,7 @@ export interface View {
   readonly at_ms: number;
   readonly span: Recording['span'];
   readonly members: ReadonlyMap<string, Member>;
-  /** Empty if no member reports it, as older versions do not. */
+  /** Empty if no member reports the membership. Older versions do not report it. */
   readonly membership: readonly ListedMember[];
   /** The last election that the page saw before this time. */
   readonly election: Election | undefined;
@@ -54,7 +54,7 @@ export interface Known {
   frames: number;
 }
 
-/** Drawn at most so often, and only when the browser draws. */
+/** The minimum time between two redraws. They also wait for an animation frame. */
 const redraw_ms = 100;
 
 /** User actions are shown at once; feed updates at the browser's next frame. */
@@ -63,7 +63,7 @@ export function createScreen(known: () => Known) {
   const listeners = new Set<() => void>();
   let isScheduled = false;
   let drawn_ms = -Infinity;
-  /** How long the last drawing held the browser up. */
+  /** How long the last redraw blocked the browser. */
   let took_ms = 0;
   const show = (): void => {
     shown = lookAt(known(), shown.version + 1, shown);

@@ -51,7 +51,7 @@ function SummaryPanel(props: PanelProps) {
 }
 
 function BriefPanel({ actor, summary }: PanelProps & { readonly summary: BriefSummary }) {
-  // Its flag is set already, so naming the flag would not help.
+  // The actor's flag is already set, so a hint to set it would not help.
   const isSwitchedOn = infoOf(actor.name).trigger?.[1].startsWith('--') === true && summary.state !== 'off';
   const isIdle = summary.queued === 0 && summary.state !== 'overloaded';
   const figures = Object.entries(summary.facts).map(([label, value]) => ({

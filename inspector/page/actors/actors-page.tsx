@@ -56,7 +56,7 @@ export function ActorsPage({ store }: { readonly store: PageStore }) {
 const isSilent = (view: View, name: string): boolean =>
   statusOf(name, view.members, view.ages_ms.get(name)).kind === 'silent';
 
-/** The member in the address, or else the leader. During an election, the last leader stays. */
+/** The member in the URL, or else the leader. During an election, the last leader stays selected. */
 function useMember(view: View, wanted: string, names: readonly string[]): Member | undefined {
   const lastLeader = useRef('');
   lastLeader.current = leaderOf(view.members, view.ages_ms)?.name ?? lastLeader.current;
@@ -64,7 +64,7 @@ function useMember(view: View, wanted: string, names: readonly string[]): Member
   return view.members.get(name ?? '');
 }
 
-/** More would push the picture off the screen. The troubled actors are marked in the picture too. */
+/** More problems would push the picture off the screen. The affected actors are marked in the picture too. */
 const problems_max = 2;
 
 interface ProblemsProps {
@@ -113,7 +113,7 @@ function Chosen({ view, member, reporting, name, problems }: ChosenProps) {
     );
   }
   const queued = queueOf(member, actor) ?? 0;
-  // At an older member, an actor without a chart has only its messages to show.
+  // An older member reports no summaries, so an actor without a chart has only its messages to show.
   const isBare = member.summary?.actors === undefined && actor.value === undefined;
   return (
     <section key={`${member.name} ${name}`} className="panel chosen-actor" aria-label="Selected actor" tabIndex={0}>
@@ -137,7 +137,7 @@ function Chosen({ view, member, reporting, name, problems }: ChosenProps) {
   );
 }
 
-/** These fill the panel without their mailbox. */
+/** These actors have enough to show, so their mailbox starts collapsed. */
 const with_own_panel: ReadonlySet<string> = new Set([
   'log',
   'apply',

@@ -4,7 +4,7 @@ export interface ActorInfo {
   readonly job: string;
   /** What its queue holds, in the singular and the plural. */
   readonly unit: readonly [string, string];
-  /** What would bring it to life: a few words, and the command or flag that ends them. */
+  /** How to give the idle actor work: a short hint, and the command or flag that follows it. */
   readonly trigger?: readonly [words: string, command: string];
 }
 

@@ -4,7 +4,7 @@ import { call } from '../keys/live.js';
 import type { View } from '../view.js';
 import { summariesOf } from './status.js';
 
-/** Returns the function that names a client. Without the right, it gives the alias. */
+/** Returns a function that maps an alias to the client's name. Without the permission, it returns the alias. */
 export function useClientNames({ members }: View): (alias: string) => string {
   const [names, setNames] = useState<ReadonlyMap<string, string>>(new Map());
   const [isDenied, setDenied] = useState(false);

@@ -134,7 +134,7 @@ interface ArrowProps extends Pick<Props, 'member' | 'reporting' | 'at_ms' | 'ste
 /** A longer name gets a smaller font, so that it fits between two boxes. */
 const long_characters = 17;
 
-/** An arrow names the message that carries the travelling write, or else its first, and counts the others. */
+/** Labels the arrow with the message of the replayed write, or else with its first message and a count of the rest. */
 function ArrowLine(props: ArrowProps) {
   const { arrow, member, at_ms, step, heads } = props;
   const traffic = trafficOf(member, arrow, at_ms);
@@ -160,7 +160,7 @@ function ArrowLine(props: ArrowProps) {
   );
 }
 
-/** Stands for the rate of a message that is not flowing now. */
+/** The text that replaces the rate of a message that is not flowing now. */
 function restingText({ arrow, member, reporting, at_ms, step }: ArrowProps): string {
   if (step?.hops[idOf(arrow)] !== undefined) return 'replay';
   if (isUncounted(member, arrow)) return 'not counted';
@@ -170,7 +170,7 @@ function restingText({ arrow, member, reporting, at_ms, step }: ArrowProps): str
   return `none here, ${rateText(per_second)} ${whereText(sending)}`;
 }
 
-/** `state` changes with every flush, which would push the others out. */
+/** `state` is left out: it changes with every flush, and would push the other changes off the list. */
 const charted = ['raft', 'leaseTicker', 'watchHub'];
 const changes_max = 5;
 

@@ -41,10 +41,10 @@ export const notesAt: Point = { x: centre + box.width + 40, y: fourth - 16 };
 export interface Arrow {
   readonly from: End;
   readonly to: End;
-  /** The message that it is there for. It shows this one while it carries none. */
+  /** The arrow's main message, which is also shown while nothing flows. */
   readonly usual: string;
   readonly path: string;
-  /** Where the first of its two lines of text begins, is centred, or ends. */
+  /** The position and alignment of the first of the label's two lines. */
   readonly label: Point & { readonly anchor: 'start' | 'middle' | 'end' };
 }
 
@@ -53,7 +53,7 @@ type Course = Pick<Arrow, 'path' | 'label'>;
 const boxes = { ...actorBoxes, ...outsideBoxes };
 const line_px = 14;
 
-/** Between neighbours in a row. With an offset from their middle, the text is on that side of the line. */
+/** An arrow between neighbours in a row. `offset` shifts it from their middle, and puts the text on that side. */
 function across(from: End, to: End, offset = 0): Course {
   const a = boxes[from];
   const b = boxes[to];
@@ -63,7 +63,7 @@ function across(from: End, to: End, offset = 0): Course {
   return { path: `M${start} ${y}H${end}`, label: { x: (start + end) / 2, y: text_y, anchor: 'middle' } };
 }
 
-/** Between neighbours in a column. The offset is from their middle. */
+/** An arrow between neighbours in a column. `offset` shifts it from their middle. */
 function along(from: End, to: End, offset = 0, text: 'left' | 'right' = offset < 0 ? 'left' : 'right'): Course {
   const a = boxes[from];
   const b = boxes[to];
@@ -76,7 +76,7 @@ function along(from: End, to: End, offset = 0, text: 'left' | 'right' = offset <
   };
 }
 
-/** From the top of a box in the middle column to the side of one in the row above. */
+/** An arrow from the top of a box in the middle column to a box diagonally above it. */
 function upAndOver(from: End, to: End): Course {
   const a = boxes[from];
   const b = boxes[to];
@@ -138,7 +138,7 @@ export interface Traffic {
   readonly per_second: number;
 }
 
-/** Older versions do not count what leaves for other members or for watchers. */
+/** Older versions do not count the messages that they send to other members or to watchers. */
 export const isUncounted = ({ summary }: Member, { from, to }: Arrow): boolean =>
   summary?.actors === undefined && (to === 'others' || from === 'watchHub');
 
@@ -160,7 +160,7 @@ function allTraffic(member: Member, { from, to, usual }: Arrow, at_ms: number): 
   const sender = from in outsideBoxes ? 'outside' : from;
   const received = [...(actorNamed(member, to)?.boxes.values() ?? [])];
   const fromSender = received.filter(({ sourceId }) => nameOf(member, sourceId) === sender);
-  // Ticks, and the results of an actor's own reads, have no sender either.
+  // Like clients' messages, ticks and the results of an actor's own reads have no sender, so filter them out.
   const wanted = fromSender.filter(({ letter }) => (from === 'clients' ? from_clients.has(letter) : letter !== 'tick'));
   // The inspector's health checks ask for the leases' times, and read like a client.
   const hasClients = rateAt(requests, at_ms) >= rate_min;

@@ -12,7 +12,7 @@ export interface CurrentStep extends Step {
   readonly of: number;
 }
 
-/** Undefined while nothing is being replayed. `reporting`: all members that are reachable. */
+/** Undefined while nothing is being replayed. `reporting` lists all reachable members. */
 export function stepAt(member: Member, reporting: readonly Member[], at_ms: number): CurrentStep | undefined {
   const { replay } = member.activity;
   if (replay === null || at_ms < replay.at_ms) return undefined;

@@ -90,7 +90,7 @@ function SyncTime({ member }: { readonly member: Member }) {
 
 type StageName = 'missing' | 'differs' | 'unsynced' | 'synced' | 'committed' | 'applied';
 
-/** How far the entry has come at that member, as of its last report. */
+/** The stage that the entry has reached at the member, as of its last report. */
 function stageOf(member: Member, { index, term }: EntrySummary): StageName {
   const { summary } = member;
   const { log } = summariesOf(member);
@@ -110,7 +110,7 @@ function Stage({ stage }: { readonly stage: StageName }) {
   );
 }
 
-/** Bars are scaled to at least this, so that a fast disk's jitter looks small. */
+/** The minimum height of the scale, so that a fast disk's jitter looks small. */
 const scale_ms_min = 10;
 
 function Batches({ batches }: { readonly batches: readonly BatchSummary[] }) {

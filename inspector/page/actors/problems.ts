@@ -15,7 +15,7 @@ export interface Problem {
 
 /** The same threshold as `quoratectl doctor` has. */
 export const slow_sync_ms = 100;
-/** One slow sync is no slow disk, so this many are judged together. */
+/** One slow sync does not prove that the disk is slow, so this many batches are judged together. */
 const judged_batches = 3;
 const batch_age_ms_max = 30_000;
 /** A sync that is still under way counts once it is this old. */

@@ -10,7 +10,7 @@ import { syncTimeOf } from './problems.js';
 
 export const summariesOf = (member: Member): Partial<ActorSummaries> => member.summary?.actors ?? {};
 
-/** The running actor of that name. A repair starts all actors again, so stopped ones may have it too. */
+/** The newest actor with this name. A repair restarts all actors, so stopped ones may have the same name. */
 export const actorNamed = (member: Member, name: string): Actor | undefined =>
   [...member.actors.values()].findLast((actor) => actor.name === name);
 
@@ -58,7 +58,7 @@ export const watchersAt = (member: Member): number => watchersIn(summariesOf(mem
 export const whereText = ([first, second]: readonly Member[]): string =>
   first !== undefined && second === undefined ? `at ${first.name}` : 'elsewhere';
 
-/** A client watches at any member, so a user who has just started a watch may be looking at another. */
+/** A client may watch at any member, so a user who has just started a watch may be looking at the wrong one. */
 function watchersText(hub: WatchHubSummary, reporting: readonly Member[]): string {
   const here = watchersIn(hub);
   if (hub.lagging > 0) return `${grouped(hub.lagging)} of ${grouped(here)} lagging`;

@@ -1,4 +1,4 @@
-/** Above the picture: the choice of the member, a put to watch, and the member's drills. */
+/** The toolbar above the picture: the member selector, a button that puts a key, and the member's drills. */
 import { useState } from 'react';
 import { statusOf } from '../model/member-status.js';
 import type { Member } from '../model/member.js';

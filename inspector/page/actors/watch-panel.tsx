@@ -38,7 +38,7 @@ export function WatchPanel({ view, member, reporting, actor, hub }: PanelProps &
   );
 }
 
-/** Takes the place of figures that would all be 0. */
+/** Lists the members that have watchers, instead of figures that would all be 0. */
 function Elsewhere({ name, serving }: { readonly name: string; readonly serving: readonly Member[] }) {
   return (
     <>

@@ -7,7 +7,7 @@ import { ThemeButton, Title } from '../title.js';
 type Command = 'top' | 'usage' | 'locks';
 
 const REST_MS = 2_000;
-/** A busy cluster is asked less often: the rest is at least this many times as long as the last call. */
+/** A busy cluster is polled less often: the pause is at least this many times as long as the last call. */
 const REST_FACTOR = 4;
 
 export function ClientsPage() {

@@ -1,4 +1,4 @@
-/** Confirms a deletion, or putting an old value back. The guard is the revision seen when the dialog opened. */
+/** Confirms a delete or a restore. The write is guarded by the revision seen when the dialog opened. */
 import { useEffect, useRef } from 'react';
 import { shortPath } from '../model/key-paths.js';
 import { useWrite } from './use-write.js';
@@ -6,7 +6,7 @@ import { Difference, Problem } from './widgets.js';
 
 export interface Intent {
   readonly seen: number;
-  /** The revision to put back. Without one, the key is deleted. */
+  /** The revision to restore. If it is absent, the key is deleted. */
   readonly to?: number;
 }
 

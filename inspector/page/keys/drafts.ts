@@ -23,7 +23,7 @@ export function draftOf(key: string, seen: number, bytes: Uint8Array): Draft {
   return { key, seen, value, wasJson: value.format === 'text' && isJsonDocument(value.text), isChanged: false };
 }
 
-/** The draft of a key. That of a new key is kept under the empty path. */
+/** The draft of a key. The draft of a new key is kept under the empty path. */
 export function useDraft(path: string): readonly [Draft | undefined, (draft: Draft | undefined) => void] {
   const [draft, setDraft] = useState(drafts.get(path));
   const keep = (next: Draft | undefined): void => {

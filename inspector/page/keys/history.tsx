@@ -11,13 +11,13 @@ import { momentText, parseMoment } from '../../../common/text/moments.js';
 interface Props {
   readonly path: string;
   readonly facts: KeyFacts;
-  /** Undefined: keys cannot be changed. `newest` is the newest revision that is listed. */
+  /** Undefined if keys are read-only. `newest` is the newest revision that is listed. */
   readonly putBack: ((revision: number, newest: number) => void) | undefined;
 }
 
 export function History(props: Props) {
   const { path, facts } = props;
-  /** Where each page after the newest begins, up to the one on screen. */
+  /** The start revisions of the older pages that the user has turned to. The last one is on screen. */
   const [starts, setStarts] = useState<readonly number[]>([]);
   const [opened, setOpened] = useState<{ readonly change: Change; readonly previous: number } | null>(null);
   const [upTo, setUpTo] = useState<UpTo>({ revision: 0 });
@@ -28,7 +28,7 @@ export function History(props: Props) {
   const { result: page, failure } = useRead('history', request, version);
   const { changes = [], older = 0, compactRevision = 0 } = page ?? {};
   const rows = changes.map((change, at) => ({ change, previous: changes[at + 1]?.revision ?? older }));
-  // The change that is being read stays when newer ones push it off the page.
+  // Keep the opened change visible when newer changes push it off the page.
   if (opened !== null && !changes.some(({ revision }) => revision === opened.change.revision)) rows.push(opened);
   const turn = (to: readonly number[]): void => {
     setStarts(to);
@@ -109,7 +109,7 @@ interface UpToProps {
   readonly jump: (to: UpTo) => void;
 }
 
-/** The page reads the time, so that a time without a zone is in the browser's zone. */
+/** The time is parsed here and not on the server, so that a time without a zone is in the browser's zone. */
 function UpToField({ time, revision, jump }: UpToProps) {
   const [problem, setProblem] = useState<string>();
   const submit = (text: string): void => {

@@ -39,7 +39,7 @@ export function KeyPanel({ path }: { readonly path: string }) {
 interface ContentProps {
   readonly path: string;
   readonly facts: KeyFacts;
-  /** Takes the focus from a control that disappears. */
+  /** Moves the focus to the heading when the focused control disappears. */
   readonly refocus: () => void;
 }
 
@@ -56,7 +56,7 @@ function KeyContent({ path, facts, refocus }: ContentProps) {
     setNotice(text);
     refocus();
   };
-  // The history may be a poll ahead of the value, and what it lists was seen too.
+  // The history may be one poll ahead of the value, and the user has seen its revisions too.
   const putBack = (to: number, newest: number): void =>
     setIntent({ seen: Math.max(seen || facts.revision, newest), to });
   return (

@@ -74,7 +74,7 @@ function Panes() {
   const { editable } = useLive();
   const route = useRoute();
   const { prefix, key } = route;
-  // Any navigation leaves the form, whose draft is kept.
+  // Any navigation closes the form for a new key. Its draft is kept.
   const [creatingAt, setCreatingAt] = useState<object | null>(null);
   const create = useRef<HTMLButtonElement>(null);
   const leave = (): void => {

@@ -1,6 +1,6 @@
 /**
- * Keeps the key browser current. It polls the store's revision, and reads again what is on screen when that has moved.
- * A watch would carry every written value; this costs the same at any write rate, and has no position to lose.
+ * Keeps the key browser current. It polls the store's revision, and reloads the visible data when that changes. A watch
+ * would carry every written value. Polling costs the same at any write rate, and has no position to lose.
  */
 import { createContext, useContext, useEffect, useRef, useState } from 'react';
 import type { CallName, KeyAnswer, KeyFailure, RequestOf, ResultOf, StoreStatus } from '../../keys/protocol.js';
@@ -72,18 +72,18 @@ export function usePolling(): Reading<Live> {
         if (status.ok) polls += 1;
         const answer = status.ok ? { ...status, result: { ...status.result, polls } } : status;
         setReading((before) => updated(before, answer));
-        // Waiting for a leader is no load on the cluster.
+        // Time spent waiting for a leader puts no load on the cluster, so it does not lengthen the pause.
         const began_ms = status.ok && !status.result.stale ? sent_ms : performance.now();
         await rest(render_ms);
         await Promise.all(refreshes);
-        // A busy cluster is read less often, and so is a NATS server that logs each refusal.
+        // Poll less often if the cluster is busy or access is denied, because NATS logs each denied request.
         const isDenied = !status.ok && status.code === 'PermissionDenied';
         const wanted_ms = isDenied ? rest_ms.most : 3 * (performance.now() - began_ms);
         await rest(Math.min(rest_ms.most, Math.max(rest_ms.least, wanted_ms)));
       }
     };
     void poll();
-    // A new address may bring a token.
+    // A new URL may contain a token.
     addEventListener('hashchange', pollNow);
     return () => {
       isOver = true;
@@ -96,8 +96,8 @@ export function usePolling(): Reading<Live> {
 const lastingCodes = ['PermissionDenied', 'Unimplemented', 'InvalidArgument', 'OutOfRange'];
 
 /**
- * Reads when the request or `version` changes, and after a passing failure at the next poll. One read is under way at a
- * time, so answers cannot overtake each other. `request` in the result is the one that was answered.
+ * Reads when the request or `version` changes, and retries a temporary failure at the next poll. Only one read runs at
+ * a time, so responses cannot overtake each other. The result includes the request that it belongs to.
  */
 export function useRead<Name extends CallName>(name: Name, request: RequestOf<Name>, version: number) {
   const live = useLive();

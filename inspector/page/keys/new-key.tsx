@@ -6,7 +6,7 @@ import { navigate, useRoute } from '../route.js';
 import { draftOf, useDraft } from './drafts.js';
 import { Editor } from './editor.js';
 
-/** The key begins in the folder of `near`. */
+/** The new key is prefilled with the folder of `near`. */
 export function NewKey({ near, leave }: { readonly near: string; readonly leave: () => void }) {
   const { prefix } = useRoute();
   const [draft = draftOf(folderOf(near), 0, EMPTY), setDraft] = useDraft('');

@@ -4,7 +4,7 @@ import { counted, grouped } from '../../../common/text/amounts.js';
 import type { Entry } from '../../keys/protocol.js';
 import { shortPath } from '../model/key-paths.js';
 
-/** So many characters at the end of a long name stay visible when it does not fit. */
+/** This many characters at the end of a long name stay visible when it does not fit. */
 const tail_length = 8;
 
 type RowProps = ComponentProps<'div'> & { readonly level: number };
@@ -18,7 +18,7 @@ interface EntryProps extends RowProps {
   readonly name: string;
   readonly isOpen: boolean;
   readonly isSelected: boolean;
-  /** Its page was on screen before, so a row that appears now is a change. */
+  /** The row's page was already on screen, so a row that appears now is a change. */
   readonly isRefresh: boolean;
 }
 

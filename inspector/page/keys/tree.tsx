@@ -8,7 +8,7 @@ import { useLive, useRead } from './live.js';
 import { onTreeKey, useRovingFocus } from './tree-keyboard.js';
 import { EntryRow, Row } from './tree-rows.js';
 
-/** A deeper folder becomes the prefix, so that names keep their space. */
+/** A folder at this depth becomes the tree's prefix, so that indentation leaves space for the names. */
 const levels_max = 10;
 const firstPage: Cursor = { from: '' };
 
@@ -21,7 +21,7 @@ export function Tree({ prefix, selected }: TreeProps) {
   const tree = useRef<HTMLDivElement>(null);
   const [open, setOpen] = useState<readonly string[]>([]);
   useRovingFocus(tree);
-  // Only a new selection is revealed: afterwards the user may search elsewhere.
+  // Reveal a key only when it is newly selected, because the user may search elsewhere afterwards.
   useEffect(() => {
     if (!selected.startsWith(prefix)) return;
     const folders = foldersAbove(selected, prefix, levels_max);

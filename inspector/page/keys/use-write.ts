@@ -1,4 +1,4 @@
-/** Sends one write at a time, and keeps why the last one did not happen. */
+/** Sends one write at a time, and remembers why the last one failed. */
 import { useState } from 'react';
 import type { KeyFailure, RequestOf, WriteOutcome } from '../../keys/protocol.js';
 import { call, pollNow } from './live.js';

@@ -27,7 +27,7 @@ export const ValueView = memo(function ValueView({ path, bytes }: Props) {
     if (format === 'hex') return bytes;
     return format === 'json' ? indentJson(text ?? '') : (text ?? new TextDecoder().decode(bytes));
   }, [format, bytes, text]);
-  // The key does not choose the file's type, so that a click on the file cannot run it.
+  // The key must not decide the file's extension, or opening the download could run it.
   const name = `${path.slice(folderOf(path).length).slice(0, 80) || 'value'}.${text === undefined ? 'bin' : 'txt'}`;
   const download = (): void => saveFile(name, new Blob([bytes], { type: 'application/octet-stream' }));
   return (

@@ -58,7 +58,7 @@ export function Choice<Name extends string>({ label, options, chosen, choose, is
   );
 }
 
-/** Absent where the browser gives the page no clipboard. */
+/** Renders nothing if the browser gives the page no access to the clipboard. */
 export function CopyButton({ label, text }: { readonly label: string; readonly text: string }) {
   const [outcome, setOutcome] = useState('');
   const copy = (): void =>

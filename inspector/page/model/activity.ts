@@ -1,6 +1,6 @@
 /**
- * What follows from a member's summaries over time: what the Actors view replays, and the rates of what enters and
- * leaves the member. A write takes milliseconds, so it is replayed slowly after it was applied.
+ * Derives a member's activity from its successive summaries: what the Actors view replays, and the rates of incoming
+ * and outgoing messages. A write takes milliseconds, so it is replayed slowly after it was applied.
  */
 import type { WatchHubSummary } from '../../../common/api/actor-summaries.js';
 import type { MemberSummaryReport } from '../../../common/api/inspection.js';
@@ -20,15 +20,15 @@ interface Revisions {
 
 export interface Activity {
   readonly replay: Replay | null;
-  /** What waits for the current replay to end. */
+  /** The journey that waits for the current replay to end. */
   readonly next: Journey | null;
-  /** For each of the last reports in which watchers got events, the revisions that it covers. */
+  /** The revisions covered by each recent report in which watchers were sent events. */
   readonly watched: readonly Revisions[];
   /** Clients' requests, their answers, and watch events. */
   readonly requests: Rate;
   readonly answers: Rate;
   readonly events: Rate;
-  /** The clients' requests that wait. The queue itself also has health checks. */
+  /** The number of clients' requests that are waiting. Unlike the queue's length, it excludes health checks. */
   readonly unanswered: number;
   /** Messages to other members, by type. */
   readonly sent: ReadonlyMap<string, Rate>;
@@ -46,13 +46,13 @@ export const noActivity: Activity = {
   sent: new Map(),
 };
 
-/** Enough for a write that waits for one replay, and then has its own. */
+/** Enough reports to cover a write that waits for one replay and is then replayed itself. */
 const watched_max = 100;
 
-/** No reports come while another view is open. What happened during so long a gap is neither a rate nor news. */
+/** No reports arrive while another view is open. After a gap this long, the activity starts from scratch. */
 const gap_ms = 10_000;
 
-/** Older versions do not tell the inspector's own health checks from the requests of clients. */
+/** Older versions count the inspector's own health checks as clients' requests. */
 export const countsHealthChecks = (summary: MemberSummaryReport | null): boolean =>
   summary !== null && summary.client_requests === undefined;
 
@@ -91,7 +91,7 @@ export function activityAfter(
   };
 }
 
-/** The newest of the highest rank goes next. It interrupts a replay of a lower rank. */
+/** Picks the newest journey of the highest rank as the next replay. It interrupts a replay of a lower rank. */
 function replayAfter(activity: Activity, fresh: readonly Journey[], at_ms: number): Pick<Activity, 'replay' | 'next'> {
   const { replay } = activity;
   const waiting = activity.next === null ? fresh : [activity.next, ...fresh];
@@ -102,7 +102,7 @@ function replayAfter(activity: Activity, fresh: readonly Journey[], at_ms: numbe
   return { replay: { journey: next, at_ms }, next: null };
 }
 
-/** What the member does by itself ranks lowest, so that nothing that a client does is delayed or skipped for it. */
+/** The member's own writes rank lowest, so that they never delay or displace the replay of a client's action. */
 function rankOf(journey: Journey): number {
   if (journey.type !== 'write') return journey.type === 'watch' ? 2 : 1;
   return journey.entry?.kind === 'lease.checkpoint' || journey.entry?.kind === 'timeline.begin' ? 0 : 3;

@@ -8,7 +8,7 @@ export interface ChartState {
   readonly key: string;
   readonly description: string;
   readonly kind: 'atomic' | 'compound' | 'parallel' | 'final';
-  /** Where it begins: the id of an inner state. */
+  /** The id of its initial child state. */
   readonly initial: string | undefined;
   readonly states: readonly ChartState[];
 }
@@ -24,7 +24,7 @@ export interface Edge {
 }
 /** The events that take this edge under one guard, from one state. */
 export interface EdgeLabel {
-  /** The state it leaves, where that is inside the box that the arrow leaves. */
+  /** The source state, if it is nested inside the box at which the edge starts. Otherwise empty. */
   readonly from: string;
   readonly guard: string;
   readonly events: readonly string[];
@@ -62,7 +62,7 @@ export function readChart(definition: string | undefined): Chart | null {
 interface StateIndex {
   readonly byId: Map<string, ChartState>;
   readonly parents: Map<string, string>;
-  /** Ids that a state was given, for those that XState would name otherwise. */
+  /** Maps each explicit `id` in the configuration to the state's path. */
   readonly aliases: Map<string, string>;
 }
 
@@ -126,7 +126,7 @@ function* arrowsByEvent(config: Json): Generator<readonly [string, unknown]> {
   }
 }
 
-/** `#id`, `#id.path`, `.inner`, or the name of a neighbour. */
+/** Resolves a target of the form `#id`, `#id.path`, `.child`, or the name of a sibling. */
 function resolve(target: string, source: string, { byId, parents, aliases }: StateIndex): string | undefined {
   if (target.startsWith('.')) return known(`${source}${target}`, byId);
   if (!target.startsWith('#')) return known(`${parents.get(source) ?? source}.${target}`, byId);
@@ -200,7 +200,7 @@ export function activeStates(rootId: string, value: StateValue | undefined): rea
   ];
 }
 
-/** As it reads in a sentence: `leader.serving`. */
+/** A state value as dotted text, such as `leader.serving`. */
 export function valueText(value: StateValue | undefined): string {
   if (value === undefined) return '';
   if (typeof value === 'string') return value;

@@ -28,7 +28,7 @@ export interface Graphs {
   readonly requests: Graph;
 }
 
-/** Curves in a box of so many units. */
+/** Draws the curves in a box of the given size. */
 export function graphsOf(
   eventLog: EventLog,
   stretch: Stretch,
@@ -74,7 +74,7 @@ function lags(history: readonly MemberHistory[], stretch: Stretch): ReadonlyMap<
   return found;
 }
 
-/** Rates span a second: summaries arrive ten times a second, and a rate between two of them would jump. */
+/** Rates span a second: summaries arrive ten times a second, and a rate between two of them would be too noisy. */
 const rate_over_ms = 1_000;
 
 function requestRates({ summaries }: MemberHistory, stretch: Stretch): readonly Sample[] {
@@ -86,7 +86,7 @@ function requestRates({ summaries }: MemberHistory, stretch: Stretch): readonly 
     const before = points[back];
     if (before === undefined || before.at_ms === at_ms) continue;
     const more = clientRequestsOf(summary) - clientRequestsOf(before.summary);
-    // Fewer than before: the member was started anew and counts from nothing.
+    // A count that has dropped means that the member has restarted, so the sample is skipped.
     if (more >= 0) samples.push({ at_ms, value: (more * 1000) / (at_ms - before.at_ms) });
   }
   return samples;
@@ -138,7 +138,7 @@ function pathOf(
   let last_ms = -Infinity;
   for (const { at_ms, value } of samples) {
     const x = Math.round(positionOf(at_ms, stretch) * width);
-    // More than one point for a pixel is not seen.
+    // Draw at most one point per pixel.
     if (x === last_x) continue;
     const y = height - 1 - ((value - bottom) / (top - bottom)) * (height - 2);
     parts.push(`${at_ms - last_ms > gap_ms ? 'M' : 'L'}${x} ${y.toFixed(1)}`);

@@ -1,6 +1,6 @@
 /**
- * A value in a form that a text area can hold, and back to exactly the same bytes. A text area turns each carriage
- * return into a line feed, so those are kept out of it.
+ * Converts a value to a form that a text area can hold, and back to exactly the same bytes. A text area turns each
+ * carriage return into a line feed, so carriage returns are removed or escaped first.
  */
 import { fromText, hexPairs, toText } from '../../../common/base/bytes.js';
 import { sizeText } from '../../../common/text/amounts.js';

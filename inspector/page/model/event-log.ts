@@ -11,7 +11,7 @@ export interface LoggedEvent {
   readonly member: string;
   readonly text: string;
 }
-/** From here on a member was in this role; '' while it was silent. */
+/** The member's role from `at_ms` on. The role is '' while the member is silent. */
 export interface RoleSpan {
   readonly at_ms: number;
   readonly role: string;
@@ -34,7 +34,7 @@ export interface EventLog {
   heard(member: string, isReporting: boolean, at_ms: number): void;
   /** Leaves a gap in every member's roles until it reports again, and logs no silence. */
   suspend(): void;
-  /** The same for one member, from its last report on. */
+  /** Leaves such a gap for one member, from its last report on. */
   gap(member: string): void;
   note(member: string, text: string, at_ms: number): void;
   /** Drops older entries. */
@@ -43,14 +43,14 @@ export interface EventLog {
   of(member: string): MemberHistory;
   readonly members: readonly string[];
   membershipAt(at_ms: number): readonly ListedMember[];
-  /** The last election until then. */
+  /** The last election up to `at_ms`. */
   electionAt(at_ms: number): Election | undefined;
 }
 
 interface TrackedHistory {
   until_ms: number;
   roles: RoleSpan[];
-  /** The elections that the page saw it win: by the time of each, how long it took, in words. */
+  /** The elections that the page saw it win. Maps the time of each to the text that says how long it took. */
   wins: Map<number, string>;
   summaries: SummaryPoint[];
   /** The session ids of Raft actors, for one run of the member. */
@@ -81,7 +81,7 @@ const became: Readonly<Record<string, string>> = {
   removed: 'is no longer a member',
 };
 
-/** The first role that the page sees is no change: the member may have had it for days. */
+/** The texts for the first role that the page sees. It is not a change: the member may have had it for days. */
 const was: Readonly<Record<string, string>> = {
   follower: 'is a follower',
   learner: 'is a learner (no vote)',
@@ -209,7 +209,7 @@ function addMembership(memberships: Membership[], summary: MemberSummaryReport, 
   for (const { member, text } of changesBetween(last, next)) log(member, text, next.at_ms);
 }
 
-/** '' where an event says nothing of the role. `raft`: session ids that are Raft's, learnt here. */
+/** The role in an event, or '' if it has none. Also adds the session ids of Raft actors to `raft`. */
 function roleIn(event: Inspected, raft: Set<string>): string {
   switch (event.type) {
     case '@xstate.actor':

@@ -6,7 +6,7 @@ export interface Election {
   readonly at_ms: number;
   readonly leader: string;
   readonly term: number;
-  /** The leader before; undefined if the page saw none. */
+  /** The previous leader; undefined if the page saw none. */
   readonly former: string | undefined;
   /** As `FailoverTimer.elected` returned it. */
   readonly delay: string;
@@ -33,7 +33,7 @@ export interface FailoverTimer {
   elected(at_ms: number): string;
 }
 
-/** A start that is older has led to no election. */
+/** An election is not attributed to a kill or disconnect that is older than this. */
 const FAILOVER_MS_MAX = 5_000;
 
 export function createFailoverTimer(): FailoverTimer {

@@ -9,7 +9,7 @@ export const member_silent_ms = 1_500;
 export interface Freshness {
   /** `connecting`: nothing received yet. `broken`: the inspector's server is silent. `silent`: only the members are. */
   readonly state: 'connecting' | 'live' | 'silent' | 'broken';
-  /** When the silent side last reported; null: never. */
+  /** When the server (if `broken`) or any member last reported. Null if never. */
   readonly since_ms: number | null;
   /** Time since each member's last report. Members that never reported are absent. */
   readonly ages_ms: ReadonlyMap<string, number>;
@@ -17,7 +17,7 @@ export interface Freshness {
 
 export interface FreshnessTracker {
   received(message: FeedMessage, now_ms: number): void;
-  /** The browser says whether it is connected. */
+  /** Records whether the browser is connected to the feed. */
   connected(isConnected: boolean): void;
   /** The page has closed the feed. It is `connecting` until the next message. */
   suspend(): void;
@@ -47,7 +47,7 @@ export function createFreshnessTracker(): FreshnessTracker {
     },
     at(now_ms) {
       const isBroken = isLost || (last_ms !== null && now_ms - last_ms > server_silent_ms);
-      // A busy page has messages queued, so the ages in them count, not the time since.
+      // A busy page may have messages queued, so measure ages up to the last message and not up to now.
       const until_ms = isBroken || last_ms === null ? now_ms : last_ms;
       const ages_ms = new Map([...reported].map(([name, at_ms]) => [name, until_ms - at_ms]));
       if (isBroken) return { state: 'broken', since_ms: last_ms, ages_ms };

@@ -16,7 +16,7 @@ export interface Health extends Omit<Diagnosis, 'health'> {
   readonly state: Diagnosis['health'] | 'unknown';
   /** The findings lack key prefixes. */
   readonly isRedacted: boolean;
-  /** What is wrong with the inspector, and not with the cluster. */
+  /** A problem of the inspector itself, as opposed to the cluster. */
   readonly obstacle: Finding | null;
 }
 
@@ -63,7 +63,7 @@ export function healthOf(
   const health = { ...diagnosis, state: diagnosis.health, isRedacted, obstacle };
   if (health.state === 'down') {
     const [first] = health.findings;
-    // The members report, so it is only the examination that NATS keeps out.
+    // The members are reporting, so NATS blocks only the examination.
     const isKeptOut =
       first?.kind === 'missing-permission' && health.is_unreached === true && freshness.state === 'live';
     return isKeptOut ? { ...unknown('NATS permissions block the health check.'), findings: [first] } : health;
@@ -77,7 +77,7 @@ export function healthOf(
   const silent = voters
     .map(({ name }) => freshness.ages_ms.get(name) ?? Infinity)
     .filter((ms) => ms > member_silent_ms);
-  // The feed shows a loss seconds before the next examination does. Of an earlier silence the examination knows more.
+  // The feed shows a lost member seconds before the next examination does. For an older silence, trust the examination.
   const isNew = silent.some((ms) => ms - member_silent_ms < age_ms);
   if (isNew && (health.state === 'healthy' || silent.length * 2 >= voters.length)) {
     return unknown('a member stopped reporting. Checking again…');

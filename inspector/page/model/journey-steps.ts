@@ -35,7 +35,7 @@ export interface Step {
 const brief = (text: string, hops: Step['hops']): Step => ({ text, hops, duration_ms: 600 });
 const slow = (text: string, hops: Step['hops']): Step => ({ text, hops, duration_ms: 1_800 });
 
-/** The delivery changes the words of a step, but not how long the replay takes. */
+/** The duration does not depend on the delivery, which changes only the text of a step. */
 export const durationOf = (journey: Journey): number =>
   stepsOf(journey, { isHere: false, elsewhere: [] }).reduce((sum, step) => sum + step.duration_ms, 0);
 
@@ -95,7 +95,7 @@ function stepsOfWrite({ entry, isLeader, hasFollowers }: Write, delivery: Delive
   ];
 }
 
-/** A compaction may come from a client or from the compactor, so its journey begins where both ways meet. */
+/** A compaction may come from a client or from the compactor, so its journey begins at the proposal. */
 function beginningOf(kind: string): readonly Step[] {
   const fromTicker = (text: string) => [slow(text, { 'leaseTicker requests': 'propose' }), proposal];
   if (kind === 'lease.expire') return fromTicker('Time is up, so leaseTicker asks to revoke the lease.');

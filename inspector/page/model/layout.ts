@@ -1,7 +1,7 @@
 /** Builds the layout engine's input for a chart, and turns its result into a drawing. */
 import { type Chart, type ChartState, type Edge, labelLines } from './chart.js';
 
-/** As much of ELK's graphs as the page uses. */
+/** The part of ELK's graph format that the page uses. */
 export interface ElkBox {
   readonly id: string;
   readonly x?: number;
@@ -43,7 +43,7 @@ export interface DrawnEdge {
   readonly path: string;
   /** Where its label goes. */
   readonly middle: Point;
-  /** The space that was kept for its events and guards; only in a labelled drawing. */
+  /** The space reserved for its events and guards. Only a labelled drawing has it. */
   readonly label?: Point & { readonly width: number; readonly height: number };
 }
 export interface Drawing {
@@ -75,10 +75,10 @@ const options = {
   'elk.layered.cycleBreaking.strategy': 'MODEL_ORDER',
 };
 
-/** As `unfolded`, this folds all states, and lays them out from left to right. */
+/** Pass this as `unfolded` to fold all states, and to lay them out from left to right. */
 export const allFolded = '#';
 
-/** With `unfolded`, only the outermost state of that key shows its inner ones. */
+/** If `unfolded` is given, only the top-level state with that key shows its children. */
 export function layoutInput(chart: Chart, unfolded?: string): ElkBox {
   const states = chart.root.states.map((state) =>
     unfolded === undefined || unfolded === state.key ? state : { ...state, states: [] },
@@ -152,7 +152,7 @@ function inOrder({ states, initial }: ChartState, edges: readonly Edge[]): reado
   return [...ended.reverse(), ...unreached];
 }
 
-/** ELK counts from the corner of the box around; a drawing counts from its own. */
+/** Converts ELK's coordinates, which are relative to the parent box, to absolute ones. */
 export function drawingOf(chart: Chart, laid: ElkBox): Drawing {
   const states: DrawnState[] = [];
   const edges: DrawnEdge[] = [];
@@ -205,7 +205,7 @@ function roundedPath(points: readonly Point[]): string {
   return parts.join(' ');
 }
 
-/** The middle of the longest stretch: a label there hides the least. */
+/** The middle of the longest segment, where a label hides the least. */
 function middleOf(points: readonly Point[]): Point {
   let best: Point = points[0] ?? { x: 0, y: 0 };
   let longest = -1;

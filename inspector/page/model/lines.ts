@@ -2,7 +2,7 @@
 import { encodingOf } from '../../../common/base/file-text.js';
 
 export interface LineCutter {
-  /** The lines that are whole now; no bytes: the last one. */
+  /** Returns the lines that these bytes complete. Without bytes, returns the last line. */
   add(bytes?: Uint8Array): readonly string[];
 }
 

@@ -4,15 +4,13 @@ import { member_silent_ms } from './freshness.js';
 import { type Member, roleOf } from './member.js';
 
 export interface MemberStatus {
-  /**
-   * `outdated`: it takes itself for the leader of a term that is over. `unheard`: nothing is known of it.
-   */
+  /** `outdated`: it still acts as the leader of a term that has ended. `unheard`: it has never reported. */
   readonly kind: 'reporting' | 'outdated' | 'silent' | 'unheard';
-  /** As it last reported it; '': unknown. */
+  /** The role in its last report, or '' if it is unknown. */
   readonly role: string;
   readonly term: number;
   readonly age_ms: number;
-  /** A member that knows a higher term than this leader's; null: there is none, or this one does not lead. */
+  /** A member with a higher term than this leader's. Null if there is none, or if this member is not a leader. */
   readonly successor: { readonly name: string; readonly term: number; readonly isLeader: boolean } | null;
 }
 
@@ -41,10 +39,10 @@ export function leaderOf(
   });
 }
 
-/** Longer than the page's drill that pauses a member. */
+/** Longer than the pause drill, so that a paused member is not taken for a dead one. */
 const ended_after_ms = 4_000;
 
-/** Whether its process seems to be gone: it is silent after a last frame, or has been silent for long. */
+/** Whether its process seems to be gone: it is silent after its final frame, or has been silent for a long time. */
 export function hasEnded(member: Member | undefined, age_ms = Infinity): boolean {
   const hasSentLastFrame = member !== undefined && member.ended !== '';
   return age_ms > (hasSentLastFrame ? member_silent_ms : ended_after_ms);
@@ -53,7 +51,7 @@ export function hasEnded(member: Member | undefined, age_ms = Infinity): boolean
 /** A new leader's `match` is 0 until the member answers. That says nothing about the member's log. */
 export const knownMatch = (match: number): number | null => (match === 0 ? null : match);
 
-/** The one with the highest term, and of two the one that leads. */
+/** The member with the highest term above `term`. Among members of one term, the leader is preferred. */
 function successorOf(term: number, members: ReadonlyMap<string, Member>): MemberStatus['successor'] {
   const later = [...members.values()]
     .map((member) => ({ name: member.name, term: termOf(member), isLeader: roleOf(member) === 'leader' }))
@@ -62,13 +60,13 @@ function successorOf(term: number, members: ReadonlyMap<string, Member>): Member
   return later[0] ?? null;
 }
 
-/** The chart has a new term at once, the summary a little later; terms never go back. */
+/** The chart reports a new term slightly before the summary does. Terms never decrease, so the highest is current. */
 function termOf({ summary, actors }: Member): number {
   const terms = [...actors.values()].filter(({ name }) => name === 'raft').map(({ context }) => termIn(context));
   return Math.max(summary?.term ?? 0, ...terms);
 }
 
-/** A released member calls it `term`. */
+/** Older versions call the field `term`. */
 function termIn(context: unknown): number {
   const { hardState } = (context ?? {}) as { readonly hardState?: Readonly<Record<string, unknown>> };
   const term = hardState?.['currentTerm'] ?? hardState?.['term'];

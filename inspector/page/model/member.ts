@@ -13,7 +13,7 @@ import { type Activity, activityAfter, noActivity } from './activity.js';
 import { topOf } from './chart.js';
 import { added, type Rate } from './rate.js';
 
-/** An arrow that was taken. */
+/** A transition that was taken. */
 export interface Taken {
   readonly at_ms: number;
   readonly source: string;
@@ -39,7 +39,7 @@ export interface Actor {
   readonly status: string;
   readonly value: StateValue | undefined;
   readonly context: unknown;
-  /** The newest last; as many as are worth showing. */
+  /** The most recent transitions, oldest first. */
   readonly taken: readonly Taken[];
   readonly boxes: ReadonlyMap<string, MessageCount>;
 }
@@ -68,7 +68,7 @@ export interface Member {
 
 const taken_max = 12;
 const trail_max = 12;
-/** How many stopped actors of one kind are kept: the newest. */
+/** How many stopped actors are kept. The oldest are dropped first. */
 const over_max = 40;
 
 export const unheard = (name: string): Member => ({
@@ -125,7 +125,7 @@ function afterEvent(member: Member, actors: Map<string, Actor>, report: Inspecte
       countMessages(actors, report, at_ms);
       return member;
     case 'quorate.standing': {
-      // A replacement does not inherit the past of its name.
+      // A replacement does not inherit the past roles of the member whose name it takes.
       const trail = member.id === undefined || member.id === report.id ? member.trail : [];
       const activity = activityAfter(member.activity, member.summary, report);
       return beenIn({ ...member, id: report.id, trail, activity, summary: report }, report.role, at_ms);

@@ -6,7 +6,7 @@ import type { Member } from './member.js';
 import { type ListedMember, shortId } from './membership.js';
 
 export interface MembershipRow extends ListedMember {
-  /** The share of the committed log that a started learner has; null for others, and where no leader knows it. */
+  /** The share of the committed log that a started learner has. Null for other members, or if no leader knows it. */
   readonly progress: number | null;
   readonly note: string;
 }

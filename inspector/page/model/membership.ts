@@ -15,7 +15,7 @@ export interface Membership {
 
 const removed_max = 32;
 
-/** Undefined: the summary has nothing newer. */
+/** Returns undefined if the summary has no newer membership. */
 export function nextMembership(last: Membership | undefined, summary: MemberSummaryReport): Membership | undefined {
   const { membership, role } = summary;
   if (membership === undefined) return undefined;
@@ -60,7 +60,7 @@ export const shortId = (id: string): string => id.slice(0, 8);
 
 export const labelOf = ({ name }: ListedMember): string => name || 'unnamed';
 
-/** Whether the member with this id was removed, or without an id every member of the name. */
+/** Whether the member with this id was removed. Without an id, whether all members with this name were. */
 export function hasLeft(members: readonly ListedMember[], name: string, id?: string): boolean {
   const named = members.filter((member) => (id === undefined ? member.name === name : member.id === id));
   return named.length > 0 && named.every(({ state }) => state === 'removed');

@@ -22,13 +22,13 @@ export interface MessageFilter {
     | { readonly kind: 'between' }
     /** `onlyWrites`: only between the actors that a write goes through. */
     | { readonly kind: 'all'; readonly onlyWrites?: boolean };
-  /** Only kinds, senders and receivers with this in their name. */
+  /** Shows only messages whose type, sender or receiver contains this text. */
   readonly words: string;
-  /** Ticks, heartbeats, health checks and what they cause, which come all the time. */
+  /** Also shows routine messages: ticks, heartbeats, health checks and the messages that they cause. */
   readonly withTicks: boolean;
 }
 
-/** How many messages are examined at most, for a picture ten times a second. Hidden routine ones do not count. */
+/** Limits the work per redraw, which runs ten times a second. Hidden routine messages do not count. */
 const examined_max = 10_000;
 
 export interface Selection {
@@ -133,7 +133,7 @@ export function columnsOf(messages: readonly Message[], first = ''): readonly st
   return [...seen].sort((a, b) => index(a) - index(b) || memberOf(a).localeCompare(memberOf(b)) || rank(a) - rank(b));
 }
 
-/** As a request goes through a member. */
+/** The order in which a request passes through a member's actors. */
 const usual_order = ['outside', 'requests', 'raft', 'peers', 'log', 'apply', 'state'];
 const rank = (column: string): number => {
   const actor = column.split('/')[1];

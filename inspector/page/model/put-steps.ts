@@ -6,14 +6,14 @@ import type { PutTrace } from './put-trace.js';
 export interface PutStep {
   readonly name: string;
   readonly text: string;
-  /** Since the leader took the request up; null: not reported. */
+  /** The time since the leader proposed the put. Null if it was not reported. */
   readonly after_ms: number | null;
 }
 
 /** The majority of this many voters. */
 const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1;
 
-/** The members on whose disks the entry had to be before it counted. */
+/** The first quorum of voters that had the entry on disk. */
 export function majorityIn({ kept }: PutTrace, voters: readonly string[]): PutTrace['kept'] {
   return kept.filter(({ member }) => voters.includes(member)).slice(0, majorityOf(voters.length));
 }

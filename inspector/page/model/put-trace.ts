@@ -25,10 +25,10 @@ interface Event {
 }
 type Fields = Readonly<Record<string, unknown>>;
 
-/** How far back it is looked for. */
+/** How many frames are searched for the put. */
 const frames_max = 300;
 
-/** Undefined: no leader has reported that it took this entry into its log. */
+/** Returns undefined if no leader has reported appending this entry. */
 export function traceOfPut(
   newestFirst: Iterable<InspectionFrame>,
   { term, index }: { readonly term: number; readonly index: number },
@@ -57,7 +57,7 @@ export function traceOfPut(
   return undefined;
 }
 
-/** The oldest first. */
+/** Each member's events, oldest first. */
 function eventsByMember(newestFirst: Iterable<InspectionFrame>): ReadonlyMap<string, readonly Event[]> {
   const byMember = new Map<string, Event[]>();
   let looked = 0;
@@ -85,7 +85,7 @@ function firstOfEach(events: readonly Event[], memberIn: (report: Inspected) => 
   return [...found].map(([member, at_ms]) => ({ member, at_ms }));
 }
 
-/** The leader's proposals stand in its log from `first` on. */
+/** Whether the confirmed proposals, which start at the log index `first`, include `index`. */
 const takes = ({ first, ids }: Fields, index: number): boolean =>
   typeof first === 'number' && first <= index && index < first + lengthOf(ids);
 
@@ -104,7 +104,7 @@ function keeperOf(report: Inspected, leader: string, index: number): string | un
   return Number(report.message['upTo']) >= index ? report.peer : undefined;
 }
 
-/** Entries in a row, of which the first ones are reported. */
+/** Whether a list of consecutive entries includes `index`. A report may have only the first entries of the list. */
 function spans(entries: unknown, index: number): boolean {
   const first = indexIn(listOf(entries)[0]);
   return first <= index && index < first + lengthOf(entries);
@@ -114,7 +114,7 @@ const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? (
 
 const indexIn = (mark: unknown): number => Number((mark as Fields | undefined)?.['index'] ?? NaN);
 
-/** Of a long list the first items are reported, and then how many more there were: "… 92 more". */
+/** The real length of a reported list. A long list is cut off, and ends in an item such as "… 92 more". */
 function lengthOf(value: unknown): number {
   const items = listOf(value);
   const more = /^… (\d+) more$/.exec(String(items.at(-1)))?.[1];

@@ -1,12 +1,12 @@
-/** A rate that fades while nothing comes. */
+/** A rate that decays while nothing is counted. */
 
 export interface Rate {
-  /** When it was counted last; `rateAt` says what it is later. */
+  /** The rate at `at_ms`, when it was last updated. `rateAt` gives it for a later time. */
   readonly per_second: number;
   readonly at_ms: number;
 }
 
-/** Rates are averaged over about this long; a faster one would be unreadable. */
+/** Rates are averaged over about this long. With a shorter time they would change too fast to read. */
 const rate_over_s = 1.5;
 
 export const rateAt = ({ per_second, at_ms }: Rate, now_ms: number): number =>

@@ -41,18 +41,18 @@ export interface Missing {
 }
 
 export interface Recording {
-  /** `bytes`: how long its text was. */
+  /** `bytes` is the length of the frame's JSON text. */
   add(frame: InspectionFrame, bytes: number): void;
   skip(frames: number): void;
   /** Each member as it is now, by name. */
   now(): ReadonlyMap<string, Member>;
   /** Each member as it was then; members that had not reported yet are absent. */
   at(at_ms: number): ReadonlyMap<string, Member>;
-  /** Frames of a time, of all members, the newest first. */
+  /** The frames of all members up to `until_ms`, newest first. */
   newestFirst(until_ms: number): Generator<InspectionFrame>;
   /** All frames, in the order of their times. */
   frames(): readonly InspectionFrame[];
-  /** Between which times something is known. */
+  /** The time range that the recording covers. */
   readonly span: { readonly from_ms: number; readonly to_ms: number };
   readonly missing: Missing;
   readonly size: Bounds;
@@ -159,7 +159,7 @@ function replay({ chunks, now }: Reel, at_ms: number): Member | undefined {
   if (chunk === undefined) return undefined;
   let member = chunk.before;
   for (const { frame } of framesAfter(chunks, chunk)) {
-    // It was started anew later: until then its last report holds.
+    // The member restarted after `at_ms`, so the state from its earlier run applies.
     if (frame.at_ms > at_ms && member.life !== '' && frame.life !== member.life) break;
     // A later frame may also hold events from before that time.
     member = afterFrame(member, frame, at_ms);
@@ -182,7 +182,7 @@ function* backwards({ chunks }: Reel): Generator<InspectionFrame, undefined> {
   }
 }
 
-/** The next frame that begins no later. A frame covers about the 100 ms before its time. */
+/** The next frame that begins at or before `until_ms`. A frame covers about the 100 ms before its time. */
 function nextUntil(cursor: Generator<InspectionFrame, undefined>, until_ms: number): InspectionFrame | undefined {
   for (;;) {
     const next = cursor.next();

@@ -3,7 +3,7 @@ import type { EventReport, InspectionFrame, PeerMessageReport } from '../../../c
 
 interface Placed {
   readonly report: EventReport | PeerMessageReport;
-  /** Among the events of its frame. */
+  /** Its position among the events of its frame. */
   readonly position: number;
 }
 
@@ -32,7 +32,7 @@ export function eventfulIn(frame: InspectionFrame): readonly Placed[] {
 
 const contentOf = ({ report }: Placed): Content => (report.type === 'quorate.letter' ? report.message : report.event);
 
-/** A health check reads like any client. These steps of a read are routine if nothing else happens beside them. */
+/** A health check reads like any client. These steps of a read count as routine if their frame has nothing else. */
 const steps_of_read = /^(flush|clientRead|answerRead)$/;
 
 function withoutRoutine(all: readonly Placed[]): readonly Placed[] {

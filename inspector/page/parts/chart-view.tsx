@@ -16,11 +16,11 @@ interface Props {
   readonly at_ms: number;
   /** Names the chart when it is opened large. */
   readonly title?: string;
-  /** Writes a moment; by default as a time of day. */
+  /** Formats a time; by default as a time of day. */
   readonly whenText?: typeof timeText;
-  /** Arrows can be reached with the keyboard. */
+  /** Makes the arrows reachable with the keyboard. */
   readonly isLarge?: boolean;
-  /** The one outermost state whose inner states are drawn, where all would be too small to read. */
+  /** Only this top-level state shows its children, for charts that would otherwise be too small to read. */
   readonly unfolded?: string | undefined;
 }
 /** How long an edge stays lit. */
@@ -28,7 +28,7 @@ const lit_ms = 2_500;
 
 interface Lit {
   readonly taken: Taken;
-  /** 1 when it was just taken, 0 when that is long ago. */
+  /** Fades from 1, when the transition was just taken, to 0. */
   readonly strength: number;
 }
 
@@ -231,7 +231,7 @@ function EdgeLine({ edge, meaning, lit, arrow, isPointed, point, isLarge }: Edge
         markerEnd={`url(#${arrow}${kind})`}
         style={{ opacity: lit === undefined ? 1 : 0.55 + lit.strength * 0.45 }}
       />
-      {/* A new one for each time that the arrow is taken, so that it moves again. */}
+      {/* A new key each time the transition is taken restarts the animation. */}
       {lit !== undefined && <path key={lit.taken.at_ms} className="spark" d={edge.path} pathLength={100} />}
     </g>
   );

@@ -6,7 +6,7 @@ interface Props {
   readonly value: unknown;
   readonly depth?: number;
 }
-/** More of a list is rarely read, and slow to draw. */
+/** Longer lists are cut off, because they are slow to draw and rarely read. */
 const entries_max = 100;
 
 export function ContextTree({ value, depth = 0 }: Props) {

@@ -37,7 +37,7 @@ const drills: readonly {
 
 const endsProcess = (drill: Drill): drill is 'stop' | 'kill' => drill === 'stop' || drill === 'kill';
 
-/** A member that has ended is started through another one, which must take drills. */
+/** A stopped member is started through another member, which must accept drills. */
 export function canBeStarted(view: View, name: string): boolean {
   if (!view.isLive || view.file !== null || view.freshness.state !== 'live') return false;
   if (hasLeft(view.membership, name) || !hasEnded(view.members.get(name), view.ages_ms.get(name))) return false;

@@ -9,7 +9,7 @@ import { canBeStarted, StartButton } from './drills.js';
 interface Props {
   readonly store: PageStore;
   readonly view: View;
-  /** The view has the list of events below. */
+  /** Whether the current view has the list of events further down. */
   readonly hasEventList: boolean;
 }
 

@@ -74,7 +74,7 @@ function PutWalkthrough({ store, view, names, put }: Props & { readonly put: Put
   return <PutSteps steps={stepsOfPut(put, trace, voters)} put={put} trace={trace} voters={voters} names={names} />;
 }
 
-/** Some more reports, for the members that were slower than the majority. */
+/** How long to keep tracing after the apply, to include the members that were slower than the majority. */
 const stragglers_ms = 300;
 
 function useTrace(store: PageStore, view: View, put: PutDone): PutTrace | undefined {

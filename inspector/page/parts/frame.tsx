@@ -25,7 +25,7 @@ export function Frame({ store, view, current, children }: Props) {
   );
 }
 
-/** All that have reported, and the other members of that time. The server's list also has past and later ones. */
+/** The members that have reported, and the others at the selected time. The server's list covers all times. */
 export function namesOf(view: View): readonly string[] {
   const listed =
     view.membership.length === 0
@@ -36,7 +36,7 @@ export function namesOf(view: View): readonly string[] {
   );
 }
 
-/** Why that is so, and what to do, is for the verdict to say. */
+/** Shown while no member has reported. The verdict explains why, and what to do. */
 export function Nobody() {
   return (
     <section className="nobody quiet" aria-label="Nothing to show yet">

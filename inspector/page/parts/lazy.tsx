@@ -1,7 +1,7 @@
 /** Redraws a part of the page only while it is on screen. */
 import { useEffect, useRef, useState } from 'react';
 
-/** Drawn a little before it is scrolled to. */
+/** Drawing starts this far before the part scrolls into view. */
 const margin = '150px';
 
 export function Lazy({ children }: { readonly children: React.ReactNode }) {

@@ -88,7 +88,7 @@ function lastReportText({ kind, role, age_ms, successor }: MemberStatus): string
   return `${seen}${as}${after}`;
 }
 
-/** The path it has taken through the chart. */
+/** The member's most recent roles. */
 function Trail({ member }: { readonly member: Member }) {
   return (
     <p className="trail" data-trail={member.trail.map(({ state }) => state).join(' ')}>

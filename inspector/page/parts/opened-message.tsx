@@ -1,4 +1,4 @@
-/** The message that was pressed, with its fields, in sight wherever the page is scrolled to. */
+/** The selected message with its fields. It stays visible when the page is scrolled. */
 import type { Message } from '../model/messages.js';
 import { timeText } from '../model/format.js';
 import { ContextTree } from './context-tree.js';

@@ -4,7 +4,7 @@ import { majorityIn } from '../model/put-steps.js';
 import type { PutTrace } from '../model/put-trace.js';
 
 interface Props {
-  /** As in `stepsOfPut`: 0 the proposal, 5 the answer. */
+  /** The step's index in `stepsOfPut`, from 0 (the proposal) to 5 (the response). */
   readonly step: number;
   readonly put: PutDone;
   readonly trace: PutTrace;
@@ -113,7 +113,7 @@ interface BoxProps {
   readonly name: string;
   readonly state: string;
   readonly x: number;
-  /** Of its middle. */
+  /** The vertical centre of the box. */
   readonly y: number;
   readonly isSure: boolean;
   readonly isLeader?: boolean;

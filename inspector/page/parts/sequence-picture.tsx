@@ -11,7 +11,7 @@ interface Props {
   readonly width: number;
   readonly chosen: string | undefined;
   readonly choose: (message: Message) => void;
-  /** Writes a moment; by default as a time of day. */
+  /** Formats a time; by default as a time of day. */
   readonly whenText?: typeof timeText;
 }
 
@@ -80,7 +80,7 @@ export const SequencePicture = memo(function SequencePicture(props: Props) {
   );
 });
 
-/** The member small, the actor large. */
+/** A column's heading: the member's name in small type, and the actor's in large. */
 function headOf(column: string) {
   const [member, actor] = column.split('/');
   if (actor === undefined) return <b>{member}</b>;

@@ -105,20 +105,20 @@ function useMessages(
         until_ms,
         most: followed === null ? shown_max : followed_max,
       }),
-    // The view's version stands for all that was recorded.
+    // The view's version changes whenever the recording does.
     [isStill ? until_ms : view.version, filter, followed],
   );
 }
 
 interface ScrollProps {
-  /** Something that changes when there is more at the bottom. */
+  /** A value that changes whenever content is added at the bottom. */
   readonly stick: string;
   readonly isStill: boolean;
-  /** Given the width that there is; 0 until it is known. */
+  /** Receives the available width, which is 0 until it has been measured. */
   readonly children: (width: number) => React.ReactNode;
 }
 
-/** Stays at the bottom as long as the person has not scrolled up. */
+/** Stays scrolled to the bottom unless the user has scrolled up. */
 function Scroll({ stick, isStill, children }: ScrollProps) {
   const box = useRef<HTMLDivElement>(null);
   const isAtEnd = useRef(true);

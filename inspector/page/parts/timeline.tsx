@@ -13,7 +13,7 @@ interface Props {
   readonly names: readonly string[];
 }
 
-/** Units of the drawings; they are stretched to the width there is. */
+/** The size of the graphs in SVG units. They are stretched to the available width. */
 const width = 1000;
 const graph_height = 46;
 const stretches_ms = [15_000, 60_000, 300_000, Infinity] as const;
@@ -24,7 +24,7 @@ export function Timeline({ store, view, names }: Props) {
   const [length_ms, setLength] = useState<number>(60_000);
   const [isFolded, fold] = useState(() => !hasSpaceForGraphs());
   const [end_ms, setEnd] = useState(0);
-  // While the past is looked at, the picture stands still, unless the moment has left it.
+  // While the user views the past, the time range stays fixed unless the selected time leaves it.
   const stretch = stretchOf(view, length_ms, end_ms);
   if (stretch.to_ms !== end_ms) setEnd(stretch.to_ms);
   const graphs = graphsOf(store.eventLog, stretch, view.at_ms, { width, height: graph_height });
@@ -81,7 +81,7 @@ function stretchOf({ isLive, at_ms, span }: View, length_ms: number, end_ms: num
   return { from_ms: Math.max(span.from_ms, to_ms - length), to_ms };
 }
 
-/** The whole track is the handle: a slider of the browser's own, with its keys. */
+/** The whole track is a native range input, so it also works with the keyboard. */
 function Handle({
   store,
   view,

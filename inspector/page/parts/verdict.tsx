@@ -11,7 +11,7 @@ export function Verdict({ view: { file, isLive, health, bytes } }: { readonly vi
   if (!isLive) return <NoVerdict text="You are viewing the past. Go back to live to see the cluster’s health." />;
   const first = health.findings[0] ?? health.obstacle;
   if (health.state === 'unknown' && first === null) return <NoVerdict text={health.verdict} />;
-  // The findings would push the charts off the screen, so they open by themselves only to say why no chart is current.
+  // The findings would push the charts off the screen, so they open by default only if there is no current chart.
   const isBlind = first !== null && (bytes === 0 || (health.obstacle !== null && first !== health.obstacle));
   const isOpen = choice ?? isBlind;
   const isUrgent = health.state !== 'warning' || first === health.obstacle;
