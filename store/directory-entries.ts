@@ -12,10 +12,10 @@ const VOLUME_ENTRIES = [
 
 export const isVolumeEntry = (name: string): boolean => VOLUME_ENTRIES.some((pattern) => pattern.test(name));
 
-/** For a directory that must be empty. No file of Quorate is hidden, so none of these can be overwritten. */
+/** Whether an entry makes a directory non-empty. Hidden files do not: Quorate has none, so it overwrites none. */
 export const isContent = (name: string): boolean => !name.startsWith('.') && !isVolumeEntry(name);
 
-/** In log/ and store/, which may be mount points. Segments and state directories are numbered. */
+/** Matches Quorate's entries in log/ and store/, which may be mount points. Segments and states are numbered. */
 const isDataEntry = (name: string): boolean => /^\d|^damage\.json$/.test(name);
 
 export const dataEntries = async (disk: Disk, part: 'log' | 'store'): Promise<readonly string[]> =>

@@ -8,27 +8,25 @@ export class DamagedError extends Error {
 export class DamagedStateError extends DamagedError {}
 /** The state is intact as far as it goes, but ends too early: its last writes, or all of its files, are missing. */
 export class IncompleteStateError extends DamagedStateError {}
-/**
- * The data directory is another process's, another node's, or a newer build's: nothing is wrong with it (exit code 2).
- */
+/** The data directory is intact, but belongs to another process, another node or a newer build (exit code 2). */
 export class DirectoryError extends Error {
   override readonly name = 'DirectoryError';
 }
-/** The disk is full or a sync failed: nothing more can be kept (exit code 3). */
+/** The disk is full or a sync failed, so no more data can be stored (exit code 3). */
 export class DiskError extends Error {
   override readonly name = 'DiskError';
 }
 
-/** A file of a closed state cannot be read. The fault may pass, or the file may have a bad sector. */
+/** A file of a closed state cannot be read. The fault may be temporary, or the file may have a bad sector. */
 export class UnreadableStateError extends DiskError {}
 
 /** RocksDB has failed in the background. Nothing is lost, and it may work again once it is reopened. */
 export class BackgroundError extends DiskError {}
 
-/** Stores that take longer to close are on a disk that does not respond. */
+/** If the stores take longer than this to close, the disk counts as stuck. */
 export const CLOSE_MS_MAX = 20_000;
 
-/** A call to the disk has not returned, and was given up. */
+/** A disk operation did not return, and was abandoned. */
 export class StuckDiskError extends DiskError {
   constructor() {
     super(`the disk is stuck or very slow: the store did not close within ${CLOSE_MS_MAX / 1000} s`);

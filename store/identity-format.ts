@@ -11,7 +11,7 @@ import { DamagedError, DirectoryError } from './errors.js';
 export const PATH = 'identity.json';
 /** A replica's directory has this file instead. */
 export const REPLICA_PATH = 'replica.json';
-/** Stands in its place while a restore is under way. */
+/** This file takes the place of identity.json while a restore is in progress. */
 export const RESTORING = 'RESTORING';
 const FORMAT = 3;
 

@@ -43,7 +43,7 @@ export class FileIdentity implements IdentityStore {
   ) {}
 
   async open(name: string, cluster_name: string): Promise<Identity> {
-    // Before anything is created in a directory that was deleted.
+    // On a reopen, read first, so that nothing is created in a directory that was deleted.
     if (this.#kept !== null) await this.#read();
     await this.disk.makeDirectory('.').catch((error: unknown) => {
       throw new DirectoryError(`cannot create the data directory: ${String(error)}`, { cause: error });
@@ -159,9 +159,7 @@ export class FileIdentity implements IdentityStore {
     );
   }
 
-  /**
-   * [safety] A log without an identity is one whose identity was lost: a new one would vote a second time in its name.
-   */
+  /** [safety] A log without an identity means that the identity was lost. With a new one, the node could vote twice. */
   async #requireFresh(): Promise<void> {
     for (const [part, holds] of [
       ['log', 'files'],

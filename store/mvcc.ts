@@ -78,7 +78,7 @@ export class MvccStore implements KvStore {
     await this.engines.open(stateDirectory, async (engine, findings) => {
       state = await recoverState(engine, this.clock, this.memory_limit);
       check?.(state.flushed, findings);
-      // Otherwise the member would seem full until its first sweep ends. With less data, a quick start matters more.
+      // Otherwise the member would seem full until its first sweep ends. With less data, skip this for a quick start.
       if (memoryInUse(state) > state.memory_limit / 2) await forgetSwept(state);
       size_bytes = await engine.size_bytes();
     });

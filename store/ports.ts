@@ -77,14 +77,14 @@ export interface ScheduledBackup {
   readonly revision: number;
 }
 
-/** This member's files in `--backup-dir`. Those of other members, clusters and programs are out of its reach. */
+/** This member's files in `--backup-dir`. It never touches those of other members, clusters or programs. */
 export interface BackupDirectory {
   /** Creates the directory and removes an unfinished backup. Returns the path at which to write the next. */
   prepare(cluster: ClusterId): Promise<string>;
   /** Gives the file at that path its final name, durably. */
   publish(cluster: ClusterId, stamp_ms: number, revision: number): Promise<ScheduledBackup>;
   list(cluster: ClusterId): Promise<readonly ScheduledBackup[]>;
-  /** The step of its users and roles (common/auth/accounts.ts). Rejects if the file cannot be read. */
+  /** The backup's auth step (common/auth/accounts.ts). Rejects if the file cannot be read. */
   authStepOf(backup: ScheduledBackup): Promise<number>;
   remove(backup: ScheduledBackup): Promise<void>;
 }
@@ -115,7 +115,7 @@ export interface IdentityStore {
    * directory does not open without its log. `founded_ms` counts only at the first call, and without `prepare`.
    */
   join(cluster: ClusterId, founded_ms?: number): Promise<void>;
-  /** Records, durably, a cluster that the log is about to name. `join` then accepts it in place of the present one. */
+  /** Durably records a cluster id that the log is about to have. `join` then accepts it in place of the current one. */
   prepare(cluster: ClusterId, lineage: Lineage): Promise<void>;
   /** The joined cluster's origin and predecessors. */
   readonly lineage: Lineage;
@@ -124,7 +124,7 @@ export interface IdentityStore {
    * after enough of them the peers would accept it, and it would vote without entries that it has acknowledged.
    */
   markOutdated(reason: string): Promise<void>;
-  /** Takes the id of an announced member in place of the drawn one, atomically. Only before it is in a cluster. */
+  /** Atomically replaces the generated id with that of an announced member. Allowed only before joining a cluster. */
   adopt(id: MemberId): Promise<void>;
   /** Records, durably, that the member was removed. From then on `open` throws a RemovedError. */
   markRemoved(): Promise<void>;
@@ -174,11 +174,11 @@ export interface LogStore extends LogView {
    * changes when this resolves. One call at a time.
    */
   write(batch: { readonly hardState: HardState; readonly entries: readonly Entry[] }): Promise<void>;
-  /** Forgets entries up to and at `mark`. Only below an applied index that a synced state covers. */
+  /** Drops the entries up to and including `mark`. A flushed state must already cover them. */
   trim(mark: SnapshotMark): Promise<void>;
   /**
-   * One synced record makes an installed snapshot current: the state directory, index, term, membership and cluster.
-   * Entries after `mark` stay where the entry at it has its term, otherwise none does.
+   * Makes an installed snapshot current with one synced record: its state directory, index, term, membership and
+   * cluster. The entries after `mark` are kept only if the log's entry at `mark` has the same term.
    */
   install(mark: SnapshotMark, stateDirectory: string, cluster: ClusterId): Promise<void>;
   close(): Promise<void>;
@@ -196,9 +196,9 @@ export interface AppliedEntry {
   readonly events: readonly StoreEvent[];
   /** Null for empty and configuration entries. */
   readonly result: CommandResult | null;
-  /** For metrics: what was carried out, even if `result` is truncated. Undefined for a repeated request. */
+  /** For metrics: the full result, even if `result` is truncated. Undefined for a repeated request. */
   readonly executed?: CommandResult | undefined;
-  /** What applying it has examined at this member, in the measure of cost.ts. */
+  /** The bytes that this member examined to apply the entry, as cost.ts counts them. */
   readonly examined_bytes?: number;
   /** The leases that it changed. */
   readonly leases: readonly LeaseChange[];
@@ -219,7 +219,7 @@ export interface StoreMark {
   readonly compact_revision: number;
 }
 
-/** Throws if a state that is being opened ends too early or too late. `findings` describe its broken files. */
+/** Throws if a state that is being opened is too far behind or ahead. `findings` describe its broken files. */
 export type StateCheck = (mark: StoreMark, findings: readonly string[]) => void;
 
 /** What a batch of entries changed, and the index and revision after it. */
@@ -242,21 +242,21 @@ export interface KvStatus {
 }
 
 export interface UsageEstimate {
-  /** What a compaction at the current revision would free. */
+  /** The bytes that a compaction at the current revision would free. */
   readonly history_bytes: number;
-  /** The largest first, with their history. */
+  /** The largest prefixes first. Their sizes include their history. */
   readonly prefixes: readonly { readonly prefix: Uint8Array; readonly bytes: number }[];
 }
 
 export interface LeaseView {
   get(id: bigint): Lease | undefined;
   all(): Iterable<Lease>;
-  /** The first attached key from `from` on, with a character for each byte. */
+  /** The lease's first attached key at or after `from`. Both keys are latin-1. */
   keyFrom(id: bigint, from: string): string | undefined;
   readonly locks: { below(prefix: string): Iterable<readonly [name: string, queue: SeenQueue]> };
   readonly size: number;
   readonly attached_keys: number;
-  /** What their rows take of the state. */
+  /** The size of the leases' rows in the state. */
   readonly bytes: number;
 }
 
@@ -266,14 +266,14 @@ export interface HistoryRequest {
   readonly ranges: readonly KeyRange[];
   /** The first revision wanted. */
   readonly from: number;
-  /** Each event with the pair as it was before. */
+  /** Adds the previous key-value pair to each event. */
   readonly prev_kv: boolean;
   /** Limits on key and value bytes and on matching revisions. The result ends with the revision that reaches one. */
   readonly bytes_max: number;
   readonly revisions_max: number;
-  /** A revision that is larger than a fragment comes part by part. Otherwise it comes whole, up to a read's limit. */
+  /** Returns a revision that is larger than a fragment in parts. Otherwise it comes whole, up to a read's limit. */
   readonly in_parts?: boolean;
-  /** With `in_parts`: the events take at most this space by the caller's measure, unless there is only one. */
+  /** With `in_parts`: limits the events' total size, as the caller measures it. A single event may exceed it. */
   readonly space?: { readonly bytes: number; sizeOf(event: StoreEvent): number };
   /** Begins at this change of revision `from`. */
   readonly sub?: number;
@@ -287,7 +287,7 @@ export interface History {
   readonly revisions: readonly RevisionEvents[];
   /** The last revision that was scanned. */
   readonly upTo: number;
-  /** Not 0: `revisions` holds only a part of the revision after `upTo`, which goes on at this change. */
+  /** If not 0, `revisions` holds only part of the revision after `upTo`, and the rest starts at this change. */
   readonly next_sub: number;
   /** The store's revision at the time of the scan. */
   readonly revision: number;
@@ -340,7 +340,7 @@ export interface KvStore {
   errorInCost(operation: CommandBody, unapplied_puts?: number): QuorateError | null;
   /** Whether the outcome of a write with this id is recorded. */
   hasApplied(id: RequestId): boolean;
-  /** What a repetition of the command would get. Null if it would be carried out. */
+  /** The result that a repeat of the command would get. Null if the command would be executed. */
   recordedResult(command: Command): Eventually<CommandResult> | null;
   /** Writes everything applied so far with its applied index, synced and atomically. One call at a time. */
   flush(): Promise<StoreMark>;
@@ -351,11 +351,11 @@ export interface KvStore {
   readonly flushed: StoreMark;
   /** Bytes applied and not yet flushed. */
   readonly unflushed_bytes: number;
-  /** Like `db_size_in_use`, without the remembered answers of writes. */
+  /** Like `db_size_in_use`, without the recorded results of writes. */
   readonly stored_bytes: number;
-  /** The bytes of memory that its keys, history and leases take, and that the leader lets them take. */
+  /** The bytes of memory that keys, history and leases use, and the limit that the leader enforces on them. */
   readonly memory: { readonly memory_in_use: number; readonly memory_limit: number };
-  /** The most that `memory_in_use` will be once writes that take so many bytes are applied. */
+  /** An upper bound on `memory_in_use` once writes of `unapplied_bytes` are applied. */
   memoryAfter(unapplied_bytes: number): number;
   readonly status: KvStatus;
   /** Throws QuorateError (Compacted, FutureRev). */
@@ -370,9 +370,9 @@ export interface KvStore {
   timelineOf(revision: number): number | undefined;
   /** Whether the applied history passes through this position. */
   judge(position: Position): { readonly revision: Revision; readonly verdict: Verdict };
-  /** Their hash at a log index, or at a later one if they may have changed since. Null before that index is flushed. */
+  /** The hash of users and roles at `index`, or at a later index if they may have changed. Null until it is flushed. */
   hashAuth(index: number): AuthHash | null;
-  /** Whether the entry that took this member in is applied. [safety] No keys are served before: auth may be off. */
+  /** Whether the entry that added this member is applied. [safety] No keys are served earlier: auth may seem off. */
   hasAdmitted(member: MemberId): boolean;
   /** The keys attached to a lease in the applied state, in order. */
   leaseKeys(id: bigint): Promise<readonly Uint8Array[]>;
@@ -380,7 +380,7 @@ export interface KvStore {
   history(request: HistoryRequest): Promise<History>;
   /** A page of one key's changes, newest first. Throws QuorateError (FutureRev). */
   keyChanges(request: RequestBody<'kv.history'>): Promise<ResultBody<'kv.history'>>;
-  /** The first applied events that fit a fragment, with the pairs before them; null for none, or a compacted one. */
+  /** The first events that fit in a fragment, each with its previous pair, or null if that is absent or compacted. */
   previous(events: readonly StoreEvent[]): Promise<readonly WatchEvent[]>;
   /** Throws QuorateError (Compacted, FutureRev). */
   page(request: PageRequest): Promise<Page>;
@@ -390,17 +390,17 @@ export interface KvStore {
   hashState(): Promise<{ readonly applied: Index; readonly hash: number }>;
   /** Resolves when the physical work of the compaction at `revision` is done. */
   compacted(revision: number): Promise<void>;
-  /** Free disk space is released in the background when there is much of it; at the quota, when there is some. */
+  /** Free disk space is released in the background once there is a lot of it. At the quota, a little is enough. */
   noteAtQuota(isAtQuota: boolean): void;
-  /** Releases it now, with all that the flushed compaction frees. Throws QuorateError if the disk is too full. */
+  /** Releases free disk space now, including what the flushed compaction frees. Throws QuorateError on a full disk. */
   reclaim(): Promise<void>;
   /** Samples the flushed state; its cost does not grow with the state. */
   estimateUsage(): Promise<UsageEstimate>;
-  /** How much of a prefix's `bytes` a compaction at the current revision would free, by a sample. */
+  /** Estimates from a sample how much of a prefix's `bytes` a compaction at the current revision would free. */
   estimateHistory(size: PrefixSize): Promise<number>;
-  /** The flushed keys that begin with `prefix`, which has a character for each byte. It reads no disk. */
+  /** The number of flushed keys that begin with `prefix`, which is latin-1. It does not read the disk. */
   countKeys(prefix: string): number;
-  /** Rules with other prefixes than before start a count in the background. Do not keep the view. */
+  /** If the rules have other prefixes than before, a recount starts in the background. Do not keep the view. */
   prefixSizes(rules: LimitRules): PrefixSizeView;
   /** Reads everything. Throws DamagedStateError unless the flushed state is whole. */
   verify(): Promise<void>;
@@ -449,7 +449,7 @@ export interface ExportResult {
 
 /* ---- snapshots --------------------------------------------------------------------------------------------------- */
 
-/** QUORATE1: magic, head, chunks [length, crc32c, bytes], SHA-256 of all before it. Pulled; close() when done with. */
+/** A stream of magic (QUORATE1), head, chunks [length, crc32c, bytes] and a SHA-256. The caller must close it. */
 export interface SnapshotSource {
   readonly mark: SnapshotMark;
   readonly size_bytes: number;
@@ -460,9 +460,9 @@ export interface SnapshotSource {
 
 /** Receives a stream into a state directory of its own. */
 export interface SnapshotSink {
-  /** Pieces in order. Throws DamagedError as soon as something does not add up. */
+  /** Takes the pieces in order. Throws DamagedError as soon as the stream is found to be invalid. */
   add(piece: Uint8Array): Promise<void>;
-  /** The whole stream verified and synced, parent directory too: the directory may become the current one. */
+  /** Verifies the stream, and syncs it and the parent directory. The directory may then become the current one. */
   finish(): Promise<{ readonly mark: SnapshotMark; readonly cluster: ClusterId; readonly stateDirectory: string }>;
   /** Removes what was received. */
   abort(): Promise<void>;
@@ -474,7 +474,7 @@ export interface Damage {
   /** When it was found, as ISO 8601. */
   readonly found: string;
   readonly reason: string;
-  /** Opening the state has found it, and would find it again. Other damage shows only in use. */
+  /** The damage was found on opening the state, and would be found again. Other damage shows only in use. */
   readonly at_start: boolean;
 }
 
@@ -496,9 +496,9 @@ export interface SnapshotStore {
   damage(): Promise<Damage | null>;
   /** Durably records the damage. Unless it was found at a start, no later start trusts that state directory. */
   markDamaged(damage: Damage): Promise<void>;
-  /** The recorded damage has gone away by itself, or by an operator's hand. */
+  /** Deletes the record, once the damage has disappeared or an operator has repaired it. */
   forgetDamage(): Promise<void>;
-  /** The name of a state directory that does not exist, and is not `named`, which may be missing. */
+  /** A name for a new state directory. It also differs from `named`, even if that directory is missing. */
   unused(named?: string): Promise<string>;
   /** Deletes a state directory that is not open. */
   discard(directory: string): Promise<void>;

@@ -1,6 +1,6 @@
 /**
- * Reads what only a write's answer needs: its ranges and previous pairs. The write's changes depend on none of it, so
- * the response was abandoned when it costs too much, and the write is applied all the same.
+ * Reads the data that only a write's response needs: its ranges and previous pairs. The write's changes depend on none
+ * of it. So if the reads cost too much, the response is abandoned and the write is still applied.
  */
 import type { KeyValue, RangeRequest, RangeResult } from '../../common/api/store-types.js';
 import { limits } from '../../common/limits.js';
@@ -15,24 +15,24 @@ import { memoryInUse } from '../state/usage.js';
 import { KV_WEIGHT, weightOfKvs } from '../../common/operations/kv-results.js';
 import { newTally } from '../../common/api/cost.js';
 
-/** What a pair counts for besides its key and value: about what its other fields take in an answer. */
+/** The approximate size of a pair's fields in a response, besides its key and value. */
 const ROW_BYTES = 64;
 
-/** What a large answer and the stored data may take together, as a multiple of the limit for data. */
+/** The most that a large response and the stored data may take together, as a multiple of the memory limit. */
 const ANSWER_AND_DATA_SHARE = 1.5;
 
 const GIVEN_UP = new Error('the response was abandoned');
 
 /**
- * [safety] Every member records the same result. What is counted does not depend on caches or flushes, and a member
- * that will not answer stops early only once the result is too large to be recorded.
+ * [safety] Every member records the same result. The counts do not depend on caches or flushes, and a member that will
+ * not respond stops reading early only once the result is too large to be recorded.
  */
 export class AnswerReader {
   isGivenUp = false;
   read_bytes = 0;
-  /** All that the command examines, be it for its answer or for its changes. */
+  /** Everything that the command examines, whether for its response or for its changes. */
   readonly tally = newTally();
-  /** No more than the result's weight. */
+  /** A lower bound on the result's weight. */
   #weight = 0;
 
   constructor(
@@ -56,14 +56,14 @@ export class AnswerReader {
     return rows ?? [];
   }
 
-  /** An answer is in memory twice, as pairs and encoded. One that is larger than a read's needs memory to spare. */
+  /** A response is in memory twice, as pairs and encoded. It may exceed a read's limit only if memory is free. */
   #canAnswer(): boolean {
     if (!this.isAwaited) return false;
     if (this.#weight <= limits.read_bytes_max) return true;
     return this.#weight + memoryInUse(this.state) <= ANSWER_AND_DATA_SHARE * this.state.memory_limit;
   }
 
-  /** `isReturned`: all that `work` reads is part of the result. Null once the response was abandoned. */
+  /** Runs `work`, or returns null once the response is abandoned. `isReturned`: the result has all that it reads. */
   async #read<T>(isReturned: boolean, work: (reading: Reading) => Promise<T>): Promise<T | null> {
     if (this.isGivenUp) return null;
     const take = (rows: number, bytes: number): void => {

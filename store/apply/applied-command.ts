@@ -1,4 +1,4 @@
-/** What the store tells its observer, the archive, of each command that it has carried out. */
+/** What the store reports to its observer, the archive, about each command that it has applied. */
 import type { Command } from '../../common/operations/commands.js';
 import type { Entry } from '../../common/raft-types.js';
 import type { DeleteCause, KeyValue } from '../../common/api/store-types.js';

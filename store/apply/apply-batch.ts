@@ -61,7 +61,7 @@ export async function applyBatch(
   return applied;
 }
 
-/** [safety] In one step, the entry becomes visible to reads and a part of the next flush. */
+/** [safety] The entry becomes visible to reads and joins the next flush in one step. */
 function commit(
   state: StoreState,
   entry: Entry,

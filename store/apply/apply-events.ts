@@ -26,7 +26,7 @@ export async function applyEvents(
 ): Promise<AppliedChanges['events']> {
   const { overlay, flushed, pace } = state;
   const added: AppliedChanges['events'][number][] = [];
-  // [safety] Before the revisions: the old timeline may lack them, but the new one has all earlier revisions too.
+  // [safety] Set the timeline first. The old one may lack the new revisions, but the new one has the old ones too.
   state.copied_timeline = batch.timeline ?? state.copied_timeline;
   for (const { revision, events } of batch.revisions) {
     if (revision <= flushed.revision) continue;

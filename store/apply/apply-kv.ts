@@ -62,7 +62,7 @@ function executePut(applying: Applying, put: PutRequest): Eventually<PutResult> 
       const before = located?.record ?? located?.metadata;
       const main = state.overlay.revision + 1;
       const lease = makeOwnLease(state, put);
-      // `old` is missing only if this transaction deleted the key (a gap in B-12); kept fields are then empty.
+      // `old` is missing only if this transaction deleted the key (B-12 leaves this open). Kept fields are then empty.
       state.overlay.put(key, {
         key: put.key,
         create_revision: before?.create_revision ?? main,
@@ -134,7 +134,7 @@ function checkStep(applying: Applying, step: Step): ErrorName | null {
   return 'range' in step ? errorInRevision(applying.state.overlay, step.range.revision) : null;
 }
 
-/** In the order of the list, depth first (B-16); later operations see what earlier ones did (B-06). */
+/** Runs the steps in order, depth first (B-16). Later operations see the effects of earlier ones (B-06). */
 function executePath(applying: Applying, { succeeded, steps }: Path): Eventually<TxnResult> {
   const { state, pace } = applying;
   const results = mapInOrder(steps, (step) => after(pace(2 * RECORD_WORK), () => executeStep(applying, step)));

@@ -31,7 +31,7 @@ export function applyCheckpoint({ overlay, leases }: StoreState, checkpoints: re
   return { revision: overlay.revision as Revision };
 }
 
-/** A put's lease must exist, unless the put has a TTL and creates it; then it must not. Null if that holds. */
+/** A put's lease must exist, but a put with a TTL creates its lease, which must not exist yet. Null if valid. */
 export function errorInLease({ leases }: StoreState, { lease, ttl_ms }: PutRequest): ErrorName | null {
   if (ttl_ms > 0) return leases.get(lease) === undefined ? null : 'LeaseExist';
   return lease === 0n || leases.get(lease) !== undefined ? null : 'LeaseNotFound';

@@ -1,6 +1,6 @@
 /**
- * Estimates what applying a command would cost, before it is logged: afterwards every member has to pay, and again at
- * each start. It takes the sums that the key index keeps, and reads no key. Both branches of a transaction count.
+ * Estimates the cost of applying a command before it is logged. Once it is logged, every member must pay that cost, and
+ * again on each replay. The estimate uses the key index's sums and reads no key. It counts both branches of a txn.
  */
 import { countBelow, isNul } from '../../common/base/bytes.js';
 import type {
@@ -39,15 +39,15 @@ export function errorInCost(state: StoreState, operation: CommandBody, unapplied
 }
 
 class Estimate {
-  /** Keys looked at, deleted ones included. */
+  /** The number of keys that it would visit, including deleted ones. */
   #work = 0;
-  /** Of the keys that are deleted or read. */
+  /** The memory for the keys that it would delete or read. */
   #memory_bytes = 0;
-  /** Keys that earlier operations delete: later ranges pass over them. */
+  /** The keys that earlier operations delete. Later ranges still have to visit them. */
   #deleted = 0;
   #kept_values = 0;
   #deletesRange = false;
-  /** Of the leases that it attaches keys to. */
+  /** The largest of the leases that it attaches keys to. */
   #largestLease: { readonly id: bigint; readonly keys: number } | null = null;
   #puts: readonly Uint8Array[] | null = null;
 
@@ -71,7 +71,7 @@ class Estimate {
     this.#deletesRange ||= deletesRange({ delete: request });
   }
 
-  /** A lease's end cannot be refused, so the put that would make it too costly is refused instead. */
+  /** A lease's expiry cannot be rejected, so the put that would make it too costly is rejected instead. */
   #addPut({ key, lease, ignore_value }: PutRequest): void {
     if (ignore_value) this.#kept_values++;
     if (lease === 0n) return;
@@ -84,11 +84,11 @@ class Estimate {
   #addRead(range: RangeRequest): void {
     const rows_max = needsLastRows(range) ? range.limit : rowsWanted(range);
     this.#addRange(range, rows_max, 1);
-    // Its count at an earlier revision may look at every key.
+    // Counting the range at an earlier revision may visit every key.
     if (range.revision > 0 && rows_max < Infinity) this.#addRange(range, Infinity, 0);
   }
 
-  /** `held`: how often each key is kept in memory. Returns how many keys it finds. */
+  /** Returns the number of keys that the range finds. `held` is the number of copies of each key in memory. */
   #addRange(range: KeyRange, rows_max: number, held: number): number {
     if (range.range_end.length === 0 || this.#work > limits.write_keys_max) return 0;
     const { from, to } = keyRange(range.key, range.range_end);
@@ -108,7 +108,7 @@ class Estimate {
     return Math.max(0, (isNul(range_end) ? puts.length : countBelow(puts, range_end)) - countBelow(puts, key));
   }
 
-  /** How many more keys its deletes could find, and its leases could have. */
+  /** How many more keys its deletes could find, or its leases could hold, before it exceeds a memory limit. */
   get spare_keys(): number {
     const spare_bytes = this.#deletesRange ? requestMemory(this.state) - this.#memory_bytes : Infinity;
     return Math.min(spare_bytes / limits.key_memory_bytes, this.#spareLeaseKeys());
@@ -141,7 +141,7 @@ class Estimate {
   }
 }
 
-/** A lease may end when the memory for data is full, so its revocation can borrow none of that. */
+/** A lease may expire when the memory for data is full, so its revocation cannot borrow from that memory. */
 const revocationMemory = (state: StoreState): number => Math.min(state.memory_limit, limits.request_memory_bytes_max);
 
 const memoryText = (bytes: number): string => `${Math.round(bytes / MiB)} MiB of memory`;

@@ -73,8 +73,8 @@ function takeNotes({ state }: Applying, author: Command['principal'], wasEnabled
 }
 
 /**
- * The leader logs a refusal with the command, so that every member reaches the same result. [safety] Rights are checked
- * here, in the order of the log.
+ * The leader logs its rejection with the command, so that every member reaches the same result. [safety] Permissions
+ * are checked here, in log order.
  */
 export function execute(applying: Applying, { refused, operation, principal }: Command): Eventually<CommandResult> {
   const { type } = operation;

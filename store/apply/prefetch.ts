@@ -16,7 +16,7 @@ import { newTally } from '../../common/api/cost.js';
 const KEYS_MAX = 500;
 const ENTRY_BYTES_MAX = 256 * 1024;
 
-/** Looks at the entries from position `first` on. Returns the position of the first that it left out. */
+/** Prefetches for the entries from position `first` on. Returns the position of the first entry not covered. */
 export async function prefetch(state: StoreState, entries: readonly Entry[], first: number): Promise<number> {
   const absent: Located[] = [];
   let next = first;
@@ -36,7 +36,7 @@ export async function prefetch(state: StoreState, entries: readonly Entry[], fir
   return next;
 }
 
-/** The single keys whose records it may read. */
+/** The single keys whose records the command may read. */
 function keysRead(operation: CommandBody): readonly Uint8Array[] {
   const keys: Uint8Array[] = [];
   const add = (each: TxnOperation): void => {

@@ -6,7 +6,7 @@ import { shortCrc } from '../engine/short-crc.js';
 
 const UINT32 = 2 ** 32;
 
-/** [safety] The user is part of it, so no other user gets a recorded result by repeating the id. */
+/** [safety] The digest includes the user, so that another user cannot get a recorded result by repeating the id. */
 export function digestOf(body: CommandBody, author?: Author): number {
   const lanes = new Lanes();
   commandOf(body.type).digest(body, lanes);

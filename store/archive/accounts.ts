@@ -2,8 +2,8 @@
  * Users and roles in the archive, and their state at a restore's target.
  *
  * Each state has a number, its step. A change leads from one step to another, and holds the rows of the auth table that
- * differ. A member that has missed changes writes a copy of all rows, which leads from any step. A restore follows the
- * changes from its backup's step on. Where one is missing, the users and roles are in doubt until the next copy.
+ * differ. A member that has missed changes writes a copy of all rows, which applies at any step. A restore replays the
+ * changes from its backup's step on. After a missing change, the users and roles are unknown until the next copy.
  */
 import { type Accounts, FIRST_AUTH_REVISION, stepOf } from '../../common/auth/accounts.js';
 import { type FileAccounts, unlessEmpty } from '../etcd-file/accounts.js';
@@ -17,7 +17,7 @@ export type Rows = Map<string, AuthRow>;
 export interface TargetMoment {
   readonly revision: number;
   readonly time_ms?: number | undefined;
-  /** The target's time is that of its revision, so no change of users came between the two. */
+  /** The target's time is exactly its revision's time, so no auth change lies between the two. */
   readonly isRevisionsTime?: boolean | undefined;
 }
 
@@ -53,28 +53,28 @@ export interface AccountsHistory {
 
 type Recorded = AuthChange & { readonly accounts: AccountRows };
 
-/** The changes and copies that have their rows, ordered by the step to which they lead, and then the copies last. */
+/** The changes and copies that have rows, ordered by the step that they lead to. Within a step, copies come last. */
 const recordedOf = ({ changes }: AccountsHistory): Recorded[] =>
   changes
     .filter((change): change is Recorded => change.accounts !== undefined)
-    // A command may change nothing, as a second `auth enable` does.
+    // A command may change nothing, such as a second `auth enable`.
     .filter(({ accounts }) => accounts.to > accounts.from)
     .sort((a, b) => a.accounts.to - b.accounts.to || b.accounts.from - a.accounts.from || a.revision - b.revision);
 
 /** Whether these rows lead from `step` to a later state. A copy has 0 as its `from`. */
 const leadsOn = ({ from, to }: AccountRows, step: number): boolean => to > step && (from === step || from === 0);
 
-/** A change before `next` is missing. Returns the first revision at which it may have been made, or Infinity. */
+/** Given that a change before `next` is missing, returns the earliest revision that it may have, or Infinity. */
 function missingSince({ backup_revision, damaged_after }: AccountsHistory, next: Recorded): number {
   const since = Math.max(next.accounts.since ?? Infinity, backup_revision);
   return Math.min(since, ...damaged_after.filter((each) => each >= backup_revision));
 }
 
-/** The revisions that `accountsAt` refuses. Each range is ended by a copy, whose time is `known_ms`. */
+/** The ranges of revisions that `accountsAt` rejects. Each ends at a copy, whose time is `known_ms`. */
 export function doubtfulRevisions(history: AccountsHistory): (RevisionRange & { readonly known_ms: number })[] {
   const ranges = [];
   let step = stepOf(history.backup);
-  /** Where the present doubt begins. Infinity while there is none. */
+  /** The first revision of the current range of unknown accounts. Infinity outside such a range. */
   let first = Infinity;
   for (const change of recordedOf(history)) {
     const { from, to } = change.accounts;
@@ -89,12 +89,12 @@ export function doubtfulRevisions(history: AccountsHistory): (RevisionRange & { 
 }
 
 /**
- * The users and roles at the target. Null if there are none, and auth is off.
- * [safety] Throws ArchiveError if they are in doubt.
+ * The users and roles at the target. Null if there are none and auth is off.
+ * [safety] Throws ArchiveError if they are unknown.
  */
 export function accountsAt(history: AccountsHistory, target: TargetMoment): FileAccounts | null {
   const recorded = recordedOf(history);
-  // All of the backup's rows, encoded as a change has them.
+  // All of the backup's rows, in the encoding that changes use.
   const rows = new Map(changedRows(new Map(), rowsOf(history.backup)));
   let step = stepOf(history.backup);
   for (const { accounts } of recorded.filter((change) => precedes(change, target))) {
@@ -108,7 +108,7 @@ export function accountsAt(history: AccountsHistory, target: TargetMoment): File
   return decodeAccounts(rows);
 }
 
-/** Throws if the state at `step` may not be that of the target. `next` is the first change or copy that it lacks. */
+/** Throws if the state at `step` may differ from the target's. `next` is the first change or copy after `step`. */
 function refuseDoubt(history: AccountsHistory, next: Recorded, step: number, target: TargetMoment): void {
   const refuse = (problem: string, reachable?: number): never => {
     const advice = 'Add the directory of another member, choose another target, or add --discard-auth';
@@ -121,20 +121,20 @@ function refuseDoubt(history: AccountsHistory, next: Recorded, step: number, tar
     if (mayPrecede) refuse(`an auth change at revision ${revision} was archived late`, revision);
     return;
   }
-  // A change is missing. Users from before it are right for its own revision, but not for every time of that revision.
+  // A change is missing. The earlier users are still right for its revision, but not for every time within it.
   const { backup_revision, backup_ms } = history;
   const isAfterBackup = time_ms !== undefined && (time_ms > backup_ms || revision > backup_revision);
   /** The last revision at which a missing change would belong to the target. */
   const last = isAfterBackup ? revision : revision - 1;
   const first = missingSince(history, next);
   if (first <= last) refuse(`an auth change after revision ${first} is in no intact archive file`, first);
-  // Nothing shows where the change is missing, so a whole file is gone.
+  // No damage or copy shows where the change was lost, so a whole file must be missing.
   if (precedes(next, target) || next.revision <= last) {
     refuse(`an auth change at or before revision ${next.revision} is missing`);
   }
 }
 
-/** [safety] Equal users give equal objects, whichever backup they began with: the restore's digest covers them. */
+/** [safety] The same users decode to the same objects from any backup, because the restore's digest covers them. */
 function decodeAccounts(rows: ReadonlyMap<string, string | null>): FileAccounts | null {
   const all = [...rows]
     .sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)))

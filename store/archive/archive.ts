@@ -29,13 +29,13 @@ interface Walk {
   readonly first: number;
   /** By default, the walk goes to the archive's end. */
   readonly last?: number | undefined;
-  /** Called for missing revisions, which are refused by default. */
+  /** Called for missing revisions. By default, a gap is an error. */
   readonly onGap?: ((gap: RevisionRange) => void) | undefined;
 }
 
 interface SurveyOptions {
   readonly progress?: (done_files: number, total_files: number) => void;
-  /** Checks the backups' hashes. Otherwise a backup counts by its name alone. */
+  /** Checks the backups' hashes. Otherwise a backup is trusted on its name alone. */
   readonly checksBackups?: boolean;
   /** Reads all files again. Otherwise each block and each backup is checked only once. */
   readonly recheck?: boolean;
@@ -45,7 +45,7 @@ interface SurveyOptions {
 const newestOf = ({ files, backups }: ClusterFiles): number =>
   [...files, ...backups].reduce((newest, { stamp_ms }) => Math.max(newest, stamp_ms), 0);
 
-/** The highest revision that damage has probably cost, or 0. */
+/** The highest revision that was probably lost to damage, or 0. */
 const lastLost = (summaries: readonly FileSummary[]): number =>
   summaries.reduce((last, { lost }) => Math.max(last, lost), 0);
 
@@ -56,7 +56,7 @@ function append<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
 }
 
 export class Archive {
-  /** What is known of the archive files and the backups that were read before, by their paths. */
+  /** Caches what was read from the archive files and backups, by path. */
   readonly #summaries = new Map<string, FileSummary>();
   readonly #backups = new Map<string, { readonly bytes: number; readonly isIntact: boolean }>();
 
@@ -106,7 +106,7 @@ export class Archive {
   /** What the cluster's files cover, where they have gaps or damage, and how large they are. */
   async survey(cluster: ClusterId, options: SurveyOptions = {}): Promise<ArchiveSurvey> {
     if (options.checksBackups) await this.#checkBackups((await this.#find(cluster)).backups, options);
-    // The files are listed again, because a backup that its member has removed meanwhile is not damaged.
+    // List the files again, so that a backup that its member has just removed is not reported as damaged.
     const { files, backups: named } = await this.#find(cluster);
     const broken = named.filter(({ path }) => this.#backups.get(path)?.isIntact === false);
     const backups = named.filter((backup) => !broken.includes(backup));
@@ -131,7 +131,7 @@ export class Archive {
     };
   }
 
-  /** How each member's archive ends. Its files are read from the last one back, until one has a whole revision. */
+  /** Finds the end of each member's archive, by reading its files backwards until one has a whole revision. */
   async ends(cluster: ClusterId): Promise<ArchiveEnds> {
     const found = await this.#find(cluster);
     const members = new Map<string, KnownState>();
@@ -152,7 +152,7 @@ export class Archive {
     if (first > last) return;
     const { files } = await this.#find(cluster);
     let expected = first;
-    // [safety] The revision before is compared too, so that one history is not continued with another of the same id.
+    // [safety] The previous revision is compared too, to detect two histories that have the same cluster id.
     for await (const copies of readCopies(this.disk, files, { first: first - 1, last }, true)) {
       const merged = mergeRevision(copies);
       if (merged.revision < first) continue;
@@ -163,7 +163,7 @@ export class Archive {
     if (expected <= last && last < Infinity) onGap({ first: expected, last });
   }
 
-  /** The revision of a time. Refuses a time before the archive or in a gap, and one that the clocks make ambiguous. */
+  /** The revision at a time. Throws if the time is before the archive, in a gap, or ambiguous because of the clocks. */
   async revisionAt(cluster: ClusterId, time_ms: number): Promise<ArchiveMoment> {
     const { files, backups } = await this.#find(cluster);
     const summaries = await this.#summarize(files);
@@ -275,7 +275,7 @@ export class Archive {
     const bytes = await this.disk.size(file.path);
     const known = this.#summaries.get(file.path);
     const summary = known !== undefined && known.bytes <= bytes && !recheck ? known : new FileSummary(file);
-    // Concurrent readers share a new summary at once. During a recheck they keep the old one, until the new is whole.
+    // Concurrent readers share a new summary at once. During a recheck they use the old one until the new is complete.
     if (!recheck) this.#summaries.set(file.path, summary);
     await summary.update(this.disk, bytes);
     this.#summaries.set(file.path, summary);

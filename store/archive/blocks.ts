@@ -16,7 +16,7 @@ import { BytesReader, makeWriter } from '../rows/varint.js';
 import type { ArchivedRevision, AuthChange, Stamp, UnwrittenRevision } from './types.js';
 
 export const ARCHIVE_FORMAT = 1;
-/** A block ends with the record that takes its body beyond this size. */
+/** A block is closed after the record that makes its body reach this size. */
 const BODY_BYTES = 256 * 1024;
 /** The flags of a part. */
 const LATE = 1;
@@ -50,7 +50,7 @@ export interface Block extends Pick<Head, 'cluster' | 'auth'> {
 type Content = Pick<ArchivedRevision, 'records' | 'leases'>;
 const NO_CONTENT: Content = { records: [], leases: [] };
 
-/** Makes the blocks of one new file. All of them must be written, in their order. */
+/** Encodes the blocks of one new file. The caller must write all of them, in order. */
 export class BlockEncoder {
   readonly #writer = makeWriter();
   #offset = 0;
@@ -78,7 +78,7 @@ export class BlockEncoder {
     if (parts.length > 0 || auth.length > 0) yield this.#seal(parts, auth);
   }
 
-  /** Adds one part to the body: the records from `from` on, until the body is full. Returns how many they are. */
+  /** Adds one part to the body: the records from `from` on, until the body is full. Returns their number. */
   #writeContent(leases: Content['leases'], records: UnwrittenRevision['records'], from: number): number {
     const body = this.#writer;
     body.number(leases.length);

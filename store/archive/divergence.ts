@@ -1,6 +1,6 @@
 /**
- * Compares the end of an archive with a store, to find a history that went back. Archives and backups name no
- * timeline, so only their content can show it.
+ * Compares the end of an archive with a store, to detect that the cluster's history went back. Archives and backups
+ * record no timeline, so only their content can show this.
  */
 import { defaultRange } from '../../common/api/default-requests.js';
 import { isError } from '../../common/api/errors.js';
@@ -13,11 +13,11 @@ export type KnownChange = Pick<KeyValue, 'key' | 'mod_revision' | 'version' | 'v
 
 export interface KnownState {
   readonly revision: number;
-  /** Of each of these keys, the last change up to `revision`. */
+  /** The last change up to `revision` of some recently changed keys. */
   readonly newest?: readonly KnownChange[];
 }
 
-/** How the store contradicts what is known. Null if it does not, or if a compaction hides it. */
+/** Describes how the store contradicts the known state. Null if it does not, or if a compaction hides it. */
 export async function findDivergence(kv: KvStore, { revision, newest = [] }: KnownState): Promise<string | null> {
   const reached = kv.status.revision;
   if (reached < revision) return `the cluster's revision went back from ${revision} to ${reached}`;

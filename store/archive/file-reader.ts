@@ -21,11 +21,11 @@ const END_KEYS = 256;
 interface PlacedBlock {
   readonly at: number;
   readonly end: number;
-  /** Undefined if it is damaged, or belongs to another cluster than the file's name says. */
+  /** Undefined if the block is damaged, or is from another cluster than the one in the file's name. */
   readonly block: Block | undefined;
 }
 
-/** The blocks that begin at the offset `from` or later. Bytes that are no block are passed over. */
+/** The blocks that begin at the offset `from` or later. Bytes that are not part of a block are skipped. */
 export async function* readBlocks(disk: ArchiveDisk, file: FoundFile, from: number): AsyncGenerator<PlacedBlock> {
   const cluster = hex16(file.cluster);
   let at = from;
@@ -93,7 +93,7 @@ export async function* readRevisions(
   }
 }
 
-/** The stamps of those of these ascending revisions that the file has. */
+/** Reads the stamps of `revisions`, which must ascend. Revisions that the file lacks are skipped. */
 export async function readStamps(disk: ArchiveDisk, file: FoundFile, revisions: readonly number[]): Promise<Stamp[]> {
   const stamps: Stamp[] = [];
   let page: readonly Stamp[] = [];
@@ -109,14 +109,14 @@ export async function readStamps(disk: ArchiveDisk, file: FoundFile, revisions: 
   return stamps;
 }
 
-/** The last changes of the keys that changed shortly before `last`, to be compared with a store. */
+/** The latest change of each key that changed shortly before `last`, for comparison with a store. */
 export async function readLastChanges(disk: ArchiveDisk, file: FoundFile, last: number): Promise<KnownState> {
   const newest = new Map<string, KnownChange>();
   let previous = 0;
   for await (const page of readRevisions(disk, file, Math.max(1, last - END_REVISIONS), true)) {
     // The file may have grown since its end was read.
     for (const { revision, records } of page.filter((each) => each.revision <= last)) {
-      // [safety] Revisions that a compaction or damage has taken may have changed the earlier keys.
+      // [safety] Revisions lost to compaction or damage may have changed the keys collected so far.
       if (revision !== previous + 1) newest.clear();
       previous = revision;
       for (const record of records) {

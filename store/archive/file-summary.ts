@@ -5,7 +5,7 @@ import { PartJoiner } from './blocks.js';
 import { type ArchiveDisk, readBlocks } from './file-reader.js';
 import type { AuthChange, FoundFile, Span, Stamp } from './types.js';
 
-/** A span with the bounds of its times, which are not at its ends if the clock has jumped. */
+/** A span with its earliest and latest time. They differ from its first and last time if the clock has jumped. */
 export interface TimedSpan extends Span {
   last: number;
   last_ms: number;
@@ -13,7 +13,7 @@ export interface TimedSpan extends Span {
   max_ms: number;
 }
 
-/** Bounds how many revisions the search for a time reads. */
+/** Limits the number of revisions that a search for a time must read. */
 const SPAN_REVISIONS = 65_536;
 
 export class FileSummary {
@@ -22,7 +22,7 @@ export class FileSummary {
   readonly auth: AuthChange[] = [];
   /** The offsets at which damage begins, each with the last revision before it. */
   readonly damaged = new Map<number, number>();
-  /** The revision that the last damage has probably cost, or 0. */
+  /** The revision that was probably lost to the last damage, or 0. */
   lost = 0;
   readonly #joiner = new PartJoiner(false);
   /** The offset after the last block that was read. */
@@ -44,7 +44,7 @@ export class FileSummary {
     this.bytes = Math.max(bytes, this.#end);
     const end = this.#end;
     if (bytes - end < FRAME_HEAD) return;
-    // An unfinished write leaves a frame's head. It may leave zeros too, but so does the loss of whole blocks.
+    // An unfinished write leaves a valid frame head. Zeros count as damage, since lost blocks look the same.
     const rest = asBuffer(await disk.readPart(this.file.path, end, FRAME_HEAD));
     if (end === this.#end && frameAt(rest, 0)?.sequence !== end) this.#noteDamage();
   }

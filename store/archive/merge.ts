@@ -2,7 +2,7 @@
 import { type ArchiveDisk, readRevisions } from './file-reader.js';
 import { type ArchivedRevision, ArchiveError, type FoundFile, type RevisionRange, type Stamp } from './types.js';
 
-/** Members whose times for one revision differ by more than this disagree. */
+/** Two members disagree if their times for one revision differ by more than this. */
 const CLOCK_SKEW_MS = 5000;
 
 interface Cursor {
@@ -12,7 +12,7 @@ interface Cursor {
   page: ArchivedRevision[];
 }
 
-/** One revision as one file has it. */
+/** One file's copy of a revision. */
 export interface Copy<T extends Stamp = Stamp> {
   readonly file: FoundFile;
   readonly entry: T;
@@ -50,7 +50,7 @@ export async function* readCopies(
   }
 }
 
-/** The copies of other members that put the change much later than `copy` does, unless a member confirms `copy`. */
+/** The other members' copies that date the change much later than `copy`. Empty if any member confirms `copy`. */
 export function objections(copy: Copy, copies: readonly Copy[]): Copy[] {
   const others = copies.filter(({ file, entry }) => file.member !== copy.file.member && !entry.late);
   return others.every(({ entry }) => entry.time_ms > copy.entry.time_ms + CLOCK_SKEW_MS) ? others : [];

@@ -4,21 +4,21 @@ import { ArchiveError, type FoundFile, refuseGap, type RevisionRange, type Stamp
 import type { TimedSpan } from './file-summary.js';
 import { type Copy, mergeStamps, objections, timeSource } from './merge.js';
 
-/** The last revision that is known to precede a time. */
+/** The last revision that is known to precede a given time. */
 export interface ArchiveMoment {
   readonly revision: number;
-  /** When the store was last known to have it. */
+  /** The latest time at which the store is known to have been at this revision. */
   readonly time_ms: number;
-  /** Undefined at the archive's end. If it is `late`, it may have preceded the time too. */
+  /** The next revision, or undefined at the archive's end. If it is `late`, it may also precede the time. */
   readonly next?: Stamp | undefined;
 }
 
-/** Times step back a little where one member's file ends and another's goes on. */
+/** Times may step back this far where one member's file ends and another member's continues. */
 const STEP_BACK_MS = 1000;
 
 const timeText = (time_ms: number): string => new Date(time_ms).toISOString();
 
-/** The revisions that decide. All before them precede the time by every clock, and all after them follow it. */
+/** The revisions to search for a time. By every clock, earlier ones precede the time and later ones follow it. */
 export function decidingRange(spans: readonly TimedSpan[], time_ms: number): RevisionRange {
   const lowest = (some: readonly TimedSpan[]) => some.reduce((low, { first }) => Math.min(low, first), Infinity);
   const highest = (some: readonly TimedSpan[]) => some.reduce((high, { last }) => Math.max(high, last), 0);
@@ -30,7 +30,7 @@ export function decidingRange(spans: readonly TimedSpan[], time_ms: number): Rev
   };
 }
 
-/** `deciding` gives the copies of each revision in the `decidingRange`. */
+/** `deciding` yields the copies of each revision in the `decidingRange`. */
 export async function findMoment(
   deciding: AsyncIterable<readonly Copy[]>,
   backups: readonly FoundFile[],
@@ -61,7 +61,7 @@ export async function findMoment(
     const choice = `${timeText(time_ms)} may mean revision ${passed - 1} or revision ${found?.revision}`;
     throw new ArchiveError('time', `${choice}, because a clock jumped or was wrong: give a revision`, passed - 1);
   }
-  // A backup shows when the store had its revision, also if the archive lacks that revision.
+  // A backup proves when the store was at its revision, even if the archive lacks that revision.
   let following = next?.revision ?? Infinity;
   for (const { revision, stamp_ms } of backups) {
     const known = found ?? { revision: 0, time_ms: 0 };

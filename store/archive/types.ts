@@ -1,4 +1,4 @@
-/** What the archive holds, and what its reader answers. The files are described in docs/reference/archive.md. */
+/** The types of the archive's content and of its reader's results. docs/reference/archive.md describes the files. */
 import type { ClusterId } from '../../common/raft-types.js';
 import type { KnownState } from './divergence.js';
 import { rangeText, type RevisionRange, type Span } from '../../common/archive-coverage.js';
@@ -43,7 +43,7 @@ export interface AuthChange extends Stamp {
   readonly accounts?: AccountRows | undefined;
 }
 
-/** Marks a copy of all users and roles, which a member writes when it has not seen how they came about. */
+/** Marks a copy of all users and roles, which a member writes when it has missed some of their changes. */
 export const COPY_INDEX = 0;
 
 /** Leads from one state of the users and roles to another. States are numbered by `stepOf`. */
@@ -57,7 +57,7 @@ export interface AccountRows {
   readonly since?: number | undefined;
 }
 
-/** What the name of an archive file or a scheduled backup says. */
+/** The fields in the name of an archive file or a scheduled backup. */
 export interface NamedFile {
   readonly name: string;
   readonly cluster: ClusterId;
@@ -103,19 +103,19 @@ export interface ArchiveSurvey extends ClusterFiles {
   readonly restorable: readonly Span[];
   /** The revisions that no restore reaches, except those that have expired. */
   readonly gaps: readonly RevisionRange[];
-  /** Where damage begins; in a backup, at 0. An unfinished block at the end of a file is no damage, but zeros are. */
+  /** Where damage begins; 0 for a backup. At a file's end, zeros count as damage but an unfinished block does not. */
   readonly damaged: readonly { readonly path: string; readonly at: number }[];
   /** The last revision before each damaged block. */
   readonly damaged_after: readonly number[];
 }
 
-/** The archive cannot give what was asked for. */
+/** The archive cannot provide the requested revision, time or cluster. */
 export class ArchiveError extends Error {
   override readonly name = 'ArchiveError';
   constructor(
     readonly reason: 'gap' | 'conflict' | 'cluster' | 'time' | 'format',
     message: string,
-    /** The last revision within reach. */
+    /** The last revision that can be restored. */
     readonly reachable?: number,
   ) {
     super(message);

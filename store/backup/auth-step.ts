@@ -1,11 +1,11 @@
-/** Reads the step of a backup's users and roles from a few pages, and never blocks on a directory that hangs. */
+/** Reads a backup's auth step from a few pages. The reads are asynchronous, so a hung directory blocks nothing. */
 import { open } from 'node:fs/promises';
 import { stepOf } from '../../common/auth/accounts.js';
 import { BadFileError, type Refuse } from '../bolt/format.js';
 import { BoltReader } from '../bolt/reader.js';
 import { readAuthStatus } from '../etcd-file/accounts.js';
 
-/** BoltReader reads synchronously, so it is interrupted for each page that it needs, and then starts again. */
+/** BoltReader reads synchronously. This error interrupts it for each page that must be loaded, and it then restarts. */
 class NotLoaded extends Error {
   constructor(
     readonly at: number,

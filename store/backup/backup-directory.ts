@@ -38,7 +38,7 @@ export class FileBackupDirectory implements BackupDirectory {
       const stamp_ms = Date.parse([hour, minute, second].join(':'));
       if (!entry.isFile() || !(stamp_ms >= 0)) return [];
       const backup = this.#backup(cluster, stamp_ms, Number(revision));
-      // [safety] A file is this member's only under the exact name that it would have given it.
+      // [safety] A file belongs to this member only if it has exactly the name that this member would give it.
       return backup.path === join(this.root, entry.name) ? [backup] : [];
     });
   }

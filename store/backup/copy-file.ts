@@ -9,7 +9,7 @@ export const copyFilesIn = (dataDirectory: string): CopyFiles => ({
   scratch: async () => {
     const path = join(dataDirectory, 'snapshot.part');
     const handle = await createAnew(path);
-    // Without a name, its space is freed however the process ends.
+    // Once the file is unlinked, its space is freed however the process ends.
     await closeOnError(handle, rm(path));
     return copyFileOf(handle, dataDirectory);
   },
@@ -24,7 +24,7 @@ export async function createPartFile(path: string): Promise<PartFile> {
     ...copyFileOf(handle, dirname(path)),
     publish: async () => {
       await handle.sync();
-      // [safety] A later writer to this path has put its own unfinished file there.
+      // [safety] Another save to the same path may have replaced the file with its own unfinished one.
       if (!(await isOwn())) throw new Error(`${part} was removed, or replaced by another save to the same file`);
       await rename(part, path);
       await new FileDisk(dirname(path)).syncDirectory('.');

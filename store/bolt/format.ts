@@ -67,7 +67,7 @@ function checksumOf(page: Buffer): bigint {
   return hash;
 }
 
-/** A meta page without a free list: bbolt then takes every page that no tree reaches as free. */
+/** Encodes a meta page without a free list. bbolt then treats every page that no tree reaches as free. */
 export function encodeMeta(number: number, meta: Meta): Buffer {
   const page = Buffer.alloc(meta.page_bytes);
   writeUint64(page, 0, number);

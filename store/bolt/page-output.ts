@@ -14,10 +14,10 @@ export function withCapacity(buffer: Buffer, used: number, capacity: number): Bu
 }
 
 export class PageOutput {
-  /** `allocate` may replace it. */
+  /** The buffer of pages. `allocate` may replace it with a larger one. */
   bytes: Buffer = Buffer.allocUnsafeSlow(4 * PAGE_BYTES);
   length = 0;
-  /** The pages so far, which is also the number of the next one. */
+  /** The number of pages so far, which is also the next page's number. */
   pages = META_PAGES;
 
   /** Adds a page with its header and padding, and returns where it starts. The caller fills it up to `size`. */
@@ -29,7 +29,7 @@ export class PageOutput {
     writeUint64(bytes, at, this.pages);
     bytes.writeUInt16LE(kind, at + 8);
     bytes.writeUInt16LE(entries, at + 10);
-    // [safety] bbolt reuses pages that this count leaves out, and so overwrites the end of a value.
+    // [safety] The overflow count must be exact: bbolt reuses uncounted pages, and would overwrite the end of a value.
     bytes.writeUInt32LE(span / PAGE_BYTES - 1, at + 12);
     bytes.fill(0, at + size, at + span);
     this.length += span;

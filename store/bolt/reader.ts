@@ -6,15 +6,15 @@ import { BUCKET_FLAG, BUCKET_HEAD, decodeMeta, hasMagic, META_BYTES, META_PAGES,
 import type { Meta, Refuse } from './format.js';
 import { childOf, decodeTreePage, keyOf, type TreePage, valueOf } from './tree-page.js';
 
-/** With two children a branch, no file is large enough for a deeper tree. */
+/** Even with only two children per branch, no file is large enough for a deeper tree. */
 const DEPTH_MAX = 48;
-/** A page with its overflow. */
+/** The largest size of a page together with its overflow pages. */
 const LOADED_BYTES_MAX = 1024 * 1024 * 1024;
 
-/** Synchronous: pages lie in no order, and an asynchronous read of one costs ten times as much. */
+/** Reads are synchronous, because pages are read in random order and an asynchronous read costs ten times as much. */
 export interface BoltSource {
   readonly size: number;
-  /** Exactly these bytes, which are within `size`. */
+  /** Returns exactly these bytes. The range must lie within `size`. */
   read(at: number, length: number): Buffer;
   readonly refuse: Refuse;
 }
@@ -22,7 +22,7 @@ export interface BoltSource {
 export interface Bucket {
   /** As latin-1. */
   readonly name: string;
-  /** In key order. Either this or `lastLeaf` can be iterated, once. */
+  /** The leaves in key order. Only one of `leaves` and `lastLeaf` may be iterated, and only once. */
   readonly leaves: Iterable<TreePage>;
   readonly lastLeaf: Iterable<TreePage>;
 }
@@ -59,14 +59,14 @@ export class BoltReader {
     return undefined;
   }
 
-  /** Nothing if the bucket is missing. */
+  /** Yields nothing if the bucket is missing. */
   *entries(name: string): Generator<readonly [key: Buffer, value: Buffer], void> {
     for (const leaf of this.bucket(name)?.leaves ?? []) {
       for (let n = 0; n < leaf.entries; n++) yield [keyOf(leaf, n), valueOf(leaf, n)];
     }
   }
 
-  /** A scan, for small buckets. */
+  /** Scans the whole bucket, so use it only for small ones. */
   get(name: string, key: string): Buffer | undefined {
     for (const [found, value] of this.entries(name)) if (found.toString('latin1') === key) return value;
     return undefined;
@@ -113,7 +113,7 @@ export class BoltReader {
     }
   }
 
-  /** Marks the page and its overflow as reached. */
+  /** Marks the page and its overflow as reached, and returns a function that loads them. */
   #loaderOf(number: number, reached: Uint8Array, refuse: Refuse): (bytes: number) => Buffer {
     const { pages, page_bytes } = this.meta;
     if (number < META_PAGES || number >= pages) refuse(`is outside the data pages, ${META_PAGES} to ${pages - 1}`);

@@ -19,8 +19,8 @@ export const valueOf = ({ bytes, bounds }: TreePage, n: number): Buffer =>
 export const childOf = ({ bytes }: TreePage, n: number): number => readUint64(bytes, PAGE_HEAD + n * ENTRY_BYTES + 8);
 
 /**
- * `load` returns at least so many bytes from the page's start, or refuses. It is asked only for what the entries use,
- * so a wrong overflow count costs no memory. Every leaf entry must have `entryFlags`.
+ * `load` returns at least the given number of bytes from the page's start, or throws. Only the bytes that the entries
+ * use are loaded, so a wrong overflow count costs no memory. Every leaf entry must have `entryFlags`.
  */
 export function decodeTreePage(load: (bytes: number) => Buffer, entryFlags: number, refuse: Refuse): TreePage {
   const head = load(PAGE_HEAD);

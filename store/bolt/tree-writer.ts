@@ -5,7 +5,7 @@ import { PAGE_BYTES, type PageOutput, wholePages, withCapacity } from './page-ou
 
 /** [safety] bbolt panics when it rebalances the only child of a branch. */
 const CHILDREN_MIN = 2;
-/** A leaf grows into a further page rather than leave more than this share unused. */
+/** A leaf grows by another page rather than leave more than this share of its size unused. */
 const PADDING_SHARE_MAX = 1 / 8;
 const INLINE_BYTES_MAX = PAGE_BYTES / 4;
 
@@ -77,7 +77,7 @@ export class TreeWriter {
     }
   }
 
-  /** As `finish`, but returns the value of a bucket. That contains the tree itself if it is small. */
+  /** Like `finish`, but returns the bucket's value. A small tree is stored inline in that value. */
   finishBucket(): Buffer {
     const isInline = this.#levels.length === 0 && this.#leafSize() <= INLINE_BYTES_MAX;
     const value = Buffer.alloc(BUCKET_HEAD + (isInline ? this.#leafSize() : 0));
@@ -135,7 +135,7 @@ export class TreeWriter {
     children.push(child);
     level.size += ENTRY_BYTES + child.key.length;
     if (level.size <= PAGE_BYTES || children.length < 2 * CHILDREN_MIN) return;
-    // Some stay behind, so that the last branch of the level has enough too.
+    // Keep some children back, so that the last branch of the level also has enough.
     this.#writeBranch(height, children.splice(0, children.length - CHILDREN_MIN));
     level.size = sizeOf(children);
   }

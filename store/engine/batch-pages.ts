@@ -1,4 +1,4 @@
-/** A batch of writes as its pages, or as one list. */
+/** Converts a batch of writes to pages, or to one list. */
 import type { EngineBatch, EngineWrite } from './ports.js';
 
 export type BatchPages = Iterable<readonly EngineWrite[]> | AsyncIterable<readonly EngineWrite[]>;

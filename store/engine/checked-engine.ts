@@ -27,7 +27,7 @@ const AFTER_ALL = Buffer.alloc(32, 0xff);
 /** The row at `m base`. */
 interface Format {
   readonly format: number;
-  /** Rows of format 1 are being given their checksums: those up to this key, in hex, have them. */
+  /** Set during the migration from format 1. The rows up to this key, in hex, already have checksums. */
   readonly checked_to?: string;
 }
 
@@ -167,7 +167,7 @@ async function prepare(engine: Engine): Promise<void> {
   }
   if (found?.format === FORMAT && found.checked_to === undefined) return;
   if (found?.format !== FORMAT) {
-    // [safety] Before any row changes: a build that knows only format 1 must not read rows with checksums as its own.
+    // [safety] Write the format first, so that a build that knows only format 1 never reads rows with checksums.
     const moved: readonly EngineWrite[] =
       row === undefined ? [] : [checkedWrite({ type: 'put', key: formatKey, value: row })];
     await engine.write([formatWrite({ format: FORMAT, checked_to: '' }), ...moved], true);
@@ -176,7 +176,7 @@ async function prepare(engine: Engine): Promise<void> {
   await engine.write([formatWrite({ format: FORMAT })], true);
 }
 
-/** Rows of format 1 after `checked_to` get their checksums. A crash loses whole batches only, each with its mark. */
+/** Adds checksums to the rows after `checked_to`. Each batch records its progress, so a crash can resume from it. */
 async function addChecksums(engine: Engine, checked_to: Uint8Array): Promise<void> {
   const from = checked_to.length === 0 ? BEFORE_ALL : Buffer.concat([checked_to, Buffer.of(0)]);
   for await (const rows of engine.iterate(from, AFTER_ALL, MiB)) {

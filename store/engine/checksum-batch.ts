@@ -17,7 +17,7 @@ export class ChecksumBatch {
   #length = 0;
   #isIntact = true;
 
-  /** `row` ends with the big-endian checksum of `key` and the rest of it. False if it must be checked by itself. */
+  /** Adds a row that ends in the big-endian checksum of its key and value. False if it must be checked separately. */
   add(key: Uint8Array, row: Uint8Array): boolean {
     const size = key.length + row.length;
     if (row.length < CHECKSUM_BYTES || size > ROW_BYTES_MAX) return false;

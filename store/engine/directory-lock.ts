@@ -45,10 +45,10 @@ export class SocketLock implements DirectoryLock {
       const hasFailed = isDiskFault(error) && error.code !== 'EROFS';
       throw new (hasFailed ? DiskError : DirectoryError)(text, { cause: error });
     }
-    // Lets the directory's usual user see that a process of root is gone. Some file systems refuse this.
+    // Lets the directory's usual user test a stale lock left by root. Some file systems do not allow this.
     await chmod(join(this.directory, own), 0o666).catch(() => undefined);
     try {
-      // [safety] Only now, listening itself, does it look for others.
+      // [safety] Look for other processes only after this one is listening.
       await this.#removeOthers(own);
     } catch (error) {
       await this.release().catch(() => undefined);
@@ -76,7 +76,7 @@ export class SocketLock implements DirectoryLock {
     this.#held = null;
     if (held === null) return;
     await new Promise<void>((resolve) => held.server.close(() => resolve()));
-    // Closing removes the socket by the path that it was bound to, and a short path is gone by now.
+    // Closing unlinks the path that the socket was bound to, but that may be a short alias that no longer exists.
     await rm(join(this.directory, held.name), { force: true });
   }
 }
@@ -86,14 +86,14 @@ const newName = (): string => `${PREFIX}${randomUUID()}`;
 function listen(path: string): Promise<Server> {
   return new Promise((resolve, reject) => {
     const server = createServer((socket) => socket.destroy());
-    // Also takes the errors of later accepts.
+    // This handler also swallows the errors of later accepts.
     server.on('error', reject);
     server.listen(path, () => resolve(server));
     server.unref();
   });
 }
 
-/** Whether a process holds the directory at this moment, or may. */
+/** Whether a process holds the directory at this moment. True if that cannot be determined. */
 export async function isInUse(path: string): Promise<boolean> {
   const names = (await readdir(path).catch(() => [])).filter((name) => name.startsWith(PREFIX));
   return anyAnswers(path, names).catch(() => true);
@@ -107,7 +107,7 @@ async function anyAnswers(directory: string, names: readonly string[]): Promise<
   return answered.includes(true);
 }
 
-/** Only a refused connection or a missing socket proves that the process is gone. Rejects if it cannot be told. */
+/** Only a refused connection or a missing socket proves that the process is gone. Throws if that is unclear. */
 async function answers(path: string): Promise<boolean> {
   const socket = connect(path);
   try {
@@ -124,19 +124,19 @@ async function answers(path: string): Promise<boolean> {
   }
 }
 
-/** Lends `use` a path to the directory that leaves space for a socket's name in an address. */
+/** Calls `use` with a path to the directory that is short enough to form a socket address. */
 function withShortPath<T>(directory: string, use: (short: string) => Promise<T>): Promise<T> {
   if (Buffer.byteLength(join(directory, newName())) <= ADDRESS_MAX) return use(directory);
   return platform() === 'linux' ? throughDescriptor(directory, use) : throughLink(directory, use);
 }
 
-/** It writes nothing, so it also works in a container whose /tmp is read-only. */
+/** Uses /proc and writes nothing, so it also works in a container whose /tmp is read-only. */
 async function throughDescriptor<T>(directory: string, use: (short: string) => Promise<T>): Promise<T> {
   const handle = await open(directory, 'r');
   return use(`/proc/self/fd/${handle.fd}`).finally(() => handle.close());
 }
 
-/** Not in TMPDIR, which is itself too long on macOS. The link's folder is private, so no other user can replace it. */
+/** Uses a link in /tmp, since TMPDIR is too long on macOS. Its folder is private, so no other user can replace it. */
 async function throughLink<T>(directory: string, use: (short: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp('/tmp/quorate-link-');
   try {

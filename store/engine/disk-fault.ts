@@ -1,4 +1,4 @@
-/** Tells a failure of the disk from the other reasons why a system call fails. */
+/** Distinguishes a disk failure from the other reasons why a system call fails. */
 
 /** Linux reports a corrupt file system as EUCLEAN, for which Node.js has only the number. */
 const CODES = ['EIO', 'EROFS', 'ENOSPC', 'EDQUOT', 'ESTALE', 'EUCLEAN', 'Unknown system error -117'];

@@ -21,7 +21,7 @@ const CHUNK_BYTES = 1024 * 1024;
 const LAST_BYTES = Buffer.from('f7cff485b741e288', 'hex');
 
 export interface FileChecksums {
-  /** [safety] Call it before RocksDB opens: it may give a new file the name of one that a crash has taken. */
+  /** [safety] Call it before RocksDB opens, because RocksDB may reuse the name of a file that was lost in a crash. */
   forgetUnused(): Promise<void>;
   /** Adds the files created since the last call. Best effort: it never rejects. */
   update(): Promise<void>;

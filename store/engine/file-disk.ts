@@ -60,8 +60,8 @@ export class FileDisk implements Disk {
   }
 
   /**
-   * [safety] The sync of a file says nothing about the names that lead to it. They are synced even if they exist,
-   * because whoever made them may not have: an earlier start that was killed, or the operator's `mkdir`.
+   * [safety] Syncing a file does not sync its parent directories. They are synced even if they already exist, because
+   * their creator may not have done so: an earlier start that was killed, or the operator's `mkdir`.
    */
   async makeDirectory(path: string): Promise<void> {
     const fullPath = this.#fullPath(path);
@@ -91,8 +91,8 @@ export class FileDisk implements Disk {
 }
 
 /**
- * `replaceFile` for a path outside of any Disk. It makes the file's directories, and adds nothing to the content.
- * `isShared`: no lock keeps other processes from writing the file at the same time.
+ * `replaceFile` for a path outside any Disk. It creates the parent directories, and appends no newline. Pass `isShared`
+ * if no lock keeps other processes from writing the file at the same time.
  */
 export async function replaceFileAt(path: string, content: string | Uint8Array, isShared = false): Promise<void> {
   const disk = new FileDisk(dirname(path));
@@ -180,7 +180,10 @@ export async function syncPath(fullPath: string): Promise<void> {
   }
 }
 
-/** Not durable. Node.js's recursive mkdir reports EIO, EROFS and EDQUOT as ENOENT, and never returns below /proc. */
+/**
+ * Does not sync. Node.js's recursive mkdir is avoided, because it reports EIO, EROFS and EDQUOT as ENOENT, and never
+ * returns for a path below /proc.
+ */
 export async function makeDirectories(fullPath: string): Promise<void> {
   try {
     await makeDirectory(fullPath);
@@ -203,7 +206,7 @@ async function makeDirectory(fullPath: string): Promise<void> {
 /** Some network file systems cannot sync a directory, and say EINVAL. */
 const syncNames = (directory: string): Promise<void> => syncPath(directory).catch(ignoring('EINVAL'));
 
-/** Up to `top`, or to the root of the file system. Skips those that this user cannot write to, or cannot open. */
+/** Syncs the parents up to `top` or the file system's root. Skips those that this user cannot write to or open. */
 async function syncParents(directory: string, top: string | undefined): Promise<void> {
   const parent = dirname(directory);
   if (directory === top || parent === directory || (await stat(parent)).dev !== (await stat(directory)).dev) return;

@@ -4,7 +4,7 @@ import { fromLatin1, toLatin1 } from '../rows/bytes.js';
 import type { Acceptance, Engine, EngineBatch, EngineFactory, EnginePair } from './ports.js';
 import { wholeBatch } from './batch-pages.js';
 
-// The package is CommonJS: its class is the `default` of what Node gives as default.
+// The package is CommonJS, so its class is the `default` property of Node's default import.
 const BTree = SortedBTree.default;
 type Tree = SortedBTree.default<string, Uint8Array>;
 
@@ -62,7 +62,7 @@ export class MemoryEngineFactory implements EngineFactory {
     return files !== undefined;
   }
 
-  /** How many batches of a directory a crash could take now. */
+  /** How many of a directory's batches a crash could lose now. */
   unsyncedBatches(directory: string): number {
     return this.#directories.get(directory)?.unsynced.length ?? 0;
   }

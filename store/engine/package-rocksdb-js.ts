@@ -24,7 +24,7 @@ const openOptions = {
   maxLogFileSize: 1024 * 1024,
 } as const;
 
-/** The package refuses a database without an OPTIONS file. The stored one may be damaged, so it gets this one. */
+/** The package rejects a database without an OPTIONS file. The stored file may be damaged, so this one replaces it. */
 const LEAST_OPTIONS = `[Version]
   rocksdb_version=10.0.0
   options_file_version=1.1
@@ -49,7 +49,7 @@ class PlainStore extends Store {
   }
 }
 
-/** The package would open a database twice in a process, and share it. */
+/** The paths that are open. The package itself would let a process open a database twice, and share it. */
 const opened = new Set<string>();
 
 /** Ranges are read on the calling thread, so `clock` is used to yield to the event loop between pages. */
@@ -173,7 +173,7 @@ class Database implements RocksDatabase {
     }
   }
 
-  /** Pins its snapshot here, at the call. */
+  /** Takes its snapshot when it is called, not at the first row. */
   #rows(from: Buffer, to: Buffer, values: boolean): Rows {
     const isShort = from.length + to.length <= BOUNDS_BYTES_MAX;
     const start = isShort ? from : from.subarray(0, BOUNDS_BYTES_MAX);

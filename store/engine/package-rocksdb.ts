@@ -22,7 +22,7 @@ const openOptions = {
 
 const FIRST_KEY = Buffer.from([0]);
 const PAST_LAST_KEY = Buffer.from([0xff]);
-/** These two keys are never stored. */
+/** No row has either of these keys, so deleting them is harmless. */
 const DELETIONS_AT_BOTH_ENDS = ['\x00unused', '\xfeunused'].map((key): EngineWrite => ({
   type: 'delete',
   key: Buffer.from(key, 'latin1'),
@@ -92,7 +92,7 @@ async function refuseNewer(path: string): Promise<void> {
 
 class Database implements RocksDatabase {
   #isClosing = false;
-  /** Only a full garbage collection frees a batch, and V8 does not know its size. So one batch is used again. */
+  /** Only a full garbage collection frees a batch, and V8 does not know its size. So one batch is reused. */
   #idleBatch: ChainedBatch | null = null;
 
   constructor(private readonly db: Binding) {}
@@ -152,8 +152,8 @@ class Database implements RocksDatabase {
   }
 
   /**
-   * RocksDB rewrites only the files that newer ones overlap, so deletions at both ends make the newest overlap all. A
-   * database's first file has none below it: it is moved with its deletion marks, and takes a second round.
+   * RocksDB rewrites only the files that newer ones overlap, so deletions at both ends make the newest overlap them
+   * all. A database's first file is only moved, with its deletion marks, so it needs a second round.
    */
   async compact(): Promise<void> {
     const hasFiles = this.property('live-sst-files-size') > 0;
@@ -163,7 +163,7 @@ class Database implements RocksDatabase {
     }
   }
 
-  /** close() runs in the background, and leaves what is in memory to the log. */
+  /** Not needed: close() runs in the background, and the write-ahead log already has the memtables' data. */
   async flush(): Promise<void> {}
 
   close(): Promise<void> {

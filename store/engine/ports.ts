@@ -62,7 +62,7 @@ export interface Engine {
 }
 export type EnginePair = readonly [key: Uint8Array, value: Uint8Array];
 
-/** Checks an engine that has just been opened. `findings` describe the broken files that were passed over. */
+/** Checks an engine that has just been opened. `findings` describe the broken files that were skipped. */
 export type Acceptance = (engine: Engine, findings: readonly string[]) => Promise<void>;
 
 /** Engines in directories below the data directory. */

@@ -1,4 +1,4 @@
-/** Writes every small file that must survive a power cut. After one, the file has its old content or its new one. */
+/** Replaces a small file atomically and durably. After a power cut, the file has its old content or its new one. */
 import { posix } from 'node:path';
 import { fromText } from '../../common/base/bytes.js';
 import type { Disk } from './ports.js';
@@ -6,7 +6,7 @@ import type { Disk } from './ports.js';
 /** The name under which a file is written. A crash may leave it behind. */
 export const temporaryName = (path: string): string => `${path}.next`;
 
-/** A text gets a final newline, and bytes are written as they are. Writers that overlap each need their own `next`. */
+/** A string gets a final newline; bytes are written unchanged. Concurrent writers each need their own `next`. */
 export async function replaceFile(
   disk: Disk,
   path: string,

@@ -18,14 +18,14 @@ import type { Engine, EngineBatch, EnginePair } from './ports.js';
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** How much memory and how many files RocksDB may take, whichever package brings it. */
+/** How much memory and how many open files RocksDB may use, with either package. */
 export const rocksLimits = { cache_bytes: 64 * MiB, write_buffer_bytes: 64 * MiB, open_files: 1000 } as const;
 
 /** An npm binding of RocksDB. Its errors carry RocksDB's own text. */
 export interface RocksPackage {
   /** Throws DirectoryError for a database that only the other package can read. */
   requireReadable?(path: string): Promise<void>;
-  /** Whether `open` passes over a write-ahead log that it fails to read. */
+  /** Whether `open` silently skips a write-ahead log that it fails to read. */
   readonly ignoresReadErrors: boolean;
   /** Creates the database if it is missing. */
   open(path: string): Promise<RocksDatabase>;
@@ -36,7 +36,7 @@ export interface RocksPackage {
 export interface RocksDatabase {
   getMany(keys: readonly Buffer[]): Promise<readonly (Uint8Array | undefined)[]>;
   write(pages: BatchPages, sync: boolean): Promise<void>;
-  /** Pins its snapshot at the call. */
+  /** Takes its snapshot when it is called. */
   iterate(from: Buffer, to: Buffer, page_bytes: number): RocksPages;
   /** Deletes in unsynced batches of its own. */
   clear(from: Buffer, to: Buffer): Promise<void>;
@@ -56,16 +56,16 @@ export interface RocksPages {
   end(): Promise<void>;
 }
 
-/** A rewrite cannot be cancelled. Closing waits this long for it, and then leaves it behind, as a crash would. */
+/** A rewrite cannot be cancelled. Closing waits this long for it, and then abandons it, as a crash would. */
 const CLOSE_WAIT_MS = 5_000;
 
 export class RocksEngine implements Engine {
   #closing: Promise<void> | null = null;
-  /** Set by `close`. It resolves when RocksDB has let go of the files, which may be long after `close` has. */
+  /** Set by `close`. Resolves when RocksDB has released the files, which may be long after `close` has returned. */
   released: Promise<unknown> | null = null;
   /** [safety] Every later write fails with this error: RocksDB would append it to a log with a hole. */
   #failure: Error | null = null;
-  /** The writes and rewrites under way, each with the function that fails its caller. */
+  /** The writes and rewrites in progress, each with the function that rejects its caller's promise. */
   readonly #changes = new Map<Promise<void>, (error: Error) => void>();
   readonly #watch: RocksWatch | undefined;
 
@@ -126,7 +126,7 @@ export class RocksEngine implements Engine {
     const errors = this.db.property('background-errors');
     await this.#rewrite();
     this.#mustBeOpen();
-    // One package does not report the failure.
+    // One of the two packages does not report a failed rewrite, so check the error counter.
     if (this.db.property('background-errors') > errors) {
       throw new QuorateError('Internal', 'quorate: rewriting the store failed with a disk error: check the disk');
     }
@@ -159,7 +159,7 @@ export class RocksEngine implements Engine {
     await classified('close', () => this.db.close());
   }
 
-  /** The caller gets a failure in the background too, after which RocksDB may never return. */
+  /** Runs a write or rewrite. It is also rejected by a background failure, after which RocksDB may never return. */
   #change(operation: string, work: () => Promise<void>): Promise<void> {
     this.#mustBeWritable();
     return new Promise((resolve, reject) => {
@@ -198,7 +198,7 @@ export class RocksEngine implements Engine {
   }
 }
 
-/** Not a generator: one that was never started runs no cleanup, and would pin its snapshot. */
+/** Not a generator, because a generator that was never started runs no cleanup, and would pin its snapshot. */
 function pagesOf(pages: RocksPages): AsyncIterableIterator<readonly EnginePair[]> {
   let ended = false;
   const end = async (): Promise<{ done: true; value: undefined }> => {

@@ -17,8 +17,8 @@ const DAMAGE = /(^|: )corruption|no such file or directory: while open a file fo
 const DAMAGE_ON_OPENING = /corruption|no such file|invalid argument/i;
 
 /**
- * RocksDB's text is all there is to go by: "IO error: No space left on device: …", "Corruption: block checksum
- * mismatch", with or without some words of the package before it. It calls some failed reads corruption.
+ * The message is the only information that RocksDB gives: "IO error: No space left on device: …" or "Corruption: block
+ * checksum mismatch", sometimes with a prefix from the package. It reports some failed reads as corruption.
  */
 function classify(operation: string, error: Error): Error {
   const { message } = error;

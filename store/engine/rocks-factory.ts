@@ -56,7 +56,7 @@ export class RocksEngineFactory implements EngineFactory {
     try {
       return await this.#openTrial(path, await examine(path), await openChecksums(path), accept);
     } catch (error) {
-      // The directory may only be misplaced, and an empty one would be in its way.
+      // The real directory may only have been moved, and an empty one would get in the way of moving it back.
       await removeDatabase(path).catch(() => undefined);
       throw error;
     }
@@ -116,7 +116,7 @@ export class RocksEngineFactory implements EngineFactory {
     if (repair === null || !(await hasIntactData(from))) return false;
     await linkFiles(from, path, /\.(sst|log)$/);
     await classified('repair', () => repair(path));
-    // Where RocksDB puts the data files that it could not read to their ends.
+    // RocksDB moves the data files that it could not read completely to this folder.
     const lost = join(path, 'lost');
     const unread = (await readdir(lost).catch(ignoreMissing))?.filter((name) => name.endsWith('.sst')) ?? [];
     await rm(lost, { recursive: true, force: true });
@@ -124,7 +124,7 @@ export class RocksEngineFactory implements EngineFactory {
   }
 }
 
-/** [safety] RocksDB's repair would silently leave out what is damaged, or end the process over it. */
+/** [safety] RocksDB's repair would silently drop damaged data, or crash the process on it. */
 async function hasIntactData(path: string): Promise<boolean> {
   if ((await readdir(path).catch(ignoreMissing)) === undefined) return false;
   try {

@@ -1,6 +1,6 @@
 /**
- * Watches for the troubles that RocksDB reports to no caller. It flushes and compacts in the background, and only
- * counts the failures. After a failed flush, its next compaction and later its writes wait for ever.
+ * Detects the failures that RocksDB reports to no caller. It flushes and compacts in the background, and only counts
+ * the errors. After a failed flush, its next compaction hangs, and eventually so do its writes.
  */
 import { readdir, statfs } from 'node:fs/promises';
 import type { Clock } from '../../common/base/clock.js';
@@ -12,7 +12,7 @@ import { isLog } from './opening/examine.js';
 export interface Watcher {
   readonly clock: Clock;
   warn(text: string, fields: Record<string, unknown>): void;
-  /** A call of RocksDB was abandoned. It occupies a thread, for which the process must not wait when it exits. */
+  /** Reports that a call to RocksDB was abandoned. It still occupies a thread, so the exit must not wait for it. */
   abandoned(): void;
 }
 
@@ -29,7 +29,7 @@ interface Watched {
 const CHECK_EVERY_MS = 1_000;
 /** A flush that is about to begin looks like an abandoned one, so one check is not enough. */
 const STUCK_CHECKS_MAX = 2;
-/** RocksDB retries a compaction each second. Failures that are so many checks apart belong together. */
+/** RocksDB retries a compaction each second. After this many checks without a failure, the count is reset. */
 const CALM_CHECKS = 5;
 const FAILURES_MAX = 10;
 
@@ -38,7 +38,7 @@ export class RocksWatch {
   #isStopped = false;
   #isRewriting = false;
   #errors = 0;
-  /** The failures since the last calm. */
+  /** The number of failures since the count was last reset. */
   #failures = 0;
   #calm_checks = 0;
   #stuck_checks = 0;

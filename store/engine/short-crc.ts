@@ -4,7 +4,7 @@ import { crc32c } from '@node-rs/crc32';
 const SHORT_BYTES_MAX = 160;
 const POLYNOMIAL = 0x82f63b78;
 
-/** At 256 × n + byte: the remainder of that byte followed by n zero bytes. Four bytes are then hashed in one step. */
+/** Entry 256 × n + byte is the remainder of that byte followed by n zero bytes. This hashes four bytes per step. */
 const table = Int32Array.from({ length: 4 * 256 }, (_, at) => {
   let crc = at & 0xff;
   for (let bits = 8 * (1 + (at >>> 8)); bits > 0; bits--) crc = (crc >>> 1) ^ ((crc & 1) * POLYNOMIAL);

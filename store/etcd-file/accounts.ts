@@ -1,4 +1,4 @@
-/** Users and roles in etcd's buckets `auth`, `authUsers` and `authRoles`, both ways. */
+/** Reads and writes users and roles in etcd's buckets `auth`, `authUsers` and `authRoles`. */
 import { FIRST_AUTH_REVISION, PERMISSION_TYPES } from '../../common/auth/accounts.js';
 import type { Permission, Role, User } from '../../common/auth/accounts.js';
 import { compareBytes, takeUint64, toText } from '../../common/base/bytes.js';
@@ -16,7 +16,7 @@ export interface FileAccounts {
   readonly roles: readonly Role[];
 }
 
-/** A token has 15 digits for it. */
+/** A token has 15 digits for the auth revision. */
 const REVISION_MAX = 10 ** 14;
 
 export const unlessEmpty = (accounts: FileAccounts): FileAccounts | null =>
@@ -32,7 +32,7 @@ export function readAuthStatus(database: BoltReader, refuse: Refuse): Pick<FileA
   return { enabled: isAuthEnabled(database), revision: Math.max(FIRST_AUTH_REVISION, takeUint64(stored, 0)) };
 }
 
-/** [safety] No refusal shows a hash. */
+/** [safety] No error message shows a password hash. */
 export function readAccounts(database: BoltReader, refuse: Refuse): FileAccounts {
   const { enabled, revision } = readAuthStatus(database, refuse);
   const readAll = <T extends User | Role>(bucket: string, kind: string, read: (value: Buffer) => T | null): T[] =>
@@ -102,7 +102,7 @@ export function putAccount(tree: TreeWriter, key: Uint8Array, value: Uint8Array)
   tree.put(Buffer.from('authRevision'), revision);
 }
 
-/** Empty for 0. */
+/** Encodes a numeric field. A value of 0 gives no bytes. */
 function numberField(tag: number, value: number): Buffer {
   const bytes = Buffer.alloc(6);
   return bytes.subarray(0, writeField(bytes, 0, tag, 0, value));

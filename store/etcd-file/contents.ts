@@ -12,9 +12,9 @@ import { FieldReader } from './protobuf.js';
 
 /** The methods read the file, and throw BadFileError where it is damaged. */
 export interface EtcdContents {
-  /** The revision at which an etcd would start on it. */
+  /** The revision at which etcd would start from this file. */
   readonly revision: number;
-  /** -1 before any compaction. One that was cut short counts as done, but `history` still has what it left. */
+  /** -1 before any compaction. An interrupted compaction counts as done, but `history` still has its leftovers. */
   readonly compact_revision: number;
   /** The last entry of etcd's Raft log that is applied, and its term; 0 where the file has none. */
   readonly consistent_index: number;
@@ -24,11 +24,11 @@ export interface EtcdContents {
   readonly auth_enabled: boolean;
   /** Whether etcd had found that its members' states differ. */
   hasCorruptAlarm(): boolean;
-  /** The names alone, which can be read from damaged records too. */
+  /** Only the users' names, which can be read even from damaged records. */
   users(): string[];
-  /** Null with auth off, and neither users nor roles. */
+  /** Null if auth is off and there are no users or roles. */
   accounts(): FileAccounts | null;
-  /** Never null: it always has the auth revision. */
+  /** Like `accounts`, but never null, so it always gives the auth revision. */
   allAccounts(): FileAccounts;
   /** Undefined if there is none. A deletion has version 0. */
   readonly last_change: KeyValue | undefined;

@@ -27,12 +27,12 @@ export interface EtcdFile extends EtcdContents {
   close(): Promise<void>;
 }
 
-/** `optional` checks a hash that is there; `ignored` is etcd's --skip-hash-check. */
+/** `optional` checks the hash only if the file has one. `ignored` is etcd's --skip-hash-check. */
 type HashRule = 'required' | 'optional' | 'ignored';
 
 interface OpenOptions {
   readonly hash?: HashRule;
-  /** Where a packed file is unpacked; by default with the temporary files. */
+  /** Where a packed file is unpacked. The default is the system's temporary directory. */
   readonly scratch?: Scratch;
 }
 

@@ -1,4 +1,4 @@
-/** Takes a database's pages to an export's target, and then appends the SHA-256. */
+/** Writes a database's pages to an export's target, and then appends the SHA-256. */
 import { createHash } from 'node:crypto';
 import { crc32c } from '@node-rs/crc32';
 import { BoltWriter } from '../bolt/writer.js';

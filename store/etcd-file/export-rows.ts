@@ -1,4 +1,4 @@
-/** Converts the store's rows to etcd's entries, bytes to bytes, in the buffer of the page that they go into. */
+/** Converts the store's rows to etcd's entries without decoding them, directly into the page's buffer. */
 import { takeUint32, takeUint64 } from '../../common/base/bytes.js';
 import type { TreeWriter } from '../bolt/tree-writer.js';
 import { DamagedStateError } from '../errors.js';
@@ -10,14 +10,14 @@ import { putAccount } from './accounts.js';
 import { kvTags, leaseTags, writeRevisionKey } from './layout.js';
 import { writeField } from './protobuf.js';
 
-/** More than an entry needs for its bbolt key, tags, lengths and numbers. */
+/** An upper bound on the size of an entry's bbolt key, tags, lengths and numbers. */
 const OVERHEAD_BYTES_MAX = 80;
 
 /** The rows of a table that make up one of etcd's buckets. */
 export interface TableBucket {
   readonly name: string;
   readonly range: readonly [from: Uint8Array, to: Uint8Array];
-  /** How many the engine must hold. */
+  /** The number of rows that the engine must hold. */
   readonly count: number;
   readonly put: (tree: TreeWriter, row: Uint8Array, value: Uint8Array) => void;
 }
@@ -28,7 +28,7 @@ const AUTH_BUCKETS = [
   ['authUsers', 'u'],
 ] as const;
 
-/** As flushed now. etcd has no place for request records or timelines. */
+/** The buckets of the flushed tables. etcd's format has no place for request records or timelines. */
 export const bucketsOf = ({ leases, auth }: Tables): Record<keyof Tables, readonly TableBucket[]> => ({
   requests: [],
   notes: [],

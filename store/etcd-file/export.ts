@@ -39,7 +39,7 @@ interface View {
   readonly isSwept: boolean;
   readonly changeRows: Rows;
   readonly buckets: readonly Bucket[];
-  /** Until this is called, the key index has all that the view's compaction keeps. */
+  /** Until this is called, no later compaction removes from the key index what the view needs. */
   readonly releaseIndex: () => void;
 }
 
@@ -96,8 +96,8 @@ function checkCount(rows: string, found: number, expected: number): void {
 }
 
 /**
- * False after the last slice. The rows do not outlive the call: held through a pause, they would reach the old
- * generation and stay until a full garbage collection.
+ * Returns false after the last slice. The rows must not outlive this call. If they were held through a pause, they
+ * would reach V8's old generation and stay until a full garbage collection.
  */
 async function visitSlice(state: StoreState, rows: Rows, visit: (...pair: EnginePair) => void): Promise<boolean> {
   checkOpen(state);
@@ -142,7 +142,8 @@ async function copyChanges(view: View, file: ExportFile): Promise<number> {
     await file.step('writing');
   }
   view.releaseIndex();
-  // A state restored from a file that ends with an empty entry has a revision that only such an entry can carry.
+  // If the state was restored from a file that ends in an empty entry, no change has its revision. Write such an entry
+  // again, so that the revision is kept.
   const carried = Math.max(1, main, mark.compact_revision);
   if (mark.revision > carried) tree.put(encodeRevisionKey(mark.revision), Buffer.alloc(0));
   return copied;

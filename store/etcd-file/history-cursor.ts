@@ -43,7 +43,7 @@ export class HistoryCursor {
     return { key, create_revision, mod_revision: this.main, version, value, lease };
   }
 
-  /** False at the end, where `main` is that of the last entry. Throws BadFileError. */
+  /** Moves to the next change. False at the end, where `main` is the last entry's revision. Throws BadFileError. */
   next(): boolean {
     while (this.#findEntry()) {
       const key = this.#bounds[this.#at] as number;

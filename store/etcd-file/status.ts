@@ -8,11 +8,11 @@ import { LiveKeys } from './live-keys.js';
 export interface FileStatus {
   /** CRC-32C of each bucket's name, keys and values. */
   readonly hash: number;
-  /** Of the last change, or 0. After a compaction it can be below the file's real revision. */
+  /** The revision of the last change, or 0. After a compaction it can be below the file's real revision. */
   readonly revision: number;
   /** The keys that exist, as etcd counts them from 3.6 on. */
   readonly totalKey: number;
-  /** Of the database's pages, without the SHA-256. */
+  /** The size of the database's pages, without the SHA-256. */
   readonly totalSize: number;
   readonly version: string;
   /** The entries of all buckets, which etcd 3.4 and 3.5 report as `totalKey`. */
@@ -45,7 +45,7 @@ export function statusOf(file: EtcdContents): FileStatus {
 function summarize(cursor: HistoryCursor): Pick<FileStatus, 'revision' | 'totalKey'> {
   const keys = new LiveKeys();
   while (cursor.next()) keys.set(cursor.bytes, cursor.key_start, cursor.key_end, !cursor.tombstone);
-  // etcd takes placeholders for puts of the empty key.
+  // etcd counts placeholders as puts of the empty key.
   return { revision: cursor.main, totalKey: keys.count + Math.min(1, cursor.placeholders) };
 }
 

@@ -10,9 +10,9 @@ import type { BoltSource } from '../bolt/reader.js';
 import { zipEntries } from './zip.js';
 
 const CHUNK_BYTES = 256 * 1024;
-/** What stays free on the disk. */
+/** Unpacking leaves this much space free on the disk. */
 const SPARE_BYTES = 64 * 1024 * 1024;
-/** Enough to tell every format here. */
+/** Enough bytes to recognise each of the formats below. */
 const HEAD_BYTES = 512;
 
 export interface Scratch {
@@ -21,7 +21,7 @@ export interface Scratch {
   readonly signal?: AbortSignal;
 }
 
-/** What a file may be in place of a snapshot, by its first bytes as latin-1. */
+/** The packed formats that a file may have, each with its first bytes as latin-1. */
 const formats: Readonly<Record<string, string>> = {
   gzip: '\x1f\x8b',
   zip: 'PK\x03\x04',
@@ -40,7 +40,7 @@ function formatOf(head: Buffer): string | undefined {
 interface Packed {
   readonly name: string;
   readonly chunks: () => AsyncIterable<Buffer>;
-  /** gzip checks its own. */
+  /** The expected CRC-32. Absent for gzip, which verifies its own checksum. */
   readonly crc?: number;
 }
 
@@ -86,7 +86,7 @@ function contentsOf(source: BoltSource, format: string): readonly Packed[] {
     for (let at = 0; at < length; at += CHUNK_BYTES) yield source.read(start + at, Math.min(CHUNK_BYTES, length - at));
   }
   const bytes = (start: number, length: number) => Readable.from(range(start, length), { objectMode: false });
-  // An error reaches the reader of the last stream.
+  // The callback can ignore errors, because they also reach the reader of the last stream.
   const through = (input: Readable, create: typeof createGunzip) =>
     pipeline(input, create({ chunkSize: CHUNK_BYTES }), () => undefined);
   if (format === 'gzip') return [{ name: '', chunks: () => through(bytes(0, source.size), createGunzip) }];

@@ -9,7 +9,7 @@ const LOCATOR = 0x07064b50;
 const ENTRY = 0x02014b50;
 const ENTRY_BYTES = 46;
 const LOCAL_BYTES = 30;
-/** A number that did not fit, and stands in the zip64 field. */
+/** Marks a number that did not fit, and is stored in the zip64 field instead. */
 const IN_ZIP64 = 0xffffffff;
 const ENTRIES_MAX = 1_000;
 

@@ -22,5 +22,5 @@ const AHEAD_BYTES_MIN = 256 * 1024;
 export const spaceAhead = (batch_bytes: number, { allocation_bytes }: LogOptions): number =>
   Math.min(allocation_bytes, Math.max(AHEAD_BYTES_MIN, BATCHES_AHEAD * batch_bytes));
 
-/** With less than this share of that space left, the file grows. A batch that does not fit costs a second sync. */
+/** The file grows when less than this share of that space is left. A batch that does not fit costs a second sync. */
 export const RESERVE_SHARE = 1 / 8;

@@ -22,7 +22,7 @@ export type LogRecord =
   | { readonly type: 'entry'; readonly entry: Entry }
   /** The id of the cluster that entry 1, in the same batch, bootstraps. */
   | { readonly type: 'bootstrap'; readonly cluster: ClusterId }
-  /** `kept`: the entries after the mark belong to it and stay. Decided when it was written, not when it is read. */
+  /** `kept`: the entries after the mark continue the snapshot, and stay. This is decided on writing, not on reading. */
   | {
       readonly type: 'install';
       readonly mark: SnapshotMark;
@@ -74,7 +74,7 @@ export function decodeRecords(payload: Buffer): LogRecord[] {
   return records;
 }
 
-/** An entry is encoded straight into its place. */
+/** An entry is returned as it is, and later encoded directly into the batch. */
 function bodyOf(record: LogRecord): Uint8Array | Entry {
   switch (record.type) {
     case 'entry':

@@ -11,7 +11,7 @@ import type { Disk } from '../engine/ports.js';
 
 export interface SegmentInfo {
   readonly number: number;
-  /** The highest index of an entry in it, 0 for none: once the log starts there, the file is no longer needed. */
+  /** The highest entry index in the segment, or 0. Once the log is trimmed up to there, the file can be deleted. */
   highest: number;
 }
 
@@ -57,13 +57,13 @@ interface Cursor {
   readonly segments: SegmentInfo[];
 }
 
-/** Throws DamagedError, or DirectoryError for a log that a newer build wrote: nothing is wrong with that one. */
+/** Throws DamagedError, or DirectoryError for an intact log that a newer build wrote. */
 export const readLog = (disk: Disk): Promise<LogReading> => readSegments(disk).catch(refuseNewer);
 
 async function readSegments(disk: Disk): Promise<LogReading> {
   const numbers = (await disk.list(LOG_DIRECTORY)).map(segmentNumber).filter((number) => number !== undefined);
   numbers.sort((a, b) => a - b);
-  // The longest run of numbers that ends with the last one.
+  // Use the last run of consecutive segment numbers.
   const begin = numbers.findLastIndex((number, i) => numbers[i - 1] !== number - 1);
   const run = begin === -1 ? [1] : numbers.slice(begin);
   const cursor: Cursor = {
@@ -163,9 +163,9 @@ function wholePayload(cursor: Cursor, bytes: Buffer, position: number, frame: Fr
 }
 
 /**
- * [safety] Batches are written one at a time, each synced before the next: only the last one can be torn. So a broken
- * one is damage if a later batch, or a later segment, exists. Only the head of the later batch need be whole for that.
- * The last one is damage too, unless it has the marks of a torn write (log-tail.ts).
+ * [safety] Each batch is synced before the next is written, so only the last one can be torn. A broken batch is
+ * therefore damage if a later segment exists, or the intact head of a later batch. A broken last batch is damage too,
+ * unless it shows the signs of a torn write (log-tail.ts).
  */
 function requireTorn(cursor: Cursor, bytes: Buffer, position: number, frame: Frame | undefined, isLast: boolean): void {
   const { segment, sequence } = cursor.nextFrame;

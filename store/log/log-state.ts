@@ -24,8 +24,8 @@ export interface LogContent {
   firstMembers: readonly Member[] | null;
   stateDirectory: string;
   /**
-   * Index of entries[0]. While the oldest segments are gone it may lie beyond start.index + 1: the records to come must
-   * then move the start past the gap (see requireWhole).
+   * The index of entries[0]. During recovery it may be above start.index + 1, because the oldest segments are deleted.
+   * Later records must then move the start past the gap (see requireWhole).
    */
   first: number;
   entries: Entry[];
@@ -101,7 +101,7 @@ function appendEntry(content: LogContent, entry: Entry): void {
     );
   }
   dropFrom(content, Math.max(0, at));
-  // Replaces entries of segments that are gone: those before it are still missing.
+  // The entry replaces entries of deleted segments. The entries before it are still missing.
   if (at < 0) content.first = entry.index;
   content.entries.push(entry);
   if (entry.index === 1 && entry.kind === 'configuration') content.firstMembers = entry.configuration.voters;

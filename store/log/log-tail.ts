@@ -1,15 +1,15 @@
 /**
- * Tells a torn last batch, which nobody was told of, from a damaged one, which may have been acknowledged.
+ * Distinguishes a torn last batch, which was never acknowledged, from a damaged one, which may have been.
  *
- * A batch is written over zeros, and a disk writes each sector whole or not at all. So an interrupted write leaves
- * zeros wherever it has left a mistake. A batch that fails its checksum without such a gap was written completely.
- * Damage that produces zeros looks like a torn write, and counts as one.
+ * A batch is written over zeros, and a disk writes each sector completely or not at all. So an interrupted write leaves
+ * zeros in the parts that it missed. A batch that fails its checksum without such a gap was written completely. Damage
+ * that produces zeros looks like a torn write, and counts as one.
  */
 import { type Frame, FRAME_HEAD, isZero } from './log-frames.js';
 import type { LogRecord } from './log-records.js';
 
 const SECTOR_BYTES = 512;
-/** A write that a kill cuts short may end within a sector. No intact batch ends with so many zeros. */
+/** A write that a kill interrupts may end within a sector. No intact batch ends with this many zeros. */
 const ZERO_ENDING_BYTES = 8;
 
 /** `frame` is the broken batch at `position`, or undefined if its head is broken too. */
@@ -27,7 +27,7 @@ export function mayBeTorn(bytes: Buffer, position: number, frame: Frame | undefi
   return false;
 }
 
-/** Whether the file ends within the batch at `position`, or before the head of one would. */
+/** Whether the file ends inside the batch at `position`, or has no space there for a batch's head. */
 export const isCutShort = (bytes: Buffer, position: number, frame: Frame | undefined): boolean =>
   position + FRAME_HEAD + (frame?.length ?? 0) > bytes.length;
 

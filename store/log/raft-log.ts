@@ -19,7 +19,7 @@ export class RaftLog implements LogStore {
   #nextFrame: FramePosition = { segment: 1, sequence: 1, chain: 0 };
   #position = 0;
   #file: DiskFile | null = null;
-  /** What `read` has found, until the log is opened. */
+  /** The result of `read`, kept until the log is opened. */
   #reading: LogReading | null = null;
   #failure: Error | null = null;
   /** The number of running and queued operations. */
@@ -81,7 +81,7 @@ export class RaftLog implements LogStore {
   /** [safety] Writes to a deleted file succeed, and are lost with the process. */
   async requireInPlace(): Promise<void> {
     const file = this.#file;
-    // A disk that fails here fails the next write too. The file may also have been closed meanwhile.
+    // Errors are ignored: a failing disk fails the next write too, and the file may have been closed meanwhile.
     const isInPlace = await file?.isInPlace().catch(() => true);
     if (isInPlace !== false || file !== this.#file) return;
     this.#failure = new DamagedError(
@@ -122,7 +122,7 @@ export class RaftLog implements LogStore {
         previous = entry.index;
         records.push({ type: 'entry', entry });
       }
-      // [safety] Last, because a command may end with zeros, as a torn batch does. log-tail.ts relies on this order.
+      // [safety] The hard state goes last, since a command may end in zeros and look torn. log-tail.ts relies on this.
       records.push({ type: 'hardState', hardState: batch.hardState });
       return this.#append(records);
     });
@@ -205,7 +205,7 @@ export class RaftLog implements LogStore {
     }
   }
 
-  /** [safety] The file is durably longer than a batch before that is written. So a shorter file is a damaged one. */
+  /** [safety] The file is durably extended before a batch is written. So a file that ends inside a batch is damaged. */
   async #writeAndGrow(file: DiskFile, bytes: Uint8Array, ahead_bytes: number): Promise<void> {
     const needed_bytes = this.#position + bytes.length + FRAME_HEAD;
     if (needed_bytes > file.size) {
@@ -253,7 +253,7 @@ export class RaftLog implements LogStore {
     await this.disk.syncDirectory(LOG_DIRECTORY);
   }
 
-  /** The torn batch's head goes last, because it says which of the bytes after it are only payload. */
+  /** The torn batch's head is erased last, because it tells recovery which of the following bytes are only payload. */
   async #eraseTail(file: DiskFile, position: number): Promise<void> {
     const headEnd = Math.min(file.size, position + FRAME_HEAD);
     await file.write(new Uint8Array(file.size - headEnd), headEnd);

@@ -10,7 +10,7 @@ import { resolveRevision } from './reads.js';
 import { keyOfRecord } from '../state/revision-record.js';
 import { encodeStoredConfiguration, type StoreState } from '../state/store-state.js';
 
-/** Not 0, which etcd's tools take for "no hash"; an empty store has a hash too. */
+/** Not 0, which etcd's tools read as "no hash". An empty store has a hash too. */
 const EMPTY = crc32c(revisionPrefix);
 
 export async function hashKv(state: StoreState, requested: number): Promise<HashKvResult> {

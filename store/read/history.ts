@@ -26,9 +26,9 @@ const SCANNED_BYTES_MAX = 4 * 1024 * 1024;
 const PAGE_BYTES = 64 * 1024;
 /** Records may be as large as requests. */
 const RECORDS_PER_FETCH = 16;
-/** Ranges with more keys or changes than this are scanned. With the index, each call would sort them all again. */
+/** Ranges with more keys or changes than this are scanned, because using the index sorts them again on each call. */
 const SMALL = { keys: 2_000, changes: 256 };
-/** No rate limit counts what a scan skips. After this many bytes, the index takes over for ranges up to `LARGE`. */
+/** No rate limit counts the bytes that a scan skips. After this many, the index takes over for ranges up to `LARGE`. */
 const SKIPPED_BYTES_MAX = 64 * 1024;
 const LARGE = { keys: 20_000, changes: 10_000 };
 /** If more than one change in this many matches, a scan is cheaper than fetching each change. */
@@ -159,7 +159,7 @@ const compare = (a: RevisionLocation, b: RevisionLocation): number => a.main - b
 
 const contain = (spans: readonly Span[], key: string): boolean => spans.some(({ from, to }) => key >= from && key < to);
 
-/** The histories of the keys in `spans`. Null for ranges with more keys, or more changes since `from`, than `most`. */
+/** The histories of the keys in `spans`. Null if the keys, or their changes since `from`, exceed `most`. */
 function historiesOf(
   { index }: StoreState,
   spans: readonly Span[],
@@ -249,7 +249,7 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
       if (!wantsMore) return;
     }
   }
-  // No later row shows that the last revisions are missing.
+  // Check for missing revisions at the end, since no later row can reveal them.
   if (end.sub === 0 && start.main < end.main) inOrder(end.main, 0);
 }
 

@@ -45,7 +45,7 @@ export async function readKeyChanges(
 /** The location of a flushed change, or a change that is still in the overlay. */
 type KeyChange = RevisionLocation | Change;
 
-/** The last change of each revision. It omits what is compacted but not yet swept, so all members answer alike. */
+/** The key's last change in each revision. Compacted changes are omitted even if unswept, so all members agree. */
 function locateChanges(state: StoreState, key: string, upTo: number, count_max: number): KeyChange[] {
   const history = state.index.get(key);
   const lastUpTo = (revision: number): KeyChange | undefined =>

@@ -9,25 +9,25 @@ import type { RevisionLocation } from '../state/key-history.js';
 export interface Located {
   readonly key: string;
   readonly location: RevisionLocation;
-  /** Set if the read needs no value and memory has the rest of the record. */
+  /** Set if the read needs no value, and the rest of the record is in memory. */
   readonly metadata?: Pick<KeyValue, 'create_revision' | 'version' | 'lease'> | undefined;
   /** Set if it is not flushed yet. */
   readonly record?: KeyValue;
 }
 
-/** All keys of the range counted, and those among them whose records are wanted, in key order. */
+/** The number of keys in the range, and the keys whose records are needed, in key order. */
 export interface Found {
   readonly count: number;
   readonly located: readonly Located[];
 }
 
-/** How many of the first rows are enough: 0 for none, Infinity for all. */
+/** How many of the range's first rows must be read: 0 for none, Infinity for all. */
 export function rowsWanted(request: RangeRequest): number {
   if (request.count_only) return 0;
   return request.limit > 0 && isInKeyOrder(request) && !isFiltered(request) ? request.limit : Infinity;
 }
 
-/** Whether the last `limit` rows are enough. */
+/** Whether it is enough to read the last `limit` rows. */
 export const needsLastRows = (request: RangeRequest): boolean =>
   !request.count_only && request.limit > 0 && isByKeyDescending(request) && !isFiltered(request);
 
@@ -37,7 +37,7 @@ export const needsValues = (request: RangeRequest): boolean => !request.keys_onl
 export const choosesByMetadata = (request: RangeRequest): boolean =>
   request.limit > 0 && rowsWanted(request) === Infinity && !needsLastRows(request) && request.sort_target !== 'value';
 
-/** Whether every row that is read is also in the answer, as it is read. */
+/** Whether every row that is read is returned unchanged in the response. */
 export const returnsAllRows = (request: RangeRequest): boolean =>
   !isFiltered(request) && (request.sort_target === 'key' || (request.limit <= 0 && !request.keys_only));
 

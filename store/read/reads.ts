@@ -65,7 +65,7 @@ export const readRange = (state: StoreState, request: RangeRequest, tally = newT
     return sparingRangeAt(reading, request, state.applied.revision);
   });
 
-/** The current value of one key, without a promise. Null if the request is for more, or the value is only on disk. */
+/** Reads one key's current value synchronously. Null for any other request, or if the value is only on disk. */
 export function readKeyInMemory(state: StoreState, request: RangeRequest, tally = newTally()): RangeResult | null {
   if (request.range_end.length > 0 || request.revision > 0 || !needsValues(request)) return null;
   const revision = state.applied.revision as Revision;
@@ -114,7 +114,7 @@ async function cachedRangeAt(
   const wanted = Math.min(count, rowsWanted(request));
   const rows = wanted <= SHORT_RANGE_KEYS ? state.ranges.rows(range, wanted) : null;
   if (rows === null) return null;
-  // Rows that are all returned count towards the caller's rate limit as the response, not as examined bytes.
+  // If all rows are returned, the rate limit counts them as the response, so they are not also counted as examined.
   if (!returnsAllRows(request)) for (const row of rows) tally.examined_bytes += pairCost(row);
   return finishRange(request, current as Revision, count, rows);
 }

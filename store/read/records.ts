@@ -119,7 +119,7 @@ export async function fetchLocations(
 
 /**
  * Concurrent reads of the same records share one fetch, and so one copy of values that may be large.
- * [safety] A flushed record never changes, so a fetch that began before the read is as good as its own.
+ * [safety] A flushed record never changes, so a read may use a fetch that began before it.
  */
 function fetchShared(state: StoreState, locations: readonly RevisionLocation[]): Promise<readonly KeyValue[]> {
   const { fetches } = state;

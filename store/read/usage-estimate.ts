@@ -32,7 +32,7 @@ interface Stratum {
   readonly prefix: string;
   readonly isOld: boolean;
   readonly records: number;
-  /** The engine's key of the record at this share of them, 0 ≤ share < 1. */
+  /** The engine key of the record at this fraction of the stratum, 0 ≤ share < 1. */
   readonly keyAt: (share: number) => Uint8Array;
   readonly read: { records: number; bytes: number };
 }
@@ -65,7 +65,7 @@ async function estimate({ index, flushed, engine }: StoreState): Promise<UsageEs
   const old = strata.filter(({ isOld }) => isOld);
   const current = strata.filter(({ isOld }) => !isOld);
   const old_sampled = stride * sum(old, ({ records }) => records);
-  // The sample may miss a few keys that have most of the history. That is then what the current records leave.
+  // The sample may miss a few keys that have most of the history. Then use the total minus the current records.
   const history_bytes =
     old_sampled >= old_records / 2
       ? (sum(old, bytesOf) * old_records) / (old_sampled || 1)
@@ -78,7 +78,7 @@ async function estimate({ index, flushed, engine }: StoreState): Promise<UsageEs
   return { history_bytes: bounded(history_bytes), prefixes: prefixes.slice(0, PREFIXES_SHOWN) };
 }
 
-/** The prefix's own size is known, so its history is what its current records leave of that. */
+/** The prefix's total size is known, so its history is that size minus its current records. */
 export async function estimateHistory({ index, engine }: StoreState, { prefix, bytes }: PrefixSize): Promise<number> {
   const { samples, stride } = sampleKeys(index, prefix);
   const hasAllKeys = stride === 1;
@@ -110,8 +110,8 @@ function sampleKeys(index: KeyIndex, prefix: string): { readonly samples: readon
 const prefixOf = (key: string, length: number): string => key.slice(0, key.indexOf('/', length + 1) + 1 || length);
 
 /**
- * Prefixes have two parts, such as /registry/events/, or one where the second is an id. Keys without a slash stand for
- * themselves. The prefixes with the fewest records are put together under the empty one.
+ * A prefix has two segments, such as /registry/events/, or one if the second is an id. A key without a slash is its own
+ * prefix. The prefixes with the fewest records are grouped under the empty prefix.
  */
 function groupByPrefix(samples: readonly Sample[]): ReadonlyMap<string, readonly Sample[]> {
   const groups = [...groupBy(samples, ({ key }) => prefixOf(key, 0) || key)].flatMap(([first, group]) => {
@@ -145,7 +145,7 @@ function stratumOf(prefix: string, group: readonly Sample[], isOld: boolean): St
   return { prefix, isOld, records, keyAt, read: { records: 0, bytes: 0 } };
 }
 
-/** Its multiples are spread evenly however early the reading stops, and fall in with no pattern of puts and deletes. */
+/** Multiples of it stay evenly spread however early the reading stops, and match no pattern of puts and deletes. */
 const GOLDEN_RATIO = 0.618_033_988_75;
 
 /** Reads from each stratum in turn. The records are chosen first, because writes change histories in place. */

@@ -19,14 +19,14 @@ const COUNTERS = 2 ** 21;
 
 export class CopyWriter {
   /**
-   * Keys of one revision need different positions in it. Revisions that share a counter only skip positions. Most keys
-   * get position 0, which takes the least space in the key index.
+   * The next position in each revision, since its keys need distinct ones. Revisions that share a counter just skip
+   * positions. Most keys get position 0, which takes the least space in the key index.
    */
   readonly #positions = new Uint32Array(COUNTERS);
   readonly #records = { records: 0, record_bytes: 0 };
   readonly #pages = { pages: 0, page_bytes: 0 };
   #lastKey = '';
-  /** The keys that `add` was given and has not written. It stays above 0 after a failed write. */
+  /** The number of keys passed to `add` and not yet written. It stays above 0 after a failed write. */
   #unwritten = 0;
 
   constructor(

@@ -1,4 +1,4 @@
-/** replica.json: marks a data directory as a replica's, and says what its copy is a copy of. */
+/** replica.json: marks a data directory as a replica's, and records which cluster and prefixes it has copied. */
 import { crc32c } from '@node-rs/crc32';
 import { NUL, prefixEnd, toText } from '../../common/base/bytes.js';
 import { dataEntries } from '../directory-entries.js';
@@ -13,7 +13,7 @@ import type { Position } from '../../common/operations/timeline.js';
 
 const FORMAT = 1;
 const ADVICE = 'remove the data directory, and the replica will copy its keys again';
-/** After a crash, the copy counts as older than it is by this much at most. */
+/** After a crash, the copy's age is overestimated by at most this much. */
 const CONTACT_SAVE_MS = 5_000;
 /** A client that has missed more elections than this gets no past events while the replica is cut off. */
 const POSITIONS_MAX = 32;
@@ -23,7 +23,7 @@ interface StoredCopy {
   readonly directory: string;
   /** In hex, and in order. */
   readonly prefixes: readonly string[];
-  /** A revision that the copy has flushed, so one below it has lost writes. Version 0.6.0 and earlier record none. */
+  /** A revision that the copy has flushed. A state below it has lost writes. Versions up to 0.6.0 record none. */
   readonly revision?: number;
 }
 
@@ -83,7 +83,7 @@ export class ReplicaFile {
     return this.#current.contact_ms;
   }
 
-  /** Why the replica has stopped following the cluster of its copy for good. Empty if it has not. */
+  /** Why the replica has permanently stopped following its cluster. Empty if it has not. */
   get halted(): string {
     return this.#current.halted ?? '';
   }
@@ -101,7 +101,7 @@ export class ReplicaFile {
     if (known === undefined) this.save().catch(() => undefined);
   }
 
-  /** Resolves when a restart, too, would find no position after this revision. */
+  /** Caps all positions at revision `last`, and resolves once that is durable. */
   forgetPositionsAfter(last: number): Promise<void> {
     const positions = this.positions.map(({ timeline, revision }) => ({
       timeline,
@@ -120,7 +120,7 @@ export class ReplicaFile {
     return this.save();
   }
 
-  /** The copy has all that the cluster had at this time. */
+  /** Records that the copy was current at this time. */
   noteContact(contact_ms: number): void {
     this.change({ contact_ms });
     // An earlier time on the disk is safe, so a later one is saved only now and then.
@@ -129,7 +129,7 @@ export class ReplicaFile {
     this.save(isDue).catch(() => undefined);
   }
 
-  /** Resolves when a restart, too, would find no contact. */
+  /** Forgets the last contact, and resolves once that is durable. */
   forgetContact(): Promise<void> {
     this.change({ contact_ms: 0 });
     return this.save((saved) => saved.contact_ms !== 0);
@@ -190,7 +190,7 @@ function parse(text: string): FileContent {
 
 /* ---- prefixes, in hex as the file has them ----------------------------------------------------------------------- */
 
-/** The keys that are below a prefix of each list, in order. An empty list stands for all keys. */
+/** The sorted key ranges that both lists of prefixes cover. An empty list stands for all keys. */
 export function sharedRanges(some: readonly string[], others: readonly string[] = []): readonly KeyRange[] {
   const shared = [...within(some, others), ...within(others, some)];
   return normalize(shared.map((prefix) => rangeOf(new Uint8Array(Buffer.from(prefix, 'hex')))));

@@ -1,6 +1,6 @@
 /**
- * The state directories of a replica. One of them serves, and replica.json names it. A new state is written beside that
- * one, and takes its place when the file is saved. The caller makes one call at a time.
+ * The state directories of a replica. replica.json names the one that serves. A new state is written beside it, and
+ * replaces it when the file is saved. The caller makes one call at a time.
  */
 import type { ClusterId } from '../../common/raft-types.js';
 import type { Disk, Engine, EngineFactory } from '../engine/ports.js';
@@ -81,7 +81,7 @@ export class ReplicaStates {
     }
   }
 
-  /** Makes the state in `directory` the one that serves. `fields` say so in the file. */
+  /** Makes the state in `directory` the one that serves, and records `fields` in replica.json. */
   async switchTo(directory: string, fields: Partial<FileContent>): Promise<void> {
     const { cluster, copy, history, halted = '' } = this.file.current;
     await this.options.disk.syncDirectory('store');
@@ -91,7 +91,7 @@ export class ReplicaStates {
       await this.file.save();
       await this.store.switchTo(directory);
     } catch (error) {
-      // A state with a failed write may also fail to close, after the new one has taken its place.
+      // The switch has succeeded if only closing the old state failed, as it may after a failed write.
       if (this.store.directory === directory) return;
       this.file.change({ cluster, copy, history, halted });
       throw error;

@@ -47,7 +47,7 @@ interface Copy {
 const NO_COPY = 'store/0';
 
 export class ReplicaStore {
-  /** Why the stored copy cannot go on, and a new one is needed. */
+  /** Why the stored copy cannot be continued and must be replaced. Null if it can. */
   lost: string | null = null;
   /** The keys of the replica's prefixes. */
   readonly ranges: readonly KeyRange[];
@@ -55,7 +55,7 @@ export class ReplicaStore {
   readonly #store: MvccStore;
   readonly #states: ReplicaStates;
   readonly #prefixes: readonly string[];
-  /** Changes of the state take turns. */
+  /** Serializes the changes of the state. */
   readonly #inTurn = makeQueue();
   #held: readonly KeyRange[] = [];
   #cluster: ClusterId | null;
@@ -75,7 +75,7 @@ export class ReplicaStore {
     this.draft = new Draft(options.engines);
   }
 
-  /** Throws DirectoryError, DamagedError and DiskError. A damaged copy is no error: it is `lost`. */
+  /** Throws DirectoryError, DamagedError and DiskError. A damaged copy does not throw, but sets `lost`. */
   static async open(options: ReplicaStoreOptions): Promise<ReplicaStore> {
     const { disk, lock } = options;
     await disk.makeDirectory('.').catch((error: unknown) => {
@@ -112,7 +112,7 @@ export class ReplicaStore {
       if (copy.prefixes.join() !== this.#prefixes.join()) this.lost = 'the stored copy was made for different prefixes';
     } catch (error) {
       if (!(error instanceof DamagedError)) throw error;
-      // [safety] The file goes on naming the copy, whose damage may be gone at the next start.
+      // [safety] replica.json still names the damaged copy, because the damage may be gone at the next start.
       this.lost = `the stored copy is damaged: ${error.message}`;
       await this.#store.reset(NO_COPY);
     }
@@ -189,7 +189,7 @@ export class ReplicaStore {
 
   /* ---- a new copy ------------------------------------------------------------------------------------------------ */
 
-  /** Removes an earlier unfinished copy. `replaced` names the cluster whose copy may be given up for another's. */
+  /** Removes an earlier unfinished copy. `replaced` is the cluster whose copy may be replaced by another cluster's. */
   beginCopy(cluster: ClusterId, revision: number, replaced?: ClusterId | null, timeline = 0): Promise<Copy> {
     return this.#inTurn(async () => {
       this.#requireSuccessor(cluster, revision, replaced);
@@ -241,7 +241,7 @@ export class ReplicaStore {
 
   /* ---- a disk that has failed ------------------------------------------------------------------------------------ */
 
-  /** Gives up a copy that was found to be damaged, also for later starts. */
+  /** Discards a copy that was found to be damaged, so that later starts do not use it either. */
   discard(reason: string): Promise<void> {
     this.lost = `the stored copy is damaged: ${reason}`;
     this.#held = [];

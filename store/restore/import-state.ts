@@ -80,7 +80,7 @@ export async function importState(
       }
     }
     const revision = file.revision + revision_jump;
-    // [safety] Clients may have seen revisions that the file lacks. None of them is ever given another meaning.
+    // [safety] Clients may have seen revisions that the file lacks, so those revisions are never reused.
     const compact_revision = revision_jump > 0 ? revision : file.compact_revision;
     const mark = { ...EMPTY_MARK, ...counts, revision, compact_revision };
     const base: Base = { ...EMPTY_BASE, ...pages, mark, ...(auth !== null && { format: FORMAT_WITH_AUTH }) };
@@ -151,7 +151,7 @@ async function writeKeys({ writer, changes, leases, attached }: Import, engine: 
       else for (const write of moveWrites(key, { from: 0n, to })) writer.add(write);
     }
     if (page.bytes < PAGE_BYTES) continue;
-    // `page` is shared within the process, so it must be empty before each wait.
+    // `page` is shared within the process, so it must be empty before each await.
     endPage();
     if (writer.isFull) await writer.send();
   }
@@ -163,7 +163,7 @@ async function writeKeys({ writer, changes, leases, attached }: Import, engine: 
   return { ...counts, detached: orphans.length };
 }
 
-/** In etcd, a key whose lease is missing never expires either. */
+/** Removes a missing lease from a key's record. In etcd, such a key never expires either. */
 async function withoutLease(engine: Engine, { main, sub }: RevisionLocation): Promise<EngineWrite> {
   const key = revisionKey(main, sub);
   const [record] = await engine.getMany([key]);

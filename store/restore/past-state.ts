@@ -28,7 +28,7 @@ export interface PastSource {
 
 export interface PastOptions {
   readonly revision: number;
-  /** A backup is read synchronously. With a clock, the event loop gets turns, which signals need. */
+  /** A backup is read synchronously. With a clock, the read yields to the event loop, so that signals are handled. */
   readonly clock?: Clock;
   /** Chooses the keys. By default, all are included. */
   readonly includes?: (key: Uint8Array) => boolean;
@@ -55,7 +55,7 @@ interface PastChange {
 
 /** The result of the first pass, which numbers all changes from 0. */
 interface LastChanges {
-  /** The ascending numbers of the changes that made the keys what they are. */
+  /** The number of each live key's last change, in ascending order. */
   readonly positions: Float64Array;
   /** The number of all changes. */
   readonly total: number;

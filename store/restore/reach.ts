@@ -1,4 +1,4 @@
-/** Which of the revisions with known keys a restore accepts: it must know their users and roles too. */
+/** Finds the revisions that a restore accepts: those whose keys, users and roles are all known. */
 import { BACKUP_STAMP_MS } from '../../common/archive-coverage.js';
 import { doubtfulRevisions } from '../archive/accounts.js';
 import type { Archive } from '../archive/archive.js';
@@ -30,7 +30,7 @@ export async function reachOf(archive: Archive, survey: ArchiveSurvey): Promise<
   return { restorable, unknown_users };
 }
 
-/** A restore begins at the newest backup below its target, so each backup decides up to the next. */
+/** A restore starts from the newest backup below its target, so each backup covers the revisions up to the next. */
 async function doubtsIn(archive: Archive, survey: ArchiveSurvey, span: Span): Promise<Doubt[]> {
   const changes = await archive.authHistory(survey.cluster);
   if (changes.length === 0 || span.first === span.last) return [];
@@ -41,7 +41,7 @@ async function doubtsIn(archive: Archive, survey: ArchiveSurvey, span: Span): Pr
     const next = backups[at + 1];
     const end = next === undefined ? span.last : next.revision - 1;
     const isHere = ({ first, last }: Doubt): boolean => first <= end && last >= revision && revision <= end;
-    // A backup is slow to open, and adds nothing where an earlier one leaves no doubt.
+    // Opening a backup is slow, so skip it if an earlier one already determines the users and roles here.
     if (doubts?.some(isHere) === false) continue;
     const file = await openEtcdFile(path);
     const backup = file.allAccounts();

@@ -36,7 +36,7 @@ const contentOf = async (disk: Disk, directory: string): Promise<readonly string
 export async function requireEmpty(disk: Disk): Promise<void> {
   const names = await contentOf(disk, '.');
   const ignored = [...LEFTOVERS, ...(names.includes(RESTORING) ? [STORE] : [])];
-  // They may be mount points.
+  // Empty log/ and store/ directories are allowed, because they may be mount points.
   for (const part of ['log', STORE].filter((name) => names.includes(name))) {
     if ((await contentOf(disk, part)).length === 0) ignored.push(part);
   }
@@ -81,7 +81,7 @@ async function fillAndClose<T>(engine: Engine, fill: (engine: Engine) => Promise
   return filled;
 }
 
-/** The member id is drawn at the first start, so that copies of the directory found different clusters. */
+/** The member id is generated at the first start, so that copies of the directory form different clusters. */
 const identityText = ({ name, cluster_name, members }: RestoreTarget, { digest, revision, keys }: Imported): string =>
   formatIdentity({
     member_id: 0n as MemberId,

@@ -1,8 +1,6 @@
 /** Bytes as Buffers and as latin-1 strings, which compare as bytes do and which V8 keeps in one byte a character. */
 
-/**
- * Works on any byte array: a Buffer over the same memory, made only to be read once, would cost three times as much.
- */
+/** Called directly on any byte array. Wrapping the array in a Buffer for one read would cost three times as much. */
 const { latin1Slice } = Buffer.prototype as unknown as {
   latin1Slice: (this: Uint8Array, from: number, to: number) => string;
 };

@@ -7,9 +7,9 @@ import { type FileAccounts, unlessEmpty } from '../etcd-file/accounts.js';
 export const accountsOf = ({ enabled, revision, users, roles }: Accounts): FileAccounts | null =>
   unlessEmpty({ enabled, revision, users: [...users.values()], roles: [...roles.values()] });
 
-/** Enables authentication if there is a sign that it was enabled. A lost root comes back without a usable password. */
+/** Enables auth if there is any sign that it was enabled. A lost root user is recreated without a usable password. */
 export function accountsAfterLoss(auth: Accounts, entries: readonly Entry[]): FileAccounts | null {
-  // Each user raises the revision, which is in one row with the switch.
+  // Adding a user raises the auth revision. If the revision is too low, its row is lost, and with it the enabled flag.
   const isSwitchLost = auth.users.size >= auth.revision;
   if (!auth.enabled && !isSwitchLost && !showsAuthentication(entries, auth)) return accountsOf(auth);
   const users = new Map(auth.users);
@@ -26,10 +26,10 @@ function showsAuthentication(entries: readonly Entry[], { isInUse }: Accounts): 
     if (entry.kind !== 'command') continue;
     const { operation, principal } = decodeCommand(entry.data);
     const isByRoot = principal?.type === 'user' && principal.name === ROOT;
-    // Refused commands are logged too, so only root's counts.
+    // Rejected commands are logged too, so only root's `auth disable` counts.
     if (operation.type === 'auth.disable' && isByRoot) return false;
     if (operation.type === 'auth.enable' || principal?.type === 'user') return true;
-    // Only a cluster with users logs who made a command, so all of them were lost.
+    // Only a cluster with users logs a command's author. So if the state has no auth rows, they were all lost.
     if (principal !== undefined && !isInUse) return true;
   }
   return false;

@@ -37,7 +37,7 @@ export class BlobFiles {
     return row;
   };
 
-  /** The records of revisions that no reference was read for. They are either obsolete, or have lost their entry. */
+  /** The revision records that no reference points to. Each is either obsolete, or its entry in a data file is lost. */
   async *orphans(): AsyncGenerator<FoundRow> {
     for (const name of this.names.filter((each) => each.endsWith('.blob'))) {
       const file = await readSurviving(join(this.path, name));

@@ -74,7 +74,7 @@ function readSegment(log: FoundLog, file: Buffer, number: number): boolean {
   return isIntact;
 }
 
-/** How far a damaged batch reaches, if its records can still be told apart. */
+/** The last entry that a damaged batch may hold. Infinity if its records cannot be told apart. */
 function lastEntryIn(file: Buffer, from: number, to: number, last_before: number): number {
   // If its last sector is zeroed or cut off, later batches may be gone too.
   if (to > file.length || isZero(file.subarray(0, to), to - 1 - ((to - 1) % SECTOR_BYTES))) return Infinity;

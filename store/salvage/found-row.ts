@@ -1,4 +1,4 @@
-/** A row as it is found in RocksDB's files, and the checks that tell it from damaged bytes. */
+/** A row as it is found in RocksDB's files, and the checks that distinguish it from damaged bytes. */
 import { shortCrc } from '../engine/short-crc.js';
 import { keyLayout } from '../rows/keys.js';
 import { baseKey } from '../state/store-state.js';
@@ -24,7 +24,7 @@ const storedBaseKey = Buffer.concat([baseKey, Buffer.of(0)]);
 export function checkedPut(sequence: number, storedKey: Buffer, stored: Buffer): FoundRow | undefined {
   const end = stored.length - CHECKSUM_BYTES;
   if (end < 0 || storedKey.length === 0) return undefined;
-  // The format's row has no checksum. Without a key, it is passed over.
+  // The format row has no checksum. It is returned with an empty key, so that it is skipped.
   if (storedKey.equals(baseKey)) return { sequence, key: Buffer.alloc(0), value: stored };
   const key = storedKey.equals(storedBaseKey) ? baseKey : storedKey;
   const value = stored.subarray(0, end);

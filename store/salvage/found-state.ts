@@ -1,4 +1,4 @@
-/** What the found rows amount to as of one sequence number, and whether the store's own bookkeeping confirms that. */
+/** Derives the state at one sequence number from the found rows, and checks it against the store's own counts. */
 import { DamagedError } from '../errors.js';
 import { journalPrefix, keyLayout, numberOfKey, revisionPrefix } from '../rows/keys.js';
 import { BytesReader } from '../rows/varint.js';
@@ -17,15 +17,15 @@ import type { RowVersions } from './row-versions.js';
 
 export interface FoundState {
   readonly sequence: number;
-  /** That of the last flush whose link was found. */
+  /** The mark of the last flush whose link was found. */
   readonly mark: Mark;
-  /** No flush and no record up to the mark is missing, and no deleted record is back. */
+  /** No flush and no record up to the mark is missing, and no deleted record has reappeared. */
   readonly isWhole: boolean;
   readonly missing_records: number;
   /** The number of revisions after the mark that have records: parts of a flush without its link. */
   readonly later_revisions: number;
   readonly last_revision: number;
-  /** Of all records, also old ones. */
+  /** The leases that any record names, including old records. */
   readonly leases: ReadonlySet<bigint>;
 }
 

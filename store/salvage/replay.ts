@@ -21,7 +21,7 @@ import type { FoundLog } from './found-log.js';
 import type { FoundState } from './found-state.js';
 import type { RowVersions } from './row-versions.js';
 
-/** The found rows count up to `revision`, and the log's entries after `index`. */
+/** Where a replay starts: it uses the found rows up to `revision`, and the log's entries after `index`. */
 export interface Start {
   readonly found: FoundState;
   readonly index: number;
@@ -33,7 +33,7 @@ export interface Start {
 export interface Replayed {
   readonly state: StoreState;
   readonly gaps: readonly { readonly first: number; readonly last: number }[];
-  /** Leases that were lost, but have keys. They have UNKNOWN_TTL_MS. */
+  /** The number of leases that were lost but still have keys. They get UNKNOWN_TTL_MS. */
   readonly lost_leases: number;
 }
 

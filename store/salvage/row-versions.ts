@@ -13,7 +13,7 @@ import type { FoundRow } from './found-row.js';
 
 const HEAD_BYTES = 5;
 const TAIL_BYTES = 9;
-/** The other rows are derived from these, or mean nothing to a new cluster. */
+/** The kinds of rows that are kept. The others are derived from these, or are useless to a new cluster. */
 const KINDS = Buffer.from('jlmqru');
 /** Of a journal row, only the link at its beginning is needed. */
 const LINK_BYTES_MAX = 64;

@@ -94,7 +94,7 @@ async function recover(root: string, rows: RowVersions, log: FoundLog, engine: E
   return { files, start, replayed, losses };
 }
 
-/** The store that the log names. If nothing is left of it, the oldest other one: a newer one may be unfinished. */
+/** Scans the store that the log names. If it is empty, tries the others oldest first: a newer one may be unfinished. */
 async function scanCurrentStore(root: string, rows: RowVersions, current: string | undefined): Promise<StoreFiles> {
   const paths = (await new FileDisk(root).list(STORE)).map((name) => `${STORE}/${name}`);
   const numbers = paths.flatMap((path) => /\/(\d+)(\.kept)?$/.exec(path)?.[1] ?? []).map(Number);
@@ -111,12 +111,13 @@ async function scanCurrentStore(root: string, rows: RowVersions, current: string
   return files;
 }
 
-/** Prefers an earlier state from which the log supplies all that the later rows have, and the entry after them. */
+/** Prefers an earlier, intact state if the log has every entry from there up to just past the store's end. */
 async function chooseStart(rows: RowVersions, all: FoundState, files: StoreFiles, log: FoundLog): Promise<Start> {
   const stored = all.mark.index + all.later_revisions;
   // [safety] Damage may hide later flushes, and a log that is behind would not show them.
   const isLogUsable = files.findings.length === 0 || log.last >= stored;
-  // [safety] Each entry makes one revision at most. A state that the log cannot bring that far lacks a restored backup.
+  // [safety] An entry makes at most one revision. If the log cannot bring a state up to the store's revision, that
+  // state lacks a restored backup.
   const reachesStore = ({ mark }: FoundState): boolean =>
     mark.revision + Math.max(log.last, stored) - mark.index >= all.last_revision;
   const isContinued = (found: FoundState): boolean =>
@@ -140,7 +141,10 @@ async function chooseStart(rows: RowVersions, all: FoundState, files: StoreFiles
 const lacksBackup = ({ mark }: FoundState, log: FoundLog): boolean =>
   log.followsBackup && mark.revision === EMPTY_MARK.revision && mark.index === 0;
 
-/** A blob from before the compaction may be that of a deleted key. Those are taken only if data files lack as many. */
+/**
+ * A blob from before the compaction may belong to a deleted key. Such blobs are used only if the data files are
+ * damaged, and lack about as many records.
+ */
 async function addOrphans(rows: RowVersions, { mark, missing_records }: FoundState, files: StoreFiles) {
   const areDataFilesIntact = files.logged_sequence < Infinity && files.intact_sequence === files.logged_sequence;
   const isOld = (key: Buffer): boolean => numberOfKey(key) <= mark.compact_revision;

@@ -14,7 +14,7 @@ import { checkedDeletion, checkedPut, type Scan, Varints, writeTypes } from './f
 export function* scanWriteAheadLog(file: Buffer, sequence_before: number): Scan {
   let sequence = sequence_before + 1;
   for (const { bytes, isIntact } of batchesOf(file)) {
-    // A damaged batch is numbered on from the one before it, which keeps the order of the writes.
+    // A damaged batch continues the sequence numbers of the one before it, which keeps the writes in order.
     if (isIntact) sequence = bytes.readUIntLE(0, 6);
     else yield null;
     let isInStep = true;
@@ -38,7 +38,7 @@ function writeAt(type: number | undefined, reader: Varints, sequence: number) {
   return value && checkedPut(sequence, key, value);
 }
 
-/** Damaged bytes join the batch that is open, which lasts until an intact fragment ends it or begins another. */
+/** Damaged bytes are added to the current batch, which lasts until an intact fragment ends it or begins another. */
 function* batchesOf(file: Buffer): Iterable<{ readonly bytes: Buffer; readonly isIntact: boolean }> {
   const parts: Buffer[] = [];
   let isIntact = false;

@@ -35,7 +35,7 @@ export class StreamReader {
     return this.#awaiting === 'nothing';
   }
 
-  /** The pairs that became whole with this piece. Throws DamagedError; the reader is of no use then. */
+  /** Returns the pairs that this piece completes. Throws DamagedError, after which the reader cannot be used. */
   add(piece: Uint8Array): EnginePair[] {
     this.#received = Buffer.concat([this.#received, piece]);
     const pairs: EnginePair[] = [];
@@ -43,7 +43,7 @@ export class StreamReader {
     return pairs;
   }
 
-  /** True when something was taken, so that there may be more to take. */
+  /** Returns true if it consumed input, so that the caller should call it again. */
   #takeNext(pairs: EnginePair[]): boolean {
     switch (this.#awaiting) {
       case 'head':

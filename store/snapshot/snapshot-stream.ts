@@ -98,7 +98,7 @@ async function* piecesOf(
   yield Buffer.concat([end, digest.digest()]);
 }
 
-/** The pairs' bytes in chunks that are full but for the last one; a pair may lie in several. */
+/** Packs the pairs into chunks, all full except the last. A pair may span several chunks. */
 async function* contentsOf(pairs: AsyncIterable<readonly EnginePair[]>): AsyncGenerator<Buffer, void> {
   const full = limits.snapshot_chunk_bytes - CHUNK_HEAD;
   let parts: Uint8Array[] = [];

@@ -74,7 +74,7 @@ export class StateDirectories implements SnapshotStore {
 
 class EngineSink implements SnapshotSink {
   readonly #reader = new StreamReader();
-  /** Whole pairs not yet written: the last of them are written with the sync that covers all. */
+  /** Complete pairs that are not written yet. The last ones go into the final synced write, which covers all. */
   #held: EnginePair[] = [];
   #state: 'receiving' | 'finished' | 'aborted' = 'receiving';
 
@@ -95,7 +95,7 @@ class EngineSink implements SnapshotSink {
     if (ready.length > 0) await this.engine.write(ready.map(writeOf), false);
   }
 
-  /** [safety] Verified as a whole, and durable with the directory's name, before anyone may make it the current one. */
+  /** [safety] The state is verified and durable, with its directory's name, before it can become the current one. */
   async finish(): ReturnType<SnapshotSink['finish']> {
     const { head, finished } = this.#reader;
     if (!finished || head === null) throw new DamagedError('snapshot: the stream ended before its end mark');
@@ -107,7 +107,7 @@ class EngineSink implements SnapshotSink {
     return { mark, cluster: head.cluster, stateDirectory: this.directory };
   }
 
-  /** Nothing happens to a finished one: it may be the current state by now. */
+  /** Does nothing after `finish`, because the state may be the current one by now. */
   async abort(): Promise<void> {
     if (this.#state !== 'receiving') return;
     this.#state = 'aborted';

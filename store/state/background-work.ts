@@ -13,13 +13,13 @@ import { countPrefixes } from './prefix-scan.js';
 const BYTES_BETWEEN_SIZES = 1024 * 1024;
 const MS_BETWEEN_SIZES = 10_000;
 
-/** A rewrite copies all live data, so it waits until the free space is at least this share of it, and `bytes`. */
+/** A rewrite copies all live data. It waits until the free space reaches `bytes`, and `share` of the live data. */
 const WORTH_RECLAIMING = { share: 1 / 2, bytes: limits.free_bytes_before_reclaim };
 const WORTH_RECLAIMING_AT_QUOTA = { share: 1 / 16, bytes: 128 * 1024 };
 
 /**
- * A rewrite leaves the engine's overhead, what a backup or snapshot still reads, and all if the disk is too full for
- * it. Any more than the overhead is tried again after `HELD_MS`.
+ * A rewrite does not free the engine's overhead or what a backup or snapshot still reads, and frees nothing if the disk
+ * is too full. If more than this overhead is left, the rewrite is tried again after `HELD_MS`.
  */
 const OVERHEAD_SHARE_MAX = 1 / 4;
 const HELD_MS = 60_000;
@@ -29,7 +29,7 @@ export interface BackgroundWork {
   size_bytes: number;
   grown_bytes: number;
   measured_ms: number;
-  /** What still seemed free after the last rewrite, and when that ended. Another one would not release it either. */
+  /** The free bytes that the last rewrite did not release, and when it ended. A new rewrite would leave them too. */
   stuck_bytes: number;
   reclaimed_ms: number;
   is_at_quota: boolean;
@@ -38,7 +38,7 @@ export interface BackgroundWork {
 export interface BackgroundContext {
   readonly clock: Clock;
   readonly journal_bytes_before_fold: number;
-  /** They wait for a compaction to be swept, and for the space that it has freed to be released. */
+  /** Callers that wait for a compaction to be swept, or for the space that it freed to be released. */
   readonly waiters: { readonly swept: Waiters; readonly reclaimed: Waiters };
 }
 
@@ -73,7 +73,7 @@ export const isBackgroundWorkDue = (state: StoreState, work: BackgroundWork, con
   work.grown_bytes > BYTES_BETWEEN_SIZES ||
   context.clock.now_ms() - work.measured_ms > MS_BETWEEN_SIZES;
 
-/** Does each kind of work once at most, so that compactions in quick succession hold up no other kind. */
+/** Does each kind of work at most once, so that frequent compactions cannot starve the other kinds. */
 export async function runBackgroundWork(
   state: StoreState,
   work: BackgroundWork,

@@ -46,21 +46,21 @@ export async function forgetSwept({ index, pace, finished_compaction: revision }
   index.lingering = lingering;
 }
 
-/** Until the returned function is called, the key index loses nothing that the present compaction keeps. */
+/** Until the returned function is called, no later compaction removes anything from the key index. */
 export function holdLaterSweeps(state: StoreState): () => void {
   const hold = { revision: state.flushed.compact_revision };
   state.sweepHolds.add(hold);
   return () => void state.sweepHolds.delete(hold);
 }
 
-/** A key whose oldest `count` changes go. A history only grows at its end until the sweep itself cuts it. */
+/** A key whose oldest `count` changes are to be removed. Until the sweep cuts it, its history only grows at the end. */
 interface Compactable {
   readonly key: string;
   readonly history: KeyHistory;
   readonly count: number;
 }
 
-/** In batches, because one key may have more changes than fit in memory as rows. */
+/** Yields the rows in batches, because one key may have more changes than fit in memory. */
 function* rowsOf(found: readonly Compactable[]): Iterable<readonly Uint8Array[]> {
   const rows: Uint8Array[] = [];
   for (const { history, count } of found) {
@@ -104,7 +104,7 @@ function compactKeys(index: KeyIndex, found: readonly Compactable[], revision: n
   }
 }
 
-/** One batch of keys. Returns where to go on. */
+/** Sweeps one batch of keys. Returns the key at which to continue, or undefined at the end. */
 async function sweepSome(
   state: StoreState,
   from: string,
@@ -118,7 +118,7 @@ async function sweepSome(
     const deletes = rows.map((key): EngineWrite => ({ type: 'delete', key }));
     await state.inTurn(() => writeUncounting(state, gone, deletes));
   }
-  // The engine first: a later index checkpoint must not omit a record that still exists.
+  // The index changes after the engine, because a later checkpoint must not omit a record that still exists.
   await state.inTurn(async () => {
     if (!state.closed) compactKeys(state.index, found, lingering.revision);
   });

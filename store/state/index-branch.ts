@@ -1,4 +1,4 @@
-/** An inner node of the key index. It sums up its children's counts, which have the meanings that a leaf gives them. */
+/** An inner node of the key index. Its counts are the sums of its children's, and mean the same as in a leaf. */
 import type { Leaf, Update } from './index-leaf.js';
 import type { KeyHistory } from './key-history.js';
 

@@ -25,7 +25,7 @@ export interface Mark {
 export const EMPTY_MARK: Mark = {
   index: 0,
   term: 0,
-  // B-01
+  // An empty store is at revision 1 (B-01).
   revision: 1,
   compact_revision: -1,
   records: 0,
@@ -97,14 +97,14 @@ function replayChange(reader: BytesReader, index: KeyIndex): void {
   index.add({ key, main, sub: Math.floor(flags / 2), tombstone }, create, version);
 }
 
-/** The more of the journal is sorted at once, the more changes share a leaf, and the more memory it takes. */
+/** Sorting more of the journal at once groups more changes by leaf, but takes more memory. */
 const SORTED_BYTES = 16 * 1024 * 1024;
-/** The leaves of so many changes fit into the processor's cache together, so their order does not matter. */
+/** The leaves of this many changes fit in the processor's cache together, so their order does not matter. */
 const UNSORTED_CHANGES_MAX = 64;
 
 /**
- * Adds the journal's changes to an index; those it knows already count once. Many rows are gathered and their changes
- * added by key: in the order of writing, each change would wait for another leaf to be fetched from main memory.
+ * Adds the journal's changes to an index, and skips those that it already has. It gathers many rows and adds their
+ * changes in key order. In write order, each change would wait for another leaf to be fetched from main memory.
  */
 export class JournalReplay {
   readonly #rows = makeWriter();

@@ -25,7 +25,7 @@ const FULL_BYTES = BUFFER_BYTES - 384;
 /** A packed history is decoded at each lookup and rewritten at each change. */
 const PACKED_NUMBERS_MAX = 16;
 
-/** Gives a key's new history; undefined stands for a key that is not in the index. */
+/** Returns a key's new history. Undefined means that the key is not in the index. */
 export type Update = (history: KeyHistory | undefined) => KeyHistory | undefined;
 
 export class Leaf {
@@ -33,7 +33,7 @@ export class Leaf {
   alive = 0;
   /** No key was created or deleted after this revision, so `alive` is also the count at any revision from it on. */
   stable_from = 0;
-  /** The last count at an earlier revision. Writes cannot change it, and the next page of a list asks for it again. */
+  /** The last count at an earlier revision, cached for the next page of a list. Writes cannot change it. */
   counted: { readonly revision: number; readonly alive: number } | null = null;
   /** The newest records by slot, as far as the range cache keeps them. [safety] A change of a key drops its record. */
   records: (KeyValue | undefined)[] | null = null;
@@ -61,7 +61,7 @@ export class Leaf {
     return this.fill > 1 && this.length > 1;
   }
 
-  /** 1 at the size at which a leaf is split. */
+  /** How full the leaf is. It is split when this exceeds 1. */
   get fill(): number {
     return this.bytes / FULL_BYTES;
   }

@@ -54,8 +54,8 @@ export class KeyIndex {
   /** The revision of the last change that was added. */
   revision = 0;
   /**
-   * The keys that were deleted at the revision of the last sweep, and not put again. Only a later one removes them.
-   * `created_bytes` counts the keys that were created after that revision.
+   * The memory of the keys that were deleted at the last sweep's revision and not put again. Only a later sweep removes
+   * them. `created_bytes` is the memory of the keys that were created after that revision.
    */
   lingering = { revision: 0, bytes: 0, created_bytes: 0 };
   #root: IndexNode;
@@ -155,7 +155,7 @@ interface Count {
   readonly visited: number;
 }
 
-/** An end of a range, or null if it lies beyond the node and need not be searched for. */
+/** One end of a range, or null if it lies outside the node, so that no search is needed. */
 type End = string | null;
 
 /** The node's slots first ≤ slot < end that the range touches. */

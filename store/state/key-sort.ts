@@ -1,9 +1,9 @@
-/** A radix sort of keys that lie in one buffer, each behind its length as a varint. It makes no object for a key. */
+/** A radix sort of keys in one buffer, each prefixed with its length as a varint. It allocates no object per key. */
 import { readVarint, varintBytes } from '../rows/varint.js';
 
 /** Bucket 0 is for keys that have ended, and the others for each value of a byte. */
 const BUCKETS = 257;
-/** Bounds the comparing that is wasted when only a late key of a group differs from the others. */
+/** Limits the comparisons that are wasted when only one of a group's last keys differs from the others. */
 const SKIPPED_BYTES_MAX = 64;
 
 /**

@@ -1,4 +1,4 @@
-/** Sets the counts of prefix-sizes.ts by one scan of the store, and shows them to admission. */
+/** Recounts the sizes of prefix-sizes.ts in one scan of the store, and provides them to admission. */
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import type { PrefixSizeView } from '../../common/api/limit-rules.js';

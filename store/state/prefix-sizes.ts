@@ -5,7 +5,7 @@ import { readLatin1 } from '../rows/bytes.js';
 import { ROW_BYTES } from '../tables/replicated-table.js';
 import { type Change, decodeRecord, recordLayout } from './revision-record.js';
 
-/** In place of a prefix: all that came after a rule's counters were used up. */
+/** The name of the counter that all further prefixes share once a rule's counters are used up. */
 const OTHERS = '';
 /** Longer prefixes are told apart only by their start. */
 const NAME_BYTES_MAX = 1024;
@@ -16,9 +16,9 @@ export const PUT_RECORD_BYTES = ROW_BYTES + recordLayout.putHead;
 
 export class PrefixCounts {
   readonly #byPattern: ReadonlyMap<string, Counters>;
-  /** Prefixes share a counter although many counters are free again. Only a new count can separate them. */
+  /** Prefixes share a counter although many counters are free again. Only a recount can separate them. */
   isCrowded = false;
-  /** Of all keys. Nothing is counted without a rule. */
+  /** The bytes of all keys' put records. They are counted only while there is a rule. */
   put_bytes = 0;
 
   constructor(public rules: LimitRules) {
@@ -87,7 +87,7 @@ export class PrefixCounts {
   }
 }
 
-/** While the shared counter exists, no prefix gets its own: its older records may be in the shared one. */
+/** While the shared counter exists, no prefix gets a new one, because its older records may be in the shared one. */
 function counterName(counters: Counters, key: Uint8Array, length: number): string {
   const prefix = readLatin1(key, 0, Math.min(length, NAME_BYTES_MAX));
   return (counters.size < SCOPES_PER_RULE_MAX && !counters.has(OTHERS)) || counters.has(prefix) ? prefix : OTHERS;

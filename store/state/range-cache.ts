@@ -1,6 +1,6 @@
 /**
- * The newest records of the keys that short ranges have read, kept with the leaves of the key index. A range that is
- * read again finds them side by side, where the value cache would be searched for each key.
+ * Caches the newest records of the keys that short ranges have read, in the leaves of the key index. A repeated range
+ * finds them side by side, and need not search the value cache for each key.
  */
 import type { KeyValue } from '../../common/api/store-types.js';
 import { pairBytes } from '../../common/api/sizes.js';
@@ -28,7 +28,7 @@ export class RangeCache {
     private readonly bytes_max: number,
   ) {}
 
-  /** The first `wanted` records of the range as it is now. Null unless that is short, and all of it in memory. */
+  /** The first `wanted` current records of the range. Null unless the range is short and entirely in memory. */
   rows({ from, to }: KeyRange, wanted: number): readonly KeyValue[] | null {
     if (this.#bytes > this.bytes_max) this.#empty();
     const rows: KeyValue[] = [];

@@ -1,4 +1,4 @@
-/** Limits what all reads of a store hold together. Above the limit, only the oldest read continues. */
+/** Limits the memory that all reads of a store hold together. Above the limit, only the oldest read continues. */
 import { QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
@@ -49,7 +49,7 @@ const WOKEN_AT_ONCE = 32;
 /** What the shares of a budget have in common. */
 interface Pool {
   readonly bounds: ReadLimits;
-  /** In the order in which they came. */
+  /** In the order in which the reads began. */
   readonly shares: Set<CountedShare>;
   readonly waiting: Map<CountedShare, () => void>;
   bytes: number;
@@ -80,7 +80,7 @@ class CountedShare implements Share {
   #key_bytes = 0;
   #value_bytes = 0;
   #reserved_bytes = 0;
-  /** What the pool counts for it. */
+  /** The bytes that the pool currently counts for this share. */
   #bytes = 0;
 
   constructor(private readonly pool: Pool) {

@@ -24,7 +24,7 @@ export async function rebaseState(
   invariant(mark.index > flushed.index, 'a new cluster begins after its state', { mark, applied: flushed.index });
   const { index, term, configuration } = mark;
   const revision = flushed.revision + revision_jump;
-  // [safety] Clients may have seen revisions that this state lacks. None of them is ever given another meaning.
+  // [safety] Clients may have seen revisions that this state lacks, so those revisions are never reused.
   const compact_revision = revision_jump > 0 ? revision : flushed.compact_revision;
   const pending = {
     ...emptyPending(),

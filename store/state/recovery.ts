@@ -121,7 +121,7 @@ async function loadPages(engine: Engine, base: Base): Promise<KeyIndex> {
 interface Replayed {
   readonly flushed: Mark;
   readonly journal_bytes: number;
-  /** The keys of the parts of a flush that did not reach its link. */
+  /** The engine keys of the parts of an interrupted flush, whose link was never written. */
   readonly unlinked: readonly Uint8Array[];
 }
 

@@ -38,9 +38,9 @@ export interface Change {
   readonly main: number;
   readonly sub: number;
   readonly tombstone: boolean;
-  /** Of a tombstone: only key and mod_revision, the rest zero. */
+  /** A tombstone has only key and mod_revision; its other fields are zero. */
   readonly kv: KeyValue;
-  /** Of a tombstone; `user` if undefined. */
+  /** Why a tombstone's key was deleted. Undefined means `user`. */
   readonly cause?: DeleteCause | undefined;
   /** The key's old and new lease (0 is none); undefined if they are the same. */
   readonly moved?: Move | undefined;

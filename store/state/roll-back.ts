@@ -1,4 +1,4 @@
-/** Removes what an interrupted flush has written of its parts (write-batch.ts). */
+/** Removes the parts that an interrupted flush has written (write-batch.ts). */
 import type { Engine, EnginePair, EngineWrite } from '../engine/ports.js';
 import { toLatin1 } from '../rows/bytes.js';
 import { prefixRange, revisionPrefix } from '../rows/keys.js';
@@ -24,7 +24,7 @@ export async function rollBack(
   await engine.write(deletes, true);
 }
 
-/** Deletes the records and their attachments, and then attaches each key as its last flushed record says. */
+/** Deletes the records and their attachments, and reattaches each key to the lease in its last flushed record. */
 async function undoRecords(engine: Engine, index: KeyIndex, rows: readonly EnginePair[]): Promise<EngineWrite[]> {
   const writes: EngineWrite[] = [];
   const flushedRows: Uint8Array[] = [];

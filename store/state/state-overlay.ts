@@ -14,7 +14,7 @@ import { type Change, eventOf, tombstoneOf } from './revision-record.js';
 
 export type SortedKeys = SortedBTree.default<string, undefined>;
 
-// The package is CommonJS: its class is the `default` of what Node gives as default.
+// The package is CommonJS, so its class is the `default` property of Node's default import.
 const noKeys = (): SortedKeys => new SortedBTree.default();
 
 const SLICE_KEYS = 1_000;
@@ -82,7 +82,7 @@ export class StateOverlay {
     this.#add(key, kv, undefined);
   }
 
-  /** `keys` is one slice. */
+  /** Deletes one slice of keys. */
   async delete(keys: readonly string[], cause: DeleteCause, pace: Pace): Promise<void> {
     for (const [n, bytes] of manyFromLatin1(keys).entries()) {
       this.#add(keys[n] as string, tombstoneOf(bytes, this.revision + 1), cause);

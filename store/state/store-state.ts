@@ -26,7 +26,7 @@ import type { PrefixSizes } from './prefix-sizes.js';
  * and serve everybody. Format 2 is not a state's: it is the engine's, for its checksums.
  */
 export const FORMAT_WITH_AUTH = 3;
-/** [safety] The format from the first timeline on. An earlier build would write on without beginning its own. */
+/** [safety] The format from the first timeline on. An earlier build would keep writing without starting a timeline. */
 export const FORMAT_WITH_TIMELINES = 4;
 
 /** Where the chain begins: everything up to `mark` is in the pages of `generation`. */
@@ -36,7 +36,7 @@ export interface Base {
   readonly generation: number;
   readonly pages: number;
   readonly page_bytes: number;
-  /** The pages may hold changes up to this index: a chain that ends before it has lost its end. */
+  /** The pages may hold changes up to this index. A journal that ends before it has lost rows. */
   readonly pages_to: number;
   /** Only in a replica's state: the revision at which it was copied. Later revisions may have no records. */
   readonly copied_revision?: number;
@@ -74,7 +74,7 @@ export interface StoreState extends Tables {
   readonly sizes: PrefixSizes;
   /** The pacer of applying and flushing. Reads have their own, so that they cannot hold up writes. */
   readonly pace: Pace;
-  /** What the keys, their history and the leases may take. */
+  /** The memory that the keys, their history and the leases may use. */
   readonly memory_limit: number;
   /** What reads see: the state after the last entry that is completely applied. */
   applied: StoreMark;
@@ -94,7 +94,7 @@ export interface StoreState extends Tables {
   /** Only in a replica's state: a timeline of the cluster that has the state's revision. 0 if none is known. */
   copied_timeline: number;
   journal_bytes: number;
-  /** While one is here, no sweep begins for a compaction after its revision. */
+  /** While a hold is in this set, no sweep starts for a compaction after its revision. */
   readonly sweepHolds: Set<{ readonly revision: number }>;
   /** The compaction whose physical work is done. */
   finished_compaction: number;
@@ -134,7 +134,7 @@ export const positionWrite = (position: Position): EngineWrite => ({
   value: encodeJson(position),
 });
 
-/** [safety] A replica of an earlier version overlooks the row, and may have followed past the timeline's end. */
+/** [safety] Valid only at the row's revision. An older replica ignores the row, and may outrun the timeline. */
 export function timelineIn(row: Uint8Array | undefined, revision: number): number {
   const position = row && (decodeJson(row) as Position);
   return position?.revision === revision ? position.timeline : 0;

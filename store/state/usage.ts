@@ -21,8 +21,8 @@ export function bytesInUse({ flushed, base, journal_bytes, tables }: StoreState)
 }
 
 /**
- * The memory of all that grows with the state. A full member makes no later revision, so lingering keys would keep it
- * full for ever. They count only beyond what the member has to spare, and only as new keys arrive.
+ * The memory of everything that grows with the state. A full member makes no later revision, so lingering keys would
+ * keep it full for ever. So they count only beyond half of the limit, and only as far as new keys have arrived.
  */
 export function memoryInUse(state: StoreState, unapplied_bytes = 0): number {
   const { index, overlay, flushed, leases, auth, notes, memory_limit } = state;
@@ -45,7 +45,7 @@ export function requestMemory({ memory_limit, leases, flushed }: StoreState): nu
   return Math.min(limits.request_memory_bytes_max, memory_limit + Math.min(unused, BORROWED_BYTES_MAX));
 }
 
-/** Counts those of the records that exist: a sweep that is repeated after a restart names deleted ones too. */
+/** Counts only the records that exist, because a sweep that is repeated after a restart also lists deleted ones. */
 export async function measureRecords(
   engine: Engine,
   keys: readonly Uint8Array[],
@@ -69,7 +69,7 @@ export async function measureRecords(
   return counts;
 }
 
-/** Replaces the counts by true ones, while writes go on. No sweep may run meanwhile. */
+/** Replaces estimated counts with exact ones, while writes go on. No sweep may run meanwhile. */
 export async function recountRecords(state: StoreState): Promise<void> {
   const { before, pages } = await state.inTurn(async () => ({
     before: state.flushed,
@@ -89,7 +89,7 @@ export async function recountRecords(state: StoreState): Promise<void> {
 interface CompactionRow {
   /** The compaction whose physical work is done. */
   readonly revision: number;
-  /** They replace those of the mark at `index`. Earlier versions leave them out, and only estimate a mark's. */
+  /** Replaces the counts in the mark at `index`. Earlier versions omit this, and their marks have only estimates. */
   readonly counts?: RecordCounts & Pick<Mark, 'index'>;
 }
 
@@ -98,7 +98,7 @@ export function compactionWrite(revision: number, { index, records, record_bytes
   return { type: 'put', key: compactionKey, value: encodeJson(row) };
 }
 
-/** Takes `gone` off the counts in one batch with `deletes`, so that the two agree after a crash. Call it in turn. */
+/** Subtracts `gone` from the counts in one batch with `deletes`, so that both agree after a crash. Needs `inTurn`. */
 export async function writeUncounting(
   state: StoreState,
   gone: RecordCounts,
@@ -106,7 +106,7 @@ export async function writeUncounting(
 ): Promise<void> {
   if (state.closed) return;
   const { flushed } = state;
-  // An earlier version that was stopped in a sweep may have left too low an estimate beside our row.
+  // The counts stop at 0, because an earlier version that stopped during a sweep may have left too low an estimate.
   const left = {
     ...flushed,
     records: Math.max(0, flushed.records - gone.records),

@@ -1,4 +1,4 @@
-/** The newest records of keys that were lately written or read, bounded by bytes. */
+/** A cache of the newest records of recently written or read keys, with a limit in bytes. */
 import type { KeyValue } from '../../common/api/store-types.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { Slab } from '../../common/base/slab.js';
@@ -10,13 +10,13 @@ const SHARE_MAX = 16;
 const OVERHEAD = 384;
 /** Reads of up to this many rows always fill the cache. */
 const FEW_ROWS = 16;
-/** One in `ADMITTED_EVERY` reads up to this size fills the cache: a repeated range gets in, a scan evicts little. */
+/** One in `ADMITTED_EVERY` reads up to this size fills the cache, so repeated ranges get in but scans evict little. */
 const ROWS_MAX = 256;
 const ADMITTED_EVERY = 7;
 
 export interface ValueCache {
   get(key: string, location: RevisionLocation): KeyValue | undefined;
-  /** Counts a read of this many rows that has missed some. Returns true if it should keep those. */
+  /** Records that a read of `rows` rows had a cache miss. Returns true if it should cache what it fetched. */
   noteMiss(rows: number): boolean;
   /** Keeps a record that was read, unless a newer one is kept. */
   set(key: string, kv: KeyValue): void;
@@ -24,7 +24,7 @@ export interface ValueCache {
   setNewest(key: string, kv: KeyValue): void;
 }
 
-/** A record's key and value are views, which keep alive the whole message or slab that they came in. */
+/** Copies a record. Its key and value are views, which would keep their whole message or slab alive. */
 export function copyOf({ key, create_revision, mod_revision, version, value, lease }: KeyValue, slab: Slab): KeyValue {
   return { key: slab.copy(key), create_revision, mod_revision, version, value: slab.copy(value), lease };
 }
@@ -63,7 +63,7 @@ export function makeValueCache(bytes_max: number): ValueCache {
         kv = old.get(key);
         if (kv?.mod_revision === location.main) keep(key, kv);
       }
-      // A key has one record a revision; one of another revision is of no use here.
+      // A key has one record per revision, so the cached one matches only if its revision does.
       return kv?.mod_revision === location.main ? kv : undefined;
     },
     noteMiss(rows) {

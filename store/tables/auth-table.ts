@@ -35,9 +35,9 @@ export class AuthTable implements ReplicatedTable, WritableAccounts {
   /** A table of its own. */
   readonly notes = new AuthNotesTable();
   bytes = 0;
-  /** The rows that a flush has taken. */
+  /** The rows that were loaded or handed to a flush. */
   readonly #stored = new Map<string, { readonly bytes: number; readonly checksum: number }>();
-  /** The sum of their checksums. They are the same at all log indexes from `from` to `to`. */
+  /** The sum of their checksums. It is valid for all log indexes from `from` to `to`. */
   readonly #sum = { hash: 0, from: 0, to: 0 };
   #changed: Rows | null = null;
   readonly #unflushed: { readonly index: number; readonly rows: Rows }[] = [];
@@ -52,7 +52,7 @@ export class AuthTable implements ReplicatedTable, WritableAccounts {
     return [...this.#stored.keys()].filter((name) => name.startsWith(kind)).length;
   }
 
-  /** At `index`, or at a later one if the rows may have changed since. Null before that index is flushed. */
+  /** The hash at `index`, or at a later index if the rows may have changed since. Null until `index` is flushed. */
   hashAt(index: number): AuthHash | null {
     const { hash, from, to } = this.#sum;
     return index > to ? null : { index: Math.max(index, from), hash };

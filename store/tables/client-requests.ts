@@ -7,7 +7,7 @@ export class ClientRequests<Request extends { readonly number: number }> {
   /** From `#first` on, in the order of their numbers. The slots before it are empty. */
   #rising: (Request | undefined)[] = [];
   #first = 0;
-  /** Those that came after a higher number. */
+  /** The requests that arrived after one with a higher number. */
   #late: Map<number, Request> | null = null;
 
   get isEmpty(): boolean {

@@ -22,7 +22,7 @@ export interface Move {
   readonly to: bigint;
 }
 
-// The package is CommonJS: its class is the `default` of what Node gives as default.
+// The package is CommonJS, so its class is the `default` property of Node's default import.
 const BTree = SortedBTree.default;
 type SortedKeys = InstanceType<typeof BTree<string, undefined>>;
 
@@ -40,7 +40,7 @@ function* slicesOf(keys: Iterable<string>): Iterable<readonly string[]> {
 }
 
 export class LeaseTable implements ReplicatedTable {
-  /** Those of the entry that is being applied. */
+  /** The lease changes of the entry that is being applied. */
   changes: LeaseChange[] = [];
   /** The number of leases in the engine. */
   flushed_size = 0;
@@ -65,7 +65,7 @@ export class LeaseTable implements ReplicatedTable {
   /** 0 for none. */
   readonly leaseOf = (key: string): bigint => (this.#byKey.size === 0 ? 0n : (this.#byKey.get(key) ?? 0n));
 
-  /** In order, in slices, as they are at the call: a clone shares its nodes until one of the two is changed. */
+  /** The lease's keys at the time of the call, sorted and in slices. The clone is cheap: it copies on write. */
   keysOf(id: bigint): Iterable<readonly string[]> {
     const keys = this.#byLease.get(id);
     return typeof keys === 'string' ? [[keys]] : slicesOf(keys?.clone().keys() ?? []);
@@ -117,7 +117,7 @@ export class LeaseTable implements ReplicatedTable {
       return;
     }
     const lease = this.get(to);
-    // Equal bigints are separate objects, so all keys of a lease share its own.
+    // Equal bigints are separate objects, so all keys of a lease share the lease's id object to save memory.
     this.#attach(key, lease?.id ?? to);
     this.locks.attach(key, to, lease?.ttl_ms, is_loaded);
   }
@@ -176,7 +176,7 @@ export class LeaseTable implements ReplicatedTable {
 }
 
 export const leaseLayout = { ttlAt: 0, remainingAt: 8, bytes: 16 } as const;
-/** An engine may take an empty value for none. */
+/** Not empty, because an engine may treat an empty value as a missing one. */
 const ATTACHED = Buffer.from([1]);
 
 const attachmentKey = (id: bigint, key: string): Buffer =>

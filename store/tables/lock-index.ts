@@ -1,6 +1,6 @@
 /**
- * The names of the locks, so that listing them reads no other keys, and when their keys came and went. It is neither
- * stored nor replicated. [safety] No command may read it, because its times differ between members.
+ * Indexes the locks by name, so that listing them reads no other keys, and records when their keys came and went. It is
+ * neither stored nor replicated. [safety] No command may read it, because its times differ between members.
  */
 import SortedBTree from 'sorted-btree';
 import { readLockKey, type SeenQueue } from '../../common/api/lock-keys.js';
@@ -13,7 +13,7 @@ interface Queue extends SeenQueue {
 
 export class LockIndex {
   readonly #queues = new SortedBTree.default<string, Queue>();
-  /** In all queues. */
+  /** The number of keys in all queues. */
   keys = 0;
 
   constructor(private readonly now_ms: () => number) {}

@@ -11,7 +11,7 @@ import type { Revision } from '../../common/raft-types.js';
 
 export type RecordedResult = number | Uint8Array;
 
-/** Records outlive the log's commands, and in their slab would keep all of them alive. */
+/** Records get their own slab. They outlive the log's commands, and would keep a shared slab alive. */
 const slab = new Slab();
 
 /** [safety] The packer keeps field names and their order, so both are replicated state, like the bound on the size. */
@@ -35,7 +35,7 @@ export function readResult(recorded: RecordedResult): CommandResult {
 export const truncated = (result: CommandResult): CommandResult =>
   'body' in result ? { type: 'truncated', revision: result.body.revision } : result;
 
-/** Numbers above 2^32 come back as bigint; only ids of leases are meant to be. */
+/** Numbers above 2^32 are unpacked as bigint. This converts them back, except for lease ids. */
 function revive(value: unknown, field: string): unknown {
   if (typeof value === 'bigint') return field === 'lease' || field === 'id' ? value : Number(value);
   if (Array.isArray(value)) return value.map((item) => revive(item, field));

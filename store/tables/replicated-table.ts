@@ -22,7 +22,7 @@ export interface ReplicatedTable {
   load(engine: Engine, index: number): Promise<void>;
   /** The changes since the last call are those of this entry. */
   commit(index: number): void;
-  /** [safety] Takes only what is committed up to `index`: later entries are applied meanwhile, the last one in part. */
+  /** [safety] Takes only the changes up to `index`. Later entries are applied meanwhile, the last one only partly. */
   flush(index: number): TableFlush;
   /** What counts in the state's hash, as flushed at the call. Equal on all members; nothing for an empty table. */
   hashed(engine: Engine, index: number): readonly Pages[];

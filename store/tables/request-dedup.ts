@@ -39,7 +39,7 @@ interface Remembered extends Omit<RequestRecord, 'result'> {
   readonly result_bytes: number;
 }
 
-/** Records with an index at or below it are forgotten by the entry at `index`. */
+/** When the entry at `index` is applied, the records at or below the returned index are outside the window. */
 export const oldestForgotten = (index: number): number => Math.max(0, index - WINDOW);
 
 let lastClient = '';
@@ -73,7 +73,7 @@ export class RequestTable implements ReplicatedTable {
   #record_bytes = 0;
   /** The last log index of each of the table's rows in the engine, oldest first. */
   readonly #rows: number[] = [];
-  /** Retries come in runs, and so mostly need the row that was read last. */
+  /** The row that was read last. Retries come in runs, so most of them need it again. */
   #lastRead: { readonly to: number; readonly row: WeakRef<Uint8Array> } | null = null;
 
   get bytes(): number {
@@ -144,7 +144,7 @@ export class RequestTable implements ReplicatedTable {
   }
 
   commit(): void {
-    // A record names its entry itself.
+    // Nothing to do: each record already has its entry's index.
   }
 
   flush(index: number): TableFlush {
@@ -236,7 +236,7 @@ function encodeRecords(records: Iterable<RequestRecord>): Buffer {
   return writer.take();
 }
 
-/** The results are views of `row`: its records are forgotten at about the same time. */
+/** The results are views of `row`. That wastes little, since a row's records are dropped at about the same time. */
 function* decodeRecords(row: Uint8Array): Iterable<RequestRecord> {
   const reader = new BytesReader(row);
   while (!reader.done) {

@@ -1,6 +1,6 @@
 /**
- * Examines a closed database without changing it, and plans what to mend before RocksDB opens it. RocksDB cannot be
- * left to do that: it passes over missing and broken files, and takes a directory without CURRENT for an empty one.
+ * Examines a closed database without changing it, and plans the repairs to make before RocksDB opens it. RocksDB cannot
+ * be trusted with this: it skips missing and broken files, and treats a directory without CURRENT as empty.
  */
 import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,13 +15,13 @@ import { joinedLog, replayOf } from './write-ahead-logs.js';
 export class LostFileError extends DamagedStateError {}
 
 export interface Examination {
-  /** The data files in use. Others are left from interrupted work. */
+  /** The data files in use. Any others are left over from interrupted work. */
   readonly dataFiles: ReadonlySet<string>;
   /** The last write that RocksDB must find in the write-ahead log, or 0. */
   readonly lastSequence: number;
   /** The files to replace, or with null to remove. */
   readonly changes: ReadonlyMap<string, readonly Buffer[] | null>;
-  /** What was wrong, for people. */
+  /** Describes each problem for the operator. */
   readonly findings: readonly string[];
 }
 
@@ -35,12 +35,12 @@ interface Plan extends Examination {
 const isManifest = (name: string): boolean => /^MANIFEST-\d+$/.test(name);
 export const isLog = (name: string): boolean => /^\d+\.log$/.test(name);
 const isData = (name: string): boolean => /^\d+\.(sst|blob)$/.test(name);
-/** RocksDB writes these again. One package would refuse a database over a damaged one. */
+/** RocksDB recreates these files. One of the two packages would reject the database if they were damaged. */
 const isReplaceable = (name: string): boolean => /^(OPTIONS-\d+|IDENTITY)$/.test(name);
 
 const read = (path: string, name: string): Promise<Buffer> => reading(name, readFile(join(path, name)));
 
-/** Throws DamagedStateError if no state can be had from the files. */
+/** Throws DamagedStateError if no state can be recovered from the files. */
 export async function examine(path: string): Promise<Examination> {
   const names = await readdir(path);
   const plan: Plan = { dataFiles: new Set(), lastSequence: 0, changes: new Map(), findings: [] };
@@ -58,11 +58,11 @@ export async function examine(path: string): Promise<Examination> {
   return plan;
 }
 
-/** No file has data, so the database can be created anew. A crash may have interrupted its creation. */
+/** Whether no file has data, so that the database can be created again. A crash may have interrupted its creation. */
 async function isUnused(path: string, names: readonly string[]): Promise<boolean> {
   if (names.some(isData)) return false;
   for (const name of names.filter(isLog)) if ((await stat(join(path, name))).size > 0) return false;
-  // The data files may all be lost.
+  // A MANIFEST that lists data files means that they were lost, not that the database is unused.
   for (const name of names.filter(isManifest))
     if (parseManifest(await read(path, name)).dataFiles.size > 0) return false;
   return true;
@@ -102,8 +102,8 @@ async function examineManifest(path: string, name: string, plan: Plan): Promise<
 }
 
 /**
- * [safety] RocksDB gets one intact log. If it then fails to read a part, it lacks the last writes, which is easy to
- * detect. With several logs, it would go on with the next one.
+ * [safety] Joins the logs into one intact log. If RocksDB then fails to read part of it, only the last writes are
+ * missing, which is easy to detect. With several logs, it would continue with the next one and leave a hole.
  */
 async function examineLogs(path: string, names: readonly string[], manifest: Manifest, plan: Plan): Promise<void> {
   const logs: Buffer[] = [];
@@ -132,7 +132,7 @@ export async function areLogsIntact(path: string): Promise<boolean> {
   return true;
 }
 
-/** [safety] A file is removed before it is written, because its bytes are shared with the kept one. */
+/** [safety] A file is removed before it is written, because it is a hard link to the file in the kept directory. */
 export async function applyChanges(path: string, { changes }: Examination): Promise<void> {
   for (const [name, content] of changes) {
     const file = join(path, name);

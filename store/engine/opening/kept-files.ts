@@ -24,18 +24,18 @@ export async function keepFiles(path: string): Promise<void> {
   await syncPath(dirname(path));
 }
 
-/** Makes the trial the database. */
+/** Accepts the trial as the database, and drops the kept files. */
 export async function releaseFiles(path: string): Promise<void> {
   await rename(path + KEPT, path + GONE);
   await syncPath(dirname(path));
-  // The next start tries again.
+  // If this removal fails, the next start tries again.
   await removeAll(path + GONE).catch(() => undefined);
 }
 
-/** Discards the trial, if there is one. */
+/** Discards the trial, if there is one, and restores the kept files. */
 export async function putBackFiles(path: string): Promise<void> {
   if ((await stat(path + KEPT).catch(ignoreMissing)) === undefined) return;
-  // The trial must not go before the name of the kept files is durable.
+  // The kept directory's name must be durable before the trial is removed.
   await syncPath(dirname(path));
   await removeAll(path);
   await rename(path + KEPT, path);

@@ -5,7 +5,7 @@ import { intactRecords } from './record-file.js';
 export interface Manifest {
   /** The size of each data file, by its name. */
   readonly dataFiles: ReadonlyMap<string, number>;
-  /** The same for the files in which one package keeps large values. */
+  /** The sizes of the blob files, in which rocksdb-js keeps large values. */
   readonly blobFiles: ReadonlyMap<string, number>;
   /** Write-ahead logs with a lower number are obsolete. */
   readonly firstLog: number;
@@ -15,11 +15,11 @@ export interface Manifest {
   readonly intact_bytes: number;
 }
 
-/** The sum of the edits so far. The maps' keys are the numbers of files. */
+/** The result of the edits so far. The maps are keyed by file number. */
 interface Edited {
   /** `oldestBlob` is the oldest blob file that the data file refers to. */
   readonly data: Map<number, { readonly size: number; readonly oldestBlob: number }>;
-  /** `values` counts those that are still in use. */
+  /** `values` is the number of the file's values that are still in use. */
   readonly blobs: Map<number, { readonly size: number; values: number }>;
   firstLog: number;
   lastSequence: number;
@@ -86,7 +86,7 @@ function readFileNumber(edit: BytesReader): number {
 function addDataFile({ data }: Edited, edit: BytesReader): void {
   const number = readFileNumber(edit);
   const file = { size: edit.number(), oldestBlob: Infinity };
-  // The range of its keys, and that of its sequence numbers.
+  // Skip the file's range of keys and its range of sequence numbers.
   edit.bytes();
   edit.bytes();
   edit.number();
@@ -104,7 +104,7 @@ function changeBlobs({ blobs }: Edited, edit: BytesReader, isAdded: boolean): vo
   const bytes = edit.number();
   if (isAdded) {
     blobs.set(number, { size: bytes + BLOB_FRAME_BYTES, values });
-    // The kind of its checksum, and the checksum.
+    // Skip the checksum's type and value.
     edit.bytes();
     edit.bytes();
   } else {
@@ -114,7 +114,7 @@ function changeBlobs({ blobs }: Edited, edit: BytesReader, isAdded: boolean): vo
   while (edit.number() !== END_OF_BLOB_PROPERTIES) edit.bytes();
 }
 
-/** False for an unknown tag. Those come last in an edit. */
+/** Returns false for an unknown tag. Unknown tags come last in an edit, so the rest can be ignored. */
 function skipField(edit: BytesReader, tag: number): boolean {
   const hasNumber = numberTags.includes(tag) || tag === CURSOR_TAG;
   const hasBytes = tag === COMPARATOR_TAG || tag === CURSOR_TAG || (tag & SKIPPABLE) !== 0;

@@ -28,7 +28,7 @@ export function* intactRecords(file: Buffer): Generator<FileRecord> {
     if (data === undefined) return;
     const type = file.readUInt8(at + TYPE_AT);
     at += FRAGMENT_HEAD_BYTES + data.length;
-    // Newer versions may add notes of their own.
+    // Skip the record types that newer versions of RocksDB may add.
     if (type > fragmentTypes.last) continue;
     const isBeginning = type === fragmentTypes.whole || type === fragmentTypes.first;
     if (isBeginning !== (fragments.length === 0)) return;

@@ -9,7 +9,7 @@ import { BLOCK_BYTES, intactRecords } from './record-file.js';
 export const BATCH_HEAD_BYTES = 12;
 
 export interface Replay {
-  /** The usable beginnings of the logs, in order. */
+  /** The part of each log that can be replayed, in order. */
   readonly parts: readonly Buffer[];
   /** The sequence number of their last write, or 0 if they have none. */
   readonly lastSequence: number;
