@@ -1,4 +1,4 @@
-/** The replicas that have answered while a page was open. One that falls silent stays, because that is the news. */
+/** The replicas that have responded while a page was open. A silent one stays listed, so that its loss is visible. */
 import type { ReplicaStatus } from '../common/api/replica-status.js';
 import { sizeText } from '../common/text/amounts.js';
 import { durationText } from '../common/text/durations.js';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { diagnose } from '../../doctor/rules/diagnose.js';
 import { examined } from './examined.js';
 
-/** Revision N is made at second N. */
+/** Revision N is written at second N. */
 const span = (first: number, last: number) => ({ first, last, first_ms: 1_000 * first, last_ms: 1_000 * last });
 const backups = (...revisions: number[]) => revisions.map((revision) => ({ revision, stamp_ms: 1_000 * revision }));
 const holed = { spans: [span(2, 10), span(21, 50)], backups: backups(1, 30) };
@@ -32,7 +32,7 @@ test('a gap that no member covers is a warning until a day after the next backup
   assert.equal(judge(open, open, 1e9)[0], 'The archive has a gap: revisions 11 to 50 cannot be restored.');
 });
 
-test('a failing member hides no gap, and damage is reported', () => {
+test('a gap is reported even if another member fails to archive, and so are damaged files', () => {
   assert.deepEqual(judge({ ...holed, damaged: ['/a'] }, { error: 'no space' }).slice(0, -1), [
     'Archiving is failing on n2.',
     'The archive has a gap: revisions 11 to 29 cannot be restored.',
@@ -40,7 +40,7 @@ test('a failing member hides no gap, and damage is reported', () => {
   ]);
 });
 
-test('an abandoned history is reported while its directory is there', () => {
+test('an abandoned history is reported while its directory exists', () => {
   const [finding] = judge({ spans: [span(2, 50)], backups: backups(1), abandoned: ['/b/abandoned'] }, {});
   assert.equal(finding, "The cluster's history went back, so a new archive was started.");
 });

@@ -1,4 +1,4 @@
-/** The doctor's rules on made-up answers: what each finds, and what it must not take for trouble. */
+/** The doctor's rules on synthetic responses: what each rule finds, and what must not cause a finding. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -187,7 +187,7 @@ for (const [kind, changes, text] of troubles) {
   });
 }
 
-test('the member with the odd peer key is named, not those that it complains of', () => {
+test('the member with the wrong peer key is named, not the members that it accuses', () => {
   const reports = { n1: { wrong_key_from: ['n3'] }, n3: { wrong_key_from: ['n1', 'n2'] } };
   const { findings } = diagnose(examined({ reports, peers: { n3: { silent_ms: 9_000 } } }));
   assert.deepEqual(
@@ -196,7 +196,7 @@ test('the member with the odd peer key is named, not those that it complains of'
   );
 });
 
-test('[safety] a new cluster is advised only where the majority was seen to be gone', () => {
+test('[safety] a new cluster is advised only if the majority is known to be gone', () => {
   const isGivenUp = (top: Changes['top'], n3 = {}): boolean => {
     const changes = {
       down: ['n1', 'n2'],
@@ -218,7 +218,7 @@ const remediesOf = (changes: Changes): string =>
     .findings.flatMap(({ remedy }) => remedy)
     .join(' | ');
 
-test('[safety] neither keys nor history are dropped while nobody has seen what fills the quota', () => {
+test('[safety] no deletion or compaction is advised unless keys or history are known to fill the quota', () => {
   const statuses = { n1: { db_size_in_use: 90 * MiB } };
   assert.doesNotMatch(remediesOf({ statuses }), /delete|compaction/i, 'the estimate came too late');
   assert.doesNotMatch(remediesOf({ statuses, answers: { n1: { report: null } } }), /delete|compaction/i);
@@ -226,7 +226,7 @@ test('[safety] neither keys nor history are dropped while nobody has seen what f
   assert.doesNotMatch(remediesOf({ statuses, reports }), /Delete keys|quoratectl compaction/);
 });
 
-test("a follower's full quota refuses no put", () => {
+test('a full quota on a follower is only a warning', () => {
   const statuses = { n2: { db_size_quota: 1_000, errors: ['memberID:2 alarm:NOSPACE'] } };
   assert.equal(diagnose(examined({ statuses })).health, 'warning');
 });
@@ -243,14 +243,14 @@ test('two members that blame each other are not told to swap their peer keys', (
   assert.doesNotMatch(remedies, /the --peer-key-file of/);
 });
 
-test('a member with damaged data is not told to start on them', () => {
+test('a member with damaged data is advised to be replaced, not restarted', () => {
   const local = localNode('open', { is_running: false, end: { age_ms: 9, exit_code: 4, error: 'damaged' } });
   const remedies = remediesOf({ down: ['n3'], top: { disconnected: ['n3'], local } });
   assert.match(remedies, /member replace n3/);
   assert.doesNotMatch(remedies, /n3 is stopped/);
 });
 
-test('[safety] no member is replaced while it runs elsewhere, or while there is no quorum', () => {
+test('[safety] replacing a member is not advised while it runs elsewhere, or without a quorum', () => {
   const local = localNode('open', { is_member: false });
   assert.match(remediesOf({ top: { local } }), /^Stop this node/);
   const reports = { n1: logs('a process with an empty data directory asks to be n2; it has') };
@@ -261,7 +261,7 @@ test('[safety] no member is replaced while it runs elsewhere, or while there is 
   assert.doesNotMatch(remedies, /member replace/);
 });
 
-test('an emptied member is known by its own log, where the member list takes a login', () => {
+test('a wiped member is recognised from its own log if the member list needs a login', () => {
   const log = logs('n1 is in a cluster already, and this data directory of n3 is new: it takes part once');
   const top = { local: localNode('open', { is_member: false, ...log }), member_list: [], is_report_denied: true };
   const answers = { n1: { report: null }, n2: { report: null } };
@@ -271,7 +271,7 @@ test('an emptied member is known by its own log, where the member list takes a l
   assert.doesNotMatch(withoutQuorum, /member (add|replace)/);
 });
 
-test('first members that contradict each other are not told to start', () => {
+test('initial members with conflicting settings are told to fix them, not to start the others', () => {
   const waiting = {
     age_ms: 1,
     code: '',
@@ -300,7 +300,7 @@ test('first members that contradict each other are not told to start', () => {
   assert.doesNotMatch(besideOldMembers, /n3 is stopped/);
 });
 
-test("the refusals of an earlier doctor without a login are not shown as the members' warnings", () => {
+test('requests that were rejected from an earlier doctor without a login are not shown as warnings', () => {
   const loggedFor = (op: string) => {
     const n1 = logs('a request is refused', `op: ${op}, user: , reason: etcdserver: user name is empty, times: 1`);
     return diagnose(examined({ reports: { n1 } })).logged?.length;
@@ -308,12 +308,12 @@ test("the refusals of an earlier doctor without a login are not shown as the mem
   assert.deepEqual(['maintenance.usage', 'cluster.list', 'kv.put'].map(loggedFor), [0, 0, 1]);
 });
 
-test('what a member logged before it entered the cluster is not shown', () => {
+test('warnings that a member logged before it joined the cluster are not shown', () => {
   const n3 = logs('n1 is in a cluster already, and this data directory of n3 is new (quoratectl member replace n3)');
   assert.deepEqual(diagnose(examined({ reports: { n3 } })).logged, []);
 });
 
-test('[safety] keys that were seen to be small are not deleted, where a member of 0.2.0 reports no leases', () => {
+test('[safety] deleting keys is not advised if they are small and a 0.2.0 member reports no leases', () => {
   const statuses = { n1: { db_size_in_use: 99 * MiB } };
   const remediesFor = (...names: string[]): string => {
     const prefixes = names.map((name) => ({ prefix: Buffer.from(name), bytes: 57 }));
@@ -324,7 +324,7 @@ test('[safety] keys that were seen to be small are not deleted, where a member o
   assert.match(remediesFor('a', 'b', 'c', 'd', 'e'), /Delete keys/, 'a full list leaves other keys out');
 });
 
-test('an earlier trouble is not taken for the cause of a new one', () => {
+test('an old warning is not reported as the cause of a new problem', () => {
   const reports = {
     n1: logs('a process with an empty data directory asks to be n3; it'),
     n2: { wrong_key_from: ['n3'] },
@@ -332,7 +332,7 @@ test('an earlier trouble is not taken for the cause of a new one', () => {
   assert.deepEqual(kindsOf({ reports, down: ['n3'], top: { disconnected: ['n3'] } }), ['silent-member']);
 });
 
-test('a refused peer is a finding while a member is missing, and afterwards only a line of the log', () => {
+test('a rejected peer is a finding while a member is missing, and afterwards only a logged warning', () => {
   const reports = { n1: logs('a peer has a certificate that is not accepted', 'x509: certificate is valid for other') };
   const [first] = diagnose(examined({ reports, down: ['n3'], top: { disconnected: ['n3'] } })).findings;
   assert.match(JSON.stringify(first), /refused-peer.*valid for other.*--peer-cert-file/);
@@ -365,7 +365,7 @@ const harmless: Readonly<Record<string, Changes>> = {
 };
 
 for (const [what, changes] of Object.entries(harmless)) {
-  test(`no alarm for ${what}`, () => {
+  test(`the cluster counts as healthy with ${what}`, () => {
     const { health, verdict, findings } = diagnose(examined(changes));
     assert.deepEqual(
       [health, verdict, findings],
@@ -374,7 +374,7 @@ for (const [what, changes] of Object.entries(harmless)) {
   });
 }
 
-test("no control character in a member's texts is passed on", () => {
+test('control characters in a member’s texts are escaped', () => {
   const hostile = 'a\u001b[2J\u009b\u202e\nb';
   const statuses = { n1: { name: hostile, version: hostile, backup_error: hostile } };
   const { verdict, findings, facts } = diagnose(examined({ statuses }));
@@ -383,7 +383,7 @@ test("no control character in a member's texts is passed on", () => {
   assert.doesNotMatch([verdict, ...facts, ...texts].join(' '), /[^ -~]/);
 });
 
-test('what stops requests comes first, and makes the verdict', () => {
+test('a finding that stops requests is listed first and decides the verdict', () => {
   const changes = { down: ['n1', 'n2'], vitals: { n3: { log_sync_p50_ms: 400 } }, top: { has_read: false } };
   const { health, verdict } = diagnose(examined(changes));
   assert.deepEqual(
@@ -392,14 +392,14 @@ test('what stops requests comes first, and makes the verdict', () => {
   );
 });
 
-test('a server without routes is named, and the members behind it are not given up', () => {
+test('a NATS server without routes is named, and forcing a new cluster is not advised', () => {
   const top = { nats: ONE_SERVER, has_read: false, disconnected: ['n1', 'n2'], server_without_routes: 'c:4222' };
   const text = JSON.stringify(diagnose(examined({ down: ['n1', 'n2'], top })).findings);
   assert.match(text, /The NATS server c:4222 has no route to another server/);
   assert.doesNotMatch(text, /force-new-cluster/);
 });
 
-test('each kind of finding and each alert has its section in the manual', () => {
+test('each kind of finding and each alert has a section in the manual', () => {
   const read = (path: string): string => readFileSync(path, 'utf8');
   const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, found = '']) => found);
   const anchors = all(read('docs/troubleshooting.md'), /^### (.*)/gm).map((title) =>

@@ -1,4 +1,4 @@
-/** The doctor tells a far NATS server from a slow network, and both from mere distance or load. */
+/** The doctor distinguishes a distant NATS server from a slow network, and both from normal distance or load. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { diagnose } from '../../doctor/rules/diagnose.js';
@@ -14,7 +14,7 @@ const stepsOf = (changes: Changes): string =>
     .flatMap(({ remedy }) => remedy)
     .join(' ');
 
-test('far servers are blamed for the round trips that they cause, and the election timeout is not', () => {
+test('slow round trips are blamed on distant NATS servers, without advice on the election timeout', () => {
   for (const link_ms of [40, 150]) {
     const changes = { statuses: { n1: at(link_ms), n2: at(link_ms), n3: at(link_ms) }, peers: apart(3 * link_ms) };
     assert.deepEqual(found(changes), ['far-nats-server n1', 'far-nats-server n2', 'far-nats-server n3']);
@@ -22,22 +22,22 @@ test('far servers are blamed for the round trips that they cause, and the electi
   }
 });
 
-test("a far server of the leader is no slow link, even to a member at the leader's site", () => {
+test('a leader with a distant NATS server is reported as that, not as a slow link', () => {
   assert.deepEqual(found({ statuses: { n1: at(150) }, peers: apart(300) }), ['far-nats-server n1']);
 });
 
-test('a slow network between near servers is a slow link', () => {
+test('a slow network between nearby NATS servers is reported as a slow link', () => {
   const changes = { peers: { n2: { round_trip_ms: 300 } } };
   assert.deepEqual(found(changes), ['slow-link n2']);
   assert.match(stepsOf(changes), /between the NATS servers.*--election-timeout/);
 });
 
-test('a far server does not hide a slow network', () => {
+test('a distant NATS server and a slow link are both reported', () => {
   const changes = { statuses: { n2: at(20) }, peers: { n2: { round_trip_ms: 500 } } };
   assert.deepEqual(found(changes), ['far-nats-server n2', 'slow-link n2']);
 });
 
-test('a member that names no server may have a far one', () => {
+test('a member with a slow link and an unknown NATS server is told to check that server first', () => {
   const changes = { statuses: { n2: { nats_server: null } }, peers: { n2: { round_trip_ms: 300 } } };
   assert.deepEqual(found(changes), ['slow-link n2']);
   assert.match(stepsOf(changes), /^Check that n2 uses a NATS server at its site(?!.*election-timeout)/);
@@ -58,7 +58,7 @@ for (const [what, changes] of Object.entries(harmless)) {
   test(`no finding for ${what}`, () => assert.deepEqual(found(changes), []));
 }
 
-test('the facts name each server and round trip that is known', () => {
+test('the facts list each known NATS server and round trip', () => {
   const n1 = { ...at(0.24), peers: [{ id: 2n, name: 'n2', round_trip_ms: 40.2 }] };
   const { facts } = diagnose(examined({ statuses: { n1, n2: at(0), n3: { nats_server: null } } }));
   assert.deepEqual(

@@ -1,17 +1,17 @@
-/** The examination of a healthy cluster of three, which n1 leads, and changes to it by member name. */
+/** The examination of a healthy cluster of three that n1 leads. Tests change it by member name. */
 import type { Examination } from '../../doctor/rules/examination.js';
 
 type ByName = Readonly<Record<string, object>>;
 
 export interface Changes {
   readonly top?: Partial<Examination>;
-  /** Members that give no answer. */
+  /** Members that do not respond. */
   readonly down?: readonly string[];
   readonly answers?: ByName;
   readonly statuses?: ByName;
   readonly vitals?: ByName;
   readonly reports?: ByName;
-  /** How every report lists that member. */
+  /** Changes to the member's row in every report. */
   readonly peers?: ByName;
 }
 

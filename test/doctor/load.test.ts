@@ -1,4 +1,4 @@
-/** The doctor names who slows the cluster down or fills it, and reports on the limits. */
+/** The doctor names the clients that slow the cluster down or fill it, and reports on the limits. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { diagnose } from '../../doctor/rules/diagnose.js';
@@ -27,27 +27,27 @@ for (const flood of [
   });
 }
 
-test('many processes are named by their user, or else by their prefix', () => {
+test('load from many processes is blamed on their user, or else on their prefix', () => {
   const fleet = (user: string) => topOf(shop, ...['a', 'b', 'c'].map((name) => ({ name, user, writes: 900 })));
   assert.match(verdictOf({ top: { top: fleet('red'), read_ms: 300 } }), /and user "red" causes/);
   assert.match(verdictOf({ top: { top: fleet(''), read_ms: 300 } }), /the clients of "\/red\/" cause/);
 });
 
-test('a light load is not blamed, and a heavy one that delays nobody is only a fact', () => {
+test('a light load is not blamed, and a heavy load that causes no delay is only listed as a fact', () => {
   assert.deepEqual(kindsOf({ top: { top: topOf(shop) }, vitals: late }), ['late-event-loop']);
   const { health, facts } = diagnose(examined({ top: { top: topOf({ writes: 5_000 }) } }));
   assert.equal(health, 'healthy');
   assert.match(facts.join(), /the busiest is client "importer"/);
 });
 
-test('a read that is slow by distance alone is not blamed on the load', () => {
+test('a slow read is not blamed on the load if distance explains it', () => {
   const statuses = { n1: { peers: [{ id: 2n, name: 'n2', round_trip_ms: 70 }] } };
   const top = topOf({ writes: 5_000 });
   assert.deepEqual(kindsOf({ top: { top, read_ms: 210 }, statuses }), []);
   assert.deepEqual(kindsOf({ top: { top, read_ms: 400 }, statuses }), ['busy-client']);
 });
 
-test('a writer is named while it fills the quota, and its prefix after it has stopped', () => {
+test('a writer is named while it fills the quota, and its prefix once it has stopped', () => {
   const writing = (refusals: number) => ({
     top: { top: topOf(shop, { writes: 10, bytes_in: MiB, refusals }) },
     statuses: { n1: { db_size_in_use: 40 * MiB } },
@@ -58,7 +58,7 @@ test('a writer is named while it fills the quota, and its prefix after it has st
   assert.match(verdictOf({ reports, statuses: { n1: { db_size_in_use: 90 * MiB } } }), /the data is under "\/red\/"/);
 });
 
-test('only a writer of the largest prefix is named for a full quota', () => {
+test('a full quota is blamed only on a client that writes to the largest prefix', () => {
   const reports = { n1: { prefixes: [{ prefix: Buffer.from('/red/'), bytes: 50 * MiB }] } };
   const textOf = (used: number, ...flows: object[]): string =>
     JSON.stringify(
@@ -69,15 +69,15 @@ test('only a writer of the largest prefix is named for a full quota', () => {
   assert.match(textOf(60 * MiB), /healthy.*largest prefixes: ..\/red/);
 });
 
-test('a cluster that was too slow to be examined is not healthy', () => {
+test('a cluster that responds too slowly to be examined is not reported as healthy', () => {
   assert.match(verdictOf({ top: { is_unfinished: true } }), /is up, but .* The leader responds too slowly/);
 });
 
-test('a thousand watchers are a heavy load', () => {
+test('a thousand watchers count as a heavy load', () => {
   assert.deepEqual(kindsOf({ top: { top: topOf({ watchers: 1_000 }), read_ms: 300 } }), ['busy-client']);
 });
 
-test('a limit is reported from 80 %, and while it refuses', () => {
+test('a limit is reported once it is 80 % used, and while it rejects requests', () => {
   const at = (use: object): string => verdictOf({ answers: { n1: limited(use) } });
   assert.match(at({ used: 79 }), /healthy/);
   assert.match(at({ used: 500, limit: -1 }), /healthy/);
@@ -86,7 +86,7 @@ test('a limit is reported from 80 %, and while it refuses', () => {
   assert.match(at({ refused: 3, refused_age_ms: 0 }), /prefix "\/red\/" is rejecting requests/);
 });
 
-test('limits that are not in force everywhere are reported', () => {
+test('limits that differ between members, are not enforced or cannot be loaded are reported', () => {
   const withLeader = (n1: object): string => verdictOf({ answers: { n1, n2: limited({}), n3: limited({}) } });
   assert.match(withLeader(limited({})), /healthy/);
   assert.match(withLeader({ usage: undefined }), /healthy/);

@@ -1,4 +1,4 @@
-/** Made-up traffic and limits of the client `importer`, the user `red` and the prefix `/red/`. */
+/** Synthetic traffic and limits of the client `importer`, the user `red` and the prefix `/red/`. */
 import { noLoad } from '../../common/traffic/load.js';
 import { mergeTraffic, type Top } from '../../common/traffic/top.js';
 
@@ -10,7 +10,7 @@ export function topOf(...changes: readonly object[]): Top {
   return mergeTraffic([{ member: 'n1', traffic: { window_ms: 10_000, estimated: false, own_only: false, flows } }]);
 }
 
-/** The part of a member's answer with one limit of 100 keys. */
+/** The usage in a member's response, with one limit of 100 keys. */
 export function limited(use: object, changes: object = {}): object {
   const uses = [{ name: 'keys', used: 0, limit: 100, refused: 0, refused_age_ms: -1, ...use }];
   const rows = [{ kind: 'prefix', rule: '/red/', scope: prefix, uses }];

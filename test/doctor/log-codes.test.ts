@@ -1,4 +1,4 @@
-/** The doctor knows a log line by its code, and by its text only if the member's version logs no codes. */
+/** The doctor recognises a log line by its code, and by its text only if the member's version logs no codes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LogCode } from '../../common/log-codes.js';
@@ -46,14 +46,14 @@ const released: readonly (readonly [LogCode, text: string, details?: string])[] 
   ['quota-full', 'the quota is full: puts are refused'],
 ];
 
-test("a released member's text stands for its code, but never outweighs a code", () => {
+test('a log line is recognised by its released text only if it has no code', () => {
   for (const [code, text, details] of released) {
     assert.ok(hasCode(line('', text, details), code), text);
     assert.ok(!hasCode(line('other', text, details), code), text);
   }
 });
 
-test('an old and a new member lead to the same finding', () => {
+test('a log line leads to the same finding whether it has a code or a released text', () => {
   const kindsFor = (warning: ReturnType<typeof line>): string[] => {
     const missing = { down: ['n3'], peers: { n3: { silent_ms: 9_000 } }, top: { disconnected: ['n3'] } };
     return diagnose(examined({ ...missing, reports: { n1: { warnings: [warning] } } })).findings.map(
@@ -68,7 +68,7 @@ test('an old and a new member lead to the same finding', () => {
   assert.deepEqual(kindsFor({ ...line('name-claimed', 'any text'), member: 'n2' }), ['silent-member']);
 });
 
-test('a passing trouble is not shown once the cluster serves', () => {
+test('a warning about a temporary problem is hidden once the cluster serves again', () => {
   const warnings = [line('leader-lost', 'new'), line('', 'no leader is heard'), line('other', 'NATS server exited')];
   const { logged } = diagnose(examined({ reports: { n1: { warnings } } }));
   assert.deepEqual(logged, ['n1 logged 5 s ago: NATS server exited']);

@@ -1,4 +1,4 @@
-/** What the doctor makes of the replicas' answers. */
+/** How the doctor judges the replicas' responses. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ReplicaStatus } from '../../common/api/replica-status.js';
@@ -9,13 +9,13 @@ import { replicaStatus } from './replicas.js';
 const judge = (...changes: Partial<ReplicaStatus>[]) =>
   diagnose({ ...examined({}), replicas: changes.map(replicaStatus) });
 
-test('replicas that follow or make their first copy are only a fact', () => {
+test('replicas that follow or make their first copy are listed as a fact, without a warning', () => {
   const { health, facts } = judge({ age_ms: 29_999 }, { name: 'new', state: 'copying', has_copy: false, age_ms: null });
   assert.equal(health, 'healthy');
   assert.ok(facts.includes('2 replicas responded; furthest behind: new, no copy yet'));
 });
 
-test('replicas in the same trouble share a warning', () => {
+test('replicas with the same problem share one warning', () => {
   const cutOff = Array.from({ length: 9 }, () => ({ state: 'cutOff', age_ms: 60_000 }) as const);
   const { findings } = judge(
     { name: 'a', age_ms: 30_000 },
@@ -38,7 +38,7 @@ test('the evidence says which reads a cut-off replica still serves', () => {
   assert.match(evidence({ serves_reads: false }), /no local reads/);
 });
 
-test('a copy that lasts is reported with its progress', () => {
+test('a copy that takes over 30 s is reported with its progress', () => {
   const copying = (elapsed_ms: number) =>
     judge({ state: 'copying', has_copy: false, new_copy: { keys: 40, keys_total: 100, elapsed_ms } }).findings;
   assert.deepEqual(copying(29_000), []);
@@ -46,7 +46,7 @@ test('a copy that lasts is reported with its progress', () => {
   assert.match(copying(45_000)[0]?.evidence[0] ?? '', /40 of 100 keys copied in 45 s/);
 });
 
-test('at a site, where only replicas may be asked, it judges those alone', () => {
+test('a doctor that may only reach replicas judges them, and says that it skipped the members', () => {
   const atSite = (...changes: Partial<ReplicaStatus>[]) =>
     diagnose({
       ...examined({}),

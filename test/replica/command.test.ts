@@ -1,4 +1,4 @@
-/** `quorate replica` as a process: its etcd API and pages, without NATS too, and what it does about auth. */
+/** `quorate replica` as a process: its etcd API and health endpoints, with and without NATS, and authentication. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -57,7 +57,7 @@ const page = async ({ url }: GatewayProcess, path: string): Promise<string> => {
 const following = (replica: GatewayProcess) =>
   until('the replica follows', async () => (await page(replica, '/readyz?verbose')).includes('state following'));
 
-test('connected, it answers its prefixes, passes the rest on, and is no member', async () => {
+test('a connected replica serves its prefixes locally, forwards the rest, and is not a member', async () => {
   const replica = await start();
   assert.match(replica.ready, /^ready: replica shop of \S+, revision 4$/);
   await following(replica);
@@ -79,7 +79,7 @@ test('connected, it answers its prefixes, passes the rest on, and is no member',
   await assert.rejects(start({ 'peer-key-file': 'key' }), /ended with 2/);
 });
 
-test('a second replica of one name is refused, or stays off NATS if it has a copy', async () => {
+test('a second replica with the same name exits, or stays off NATS if it already has a copy', async () => {
   const second = { 'data-dir': join(cluster.directory, 'second') };
   await (await start({ ...second, name: 'earlier' })).stop();
   const first = await start();
@@ -101,7 +101,7 @@ test('a second replica of one name is refused, or stays off NATS if it has a cop
   await withCopy.stop();
 });
 
-test('started without NATS, it serves serializable reads only', async () => {
+test('a replica that starts without NATS serves only serializable reads', async () => {
   const replica = await start(offline);
   assert.equal((await get(replica, '/a/1', true)).value, 'two');
   for (const refused of [get(replica, '/a/1'), get(replica, '/other', true), put(replica)])
@@ -115,7 +115,7 @@ test('started without NATS, it serves serializable reads only', async () => {
   assert.deepEqual(await replica.terminate(), { code: 0, signal: null });
 });
 
-test("within --stale-reads, etcd's clients connect and read as usual, and learn the age", async () => {
+test("within --stale-reads, an offline replica serves etcd's clients and reports the copy's age", async () => {
   const replica = await start({ ...offline, 'stale-reads': '1h' });
   const read = await call(replica, 'kv/range', { key: btoa('/b/1') }, { 'grpc-metadata-hasleader': 'true' });
   assert.ok(read.value === 'one' && Number(read.age) > 0, JSON.stringify(read));
@@ -135,7 +135,7 @@ test("within --stale-reads, etcd's clients connect and read as usual, and learn 
   await replica.stop();
 });
 
-test('with auth it runs only if anonymous reads are allowed, and lends its login to nobody', async () => {
+test('with auth, a replica needs --allow-anonymous-reads, and never lends its login to callers', async () => {
   const unaware = await start();
   await following(unaware);
   await call(unaware, 'auth/role/add', { name: 'root' });

@@ -1,4 +1,4 @@
-/** A replica's safety rules and its life, in simulated time. */
+/** A replica's safety rules and lifecycle, in simulated time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromText } from '../../common/base/bytes.js';
@@ -8,7 +8,7 @@ import { edge, prefixes, watch } from './memory-replica.js';
 const LOCAL = { serializable: true };
 const STALE = { stale_reads_ms: 20_000 };
 
-test('a copy has one revision, and goes on after an outage', async (t) => {
+test('a first copy that an outage interrupts still completes at a single revision', async (t) => {
   const { put, start, faults, cluster } = await edge(t);
   await Promise.all(Array.from({ length: 200 }, (_, n) => put(`/a/${n}`)));
   await put('/b/k', 'old');
@@ -29,7 +29,7 @@ test('a copy has one revision, and goes on after an outage', async (t) => {
   assert.deepEqual([store.eventsFrom, replica.status().keys], [copied, 201]);
 });
 
-test('a linearizable read never joins a probe that was sent before it', async (t) => {
+test('a linearizable read never reuses a probe that was sent before the read began', async (t) => {
   const { put, start, faults, cluster } = await edge(t);
   const { get } = await start();
   faults.delay_ms = 100;
@@ -39,7 +39,7 @@ test('a linearizable read never joins a probe that was sent before it', async (t
   assert.deepEqual(await Promise.all([first, get('/a/k')]), ['', 'new']);
 });
 
-test('reads share one round trip, also when other keys have changed', async (t) => {
+test('concurrent reads share one round trip, even when other keys have changed', async (t) => {
   const { put, start, faults, cluster } = await edge(t);
   faults.delay_ms = 100;
   const { get } = await start();
@@ -53,7 +53,7 @@ test('reads share one round trip, also when other keys have changed', async (t) 
   }
 });
 
-test('a read does not wait for earlier probes', async (t) => {
+test('a read does not wait for the probes of earlier reads', async (t) => {
   const { start, faults, cluster } = await edge(t);
   faults.delay_ms = 100;
   const { get } = await start();
@@ -66,7 +66,7 @@ test('a read does not wait for earlier probes', async (t) => {
   for (const simulated_ms of await Promise.all(reads)) assert.ok(simulated_ms < 130, String(simulated_ms));
 });
 
-test('a page that takes long is no outage', async (t) => {
+test('a replica is not cut off when a page of its copy takes 15 s', async (t) => {
   const { put, start, faults, log } = await edge(t);
   await put('/a/k', 'v'.repeat(2_000));
   faults.page_ms = 15_000;
@@ -74,7 +74,7 @@ test('a page that takes long is no outage', async (t) => {
   assert.doesNotMatch(log.join(), /cut off/);
 });
 
-test('a slow link does not flap', async (t) => {
+test('a replica on a slow link keeps following and logs no changes of state', async (t) => {
   const { put, start, faults, cluster, log } = await edge(t);
   const { get } = await start();
   faults.delay_ms = 2_500;
@@ -85,7 +85,7 @@ test('a slow link does not flap', async (t) => {
   assert.deepEqual([await get('/a/k'), log], ['v', []]);
 });
 
-test('a watch from now begins after passed-on answers, and has no gap after an outage', async (t) => {
+test('a new watch starts after the forwarded writes, and misses no event during an outage', async (t) => {
   const { put, start, faults, until, run } = await edge(t);
   const { replica, becomes, get, site } = await start();
   faults.delay_ms = 100;
@@ -103,7 +103,7 @@ test('a watch from now begins after passed-on answers, and has no gap after an o
   assert.deepEqual(seen, ['created 2', 'put 4', 'put 6', 'progress 7']);
 });
 
-test('a new copy cancels watchers as compacted', async (t) => {
+test('a replica that must make a new copy cancels its watchers as compacted', async (t) => {
   const { put, start, faults, until, run, client } = await edge(t);
   await put('/a/k');
   const { replica, get } = await start();
@@ -117,7 +117,7 @@ test('a new copy cancels watchers as compacted', async (t) => {
   assert.deepEqual([seen, await get('/a/k')], [['created 2', 'compacted 5'], '']);
 });
 
-test('it compacts when the cluster does', async (t) => {
+test('a replica compacts its copy when the cluster compacts', async (t) => {
   const { put, start, until, run, client } = await edge(t);
   const { store, get } = await start();
   for (const value of ['1', '2', '3']) await put('/a/k', value);
@@ -127,7 +127,7 @@ test('it compacts when the cluster does', async (t) => {
   assert.deepEqual([await get('/a/k', { revision: 2 }), await get('/a/k', { revision: 3 })], ['passed on', '2']);
 });
 
-test('it expires no lease', async (t) => {
+test('a cut-off replica keeps a key whose lease has expired until it reconnects', async (t) => {
   const { start, faults, run, client, cluster } = await edge(t);
   await run(client.kv.put('/a/k', 'v', { ttlMs: 3_000 }));
   const { get, becomes } = await start();
@@ -143,7 +143,7 @@ for (const [what, otherBits, revision, reason] of [
   ['another cluster', 1n, 2, /but the copy is of cluster/],
   ['a revision that went back', 0n, 3, /went back from 3 to 2/],
 ] as const) {
-  test(`${what} halts it, also after a restart`, async (t) => {
+  test(`${what} halts a replica, even after a restart`, async (t) => {
     const { start, put, run, client, directory, log, cluster } = await edge(t);
     const { header } = await run(client.kv.put('/other', ''));
     const store = await directory.open({ prefixes });
@@ -165,7 +165,7 @@ for (const [what, otherBits, revision, reason] of [
   });
 }
 
-test('--stale-reads ends on time, through a restart and a clock that is set back', async (t) => {
+test('--stale-reads expires on time across a restart and a clock that is set back', async (t) => {
   const { start, put, faults, cluster } = await edge(t);
   await put('/a/k');
   const first = await start('following', STALE);
@@ -185,7 +185,7 @@ test('--stale-reads ends on time, through a restart and a clock that is set back
   await assert.rejects(third.get('/a/k'), /--stale-reads/);
 });
 
-test('probes alone do not make the copy young', async (t) => {
+test('the age of the copy keeps growing while probes succeed but events are lost', async (t) => {
   const { start, put, faults } = await edge(t);
   const { replica, get } = await start('following', STALE);
   faults.dropsEvents = true;
@@ -194,7 +194,7 @@ test('probes alone do not make the copy young', async (t) => {
   assert.ok((replica.age_ms ?? 0) >= 3_000);
 });
 
-test('it needs only the right to read, and is cut off while it lacks that', async (t) => {
+test('a replica needs only read permission, and is cut off while it lacks that', async (t) => {
   const {
     start,
     put,
@@ -228,7 +228,7 @@ test('it needs only the right to read, and is cut off while it lacks that', asyn
   assert.equal(await get('/b/k'), 'v');
 });
 
-test('it serves on a full disk, and follows again when there is space', async (t) => {
+test('a replica with a full disk serves its old copy, and follows again when there is space', async (t) => {
   const { start, put, directory, until } = await edge(t);
   await put('/a/k', 'old');
   const { replica, becomes, get } = await start();

@@ -29,7 +29,7 @@ export async function edge(t: TestContext, byPrefix: Record<string, LimitValues>
   const cluster = await startMemoryCluster({ members: 1, seed: 1, limits: { rules, error: '' }, morePorts });
   t.after(() => cluster.close());
   const until = async (holds: () => boolean) => assert.ok(await cluster.until(holds, 60_000), String(holds));
-  /** Lets time pass until the promise is settled. */
+  /** Advances the simulated time until the promise is settled. */
   const run = async <T>(promise: Promise<T>): Promise<T> => {
     let isSettled = false;
     void promise.catch(ignore).then(() => (isSettled = true));
@@ -115,7 +115,7 @@ async function get(replica: Replica, key: string, options?: GetOptions): Promise
   return answer.result.body.kvs.map(({ value }) => toText(value)).join();
 }
 
-/** Calls of a program at the site, which has no login. */
+/** The calls of a client at the replica's site, which has no login. */
 function callsOf(router: Router) {
   const how = { principal: ANONYMOUS, timeout_ms: 20_000 };
   return {
@@ -129,7 +129,7 @@ function callsOf(router: Router) {
   };
 }
 
-/** What a watcher of a prefix is told. */
+/** Watches a prefix, and records what the watcher receives. */
 export function watch(at: Replica | Router, startRevision = 0, prefix = '/a/') {
   const seen: string[] = [];
   const create = toCreate(prefix, { prefix: true, startRevision, prevKv: true });

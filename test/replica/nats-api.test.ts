@@ -1,4 +1,4 @@
-/** Which requests NATS gives to a replica. */
+/** Which requests NATS delivers to a replica. */
 import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';
 import { connect } from 'nats';
@@ -51,10 +51,10 @@ async function openReplica(t: TestContext, name: string): Promise<() => readonly
 const put = (subject: string, key: string): void =>
   nats.publish(subject, JSON.stringify({ key }), { reply: '_INBOX.1' });
 
-test('[safety] of two replicas that serve under one name, only one gets each request', async (t) => {
+test('[safety] if two replicas serve under one name, each request goes to only one of them', async (t) => {
   const atReplica = await openReplica(t, 'shop');
   const subject = clusterSubject(replicaRoot('c', 'shop'), 'kv.put');
-  // The other one may be of any version, so the group keeps its name.
+  // The other replica may run any version, so the queue group must keep its name.
   const other = nats.subscribe(subject, { queue: 'replica', callback: () => undefined });
   for (let n = 0; n < 50; n++) put(subject, 'shared');
   await nats.flush();
@@ -64,7 +64,7 @@ test('[safety] of two replicas that serve under one name, only one gets each req
   assert.equal(atReplica().length + other.getReceived(), 51);
 });
 
-test("[safety] no request that is meant for a member is below a replica's subject, whatever its name", () => {
+test("[safety] no member's subject is below a replica's subject, whatever the replica is named", () => {
   const endpoints = [...LEADER_ENDPOINTS, ...MEMBER_ENDPOINTS];
   const subjects = endpoints.flatMap((endpoint) => [clusterSubject('c', endpoint), memberSubject('c', 'n1', endpoint)]);
   for (const subject of subjects) {

@@ -1,4 +1,4 @@
-/** A replica with its router through outages, long copies and refusals, in simulated time. */
+/** A replica and its router during outages, long copies and rejected requests, in simulated time. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { defaultRange, isHeaderProbe } from '../../common/api/default-requests.js';
@@ -35,7 +35,7 @@ async function copyingAgain(t: TestContext) {
   return { ...site, ...started };
 }
 
-test('after a short return of the link the old copy serves, also the read that was under way', async (t) => {
+test('if the link fails during a new copy, the old copy serves reads, including those in flight', async (t) => {
   const { site, run, faults } = await copyingAgain(t);
   assert.equal(await run(site.get('/a/1000')), 'new');
   const underWay = site.get('/a/1001');
@@ -43,7 +43,7 @@ test('after a short return of the link the old copy serves, also the read that w
   assert.deepEqual(await run(Promise.all([underWay, site.get('/a/1000', LOCAL)])), ['old', 'old']);
 });
 
-test('writes pass during a new copy, and the new copy has them', async (t) => {
+test('writes are forwarded during a new copy, and the new copy includes them', async (t) => {
   const { site, run, replica, becomes, get } = await copyingAgain(t);
   await run(Promise.all([site.put('/a/1000', 'written'), site.put('/other')]));
   assert.deepEqual([await run(site.get('/a/1000', LOCAL)), replica.status().state], ['written', 'copying']);
@@ -52,7 +52,7 @@ test('writes pass during a new copy, and the new copy has them', async (t) => {
   assert.notEqual(replica.age_ms, null);
 });
 
-test('[safety] a copy that has missed a write answers only serializable reads, also after a restart', async (t) => {
+test('[safety] a copy that has missed a write serves only serializable reads, even after a restart', async (t) => {
   const { site, run, faults, becomes, start, stop, get } = await copyingAgain(t);
   await run(site.put('/a/1000', 'written'));
   faults.isDown = true;
@@ -63,7 +63,7 @@ test('[safety] a copy that has missed a write answers only serializable reads, a
   await assert.rejects((await start('cutOff', STALE)).get('/a/1000'), /no leader/);
 });
 
-test('a watcher that starts while the copy is behind is told the revision after which it starts', async (t) => {
+test('a watcher that starts while the copy is behind is created at the revision that was last read', async (t) => {
   const { start, put, run, until, faults } = await edge(t);
   const { site, router } = await start();
   faults.dropsEvents = true;
@@ -77,7 +77,7 @@ test('a watcher that starts while the copy is behind is told the revision after 
   assert.deepEqual(seen, [`created ${read}`, `put ${next}`]);
 });
 
-test('an acknowledged write is in the copy, also after a restart, and one that the copy misses fails', async (t) => {
+test('a write is acknowledged only once it is in the copy, where it survives a restart', async (t) => {
   const { start, faults, run } = await edge(t);
   const first = await start('following', STALE);
   faults.delay_ms = 100;
@@ -90,7 +90,7 @@ test('an acknowledged write is in the copy, also after a restart, and one that t
   assert.equal(await run(site.get('/a/k')), 'one');
 });
 
-test('a read does not spend all of its time on a copy that is behind', async (t) => {
+test('a read that finds the copy behind is left to the cluster before its deadline', async (t) => {
   const { start, put, run, faults } = await edge(t);
   await put('/a/k');
   const { site, replica } = await start();
@@ -101,7 +101,7 @@ test('a read does not spend all of its time on a copy that is behind', async (t)
   assert.ok(isLeftToCluster);
 });
 
-test('a first copy has the writes that were passed on while it was made', async (t) => {
+test('a first copy includes the writes that were forwarded while it was made', async (t) => {
   const site = await edge(t);
   await fill(site, 600);
   site.faults.delay_ms = 100;
@@ -116,7 +116,7 @@ test('a first copy has the writes that were passed on while it was made', async 
   assert.equal(await site.run(started.site.get('/a/1000', LOCAL)), acknowledged);
 });
 
-test('an event of other keys waits for the copy, through an outage too', async (t) => {
+test('an event outside the prefixes is delivered only once the copy has reached its revision', async (t) => {
   const { start, put, faults, until, run, cluster } = await edge(t);
   await put('/a/k');
   const { router, site, store, becomes } = await start('following', STALE);
@@ -135,7 +135,7 @@ test('an event of other keys waits for the copy, through an outage too', async (
   assert.deepEqual([seen.slice(1), store.revision], [[`put ${revision}`, `put ${last}`], last]);
 });
 
-test('started offline with other prefixes, it serves those that it has', async (t) => {
+test('a replica that starts offline with changed prefixes serves those that it already has', async (t) => {
   const { start, put, faults, run } = await edge(t);
   for (const key of ['/a/k', '/b/k', '/c/k']) await put(key);
   await (await start()).stop();
@@ -149,7 +149,7 @@ test('started offline with other prefixes, it serves those that it has', async (
   assert.deepEqual([await run(site.get('/c/k', LOCAL)), replica.status().keys], ['v', 2]);
 });
 
-test('a copy that outlasts the history keeps its pages, and ends with the keys of one revision', async (t) => {
+test('a copy that a compaction overtakes keeps its pages, and ends consistent at one revision', async (t) => {
   const site = await edge(t);
   const { put, run, client, cluster, faults, log } = site;
   await fill(site, 5_000);
@@ -176,7 +176,7 @@ test('a copy that outlasts the history keeps its pages, and ends with the keys o
   );
 });
 
-test('a copy whose changes are lost in an outage says that it starts over', async (t) => {
+test('a copy restarts, and logs that, if changes that it needs are compacted during an outage', async (t) => {
   const { put, run, client, faults, becomes, replica, until, log, get } = await copyingAgain(t);
   await until(() => (replica.status().new_copy?.keys ?? 0) > 0);
   faults.isDown = true;
@@ -189,7 +189,7 @@ test('a copy whose changes are lost in an outage says that it starts over', asyn
   assert.match(log.join(), /restarting the copy/);
 });
 
-test('a history that went back halts it, although the revision is higher', async (t) => {
+test('a replica halts if the cluster’s history went back, even if the revision is now higher', async (t) => {
   const { start, put, run, client, directory } = await edge(t);
   const { header } = await run(client.kv.put('/a/k', 'other history'));
   await put('/a/later');
@@ -205,7 +205,7 @@ test('a history that went back halts it, although the revision is higher', async
   await assert.rejects(get('/a/k'), /no leader/);
 });
 
-test('a history that went back halts it, although its last change only deleted a lock', async (t) => {
+test('a replica halts if the history went back, even if its last change only deleted a lock', async (t) => {
   const { start, put, run, client, directory } = await edge(t);
   const { header } = await run(client.kv.put('/a/k', 'v'));
   for (let writes = 0; writes < 3; writes++) await put('/other');
@@ -228,7 +228,7 @@ test('a history that went back halts it, although its last change only deleted a
   assert.match(replica.status().reason, /history went back/);
 });
 
-test('it follows on after elections that it has missed, also across a restart', async (t) => {
+test('a replica keeps following after elections that it missed, even across a restart', async (t) => {
   const { start, put, cluster, faults, until, log } = await edge(t);
   const elect = async (): Promise<number> => {
     cluster.member('n1').kill();
@@ -249,7 +249,7 @@ test('it follows on after elections that it has missed, also across a restart', 
   assert.deepEqual([store.eventsFrom, log.filter((line) => line.includes('halted'))], [2, []]);
 });
 
-test('a member that answers a header probe with an old revision, as 0.1.0 may, does not halt it', async (t) => {
+test('a replica does not halt when a header probe returns an old revision, as from a 0.1.0 member', async (t) => {
   t.mock.method(Upstream.prototype, 'range', async function (this: Upstream, fields: Partial<RangeRequest>) {
     const body = { ...defaultRange(NUL), ...fields };
     const answered = await this.read({ op: 'kv.range', body });
@@ -261,7 +261,7 @@ test('a member that answers a header probe with an old revision, as 0.1.0 may, d
   assert.deepEqual([await get('/a/k'), replica.status().state], ['v', 'following']);
 });
 
-test('it follows on after an outage, although its last value has used up a rate limit', async (t) => {
+test('a replica resumes after an outage, even if its last value has used up a rate limit', async (t) => {
   const { start, put, until, faults } = await edge(t, { '/a/': { 'read-bytes-per-second': 10_000 } });
   const { store, becomes } = await start();
   const large = await put('/a/large', 'x'.repeat(50_000));
@@ -273,7 +273,7 @@ test('it follows on after an outage, although its last value has used up a rate 
   await until(() => store.revision === next);
 });
 
-test("it follows on after an outage, although its newest key's tenant has used up its rate", async (t) => {
+test('a replica resumes after an outage, even if the tenant of its newest key is over its rate limit', async (t) => {
   const { start, put, until, faults, run, client } = await edge(t, { '/a/*/': { 'read-bytes-per-second': 1_000 } });
   const { store, becomes } = await start();
   await put('/a/flood/large', 'x'.repeat(500_000));
@@ -287,7 +287,7 @@ test("it follows on after an outage, although its newest key's tenant has used u
   await until(() => store.revision === next);
 });
 
-test('it follows on after an outage, although its newest value is worth minutes of a rate', async (t) => {
+test('a replica resumes after an outage, even if its newest value exceeds minutes of a rate limit', async (t) => {
   const { start, put, until, faults } = await edge(t, { '/a/*/': { 'read-bytes-per-second': 1_000 } });
   const { store, becomes, get } = await start();
   await get('/a/k');
@@ -300,7 +300,7 @@ test('it follows on after an outage, although its newest value is worth minutes 
   await until(() => store.revision === next);
 });
 
-test('a probe over a rate limit is no outage', async (t) => {
+test('a replica is not cut off when its probe hits a rate limit', async (t) => {
   const { start, put, run, client, cluster, log } = await edge(t, { '/a/': { 'read-bytes-per-second': 10_000 } });
   const { site } = await start();
   await put('/a/large', 'x'.repeat(500_000));
@@ -311,7 +311,7 @@ test('a probe over a rate limit is no outage', async (t) => {
   assert.deepEqual([await run(site.get('/a/k')), log.filter((line) => line.includes('cut off'))], ['v', []]);
 });
 
-test('with auth, it takes a changed password, and a caller without a login reads during a new copy', async (t) => {
+test('with auth, a replica adopts a changed password, and serves anonymous reads during a new copy', async (t) => {
   const { start, put, run, client, faults, log, cluster } = await edge(t);
   const { auth } = client;
   for (const name of ['root', 'edge']) {

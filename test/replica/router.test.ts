@@ -60,13 +60,13 @@ function routed(cluster: Partial<ClusterPort>) {
   return { router, store, seen, watch, cut };
 }
 
-test('a range is held only if all of its keys are', () => {
+test('a replica holds a range only if its copy covers every key of that range', () => {
   const holds = (each: ReturnType<typeof range>) => contains([range('a', 'c'), range('d', 'e')], each);
   assert.ok([range('a'), range('a', 'c'), range('d1', 'e')].every(holds));
   assert.ok(![range('c'), range('a', 'e'), range('d', '\0'), range('\0', 'b')].some(holds));
 });
 
-test('a write raises the floor, and a member list does not', async () => {
+test('a write raises the minimum revision for reads, and a member list does not', async () => {
   const { router, store } = routed({ request: () => answer(12) });
   const listed = await router.request({ op: 'cluster.list', body: { linearizable: true } }, how);
   assert.deepEqual([listed.header.revision, store.floor], [10, 10]);
@@ -74,13 +74,13 @@ test('a write raises the floor, and a member list does not', async () => {
   assert.equal(store.floor, 12);
 });
 
-test('an answer whose revision the copy does not reach is not given, and raises no floor', async () => {
+test('a write fails with an unknown outcome if the copy does not reach its revision', async () => {
   const { router, store } = routed({ request: () => answer(UNREACHED) });
   await assert.rejects(router.request(put, how), { maybe_applied: true });
   assert.equal(store.floor, 10);
 });
 
-test('a lock raises the floor to the revision at which it was won', async () => {
+test('a lock raises the minimum revision for reads to the revision at which it was won', async () => {
   const key = fromText('/a/lock');
   const contend = () => Promise.resolve({ header: at(11), key, revision: 11 });
   const { router, store } = routed({ request: () => answer(20), contend });
@@ -110,7 +110,7 @@ test('when the link fails, a sent write has an unknown outcome, and a later one 
   assert.equal(sent, 1);
 });
 
-test('a watcher from before the copy raises the floor and moves to the copy; cut off, it is compacted', async () => {
+test('a watch from before the copy starts at the cluster and moves to the copy, or fails if cut off', async () => {
   const { seen, watch, cut } = routed({
     watch: (_create, _principal, listener) => {
       queueMicrotask(() => listener.events(at(12), 12, []));

@@ -1,4 +1,4 @@
-/** How a replica merges local and passed-on watchers into one stream over NATS. */
+/** How a replica merges local and forwarded watchers into one stream over NATS. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ANONYMOUS } from '../../common/api/principal.js';
@@ -53,7 +53,7 @@ function twoWatchers(window_bytes: number) {
   return { clock, sent, merged, first, second };
 }
 
-test('[safety] heartbeats and progress do not pass the slowest watcher', async () => {
+test('[safety] heartbeats and progress report the revision of the slowest watcher', async () => {
   const { clock, sent, merged, second } = twoWatchers(0);
   second.revision = 7;
   merged.received({ type: 'progress' }, ANONYMOUS);
@@ -61,7 +61,7 @@ test('[safety] heartbeats and progress do not pass the slowest watcher', async (
   assert.deepEqual([sent[2]?.responses[0]?.revision, sent[3]?.header.revision], [7, 7]);
 });
 
-test('[safety] a full window pauses a watcher, which is behind until the client acknowledges', async () => {
+test('[safety] a full window pauses a watcher and reports it as behind until the client acknowledges', async () => {
   const { clock, sent, merged, first, second } = twoWatchers(1);
   first.listener.events(header, 20, [event]);
   await clock.pass(1_000);
@@ -74,7 +74,7 @@ test('[safety] a full window pauses a watcher, which is behind until the client 
   assert.deepEqual([first.state, second.state], ['cancelled', 'cancelled']);
 });
 
-test('the parts of a response that begins again are sent once', () => {
+test('the fragments of a response that is restarted are sent only once', () => {
   const { sent, first } = twoWatchers(0);
   first.listener.fragment(20, [event]);
   first.listener.dropFragments();
@@ -83,7 +83,7 @@ test('the parts of a response that begins again are sent once', () => {
   assert.equal(sent[2]?.responses[0]?.events.length, 2);
 });
 
-test('[safety] the header of a passed-on event that the copy lacks has its timeline and its revision', () => {
+test('[safety] a forwarded event that is ahead of the copy is sent with its own timeline and revision', () => {
   const { sent, first } = twoWatchers(0);
   first.listener.events({ ...header, timeline: 7, revision: 60 }, 50, [event]);
   assert.deepEqual(sent[2]?.header, { timeline: 7, revision: 50 });

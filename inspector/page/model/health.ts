@@ -1,4 +1,4 @@
-/** The page's one verdict: the last diagnosis while it holds, together with what keeps the page from seeing. */
+/** The page's verdict: the last diagnosis while it is current, and any problem that keeps the page from seeing more. */
 import type { Diagnosis, Finding } from '../../../doctor/rules/examination.js';
 import type { DiagnosisMessage, Trouble } from '../../feed.js';
 import { type Freshness, member_silent_ms } from './freshness.js';
