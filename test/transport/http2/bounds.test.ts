@@ -44,14 +44,12 @@ const TUNING = new Set([
   ...['write_bytes_max', 'unsent_stream_bytes_max', 'unsent_bytes_max', 'shutdown_ping_ms', 'linger_ms', 'sweep_ms'],
 ]);
 
-test('docs/reference/limits.md has each bound with its value', () => {
-  const page = readFileSync(new URL('../../../../docs/reference/limits.md', import.meta.url), 'utf8').split(
-    '## The etcd API',
-  )[1];
+test('transport/http2/README.md has each bound with its value', () => {
+  const page = readFileSync(new URL('../../../../transport/http2/README.md', import.meta.url), 'utf8');
   const units: Record<string, number> = { KiB: 2 ** 10, MiB: 2 ** 20, s: 1_000, h: 3_600_000 };
   for (const [name, value] of Object.entries(http2Limits)) {
     if (TUNING.has(name)) continue;
-    const [, amount = '', unit = ''] = new RegExp(`\\| \`${name}\` \\| ([\\d,]+) (\\w*)`).exec(page ?? '') ?? [];
+    const [, amount = '', unit = ''] = new RegExp(`\\| \`${name}\` \\| ([\\d,]+) (\\w*)`).exec(page) ?? [];
     assert.equal(Number(amount.replaceAll(',', '')) * (units[unit] ?? 1), value, name);
   }
 });
