@@ -342,11 +342,15 @@ test('a rejected peer is a finding while a member is missing, and afterwards onl
 });
 
 const harmless: Readonly<Record<string, Changes>> = {
-  nothing: {},
-  'a cluster on one machine, open to it': { top: { nats: { is_clustered: false, is_local: true, is_open: true } } },
-  'slow moments': { vitals: { n1: { log_sync_p99_ms: 600, log_sync_max_ms: 800, event_loop_delay_max_ms: 700 } } },
-  'a member that answers the caller late while the leader hears it': { down: ['n3'] },
-  'a round trip that late event loops explain': {
+  'nothing wrong': {},
+  'one NATS server that is open only to its own machine': {
+    top: { nats: { is_clustered: false, is_local: true, is_open: true } },
+  },
+  'occasional slow syncs and event loop delays': {
+    vitals: { n1: { log_sync_p99_ms: 600, log_sync_max_ms: 800, event_loop_delay_max_ms: 700 } },
+  },
+  'a member that responds to the leader, but not in time to the doctor': { down: ['n3'] },
+  'a slow round trip that event loop delays explain': {
     peers: { n2: { round_trip_ms: 120 } },
     vitals: { n2: { event_loop_delay_p99_ms: 90 } },
   },
@@ -355,7 +359,7 @@ const harmless: Readonly<Record<string, Changes>> = {
     reports: { n1: { departures: departed('handed over', 2, 3, 4) } },
     peers: { n2: { restarts: 1 } },
   },
-  "the caller's own clock": {
+  'a wrong clock at the caller': {
     answers: { n1: { clock_offset_ms: 9e4 }, n2: { clock_offset_ms: 9e4 }, n3: { clock_offset_ms: 9e4 } },
   },
   'a caller that gets no reports': {

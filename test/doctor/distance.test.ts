@@ -46,12 +46,12 @@ test('a member with a slow link and an unknown NATS server is told to check that
 const harmless: Readonly<Record<string, Changes>> = {
   'a server in the next zone': { statuses: { n2: at(2) }, peers: apart(4) },
   'regions with a server each': { peers: apart(80) },
-  'continents with an election timeout that suits them': {
+  'distant members with a suitably long election timeout': {
     peers: apart(200),
     reports: { n1: { election_timeout_ms: 2_500 } },
   },
   'a busy member': { statuses: { n2: at(30) }, vitals: { n2: { event_loop_delay_p99_ms: 45 } } },
-  "a busy server of the member's own": { statuses: { n2: { ...at(30), own_nats: true } } },
+  'a busy built-in NATS server': { statuses: { n2: { ...at(30), own_nats: true } } },
 };
 
 for (const [what, changes] of Object.entries(harmless)) {

@@ -169,11 +169,11 @@ describe('the configuration file is read in any common format', () => {
   const marked = `\uFEFF${text}`;
   const saved: Readonly<Record<string, Buffer>> = {
     'with a byte order mark': Buffer.from(marked),
-    'with the line ends of Windows': Buffer.from(text.replaceAll('\n', '\r\n')),
-    'with those of old Macs': Buffer.from(text.replaceAll('\n', '\r')),
+    'with CRLF line ends': Buffer.from(text.replaceAll('\n', '\r\n')),
+    'with CR line ends': Buffer.from(text.replaceAll('\n', '\r')),
     'in UTF-16': Buffer.from(marked, 'utf16le'),
-    'in UTF-16, the other way round': Buffer.from(marked, 'utf16le').swap16(),
-    'in UTF-16 without a mark': Buffer.from(text, 'utf16le'),
+    'in big-endian UTF-16': Buffer.from(marked, 'utf16le').swap16(),
+    'in UTF-16 without a byte order mark': Buffer.from(text, 'utf16le'),
   };
   for (const [how, content] of Object.entries(saved)) {
     test(how, () => {

@@ -48,33 +48,45 @@ describe('unusable NATS flags are rejected with an error that names them', () =>
   const cases: readonly (readonly [string, Flags, RegExp])[] = [
     ['a slash in a password', { servers: 'nats://u:SUPERSECRET/1@a,b' }, /^--servers: the credentials in .* %2F/],
     ['a comma in a password', { servers: 'nats://u:SUPERSECRET,1@a' }, /^--servers: .*comma in a password/],
-    ['a user alone', { 'nats-user': 'u' }, /^--nats-password is missing: --nats-user requires it$/],
-    ['a password alone', { 'nats-password': 'p' }, /^--nats-user is missing: --nats-password requires it/],
-    ['two ways', { 'nats-token': 't', 'nats-creds': creds }, /^--nats-token and --nats-creds cannot be used together/],
+    ['a user without a password', { 'nats-user': 'u' }, /^--nats-password is missing: --nats-user requires it$/],
+    ['a password without a user', { 'nats-password': 'p' }, /^--nats-user is missing: --nats-password requires it/],
     [
-      'an address and a way',
+      'two login methods',
+      { 'nats-token': 't', 'nats-creds': creds },
+      /^--nats-token and --nats-creds cannot be used together/,
+    ],
+    [
+      'credentials in an address, and a second login method',
       { 'nats-nkey': seed, servers: 'nats://u:p@a' },
       /^--nats-nkey and credentials in --servers cannot be used together/,
     ],
     [
-      'two addresses',
+      'two addresses with different credentials',
       { servers: 'nats://u:p@a,nats://u:q@b' },
       /^--servers: the addresses contain different credentials/,
     ],
-    ['no seed file', { 'nats-nkey': none }, /^--nats-nkey: ".*none" cannot be read: ENOENT/],
-    ['no seed', { 'nats-nkey': nonsense }, /^--nats-nkey: not a user nkey seed/],
-    ['no credentials file', { 'nats-creds': none }, /^--nats-creds: ".*none" cannot be read/],
-    ['no credentials', { 'nats-creds': nonsense }, /^--nats-creds: ".*nonsense" is not a NATS credentials file/],
-    ['no authority', { cacert: nonsense }, /^--cacert: ".*nonsense" is not a certificate in PEM form$/],
-    ['no file of an authority', { cacert: none }, /^--cacert: ".*none" cannot be read/],
-    ['a certificate alone', { cert }, /^--key is missing: --cert requires it$/],
-    ['a key alone', { key }, /^--cert is missing: --key requires it/],
+    ['a missing seed file', { 'nats-nkey': none }, /^--nats-nkey: ".*none" cannot be read: ENOENT/],
+    ['a seed file without a seed', { 'nats-nkey': nonsense }, /^--nats-nkey: not a user nkey seed/],
+    ['a missing credentials file', { 'nats-creds': none }, /^--nats-creds: ".*none" cannot be read/],
     [
-      'a key of another',
+      'an invalid credentials file',
+      { 'nats-creds': nonsense },
+      /^--nats-creds: ".*nonsense" is not a NATS credentials file/,
+    ],
+    [
+      'a CA file without a certificate',
+      { cacert: nonsense },
+      /^--cacert: ".*nonsense" is not a certificate in PEM form$/,
+    ],
+    ['a missing CA file', { cacert: none }, /^--cacert: ".*none" cannot be read/],
+    ['a certificate without a key', { cert }, /^--key is missing: --cert requires it$/],
+    ['a key without a certificate', { key }, /^--cert is missing: --key requires it/],
+    [
+      'the key of another certificate',
       { cert, key: otherKey },
       /^--key: ".*other.key" is not the private key of --cert ".*one.pem"$/,
     ],
-    ['no key', { cert, key: nonsense }, /^--key: ".*nonsense" is not a private key in PEM form/],
+    ['a key file without a key', { cert, key: nonsense }, /^--key: ".*nonsense" is not a private key in PEM form/],
   ];
   for (const [name, flags, text] of cases) {
     test(name, () => {
@@ -113,8 +125,8 @@ describe('credential files are read in any common format', () => {
   const text = (path: string): string => readFileSync(path, 'utf8');
   const saves: Readonly<Record<string, (content: string) => string | Buffer>> = {
     'with a byte order mark': (content) => `\uFEFF${content}`,
-    'with the line ends of Windows': (content) => content.replaceAll('\n', '\r\n'),
-    'with those of old Macs': (content) => content.replaceAll('\n', '\r'),
+    'with CRLF line ends': (content) => content.replaceAll('\n', '\r\n'),
+    'with CR line ends': (content) => content.replaceAll('\n', '\r'),
     'in UTF-16': (content) => Buffer.from(`\uFEFF${content}`, 'utf16le'),
     'without a last line end': (content) => content.trimEnd(),
     'with empty lines and white space': (content) => `\n  ${content.replaceAll('\n', ' \n  ')}\n\n`,
@@ -184,14 +196,14 @@ describe('credentials can be given as content instead of a path', () => {
     'as it is': (content) => content,
     'with CRLF': (content) => content.replaceAll('\n', '\r\n'),
     'without a last line end': (content) => content.trimEnd(),
-    'with line ends written out': (content) => content.replaceAll('\n', '\\r\\n'),
+    'with escaped line ends': (content) => content.replaceAll('\n', '\\r\\n'),
     'as a JSON string': (content) => JSON.stringify(content),
     'with spaces for line ends': (content) => content.replaceAll('\n', ' '),
     'without line ends': (content) => content.replaceAll('\n', ''),
     'in base64': (content) => btoa(content),
     'in base64, after a comment': (content) => btoa(`# Production\n${content}`),
     'in base64, after a byte order mark': (content) => Buffer.from(`\ufeff${content}`).toString('base64'),
-    'in base64, with its own line ends written out': (content) => btoa(content).replace(/.{76}/g, '$&\\n'),
+    'in base64 that is wrapped with escaped line ends': (content) => btoa(content).replace(/.{76}/g, '$&\\n'),
   };
   const login = (access: ConnectionOptions) => [loginOptions(access).authenticator].flat()[0]?.('nonce');
   for (const [how, form] of Object.entries(forms)) {

@@ -15,17 +15,17 @@ const faults: Record<string, (node: OwnNode, others: () => Promise<void>) => Pro
     await others();
     await startAll(node);
   },
-  'a killed server': async (node, others) => {
+  'a killed NATS server': async (node, others) => {
     killServer(node, 'SIGKILL');
     await Promise.all([others(), node.logged(/NATS server exited; restarting it/)]);
   },
-  'a killed pair': async (node, others) => {
+  'a killed node and NATS server': async (node, others) => {
     killServer(node, 'SIGKILL');
     await node.stop('SIGKILL');
     await others();
     await startAll(node);
   },
-  'a frozen server': async (node, others) => {
+  'a frozen NATS server': async (node, others) => {
     const frozen = node.serverPid();
     killServer(node, 'SIGSTOP');
     await Promise.all([others(), node.logged(/NATS server is not responding; killing it/)]);
@@ -37,7 +37,7 @@ const faults: Record<string, (node: OwnNode, others: () => Promise<void>) => Pro
     await others().finally(() => node.signal('SIGCONT'));
     assert.equal(node.serverPid(), server);
   },
-  'a frozen pair': async (node, others) => {
+  'a frozen node and NATS server': async (node, others) => {
     node.signal('SIGSTOP');
     killServer(node, 'SIGSTOP');
     await others();
