@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MalformedError, unpack, type Value } from '../../common/decoding/msgpack-decode.js';
-import { pack } from '../../transport/wire/msgpack-encode.js';
+import { pack } from '../../transport/wire/encoders/msgpack-encode.js';
 
 const pair = {
   key: Uint8Array.of(1),

@@ -4,7 +4,7 @@
  */
 import type { QuorateError } from '../../common/api/errors.js';
 import { isLarge, rowsOf, weightOf } from '../ports/message-size.js';
-import { encodeIfPossible, type Outbound, SMALL_BYTES, whyHeldBack, withoutResult } from './responses.js';
+import { type Outbound, SMALL_BYTES, whyHeldBack, withoutResult } from './responses.js';
 import type { RequestMessage } from './types.js';
 import { answerTooLarge, type LargeAnswer, wholeBytes } from './large-responses.js';
 import { takesPieces } from './headers.js';
@@ -181,23 +181,18 @@ export class BatchAnswers {
   /** If not all answers can be sent, the small ones still are. */
   private encodeReady(answers: readonly BatchAnswer[], done: boolean): readonly Uint8Array[] {
     const whole = this.encode(answers, done);
-    const reason = whole === null ? this.tooLarge() : whyHeldBack(whole, this.outbound);
-    if (reason === null) return whole ?? [];
+    const reason = whyHeldBack(whole, this.outbound);
+    if (reason === null) return whole;
     const small = answers.map((each) => (weightOf(each.answer) > SMALL_BYTES ? this.shorten(each, reason) : each));
-    const shortest = () => answers.map((each) => this.shorten(each, reason));
-    return this.encode(small, done) ?? this.encode(shortest(), done) ?? [];
+    return this.encode(small, done);
   }
 
-  private encode(answers: readonly BatchAnswer[], done: boolean): readonly Uint8Array[] | null {
+  private encode(answers: readonly BatchAnswer[], done: boolean): readonly Uint8Array[] {
     const bytes_max = wholeBytes(this.message, this.outbound.maxPayload());
     const whenTooLarge = takesPieces(this.message)
       ? undefined
-      : (given: BatchAnswer) => this.shorten(given, this.tooLarge());
-    return encodeIfPossible(() => encodeBatchAnswers(answers, done, this.encoding, bytes_max, whenTooLarge));
-  }
-
-  private tooLarge(): QuorateError {
-    return answerTooLarge(this.message, this.outbound.maxPayload());
+      : (given: BatchAnswer) => this.shorten(given, answerTooLarge(this.message, this.outbound.maxPayload()));
+    return encodeBatchAnswers(answers, done, this.encoding, bytes_max, whenTooLarge);
   }
 
   private shorten({ number, answer }: BatchAnswer, reason: QuorateError): BatchAnswer {

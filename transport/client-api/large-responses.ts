@@ -87,13 +87,13 @@ export function createLargeAnswers(
     if (acknowledges(message) && options.clock.now_ms() > deadline_ms) return;
     const yieldTurn = makeSlices(options.clock, turn);
     const encoded = await encode(answer, options.maxPayload(), encodings, yieldTurn).catch((error: unknown) => {
-      // The JSON would exceed the maximum string length.
+      // The JSON of one value would exceed the maximum string length.
       if (error instanceof RangeError) return null;
       throw error;
     });
     if (encoded === null) return answer.refuse(answerTooLarge(message, options.maxPayload()));
     const reader = readers.get(message.inbox, acknowledges(message));
-    const uncut = takesPieces(message) ? encoded.parts : [concatBytes(encoded.parts)];
+    const uncut = takesPieces(message) || encoded.parts.length === 1 ? encoded.parts : [concatBytes(encoded.parts)];
     const parts = takesPieces(message) && message.mayGetOneResponse !== true ? reader.cut(uncut) : uncut;
     const window = new SendWindow(reader);
     const acks = trackAcknowledgements(options, sessions, message, parts.length, window);

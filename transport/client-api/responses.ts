@@ -38,7 +38,7 @@ export function replyOne(
   if (!goesAtOnce) return replyLarge(message, op, answer, encoding, outbound);
   const max_payload = outbound.maxPayload();
   const hopeless = !takesPieces(message) && bytes > max_payload;
-  const whole = hopeless ? null : encodeIfPossible(() => encodeAnswer(answer, encoding));
+  const whole = hopeless ? null : encodeAnswer(answer, encoding);
   const fits = takesPieces(message) || (whole !== null && whole.body.length <= wholeBytes(message, max_payload));
   const reason = whole === null || !fits ? answerTooLarge(message, max_payload) : whyHeldBack([whole.body], outbound);
   const sent = reason === null ? whole : encodeAnswer(shortened(answer, op, reason), encoding);
@@ -79,16 +79,6 @@ export function whyHeldBack(bodies: readonly Uint8Array[], outbound: Outbound): 
   const bytes = bodies.reduce((sum, { length }) => sum + length, 0);
   const full = outbound.unsentBytes() + bytes > limits.answers_unsent_bytes_max;
   return full && bytes > SMALL_BYTES ? errorOf('RequestTooManyRequests') : null;
-}
-
-/** Null if the JSON would exceed the maximum string length. */
-export function encodeIfPossible<T>(encode: () => T): T | null {
-  try {
-    return encode();
-  } catch (error) {
-    if (error instanceof RangeError) return null;
-    throw error;
-  }
 }
 
 /** An overload sends the same error thousands of times a second. */

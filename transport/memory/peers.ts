@@ -5,7 +5,7 @@ import { PeerProtocol } from '../peers/protocol.js';
 import { controlSubjects, type Route } from '../peers/routes.js';
 import type { PeerHandlers, Self } from '../ports/peers.js';
 import { CHANNELS, JOIN_ROUTES, type JoinRoute, joinSubject, peerSubject, probeSubject } from '../subjects.js';
-import { pack as packValue } from '../wire/msgpack-encode.js';
+import { pack as packValue } from '../wire/encoders/msgpack-encode.js';
 import type { MemoryNetwork } from './network.js';
 import { MemoryEchoes } from './echoes.js';
 

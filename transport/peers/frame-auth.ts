@@ -24,7 +24,7 @@ import {
 } from './payloads.js';
 import { MalformedError, unpack, type Value } from '../../common/decoding/msgpack-decode.js';
 import { isMemberName, type MembershipMessage } from '../../common/api/members.js';
-import { pack } from '../wire/msgpack-encode.js';
+import { pack } from '../wire/encoders/msgpack-encode.js';
 import { allocateWhole, frameIn } from './pieces.js';
 
 const VERSION = 1;

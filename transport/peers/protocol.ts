@@ -29,7 +29,7 @@ import type {
   Waiting,
 } from '../ports/peers.js';
 import { checkName, type JoinRoute } from '../subjects.js';
-import { pack } from '../wire/msgpack-encode.js';
+import { pack } from '../wire/encoders/msgpack-encode.js';
 import { createFrameAssembler, createFramePacker, frameIn, type FramePacker } from './pieces.js';
 import {
   createFrameAuth,

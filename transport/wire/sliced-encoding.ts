@@ -1,13 +1,12 @@
 /** Encodes a large answer in slices, so that other work can run in between. */
-import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
+import type { Value } from '../../common/decoding/msgpack-decode.js';
 import { isMap } from '../../common/decoding/read-fields.js';
+import type { Encoder } from './encoders/encoder.js';
 import { LongList } from './long-lists.js';
-import { pack, packListHead, packMapHead, packSome } from './msgpack-encode.js';
-import { type Encoding, printText } from './values.js';
+import { encoders, type Encoding } from './values.js';
 
-/** Items in a slice: about a millisecond of work. */
-const ITEMS = 500;
-const BYTES = 256 * 1024;
+/** About a millisecond of work. */
+const SLICE_BYTES = 128 * 1024;
 
 /** A field may be a function, which is called when the encoder reaches it. */
 export type LateFields = Readonly<Record<string, Value | (() => Value)>>;
@@ -29,19 +28,17 @@ export function* encodeInSlices(
   bytes_max: number,
 ): Generator<undefined, Encoded | null> {
   const parts = new Parts(part_bytes);
-  let small = 0;
-  for (const bytes of encodeValue(fields as Fields, encoding === 'json' ? json : messagePack)) {
-    parts.add(bytes);
+  const encoder = encoders[encoding];
+  const slices = writeMap(fields, encoder);
+  for (;;) {
+    encoder.clear();
+    const { done } = slices.next();
+    parts.add(encoder.take());
     if (parts.bytes > bytes_max) return null;
-    const isSmall = bytes.length <= SMALL;
-    if (isSmall) small++;
-    if (!isSmall || small % ITEMS === 0) yield;
+    if (done === true) return parts.finish();
+    yield;
   }
-  return parts.finish();
 }
-
-/** Heads and names end a slice only when they are many. */
-const SMALL = 1024;
 
 class Parts {
   bytes = 0;
@@ -73,98 +70,31 @@ class Parts {
   }
 }
 
-/** How an encoding frames and separates values. */
-interface Format {
-  list(length: number): Uint8Array;
-  map(length: number): Uint8Array;
-  name(text: string): Uint8Array;
-  /** Values of a list, until there is none left or the slice is full. */
-  some(next: () => Value | undefined): Uint8Array;
-  readonly between: Uint8Array;
-  readonly listEnd: Uint8Array;
-  readonly mapEnd: Uint8Array;
-}
-
-const NOTHING = new Uint8Array(0);
-const toUtf8 = new TextEncoder();
-
-const messagePack: Format = {
-  list: packListHead,
-  map: packMapHead,
-  name: pack,
-  some: (next) => packSome(next, BYTES),
-  between: NOTHING,
-  listEnd: NOTHING,
-  mapEnd: NOTHING,
-};
-
-const json: Format = {
-  list: () => toUtf8.encode('['),
-  map: () => toUtf8.encode('{'),
-  name: (text) => toUtf8.encode(`${JSON.stringify(text)}:`),
-  some: (next) => {
-    const texts: string[] = [];
-    let length = 0;
-    for (let value = next(); value !== undefined; value = length < BYTES ? next() : undefined) {
-      const text = printText(value);
-      texts.push(text);
-      length += text.length;
-    }
-    return toUtf8.encode(texts.join(','));
-  },
-  between: toUtf8.encode(','),
-  listEnd: toUtf8.encode(']'),
-  mapEnd: toUtf8.encode('}'),
-};
-
-function* encodeValue(given: Value | LongList | (() => Value), format: Format): Generator<Uint8Array> {
+/** Yields whenever a slice is full. */
+function* writeValue(given: LateFields[string] | LongList, encoder: Encoder): Generator<undefined> {
   const value = typeof given === 'function' ? given() : given;
-  if (value instanceof LongList) yield* encodeList(value, format);
-  else if (isMap(value) && !isPlain(value)) yield* encodeMap(value, format);
-  else yield once(value, format);
+  if (value instanceof LongList) yield* writeList(value, encoder);
+  else if (isMap(value)) yield* writeMap(value, encoder);
+  else encoder.write(value);
 }
 
-/** Whether it has no long list and no late field, so that it can be encoded in one go. */
-const isPlain = (value: unknown): boolean =>
-  !(value instanceof LongList) &&
-  typeof value !== 'function' &&
-  (!isMap(value as Value) || Object.values(value as Fields).every(isPlain));
-
-const once = (value: Value, format: Format): Uint8Array => {
-  let given = false;
-  return format.some(() => {
-    if (given) return undefined;
-    given = true;
-    return value;
-  });
-};
-
-function* encodeMap(map: Fields, format: Format): Generator<Uint8Array> {
-  const names = Object.keys(map);
-  yield format.map(names.length);
-  for (const [position, name] of names.entries()) {
-    if (position > 0) yield format.between;
-    yield format.name(name);
-    yield* encodeValue(map[name] as Value, format);
+function* writeMap(map: LateFields, encoder: Encoder): Generator<undefined> {
+  const fields = Object.entries(map);
+  encoder.beginMap(fields.length);
+  for (const [position, [name, value]] of fields.entries()) {
+    encoder.beginField(position, name);
+    yield* writeValue(value, encoder);
   }
-  yield format.mapEnd;
+  encoder.endMap?.();
 }
 
-function* encodeList(list: LongList, format: Format): Generator<Uint8Array> {
-  yield format.list(list.length);
-  let position = 0;
-  const takeItem = (): ReturnType<LongList['at']> => {
-    const item = list.at(position);
-    position++;
-    return item;
-  };
-  while (position < list.length) {
-    if (position > 0) yield format.between;
-    if (list.holdsLists) yield* encodeValue(takeItem(), format);
-    else {
-      const last = Math.min(list.length, position + ITEMS);
-      yield format.some(() => (position < last ? takeItem() : undefined));
-    }
+function* writeList(list: LongList, encoder: Encoder): Generator<undefined> {
+  encoder.beginList(list.length);
+  for (let position = 0; position < list.length; position++) {
+    encoder.beginItem?.(position);
+    if (list.holdsLists) yield* writeValue(list.at(position), encoder);
+    else encoder.write(list.at(position));
+    if (encoder.length >= SLICE_BYTES) yield;
   }
-  yield format.listEnd;
+  encoder.endList?.();
 }

@@ -1,17 +1,17 @@
 /** Converts between the bytes of a message, in JSON or MessagePack, and plain values. */
-import { isBytes, messageOf } from '../../common/base/realms.js';
+import { messageOf } from '../../common/base/realms.js';
 import { badRequest, tooManyValues } from '../../common/api/errors.js';
-import { bytesAsJson } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import { SECRET_FIELD } from '../../common/decoding/read-fields.js';
-import { pack } from './msgpack-encode.js';
+import type { Encoder } from './encoders/encoder.js';
+import { jsonEncoder } from './encoders/json-encode.js';
+import { messagePackEncoder } from './encoders/msgpack-encode.js';
 import { type Fields, MalformedError, unpack, type Value } from '../../common/decoding/msgpack-decode.js';
 
 export type Encoding = 'json' | 'msgpack';
 
 const EMPTY_MAP: Fields = {};
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-const toUtf8 = new TextEncoder();
 
 /** Judged by the first byte. A body that is neither fails to decode, and that error is sent in JSON. */
 export function encodingOf(bytes: Uint8Array): Encoding {
@@ -89,16 +89,6 @@ function parseMessagePack(what: string, bytes: Uint8Array, values_max: number): 
 const isSpace = (byte: number): boolean => byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
 const hex = (byte: number): string => byte.toString(16).padStart(2, '0');
 
-export const print = (value: Value, encoding: Encoding): Uint8Array =>
-  encoding === 'msgpack' ? pack(value) : toUtf8.encode(printText(value));
+export const encoders: Readonly<Record<Encoding, Encoder>> = { json: jsonEncoder, msgpack: messagePackEncoder };
 
-export const printText = (value: Value): string => JSON.stringify(value, toJson);
-
-/** In JSON bytes are text where they are UTF-8, `{"base64":"…"}` where not; 64-bit ids are decimal strings. */
-function toJson(this: Readonly<Record<string, unknown>>, name: string, written: unknown): unknown {
-  if (typeof written === 'bigint') return written.toString();
-  if (typeof written !== 'object' || written === null) return written;
-  // The store may return a Buffer, which JSON.stringify has already converted with toJSON. Use the original.
-  const value = this[name];
-  return isBytes(value) ? bytesAsJson(value) : written;
-}
+export const print = (value: Value, encoding: Encoding): Uint8Array => encoders[encoding].encode(value);

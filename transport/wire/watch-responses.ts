@@ -1,5 +1,5 @@
 /** Encodes and decodes the messages of a watch stream. An event is encoded once per encoding, for all watchers. */
-import { concatBytes, fromText } from '../../common/base/bytes.js';
+import { concatBytes } from '../../common/base/bytes.js';
 import { badRequest } from '../../common/api/errors.js';
 import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
 import type { WatchEvent, WatchMessage, WatchResponse } from '../../common/api/watch-types.js';
@@ -7,10 +7,10 @@ import { isMap, readFlag, readInteger, readList, readMap, readText } from '../..
 import { withoutDefaults } from '../../common/fields/kv-request-codec.js';
 import { readEvent, writeEvent } from '../../common/fields/watch-fields.js';
 import type { Position } from '../../common/operations/timeline.js';
-import { pack, packListHead } from './msgpack-encode.js';
+import { verbatim } from './encoders/encoder.js';
 import { readError } from './responses.js';
 import { readHeader, writeHeader } from './response-header.js';
-import { type Encoding, parseAnswer, printText } from './values.js';
+import { encoders, type Encoding, parseAnswer, print } from './values.js';
 
 /* ---- writing --------------------------------------------------------------------------------------------------- */
 
@@ -25,56 +25,22 @@ const headOf = ({ header, number, heartbeat, ended }: WatchMessage): Fields => (
   ...(ended === '' ? {} : { ended }),
 });
 
-export const encodeWatchMessage = (message: WatchMessage, encoding: Encoding): Uint8Array =>
-  encoding === 'json' ? fromText(messageText(message)) : packMessage(message);
+export function encodeWatchMessage(message: WatchMessage, encoding: Encoding): Uint8Array {
+  const responses = message.responses.map((response) => ({
+    ...frameOf(response),
+    events: response.events.map((event) => encodedOnce(event, encoding)),
+  }));
+  return print({ ...headOf(message), responses }, encoding);
+}
 
-const texts = new WeakMap<WatchEvent, string>();
+const encodedEvents = { json: new WeakMap<WatchEvent, Value>(), msgpack: new WeakMap<WatchEvent, Value>() };
 
-function textOf(event: WatchEvent): string {
-  const known = texts.get(event);
+function encodedOnce(event: WatchEvent, encoding: Encoding): Value {
+  const known = encodedEvents[encoding].get(event);
   if (known !== undefined) return known;
-  const text = printText(writeEvent(event));
-  texts.set(event, text);
-  return text;
-}
-
-function messageText(message: WatchMessage): string {
-  const responses = message.responses.map((response) =>
-    extended(printText(frameOf(response)), `"events":[${response.events.map(textOf).join(',')}]`),
-  );
-  return extended(printText(headOf(message)), `"responses":[${responses.join(',')}]`);
-}
-
-/** The text of a map with one more field. */
-const extended = (map: string, field: string): string => `${map.slice(0, -1)},${field}}`;
-
-const packed = new WeakMap<WatchEvent, Uint8Array>();
-
-function packedEvent(event: WatchEvent): Uint8Array {
-  const known = packed.get(event);
-  if (known !== undefined) return known;
-  const bytes = pack(writeEvent(event));
-  packed.set(event, bytes);
-  return bytes;
-}
-
-const EVENTS = pack('events');
-const RESPONSES = pack('responses');
-
-function packMessage(message: WatchMessage): Uint8Array {
-  const parts: Uint8Array[] = [extendable(headOf(message)), RESPONSES, packListHead(message.responses.length)];
-  for (const response of message.responses) {
-    parts.push(extendable(frameOf(response)), EVENTS, packListHead(response.events.length));
-    for (const event of response.events) parts.push(packedEvent(event));
-  }
-  return concatBytes(parts);
-}
-
-/** Packs a map of at most 14 fields with a length one too high, so that another field can be appended. */
-function extendable(map: Fields): Uint8Array {
-  const bytes = pack(map);
-  bytes[0] = (bytes[0] as number) + 1;
-  return bytes;
+  const encoded = verbatim(print(writeEvent(event), encoding));
+  encodedEvents[encoding].set(event, encoded);
+  return encoded;
 }
 
 /** Encodes a message with one response, whose events come part by part. */
@@ -87,21 +53,25 @@ export class LongMessage {
 
   add(events: readonly WatchEvent[]): void {
     if (events.length === 0) return;
-    const fields = events.map(writeEvent);
-    const part =
-      this.encoding === 'json'
-        ? fromText(`${this.count > 0 ? ',' : ''}${printText(fields).slice(1, -1)}`)
-        : pack(fields).subarray(packListHead(events.length).length);
-    this.parts.push(part);
-    this.count += events.length;
-    this.bytes += part.length;
+    const encoder = encoders[this.encoding];
+    encoder.clear();
+    for (const event of events) {
+      encoder.beginItem?.(this.count);
+      encoder.write(writeEvent(event));
+      this.count++;
+    }
+    this.bytes += encoder.length;
+    this.parts.push(encoder.take().slice());
   }
 
   /** The bytes of the message, in parts. Its own list of events is empty, and comes last in either encoding. */
   finish(message: WatchMessage): readonly Uint8Array[] {
     const empty = encodeWatchMessage(message, this.encoding);
     if (this.encoding === 'json') return [empty.subarray(0, -JSON_END), ...this.parts, empty.subarray(-JSON_END)];
-    return [concatBytes([empty.subarray(0, -1), packListHead(this.count)]), ...this.parts];
+    const { msgpack } = encoders;
+    msgpack.clear();
+    msgpack.beginList(this.count);
+    return [concatBytes([empty.subarray(0, -1), msgpack.take()]), ...this.parts];
   }
 }
 

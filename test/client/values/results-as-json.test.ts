@@ -5,8 +5,8 @@ import { testCluster } from 'quorate/testing';
 import { z } from 'zod';
 import * as quorate from '../../../client/index.js';
 import { type Client, op } from '../../../client/index.js';
-import { bytesAsJson } from '../../../common/base/bytes.js';
-import { printText } from '../../../transport/wire/values.js';
+import { bytesAsJson, toText } from '../../../common/base/bytes.js';
+import { print } from '../../../transport/wire/values.js';
 
 const BINARY = new Uint8Array([0xff, 0]);
 const encodeBytes = (_: string, value: unknown): unknown => (value instanceof Uint8Array ? bytesAsJson(value) : value);
@@ -17,7 +17,7 @@ function checkJson(result: unknown, path: string): void {
   if (typeof result !== 'object' || result === null || ArrayBuffer.isView(result)) return;
   if (result instanceof Error) return assert.doesNotThrow(() => JSON.stringify(result), path);
   if (!JSON.stringify(result).includes('"QuorateError"'))
-    assert.equal(JSON.stringify(result, encodeBytes), printText(structuredClone(result) as never), path);
+    assert.equal(JSON.stringify(result, encodeBytes), toText(print(structuredClone(result) as never, 'json')), path);
   for (const [name, part] of Object.entries(result)) checkJson(part, `${path}.${name}`);
 }
 

@@ -10,7 +10,7 @@ import type { Answer, PendingRequest, Request } from '../../../transport/ports/c
 import { type Endpoint, LEADER_ENDPOINTS, MEMBER_ENDPOINTS } from '../../../transport/subjects.js';
 import { type BatchAnswer, decodeBatchAnswers, encodeBatch } from '../../../transport/wire/batch.js';
 import { decodeAnswer, encodeRequest } from '../../../transport/wire/codec.js';
-import { pack } from '../../../transport/wire/msgpack-encode.js';
+import { pack } from '../../../transport/wire/encoders/msgpack-encode.js';
 import { isServedBy, PROBE_BODY } from '../../../transport/wire/probe.js';
 import { putRequest, rangeRequest } from '../../store/kv-steps.js';
 import { collectingInto, idleQueue } from './collecting-handlers.js';

@@ -6,7 +6,7 @@ import { type FrameAuth, seal } from '../../../transport/peers/frame-auth.js';
 import type { PullRequest, PullResponse } from '../../../transport/peers/payloads.js';
 import { frameIn } from '../../../transport/peers/pieces.js';
 import type { BootstrapMessage } from '../../../transport/ports/peers.js';
-import { pack } from '../../../transport/wire/msgpack-encode.js';
+import { pack } from '../../../transport/wire/encoders/msgpack-encode.js';
 
 export const sealMessages = (auth: FrameAuth, to: MemberId, messages: readonly PeerMessage[]) =>
   frameIn(seal(auth, 'messages', to, encodePeerMessages(messages)));

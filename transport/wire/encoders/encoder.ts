@@ -1,0 +1,76 @@
+/** What the encoders of JSON and MessagePack share: each writes values into one growing buffer. */
+import { Slab } from '../../../common/base/slab.js';
+import type { Value } from '../../../common/decoding/msgpack-decode.js';
+
+const KEPT_BYTES = 64 * 1024;
+const KEPT_BYTES_MAX = 4 * 1024 * 1024;
+
+export class Verbatim {
+  constructor(readonly bytes: Uint8Array) {}
+}
+
+/** A value that is encoded already. Only the encoder that made the bytes can encode the result. */
+export const verbatim = (bytes: Uint8Array): Value => new Verbatim(bytes) as unknown as Value;
+
+/** Lists and maps can be written whole, or step by step. All users share the buffer, so each begins with `clear`. */
+export abstract class Encoder {
+  protected bytes = new Uint8Array(KEPT_BYTES);
+  protected view = new DataView(this.bytes.buffer);
+  protected end = 0;
+  readonly #slab = new Slab();
+
+  abstract write(value: Value): void;
+  abstract beginList(length: number): void;
+  abstract beginMap(length: number): void;
+  abstract beginField(position: number, name: string): void;
+  /** MessagePack needs neither separators nor ends. */
+  beginItem?(position: number): void;
+  endList?(): void;
+  endMap?(): void;
+
+  encode(value: Value): Uint8Array {
+    this.clear();
+    this.write(value);
+    return this.#slab.copy(this.take());
+  }
+
+  get length(): number {
+    return this.end;
+  }
+
+  clear(): void {
+    this.end = 0;
+  }
+
+  /** What was written. The next user of the encoder overwrites it. */
+  take(): Uint8Array {
+    const written = this.bytes.subarray(0, this.end);
+    if (this.bytes.length > KEPT_BYTES_MAX) this.#replaceBuffer(KEPT_BYTES, 0);
+    return written;
+  }
+
+  /** Adds `count` bytes, and returns where they begin. It may replace `bytes` and `view`. */
+  protected reserve(count: number): number {
+    const start = this.end;
+    if (start + count > this.bytes.length) this.#replaceBuffer(Math.max(start + count, 2 * this.bytes.length), start);
+    this.end = start + count;
+    return start;
+  }
+
+  protected appendByte(byte: number): void {
+    const start = this.reserve(1);
+    this.bytes[start] = byte;
+  }
+
+  protected append(bytes: Uint8Array): void {
+    const start = this.reserve(bytes.length);
+    this.bytes.set(bytes, start);
+  }
+
+  #replaceBuffer(size: number, kept: number): void {
+    const bytes = new Uint8Array(size);
+    bytes.set(this.bytes.subarray(0, kept));
+    this.bytes = bytes;
+    this.view = new DataView(bytes.buffer);
+  }
+}
