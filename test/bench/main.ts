@@ -12,7 +12,7 @@
  *     and `crash` a tenth)
  *   --elections 20 (kills in each row of `election`)   --rows one,fifty,etcd-client,idle,three-nats,five,frozen
  *   --rows full,lossy,far,bootstrap,join   --layouts etcd,external,own   --members 3 (or 5; all three of `sites`)
- *   --rows put-50,put-200,get,renewal,idle,lock,rivals,put-500,put-10kb,puts,own-puts,own-gets,new-cluster
+ *   --rows put-50,put-200,get,renewal,idle,lock,rivals,json-list,put-500,put-10kb,puts,own-puts,own-gets,new-cluster
  *     --rounds 10   --beside floor,DIRECTORY (further systems; all three of `headline`)   --pods 1000 (of `kubernetes`)
  *   --minutes 60 (of `soak`)   --restarts 3 (of `big`, `start` and `crash`)   --sync-ms 0.1 (known; else timed)
  *   --quick (every goal in less time: --seconds 2 --elections 5 --connections 1; 100 callers except for put and get)

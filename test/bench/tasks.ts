@@ -123,6 +123,13 @@ export interface OneCallerTask {
   readonly seconds: number;
 }
 
+/** One caller lists the first `keys` keys and decodes them, again and again. For Quorate, in plain JSON over NATS. */
+export interface ListTask {
+  readonly mode: 'list';
+  readonly keys: number;
+  readonly seconds: number;
+}
+
 export type Task =
   | LoadTask
   | SteadyTask
@@ -134,6 +141,7 @@ export type Task =
   | LeasesTask
   | DelayTask
   | PageTask
+  | ListTask
   | OneCallerTask;
 
 export interface Results {
@@ -146,6 +154,7 @@ export interface Results {
   readonly delay: { readonly taken_ms: readonly number[] };
   readonly oneCaller: { readonly taken_ms: readonly number[] };
   readonly page: { readonly taken_ms: readonly number[] };
+  readonly list: { readonly taken_ms: readonly number[] };
   readonly watch: {
     readonly events: number;
     readonly seconds: number;

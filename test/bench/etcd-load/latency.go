@@ -58,3 +58,20 @@ func page(servers []string, spec task) any {
 	}
 	return map[string]any{"taken_ms": taken}
 }
+
+// The first keys, all in one response.
+func list(servers []string, spec task) any {
+	client := connect(servers)
+	end := time.Now().Add(milliseconds(spec.Seconds * 1000))
+	var taken []float64
+	for time.Now().Before(end) {
+		began := time.Now()
+		found, err := client.Get(context.Background(), keyAt(0), clientv3.WithRange(keyAt(spec.Keys)))
+		must(err)
+		taken = append(taken, time.Since(began).Seconds()*1000)
+		if len(found.Kvs) != spec.Keys {
+			must(fmt.Errorf("a list of %d keys returned %d", spec.Keys, len(found.Kvs)))
+		}
+	}
+	return map[string]any{"taken_ms": taken}
+}

@@ -89,6 +89,8 @@ func main() {
 		result = oneCaller(spec.Target.Servers, spec.Task)
 	case "page":
 		result = page(spec.Target.Servers, spec.Task)
+	case "list":
+		result = list(spec.Target.Servers, spec.Task)
 	case "watch":
 		result = watch(spec.Target.Servers, spec.Task)
 	case "stalled":

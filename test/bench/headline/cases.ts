@@ -30,6 +30,7 @@ export interface HeadlineCase {
 }
 
 const DATA = { keys: 10_000, value_bytes: 256 };
+const LIST_KEYS = 2_000;
 const IDLE_SECONDS = 3;
 /** What a burst leaves to flush and to collect must not count against the next system. */
 const SETTLE_MS = 300;
@@ -72,6 +73,14 @@ const oneCaller = (operation: OneCallerTask['operation'], seconds: number, row: 
     return [median(taken_ms)];
   },
 });
+
+async function list({ system, own }: Contender, cluster: Cluster): Promise<Values> {
+  // Another case has put larger values.
+  await perform(system, cluster, { mode: 'fill', ...DATA, keys: LIST_KEYS });
+  await pause(SETTLE_MS);
+  const { taken_ms } = await perform(own, atOwnApi(cluster), { mode: 'list', keys: LIST_KEYS, seconds: 0.7 });
+  return [median(taken_ms)];
+}
 
 /** The median of single seconds leaves out a garbage collection that earlier load has made due. */
 async function idle(cluster: Cluster): Promise<Values> {
@@ -120,6 +129,11 @@ export const headlineCases: readonly HeadlineCase[] = [
   },
   oneCaller('lock', 0.7, byEtcds('a lock and its unlock, ms', true)),
   oneCaller('rivals', 1, byEtcds('four rivals at one lock: a turn, ms')),
+  {
+    name: 'json-list',
+    rows: [{ work: `a list of ${LIST_KEYS.toLocaleString('en')} keys, ms`, client: "JSON over NATS, and etcd's" }],
+    measure: list,
+  },
   {
     name: 'put-500',
     rows: [byEtcds('500 puts a second: latency, ms')],

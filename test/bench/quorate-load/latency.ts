@@ -1,7 +1,10 @@
 /** The latencies of single calls to Quorate: see tasks.ts. */
+import { connect } from 'nats';
 import type { Client } from '../../../client/index.js';
 import { pause } from '../../../server/process/clock.js';
-import { type DelayTask, KEY_PREFIX, type PageTask, RANGE_KEYS, type Results, WATCHED_KEY } from '../tasks.js';
+import { clusterSubject } from '../../../transport/subjects.js';
+import { KEY_PREFIX, keyAt, RANGE_KEYS, WATCHED_KEY } from '../tasks.js';
+import type { DelayTask, ListTask, PageTask, Results, Target } from '../tasks.js';
 
 export async function delay(open: () => Promise<Client>, task: DelayTask): Promise<Results['delay']> {
   const value = 'v'.repeat(task.value_bytes);
@@ -43,5 +46,21 @@ export async function page(client: Client, { keys, seconds, rounds }: PageTask):
     if (count !== keys) throw new Error(`a page of ${kvs.length} counts ${count} keys, not ${keys}`);
   }
   await client.close();
+  return { taken_ms };
+}
+
+export async function list({ servers, cluster_name }: Target, { keys, seconds }: ListTask): Promise<Results['list']> {
+  const nats = await connect({ servers: [...servers] });
+  const body = JSON.stringify({ key: keyAt(0), range_end: keyAt(keys) });
+  const taken_ms: number[] = [];
+  const end_ms = performance.now() + seconds * 1_000;
+  while (performance.now() < end_ms) {
+    const began_ms = performance.now();
+    const response = await nats.request(clusterSubject(cluster_name, 'kv.range'), body, { timeout: 10_000 });
+    const { kvs } = response.json<{ readonly kvs?: readonly unknown[] }>();
+    taken_ms.push(performance.now() - began_ms);
+    if (kvs?.length !== keys) throw new Error(`a list of ${keys} keys returned ${response.string().slice(0, 200)}`);
+  }
+  await nats.close();
   return { taken_ms };
 }

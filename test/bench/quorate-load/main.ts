@@ -6,7 +6,7 @@ import { measure, timeToFirstAnswer } from '../measure.js';
 import { ELECTION_PUT_MAX_MS, FILL_CALLERS, FILL_KEYS_PER_TXN, keyAt, RANGE_KEYS } from '../tasks.js';
 import type { FillTask, LoadTask, Results, Task, Target } from '../tasks.js';
 import { connectOptions } from './connect-options.js';
-import { delay, page } from './latency.js';
+import { delay, list, page } from './latency.js';
 import { leases, stalled, watch } from './watching.js';
 
 const { target, task } = JSON.parse(process.argv[2] ?? '{}') as { readonly target: Target; readonly task: Task };
@@ -79,6 +79,8 @@ async function perform(): Promise<Results[Task['mode']]> {
       return delay(open, task);
     case 'page':
       return page(await open(), task);
+    case 'list':
+      return list(target, task);
     case 'watch':
       return watch(open, task);
     case 'stalled':
