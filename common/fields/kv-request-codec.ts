@@ -1,11 +1,10 @@
-/** Codecs of range, put, delete and transaction requests. A range's is written by hand, which makes a get cheaper. */
+/** Codecs of range, put, delete and transaction requests. */
 import type { Fields, Value } from '../decoding/msgpack-decode.js';
 import {
   describe,
   isMap,
   readBytes,
   readFields,
-  readFlag,
   readId,
   readInteger,
   readList,
@@ -13,10 +12,10 @@ import {
 } from '../decoding/read-fields.js';
 import type { Compare, DeleteRequest, PutRequest, RangeRequest, TxnOperation, TxnRequest } from '../api/store-types.js';
 import { badRequest, errorOf, QuorateError } from '../api/errors.js';
-import { field } from './field.js';
+import { always, field } from './field.js';
 import { keyRange, readKeyRange } from './key-range.js';
 import { requestedTtl } from './lease-fields.js';
-import { listOf, message, propertiesOf, type RequestCodec, isZero } from './message.js';
+import { type Field, listOf, message, propertiesOf, type RequestCodec, isZero } from './message.js';
 
 export const NESTED_MAX = 64;
 export const SORT_ORDERS = ['none', 'ascend', 'descend'] as const;
@@ -27,24 +26,32 @@ const TXN_OPERATIONS = 'range, put, delete, txn';
 
 const { bytes, flag, integer } = field;
 
-export const rangeRequest: RequestCodec<RangeRequest> = {
-  properties: propertiesOf({
-    ...keyRange,
-    limit: integer,
-    revision: integer,
-    sort_order: field.oneOf(SORT_ORDERS),
-    sort_target: field.oneOf(SORT_TARGETS),
-    serializable: flag,
-    keys_only: flag,
-    count_only: flag,
-    min_mod_revision: integer,
-    max_mod_revision: integer,
-    min_create_revision: integer,
-    max_create_revision: integer,
-  }),
-  readRequest: readRange,
-  writeRequest: writeRange,
-};
+/** etcd has a separate error for an unknown sort option. */
+const sortOption = <Word extends string>(words: readonly Word[]): Field<Word> => ({
+  ...field.oneOf(words),
+  read: (_, body, name) => {
+    const word = words.find((known) => known === (body[name] ?? words[0]));
+    if (word === undefined) throw errorOf('InvalidSortOption');
+    return word;
+  },
+  write: (word, name) => (word === words[0] ? {} : { [name]: word }),
+});
+
+export const rangeRequest: RequestCodec<RangeRequest> = message('range', {
+  key: always(keyRange.key),
+  range_end: keyRange.range_end,
+  limit: integer,
+  revision: integer,
+  sort_order: sortOption(SORT_ORDERS),
+  sort_target: sortOption(SORT_TARGETS),
+  serializable: flag,
+  keys_only: flag,
+  count_only: flag,
+  min_mod_revision: integer,
+  max_mod_revision: integer,
+  min_create_revision: integer,
+  max_create_revision: integer,
+});
 
 const putFields = message('put', {
   key: bytes,
@@ -77,37 +84,8 @@ export const compareProperties = propertiesOf({
   lease: field.leaseId,
 });
 
-const RANGE_FIELDS = new Set(Object.keys(rangeRequest.properties));
 const TXN_FIELDS = new Set(Object.keys(txnRequest.properties));
 const COMPARE_FIELDS = new Set(Object.keys(compareProperties));
-
-function readRange(value: Value | undefined): RangeRequest {
-  const body = readFields('range', value, RANGE_FIELDS);
-  const { key, range_end } = readKeyRange('range', body);
-  return {
-    key,
-    range_end,
-    limit: readInteger('range', body, 'limit'),
-    revision: readInteger('range', body, 'revision'),
-    sort_order: readSort(body, 'sort_order', SORT_ORDERS),
-    sort_target: readSort(body, 'sort_target', SORT_TARGETS),
-    serializable: readFlag('range', body, 'serializable'),
-    keys_only: readFlag('range', body, 'keys_only'),
-    count_only: readFlag('range', body, 'count_only'),
-    min_mod_revision: readInteger('range', body, 'min_mod_revision'),
-    max_mod_revision: readInteger('range', body, 'max_mod_revision'),
-    min_create_revision: readInteger('range', body, 'min_create_revision'),
-    max_create_revision: readInteger('range', body, 'max_create_revision'),
-  };
-}
-
-/** etcd has a separate error for an unknown sort option. */
-function readSort<Word extends string>(body: Fields, name: string, words: readonly Word[]): Word {
-  const value = body[name] ?? words[0];
-  const word = words.find((known) => known === value);
-  if (word === undefined) throw errorOf('InvalidSortOption');
-  return word;
-}
 
 function readTxn(value: Value | undefined, nested: number): TxnRequest {
   if (nested > NESTED_MAX) throw badRequest(`txn: nested deeper than ${NESTED_MAX}`);
@@ -143,7 +121,7 @@ function readOperation(value: Value, nested: number): TxnOperation {
   const body = value[name];
   switch (name) {
     case 'range':
-      return { range: readRange(body) };
+      return { range: rangeRequest.readRequest(body) };
     case 'put':
       return { put: putRequest.readRequest(body) };
     case 'delete':
@@ -172,24 +150,6 @@ function readCompare(value: Value): Compare {
   };
 }
 
-/** Like the other writers, it leaves out fields that have their default. */
-function writeRange(range: RangeRequest): Fields {
-  const fields: Record<string, Value> = { key: range.key };
-  if (range.range_end.length > 0) fields['range_end'] = range.range_end;
-  if (range.limit !== 0) fields['limit'] = range.limit;
-  if (range.revision !== 0) fields['revision'] = range.revision;
-  if (range.sort_order !== 'none') fields['sort_order'] = range.sort_order;
-  if (range.sort_target !== 'key') fields['sort_target'] = range.sort_target;
-  if (range.serializable) fields['serializable'] = true;
-  if (range.keys_only) fields['keys_only'] = true;
-  if (range.count_only) fields['count_only'] = true;
-  if (range.min_mod_revision !== 0) fields['min_mod_revision'] = range.min_mod_revision;
-  if (range.max_mod_revision !== 0) fields['max_mod_revision'] = range.max_mod_revision;
-  if (range.min_create_revision !== 0) fields['min_create_revision'] = range.min_create_revision;
-  if (range.max_create_revision !== 0) fields['max_create_revision'] = range.max_create_revision;
-  return fields;
-}
-
 function writePut({ key, value, lease, ttl_ms, prev_kv, ignore_value, ignore_lease }: PutRequest): Fields {
   return { key, value, ...withoutDefaults({ lease, ttl_ms, prev_kv, ignore_value, ignore_lease }) };
 }
@@ -204,7 +164,7 @@ function writeTxn(txn: TxnRequest): Fields {
 
 function writeOperation(operation: TxnOperation): Fields {
   if ('put' in operation) return { put: writePut(operation.put) };
-  if ('range' in operation) return { range: writeRange(operation.range) };
+  if ('range' in operation) return { range: rangeRequest.writeRequest(operation.range) };
   if ('delete' in operation) return { delete: deleteRequest.writeRequest(operation.delete) };
   return { txn: writeTxn(operation.txn) };
 }
