@@ -16,6 +16,15 @@ export function makeTurns(clock: Clock): TakeTurn {
   };
 }
 
+/** Runs each step of the generator after a turn, and resolves with its result. */
+export async function runInTurns<Result>(steps: Generator<undefined, Result>, turn: () => unknown): Promise<Result> {
+  for (;;) {
+    await turn();
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
 const SLICE_MS = 4;
 const SLICE_STEPS = 8;
 

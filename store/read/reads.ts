@@ -10,7 +10,7 @@ import { type ErrorName, errorOf } from '../../common/api/errors.js';
 import { invariant } from '../../common/base/invariant.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { Revision } from '../../common/raft-types.js';
-import { RECORD_WORK } from '../../common/base/time-slices.js';
+import { RECORD_WORK, runInTurns } from '../../common/base/time-slices.js';
 import { holdLaterSweeps, pause } from '../state/compaction.js';
 import { keyRange } from '../state/key-index.js';
 import { SHORT_RANGE_KEYS } from '../state/range-cache.js';
@@ -125,11 +125,7 @@ export async function rangeAt(reading: Reading, request: RangeRequest, current: 
   const rows = await readRecords(reading, located, needsValues(request));
   if (rows.length <= SLICE_RECORDS) return finishRange(request, current as Revision, count, rows);
   const finishing = finishLongRange(request, current as Revision, count, rows, SLICE_RECORDS);
-  for (;;) {
-    await reading.pace(SLICE_RECORDS * RECORD_WORK);
-    const step = finishing.next();
-    if (step.done === true) return step.value;
-  }
+  return runInTurns(finishing, () => reading.pace(SLICE_RECORDS * RECORD_WORK));
 }
 
 /** Runs a read-only transaction. All its comparisons and ranges see the same revision. */

@@ -3,7 +3,7 @@ import { errorOf, errors, QuorateError } from '../../common/api/errors.js';
 import { concatBytes } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
-import { makeSlices, makeTurns, type TakeTurn } from '../../common/base/time-slices.js';
+import { makeSlices, makeTurns, runInTurns, type TakeTurn } from '../../common/base/time-slices.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { EncodingTurns } from './encoding-turns.js';
 import { failure } from './failure.js';
@@ -160,14 +160,7 @@ async function encode(
   const piece_bytes = pieceBytes(message, max_payload);
   if (body instanceof Uint8Array) return { parts: partsOf(body, piece_bytes), bytes: body.length };
   const bytes_max = takesPieces(message) ? limits.answer_bytes_max : wholeBytes(message, max_payload);
-  return encodings.run(message, async () => {
-    const steps = encodeInSlices(body, encoding, piece_bytes, bytes_max);
-    for (;;) {
-      await yieldTurn();
-      const step = steps.next();
-      if (step.done === true) return step.value;
-    }
-  });
+  return encodings.run(message, () => runInTurns(encodeInSlices(body, encoding, piece_bytes, bytes_max), yieldTurn));
 }
 
 interface Acknowledgements {

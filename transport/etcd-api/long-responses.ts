@@ -1,6 +1,6 @@
 /** Encodes long answers of the etcd API as protobuf in slices, so that the event loop stays responsive. */
 import protobuf from 'protobufjs';
-import type { TakeTurn } from '../../common/base/time-slices.js';
+import { runInTurns, type TakeTurn } from '../../common/base/time-slices.js';
 import { LongList } from '../wire/long-lists.js';
 import { encodeMessage } from './protobuf-writer.js';
 import type { Message } from './schema.js';
@@ -29,14 +29,8 @@ export const isLong = (message: Message): boolean =>
   (isMessage(message['range_response']) && isLong(message['range_response']));
 
 /** The same bytes as in one go, in parts. */
-export async function writeLong(type: protobuf.Type, message: Message, turn: TakeTurn): Promise<readonly Uint8Array[]> {
-  const steps = encodeFields(type, message);
-  for (;;) {
-    await turn();
-    const step = steps.next();
-    if (step.done === true) return step.value;
-  }
-}
+export const writeLong = (type: protobuf.Type, message: Message, turn: TakeTurn): Promise<readonly Uint8Array[]> =>
+  runInTurns(encodeFields(type, message), turn);
 
 /** The same without turns, for the messages of a stream: its method bounds and paces them. */
 export function writeParts(type: protobuf.Type, message: Message): readonly Uint8Array[] {

@@ -52,9 +52,7 @@ export const noopListener: Omit<StreamListener, 'received'> = {
 
 /** Calls `closing` before the listener learns that its stream is over. */
 export const whenClosed = (listener: StreamListener, closing: () => void): StreamListener => ({
-  drained: () => listener.drained(),
-  received: (message) => listener.received(message),
-  finished: () => listener.finished(),
+  ...listener,
   closed: () => {
     closing();
     listener.closed();

@@ -4,7 +4,7 @@ import { count } from '../../common/base/histogram.js';
 import type { Http2Stream, StreamHandler } from '../http2/types.js';
 import type { Deadlines, Expiring } from './deadlines.js';
 import { MessageReader, prefixOf } from './messages.js';
-import { type CallOptions, metadataOf } from './metadata.js';
+import { type CallOptions, valueOf } from './metadata.js';
 import type { MethodMeters } from './metrics.js';
 import {
   DEADLINE_EXCEEDED,
@@ -79,7 +79,7 @@ export class Call<Peer> implements GrpcCall<Peer>, StreamHandler, Expiring {
   }
 
   metadata(name: string): string | undefined {
-    return metadataOf(this.stream.head, name);
+    return valueOf(this.stream.head, name);
   }
 
   respondWith(name: string, value: string): void {

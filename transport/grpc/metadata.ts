@@ -22,12 +22,6 @@ export function valueOf({ fields }: RequestHead, name: string): string | undefin
   return undefined;
 }
 
-export function metadataOf(head: RequestHead, name: string): string | undefined {
-  const value = valueOf(head, name);
-  if (value === undefined || !isBinary(name)) return value;
-  return Buffer.from(value.replace(/,.*/, ''), 'base64').toString('latin1');
-}
-
 /** Throws a StatusError. */
 export function readCallOptions({ fields }: RequestHead): CallOptions {
   let timeout_ms = Infinity;

@@ -11,7 +11,7 @@ export interface GrpcCall<Peer> {
   readonly remaining_ms: number;
   /** Aborts when the call is over for any reason but `end`. It is created on first use. */
   readonly signal: AbortSignal;
-  /** The first value of that name, a character for each byte. Values of `-bin` names are decoded from base64. */
+  /** The first value of that name, a character for each byte. */
   metadata(name: string): string | undefined;
   /** Gives the response its one item of metadata. After the first message this has no effect. */
   respondWith(name: string, value: string): void;

@@ -31,27 +31,16 @@ export function difference(header: Header, shared: Header): Fields {
 /** Missing fields are taken from `shared`, except the age, which not every answer has. */
 export function readHeader(value: Value | undefined, shared: Header | null): Header {
   if (value === undefined && shared !== null) return shared;
-  const header = readMap('header', value);
-  const age = 'age_ms' in header && { age_ms: readInteger('header', header, 'age_ms') };
-  const id = 'timeline' in header ? readInteger('header', header, 'timeline') : (shared?.timeline ?? 0);
-  const timeline = id !== 0 && { timeline: id };
-  const own: Header = {
+  const own = readMap('header', value);
+  const header = shared === null ? own : { ...writeHeader(shared), ...own };
+  const timeline = 'timeline' in header ? readInteger('header', header, 'timeline') : 0;
+  return {
     cluster_id: readId('header', header, 'cluster_id', 'unsigned') as ClusterId,
     member_id: memberId(readId('header', header, 'member_id', 'unsigned')),
     revision: readInteger('header', header, 'revision'),
     raft_term: readInteger('header', header, 'raft_term'),
     raft_index: readInteger('header', header, 'raft_index'),
-    ...timeline,
-    ...age,
-  };
-  if (shared === null) return own;
-  return {
-    cluster_id: 'cluster_id' in header ? own.cluster_id : shared.cluster_id,
-    member_id: 'member_id' in header ? own.member_id : shared.member_id,
-    revision: 'revision' in header ? own.revision : shared.revision,
-    raft_term: 'raft_term' in header ? own.raft_term : shared.raft_term,
-    raft_index: 'raft_index' in header ? own.raft_index : shared.raft_index,
-    ...timeline,
-    ...age,
+    ...(timeline !== 0 && { timeline }),
+    ...('age_ms' in own && { age_ms: readInteger('header', own, 'age_ms') }),
   };
 }
