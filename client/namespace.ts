@@ -6,6 +6,7 @@ import { concatBytes, EMPTY, isNul, prefixEnd } from '../common/base/bytes.js';
 import type { KeyValue, OperationResult, TxnOperation, TxnRequest } from '../common/api/store-types.js';
 import { errorOf } from '../common/api/errors.js';
 import type { KeyRange } from '../common/api/watch-types.js';
+import type { Administration } from '../common/operations/registry.js';
 import type { Request, Result } from '../transport/ports/client-api.js';
 import type { Connection } from './connection/connection.js';
 import { withJson } from './convert/to-json.js';
@@ -20,6 +21,19 @@ export interface Namespace {
   readonly result: (result: Result) => Result;
   readonly response: (response: WatchResponse) => WatchResponse;
 }
+
+/** These operations have no keys. */
+type WithoutKeys =
+  | Administration
+  | `kv.${'compact' | 'revision' | 'timeline'}`
+  | `lease.${'grant' | 'revoke' | 'keepalive' | 'list'}`;
+
+/** A namespace never sends these. Its recipes use the calls of `kv`, and its watchers use streams. */
+type NeverSent =
+  | 'kv.register'
+  | `watch.${'history' | 'follow'}`
+  | `lock.${'lock' | 'unlock' | 'list' | 'hold' | 'leave'}`
+  | `election.${'campaign' | 'proclaim' | 'leader' | 'observe' | 'resign' | 'hold' | 'leave'}`;
 
 export const createNamespace = (prefix: Uint8Array): Namespace => ({
   ...addingPrefix(prefix),
@@ -77,6 +91,7 @@ function addingPrefix(prefix: Uint8Array): Pick<Namespace, 'range' | 'request'> 
     if (request.op === 'kv.delete') return { op: request.op, body: prefixRange(request.body) };
     if (request.op === 'kv.history') return { op: request.op, body: prefixKey(request.body) };
     if (request.op === 'kv.txn') return { op: request.op, body: prefixTxn(request.body) };
+    request.op satisfies WithoutKeys | NeverSent | 'lease.timetolive';
     return request;
   };
   return { range: prefixRange, request: prefixRequest };
@@ -122,6 +137,7 @@ function removingPrefix(prefix: Uint8Array): Pick<Namespace, 'result' | 'respons
         return { op: result.op, body: { ...result.body, keys } };
       }
       default:
+        result.op satisfies WithoutKeys | NeverSent;
         return result;
     }
   };

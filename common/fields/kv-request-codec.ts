@@ -151,7 +151,8 @@ function readCompare(value: Value): Compare {
 }
 
 function writePut({ key, value, lease, ttl_ms, prev_kv, ignore_value, ignore_lease }: PutRequest): Fields {
-  return { key, value, ...withoutDefaults({ lease, ttl_ms, prev_kv, ignore_value, ignore_lease }) };
+  const options: Required<Omit<PutRequest, 'key' | 'value'>> = { lease, ttl_ms, prev_kv, ignore_value, ignore_lease };
+  return { key, value, ...withoutDefaults(options) };
 }
 
 function writeTxn(txn: TxnRequest): Fields {

@@ -35,6 +35,9 @@ const compareTargets: readonly CompareTarget[] = ['version', 'create', 'mod', 'v
 export const kind = { put: 0, delete: 1, txn: 2, compact: 3, range: 4 } as const;
 const bit = (set: boolean, mask: number): number => (set ? mask : 0);
 
+/** What is left of a request after its fields were taken out. A field that was forgotten is then a type error. */
+export type NoMoreFields = Record<string, never>;
+
 export const putTuple: TupleCodec<{ readonly put: PutRequest }> = {
   code: [kind.put],
   toTuple: ({ put }) => putToTuple(put),
@@ -54,10 +57,11 @@ export const txnTuple: TupleCodec<{ readonly txn: TxnRequest }> = {
 };
 
 /** A put that makes its own lease has a sixth value; all others are as they were in version 1. */
-function putToTuple(put: PutRequest): Tuple {
-  const flags = bit(put.prev_kv, 1) | bit(put.ignore_value, 2) | bit(put.ignore_lease, 4);
-  const head = [kind.put, put.key, put.value, put.lease, flags];
-  return put.ttl_ms === 0 ? head : [...head, put.ttl_ms];
+function putToTuple({ key, value, lease, ttl_ms, prev_kv, ignore_value, ignore_lease, ...rest }: PutRequest): Tuple {
+  rest satisfies NoMoreFields;
+  const flags = bit(prev_kv, 1) | bit(ignore_value, 2) | bit(ignore_lease, 4);
+  const head = [kind.put, key, value, lease, flags];
+  return ttl_ms === 0 ? head : [...head, ttl_ms];
 }
 
 function putFromTuple(value: Tuple): PutRequest {
@@ -74,12 +78,10 @@ function putFromTuple(value: Tuple): PutRequest {
   };
 }
 
-const deleteToTuple = (request: DeleteRequest): Tuple => [
-  kind.delete,
-  request.key,
-  request.range_end,
-  bit(request.prev_kv, 1),
-];
+function deleteToTuple({ key, range_end, prev_kv, ...rest }: DeleteRequest): Tuple {
+  rest satisfies NoMoreFields;
+  return [kind.delete, key, range_end, bit(prev_kv, 1)];
+}
 
 function deleteFromTuple(value: Tuple): DeleteRequest {
   const [, key, range_end, flags] = tuple(value, 4, 'delete');
@@ -90,10 +92,11 @@ function deleteFromTuple(value: Tuple): DeleteRequest {
   };
 }
 
-function txnToTuple(txn: TxnRequest, depth: number): Tuple {
+function txnToTuple({ compare, success, failure, ...rest }: TxnRequest, depth: number): Tuple {
+  rest satisfies NoMoreFields;
   invariant(depth <= limits.txn_depth_max, 'a transaction is nested no deeper than was validated', { depth });
   const operations = (list: readonly TxnOperation[]): Tuple => list.map((one) => txnOperationToTuple(one, depth));
-  return [kind.txn, txn.compare.map(compareToTuple), operations(txn.success), operations(txn.failure)];
+  return [kind.txn, compare.map(compareToTuple), operations(success), operations(failure)];
 }
 
 function txnFromTuple(value: Tuple, depth: number): TxnRequest {
@@ -129,20 +132,15 @@ function txnOperationFromTuple(value: unknown, depth: number): TxnOperation {
   }
 }
 
-const rangeToTuple = (range: RangeRequest): Tuple => [
-  kind.range,
-  range.key,
-  range.range_end,
-  range.limit,
-  range.revision,
-  sortOrders.indexOf(range.sort_order),
-  sortTargets.indexOf(range.sort_target),
-  bit(range.serializable, 1) | bit(range.keys_only, 2) | bit(range.count_only, 4),
-  range.min_mod_revision,
-  range.max_mod_revision,
-  range.min_create_revision,
-  range.max_create_revision,
-];
+function rangeToTuple({ key, range_end, limit, revision, sort_order, sort_target, ...options }: RangeRequest): Tuple {
+  const { serializable, keys_only, count_only, ...filters } = options;
+  const { min_mod_revision, max_mod_revision, min_create_revision, max_create_revision, ...rest } = filters;
+  rest satisfies NoMoreFields;
+  const sorting = [sortOrders.indexOf(sort_order), sortTargets.indexOf(sort_target)];
+  const flags = bit(serializable, 1) | bit(keys_only, 2) | bit(count_only, 4);
+  const bounds = [min_mod_revision, max_mod_revision, min_create_revision, max_create_revision];
+  return [kind.range, key, range_end, limit, revision, ...sorting, flags, ...bounds];
+}
 
 function rangeFromTuple(value: Tuple): RangeRequest {
   const values = tuple(value, 12, 'range');
@@ -164,17 +162,12 @@ function rangeFromTuple(value: Tuple): RangeRequest {
   };
 }
 
-const compareToTuple = (compare: Compare): Tuple => [
-  compareResults.indexOf(compare.result),
-  compareTargets.indexOf(compare.target),
-  compare.key,
-  compare.range_end,
-  compare.version,
-  compare.create_revision,
-  compare.mod_revision,
-  compare.value,
-  compare.lease,
-];
+function compareToTuple(compare: Compare): Tuple {
+  const { result, target, key, range_end, version, create_revision, mod_revision, value, lease, ...rest } = compare;
+  rest satisfies NoMoreFields;
+  const comparison = [compareResults.indexOf(result), compareTargets.indexOf(target)];
+  return [...comparison, key, range_end, version, create_revision, mod_revision, value, lease];
+}
 
 function compareFromTuple(value: unknown): Compare {
   const values = tuple(value, 9, 'compare');

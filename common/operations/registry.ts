@@ -46,6 +46,9 @@ export type Result<Op extends Operation = Operation> = {
   [Each in Op]: { readonly op: Each; readonly body: ResultBody<Each> };
 }[Op];
 
+/** These operations manage the cluster as a whole. They change no key, have no cost and ignore namespaces. */
+export type Administration = Extract<Operation, `${'auth' | 'cluster' | 'maintenance' | 'snapshot'}.${string}`>;
+
 /** The operations that may take one of the routes `R`. */
 export type RoutedTo<R extends Route> = {
   [Op in Operation]: ReturnType<ByName[Op]['route']> & R extends never ? never : Op;

@@ -1,4 +1,4 @@
-/** What a request costs at each meter before it runs. Operations that are not named here are never limited. */
+/** What a request costs at each meter before it runs. */
 import { defaultPut, defaultRange, isHeaderProbe } from '../../common/api/default-requests.js';
 import type { Principal } from '../../common/api/principal.js';
 import { isSingle, toName } from '../../common/api/ranges.js';
@@ -9,7 +9,7 @@ import { mayPerform } from '../../common/auth/key-rules.js';
 import { type AuthState, deny } from '../../common/auth/rights.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import { contenders } from '../../common/operations/lock-queue.js';
-import type { Request } from '../../common/operations/registry.js';
+import type { Administration, Request } from '../../common/operations/registry.js';
 import type { Meter, MeterName } from './meter.js';
 import { type MeteredScope, meterOf, type Meters } from './meters.js';
 
@@ -22,6 +22,17 @@ const KEY_SHARE = 1 / 256;
 
 const read = ({ key, range_end }: KeyRange): TxnOperation => ({ range: { ...defaultRange(key), range_end } });
 const write = (key: Uint8Array, value: Uint8Array = EMPTY): TxnOperation => ({ put: { ...defaultPut(key), value } });
+
+/** The operations that cost nothing. */
+type Free =
+  | Administration
+  | `kv.${'compact' | 'revision' | 'timeline'}`
+  | `lease.${'keepalive' | 'revoke'}`
+  | `lock.${'unlock' | 'leave' | 'list'}`
+  | `election.${'resign' | 'leave' | 'observe'}`;
+
+/** These usually only renew a lease. If one has to write its key, that write has a cost. */
+type Renewing = 'kv.register' | 'lock.hold' | 'election.hold';
 
 /** The operation on keys that a request counts as. One with an empty key counts only for the user. */
 export function countedAs(request: Request): TxnOperation | null {
@@ -39,7 +50,9 @@ export function countedAs(request: Request): TxnOperation | null {
   if (op === 'election.proclaim') return write(body.leader.key, body.value);
   if (op === 'election.leader') return read(contenders(body.name));
   if (op === 'lease.grant') return write(EMPTY);
-  return op === 'lease.list' || op === 'lease.timetolive' ? { range: defaultRange(EMPTY) } : null;
+  if (op === 'lease.list' || op === 'lease.timetolive') return { range: defaultRange(EMPTY) };
+  op satisfies Free | Renewing;
+  return null;
 }
 
 interface Pricing {

@@ -5,13 +5,13 @@ import { needsRequestId, onAbort, unlessAborted } from '../../client/internal.js
 import { isHeaderProbe } from '../../common/api/default-requests.js';
 import { asQuorateError, errorOf, isOverRate, isRefusal, withoutDetail } from '../../common/api/errors.js';
 import { MEMBER } from '../../common/api/principal.js';
+import type { TxnRequest } from '../../common/api/store-types.js';
 import { forEachOperation } from '../../common/api/transactions.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
 import { EMPTY, NUL } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import { contenders } from '../../common/operations/lock-queue.js';
-import { type Request, routeOf, validate } from '../../common/operations/registry.js';
-import { countedAs } from '../../machines/limits/costs.js';
+import { type Administration, type Request, routeOf, validate } from '../../common/operations/registry.js';
 import type { Answered, ClusterPort, RequestOptions } from '../../transport/etcd-api/cluster-port.js';
 import { linearizable } from '../../transport/etcd-api/services/fresh-reads.js';
 import type { ClusterClient } from '../../server/cluster-client/cluster-client.js';
@@ -197,17 +197,31 @@ const isRangeOrTxn = (request: Request): request is Read => request.op === 'kv.r
 
 const single = (key: Uint8Array): KeyRange => ({ key, range_end: EMPTY });
 
+type ChangesNoKey =
+  | Administration
+  | `kv.${'range' | 'history' | 'compact' | 'revision' | 'timeline'}`
+  | `lease.${'grant' | 'keepalive' | 'timetolive' | 'list'}`
+  | `watch.${'history' | 'follow'}`
+  | `election.${'leader' | 'observe'}`
+  | 'lock.list';
+
 /** The keys that a request may change. A lock counts as a put at the start of its queue. */
-function changedBy(request: Request, replica: Replica): readonly KeyRange[] {
-  const { op, body } = request;
+function changedBy({ op, body }: Request, replica: Replica): readonly KeyRange[] {
+  if (op === 'kv.put' || op === 'kv.register' || op === 'lock.unlock') return [single(body.key)];
+  if (op === 'kv.delete') return [body];
+  if (op === 'kv.txn') return changedByTxn(body);
   if (op === 'lease.revoke') return replica.holdsKeyOf(body.id) ? [{ key: NUL, range_end: NUL }] : [];
-  if (op === 'lock.unlock' || op === 'kv.register') return [single(body.key)];
-  if ('holder' in body) return [contenders(body.name)];
-  if (op === 'election.resign') return [single(body.leader.key)];
-  const operation = countedAs(request);
-  if (operation === null || op === 'lease.grant') return [];
+  if (op === 'lock.lock' || op === 'election.campaign') return [single(contenders(body.name).key)];
+  if (op === 'lock.hold' || op === 'election.hold') return [contenders(body.name)];
+  if (op === 'lock.leave' || op === 'election.leave') return [contenders(body.name)];
+  if (op === 'election.proclaim' || op === 'election.resign') return [single(body.leader.key)];
+  op satisfies ChangesNoKey;
+  return [];
+}
+
+function changedByTxn(txn: TxnRequest): readonly KeyRange[] {
   const changed: KeyRange[] = [];
-  forEachOperation({ compare: [], success: [operation], failure: [] }, (each) => {
+  forEachOperation(txn, (each) => {
     if ('put' in each) changed.push(single(each.put.key));
     else if ('delete' in each) changed.push(each.delete);
   });

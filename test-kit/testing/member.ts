@@ -19,8 +19,9 @@ import { StateDirectories } from '../../store/snapshot/state-directories.js';
 import { MemoryClientApi } from '../../transport/memory/client-api.js';
 import type { MemoryNetwork } from '../../transport/memory/network.js';
 import { MemoryPeers } from '../../transport/memory/peers.js';
+import { resolveOptions } from '../../server/config/config.js';
+import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
 import { errorText } from '../../server/process/error-text.js';
-import { version } from '../../server/process/version.js';
 import { testError } from './arguments.js';
 import { Host } from './host.js';
 import { memberClock, type Ticks } from './member-clock.js';
@@ -38,30 +39,10 @@ const NO_LOCK = { acquire: () => Promise.resolve(), release: () => Promise.resol
 
 /** The defaults of `quorate serve`. */
 export const defaultSettings = (name: string, initial_members: readonly string[]): NodeSettings => ({
-  name,
-  cluster_name: 'quorate',
+  ...nodeSettings(resolveOptions(serveOptions, { flags: { name }, environment: {} })),
   initial_members,
-  join: false,
-  peer_urls: [],
-  learners_max: 1,
-  version,
-  tick_ms: limits.tick_ms,
-  heartbeat_ticks: limits.heartbeat_ticks,
-  election_ticks: limits.election_ticks,
-  request_bytes_max: limits.request_bytes_max,
-  txn_ops_max: limits.txn_ops_max,
-  quota_bytes: limits.quota_bytes,
-  log_entries_before_trim: limits.log_entries_before_trim,
+  // A real node lowers this if it has little memory. A test must run alike on every machine.
   log_bytes_max: limits.log_bytes_max,
-  log_entries_kept: limits.log_entries_kept,
-  auto_compaction: { mode: 'off' },
-  min_lease_ttl_ms: 2_000,
-  token_ttl_ms: 86_400_000,
-  bcrypt_cost: 10,
-  hash_check_ms: 12 * 3_600_000,
-  watch_progress_ms: limits.watch_progress_ms,
-  client_urls: [],
-  event_feed: false,
 });
 
 interface MemoryPorts extends NodePorts {

@@ -2,10 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { openSession } from '../../../client/index.js';
-import { nodeSettings, serveOptions } from '../../../server/options/node-options.js';
-import { resolveOptions } from '../../../server/config/config.js';
 import { testCluster } from '../../../test-kit/testing/index.js';
-import { defaultSettings } from '../../../test-kit/testing/member.js';
 import { valueOf } from './support.js';
 
 describe('faults', () => {
@@ -109,11 +106,4 @@ test('bad arguments are refused, and change nothing', async () => {
   for (const [call, message] of refused) await assert.rejects(async () => await call(), { message, code });
   assert.throws(() => cluster.kill('n4'), TypeError);
   assert.deepEqual([cluster.now, cluster.members.flatMap(({ faults }) => faults)], [0, []]);
-});
-
-test('members have the settings of quorate serve', () => {
-  const flags = { name: 'n1' };
-  const served = nodeSettings(resolveOptions(serveOptions, { flags, environment: {} }));
-  // A real member's log is smaller if it has little memory.
-  assert.deepEqual(defaultSettings('n1', ['n1']), { ...served, log_bytes_max: 2 ** 30 });
 });
