@@ -28,7 +28,7 @@ const HALVING_MS_MIN = 250;
 /** Enough for the queue to empty, and for one more chunk. */
 const PAUSE_TARGETS_MAX = 3;
 
-/** A chunk on its way. Pass it to `acknowledged` or to `release`, once. */
+/** A chunk on its way. It counts against the window until it is acknowledged or released. */
 export interface Flight {
   readonly bytes: number;
   /** Its own bytes, and those that were unacknowledged when it left. */
@@ -37,6 +37,8 @@ export interface Flight {
 }
 
 export class FlowWindow {
+  /** Oldest first. */
+  readonly #flights = new Set<Flight>();
   #in_flight_bytes = 0;
   #measured = { bytes: 0, at_ms: 0 };
   /** When the next pause begins, by the wall clock. Infinity while no queue was seen. */
@@ -63,9 +65,30 @@ export class FlowWindow {
     return Math.max(CHUNK_BYTES_MIN, Math.floor(this.size_bytes / CHUNKS_PER_WINDOW));
   }
 
+  get flights(): ReadonlySet<Flight> {
+    return this.#flights;
+  }
+
   sent(bytes: number): Flight {
     this.#in_flight_bytes += bytes;
-    return { bytes, queued_bytes: this.#in_flight_bytes, sent_ms: this.clock.now_ms() };
+    const flight = { bytes, queued_bytes: this.#in_flight_bytes, sent_ms: this.clock.now_ms() };
+    this.#flights.add(flight);
+    return flight;
+  }
+
+  /**
+   * For a path that delivers in order: all earlier chunks have arrived too, or are lost. So a lost acknowledgement does
+   * no harm. This is `Inflights.FreeLE` in etcd. Returns the bytes that it has freed.
+   */
+  acknowledgedUpTo(flight: Flight): number {
+    if (!this.#flights.has(flight)) return 0;
+    const before_bytes = this.#in_flight_bytes;
+    for (const earlier of this.#flights) {
+      if (earlier === flight) break;
+      this.release(earlier);
+    }
+    this.acknowledged(flight);
+    return before_bytes - this.#in_flight_bytes;
   }
 
   /** The receiver has acknowledged the chunk as soon as it arrived. */
@@ -83,7 +106,8 @@ export class FlowWindow {
 
   /** The chunk is no longer on its way, and its time says nothing about the link. */
   release(flight: Flight): void {
-    this.#in_flight_bytes -= flight.bytes;
+    const wasInFlight = this.#flights.delete(flight);
+    if (wasInFlight) this.#in_flight_bytes -= flight.bytes;
   }
 
   get #target_ms(): number {

@@ -88,3 +88,15 @@ test('an idle sender does not rely on what the link once carried', () => {
   link.start(window);
   check(link.run(5_000), 300);
 });
+
+test('an acknowledgement in order frees the earlier chunks, and no chunk is freed twice', () => {
+  const window = new FlowWindow({ now_ms: () => 0, wall_ms: () => 0 });
+  const first = window.sent(1);
+  const second = window.sent(20);
+  const third = window.sent(300);
+  assert.equal(window.acknowledgedUpTo(second), 21);
+  assert.equal(window.acknowledgedUpTo(first), 0);
+  window.release(second);
+  assert.deepEqual([...window.flights], [third]);
+  assert.equal(window.sent(4_000).queued_bytes, 4_300);
+});

@@ -49,8 +49,6 @@ const REMEMBERED_MAX = 4_096;
 class Reader {
   readonly #roundTrip: RoundTrip;
   readonly #window: FlowWindow;
-  /** Oldest first. */
-  readonly #flights = new Set<Flight>();
   #mode: keyof typeof MODES;
   #hasAcknowledged = false;
   #unread_bytes = 0;
@@ -107,34 +105,26 @@ class Reader {
     if (this.#mode === 'silent') this.#mode = 'acknowledging';
     this.#unpaced_bytes = 0;
     this.#progress_ms = this.clock.now_ms();
-    if (!this.#flights.has(flight)) return;
-    for (const earlier of this.#flights) {
-      if (earlier === flight) break;
-      this.#release(earlier);
-    }
-    this.#remove(flight);
-    this.#window.acknowledged(flight);
+    if (!this.#window.flights.has(flight)) return;
+    this.#countRead(this.#window.acknowledgedUpTo(flight));
     this.#startWaiting();
   }
 
   /** Forgets the pieces of a response that has ended. */
   withdraw(flights: readonly Flight[], start: (flight: Flight) => void): void {
     this.#waiting.delete(start);
-    // The client may have lost its permission to acknowledge.
-    if (flights[0] !== undefined && this.#flights.has(flights[0])) this.#hasAcknowledged = false;
-    for (const flight of flights) if (this.#flights.has(flight)) this.#release(flight);
+    for (const flight of flights.filter((each) => this.#window.flights.has(each))) {
+      // The client may have lost its permission to acknowledge.
+      if (flight === flights[0]) this.#hasAcknowledged = false;
+      this.#window.release(flight);
+      this.#countRead(flight.bytes);
+    }
     this.#startWaiting();
   }
 
-  #release(flight: Flight): void {
-    this.#remove(flight);
-    this.#window.release(flight);
-  }
-
-  #remove(flight: Flight): void {
-    this.#flights.delete(flight);
+  #countRead(bytes: number): void {
     if (this.#mode !== 'acknowledging') return;
-    this.#unread_bytes = this.#flights.size === 0 ? 0 : Math.max(0, this.#unread_bytes - flight.bytes);
+    this.#unread_bytes = this.#window.flights.size === 0 ? 0 : Math.max(0, this.#unread_bytes - bytes);
   }
 
   #startWaiting(): void {
@@ -147,7 +137,6 @@ class Reader {
         return;
       }
       const flight = this.#window.sent(bytes);
-      this.#flights.add(flight);
       this.#unread_bytes += bytes;
       this.#progress_ms = flight.sent_ms;
       this.#waiting.delete(start);
@@ -157,7 +146,7 @@ class Reader {
 
   #endWait(): void {
     this.#estimate();
-    const [oldest] = this.#flights;
+    const [oldest] = this.#window.flights;
     const isOverdue = oldest !== undefined && this.clock.now_ms() - oldest.sent_ms >= OVERDUE_MS;
     if (this.#mode === 'acknowledging' && !this.#hasAcknowledged && isOverdue) this.#mode = 'silent';
     this.#startWaiting();

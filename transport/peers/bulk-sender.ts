@@ -98,11 +98,10 @@ export class BulkSender {
     if (number > this.#marker.number) return undefined;
     const count = this.#inFlight.findLastIndex((chunk) => chunk.number <= number) + 1;
     const passed = this.#inFlight.splice(0, count);
-    for (const chunk of passed) {
-      if (chunk.number === number) this.#window.acknowledged(chunk.flight);
-      else this.#window.release(chunk.flight);
-    }
-    const isRepeat = passed.at(-1)?.number !== number;
+    const last = passed.at(-1);
+    const isRepeat = last?.number !== number;
+    if (isRepeat) for (const { flight } of passed) this.#window.release(flight);
+    else this.#window.acknowledgedUpTo(last.flight);
     // The first marker was lost, and so were its chunks, most likely. The member could not use what follows them.
     if (isRepeat && passed.some((chunk) => chunk.hasMarker)) this.discard();
     this.#fillWindow();

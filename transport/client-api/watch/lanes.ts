@@ -7,7 +7,7 @@
  * that entered the lane earlier. That has arrived, or it waits somewhere else, as for a frozen client.
  */
 import type { Clock } from '../../../common/base/clock.js';
-import { type Flight, FlowWindow } from '../../../common/network/flow-window.js';
+import { FlowWindow } from '../../../common/network/flow-window.js';
 
 /** A nearer client is taken to be at the member's site, and needs no lane. */
 const FAR_MS_MIN = 5;
@@ -20,19 +20,8 @@ export interface LaneUser {
   sendAllowed(): void;
 }
 
-export class Lane {
-  readonly #window: FlowWindow;
-  /** Oldest first. */
-  readonly #flights = new Set<Flight>();
+export class WatchLane extends FlowWindow {
   readonly #line = new Set<LaneUser>();
-
-  constructor(clock: Clock) {
-    this.#window = new FlowWindow(clock);
-  }
-
-  get size_bytes(): number {
-    return this.#window.size_bytes;
-  }
 
   isWaiting(user: LaneUser): boolean {
     return this.#line.has(user);
@@ -40,7 +29,7 @@ export class Lane {
 
   /** Returns false if the user has to wait in the line. */
   requestTurn(user: LaneUser): boolean {
-    if (!this.#window.isOpen) this.#line.add(user);
+    if (!this.isOpen) this.#line.add(user);
     return !this.#line.has(user);
   }
 
@@ -48,30 +37,9 @@ export class Lane {
     this.#line.delete(user);
   }
 
-  sent(bytes: number): Flight {
-    const flight = this.#window.sent(bytes);
-    this.#flights.add(flight);
-    return flight;
-  }
-
-  acknowledged(flight: Flight): void {
-    if (!this.#flights.has(flight)) return;
-    for (const earlier of this.#flights) {
-      if (earlier === flight) break;
-      this.release(earlier);
-    }
-    this.#flights.delete(flight);
-    this.#window.acknowledged(flight);
-  }
-
-  release(flight: Flight): void {
-    const wasInFlight = this.#flights.delete(flight);
-    if (wasInFlight) this.#window.release(flight);
-  }
-
   giveTurns(): void {
     for (const user of this.#line) {
-      if (!this.#window.isOpen) return;
+      if (!this.isOpen) return;
       if (!user.isResponsive) continue;
       this.#line.delete(user);
       user.sendAllowed();
@@ -81,7 +49,7 @@ export class Lane {
 
 /** What the outlets of a member share. */
 export class Outlets {
-  readonly #lanes = new Map<number, Lane>();
+  readonly #lanes = new Map<number, WatchLane>();
   #queued_bytes = 0;
 
   constructor(private readonly clock: Clock) {}
@@ -94,10 +62,10 @@ export class Outlets {
     this.#queued_bytes += bytes;
   }
 
-  laneFor(round_trip_ms: number): Lane | undefined {
+  laneFor(round_trip_ms: number): WatchLane | undefined {
     if (round_trip_ms < FAR_MS_MIN) return undefined;
     const index = Math.floor(round_trip_ms / LANE_WIDTH_MS);
-    const lane = this.#lanes.get(index) ?? new Lane(this.clock);
+    const lane = this.#lanes.get(index) ?? new WatchLane(this.clock);
     this.#lanes.set(index, lane);
     return lane;
   }

@@ -14,7 +14,7 @@ import { headerNames } from '../../wire/codec.js';
 import { partsOf, pieceHeaders } from '../../wire/piece-headers.js';
 import { pieceBytes } from '../large-responses.js';
 import type { RequestHandlerOptions, RequestMessage } from '../types.js';
-import type { Lane, LaneUser, Outlets } from './lanes.js';
+import type { LaneUser, Outlets, WatchLane } from './lanes.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 const DELAYED: ReadonlyMap<string, string> = new Map([[headerNames.delayed, 'yes']]);
@@ -54,7 +54,7 @@ export class WatchOutlet implements LaneUser {
   #phase: 'opening' | 'paced' | 'unpaced' = 'opening';
   /** The shortest round trip ever, which a lasting queue cannot raise. It selects the lane. */
   #distance_ms = Infinity;
-  #lane: Lane | undefined;
+  #lane: WatchLane | undefined;
   #queue: Queued[] = [];
   #queued_bytes = 0;
   /** The marks that have not returned, oldest first. */
@@ -130,12 +130,10 @@ export class WatchOutlet implements LaneUser {
     this.#phase = 'paced';
     this.#isResponsive = true;
     this.#silentHeartbeats = 0;
-    for (const each of this.#marks.splice(0, this.#marks.indexOf(mark) + 1)) {
-      this.#window.release(each.earlier);
-      if (each === mark) this.#window.acknowledged(each.last);
-      else this.#window.release(each.last);
-    }
-    if (mark.inLane !== undefined) this.#lane?.acknowledged(mark.inLane);
+    this.#marks.splice(0, this.#marks.indexOf(mark) + 1);
+    this.#window.release(mark.earlier);
+    this.#window.acknowledgedUpTo(mark.last);
+    if (mark.inLane !== undefined) this.#lane?.acknowledgedUpTo(mark.inLane);
     this.#distance_ms = Math.min(this.#distance_ms, this.#roundTrip.least_ms);
     this.#moveTo(this.parts.outlets.laneFor(this.#distance_ms));
     this.#lane?.giveTurns();
@@ -174,7 +172,7 @@ export class WatchOutlet implements LaneUser {
     else if (isMemoryWanted && this.#queue.length > 0) this.#hasGap = true;
   }
 
-  #moveTo(lane: Lane | undefined): void {
+  #moveTo(lane: WatchLane | undefined): void {
     const left = this.#lane;
     this.#lane = lane;
     if (left === undefined || left === lane) return;
