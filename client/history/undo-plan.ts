@@ -1,5 +1,6 @@
 /** Plans an undo: compares a key or a prefix with its past, and lists the writes that put it back. */
 import { errors, QuorateError } from '../../common/api/errors.js';
+import { PAGE_SIZES, pagesFrom } from '../../common/api/pages.js';
 import { compareBytes, EMPTY } from '../../common/base/bytes.js';
 import { counted } from '../../common/text/amounts.js';
 import type { OldPair, UndoAction, UndoPlanOptions } from '../history-types.js';
@@ -8,7 +9,6 @@ import { pairAt } from './reads.js';
 import { clockOf } from '../clock.js';
 import { isLimitedForNow, pause } from '../connection/wait.js';
 import { withJson } from '../convert/to-json.js';
-import { PAGE_KEYS_MIN, pagesFrom } from '../listing/pages.js';
 import type { Leases } from '../lease-types.js';
 
 const RETRY_MS = 250;
@@ -117,7 +117,7 @@ async function compareWith(scope: Scope, past: Past, givenLease: bigint | undefi
     const step = old === undefined ? stepOf('delete', { ...now, value: EMPTY }, now) : await stepBackTo(old, now);
     if (step !== undefined) steps.push(step);
     compared += 1;
-    if (compared % PAGE_KEYS_MIN === 0) scope.report(`compared ${counted(compared, 'key')}`);
+    if (compared % PAGE_SIZES.first_keys === 0) scope.report(`compared ${counted(compared, 'key')}`);
   }
   return steps;
 }
@@ -138,7 +138,7 @@ async function* pairsAt(scope: Scope, revision: number): AsyncGenerator<KeyValue
   const read = (key: Uint8Array, limit: number): Promise<GetResponse> =>
     paced(scope, () => client.kv.get(key, { ...options, rangeEnd, revision, limit }));
   // A smaller page does not help a single key.
-  const pages = rangeEnd === undefined ? [await read(scope.key, PAGE_KEYS_MIN)] : pagesFrom(scope.key, read);
+  const pages = rangeEnd === undefined ? [await read(scope.key, PAGE_SIZES.first_keys)] : pagesFrom(scope.key, read);
   for await (const { kvs } of pages) yield* kvs;
 }
 

@@ -111,6 +111,14 @@ test('a compaction that overtakes the copy of the state does not end it', async 
   assert.deepEqual(requests.slice(1), ['watch m/ from 14', 'compacted 13', 'get m/1\0 to m0 at 99']);
 });
 
+test('a mirror asks for fewer keys if a page of the source is too large', async () => {
+  const { source, destination, told: printed } = clusters([]);
+  const get: typeof source.kv.get = (key, options) =>
+    (options?.limit ?? 0) > 10 ? Promise.reject(errorOf('AnswerTooLarge')) : source.kv.get(key, options);
+  await mirror({ ...source, kv: { ...source.kv, get } }, destination, settingsOf('m/', 'm/', 0, 9), silent);
+  assert.deepEqual(printed, ['put m/1 at 5', 'put m/2 at 5']);
+});
+
 test('a destination that takes fewer operations gets them in parts', async () => {
   const events = ['a', 'b', 'c', 'd', 'e'].map((key) => put(key, 8));
   const { source, destination, told: printed } = clusters(events, 2);

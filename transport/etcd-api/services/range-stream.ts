@@ -1,5 +1,6 @@
 /** etcd 3.7's KV.RangeStream: a range that is read page by page at one revision, no faster than the client takes it. */
-import { concatBytes, NUL } from '../../../common/base/bytes.js';
+import { PAGE_SIZES, pagesFrom } from '../../../common/api/pages.js';
+import { pairBytes } from '../../../common/api/sizes.js';
 import type { Header, KeyValue, RangeRequest, RangeResult } from '../../../common/api/store-types.js';
 import { errorOf, QuorateError } from '../../../common/api/errors.js';
 import type { TakeTurn } from '../../../common/base/time-slices.js';
@@ -11,14 +12,9 @@ import { readFresh } from './fresh-reads.js';
 import { type RangeMessage, readRange } from './kv-requests.js';
 import { writePairs, writeRange } from './kv-responses.js';
 
-/** The first page is short, because the size of the values is not known yet. */
-const FIRST_PAGE_KEYS = 10;
-const PAGE_KEYS_MAX = 4_096;
-/** The most by which a page grows over the one before, and by which a refused one shrinks. */
-const PAGE_FACTOR = 8;
 /** The keys and values of a message, unless it has a single pair. Pages aim at three quarters of it. */
 const MESSAGE_BYTES_MAX = 1024 * 1024;
-const PAGE_BYTES = 0.75 * MESSAGE_BYTES_MAX;
+const SIZES = { ...PAGE_SIZES, first_keys: 10, bytes: 0.75 * MESSAGE_BYTES_MAX };
 
 export const rangeStreamMethod =
   (context: ServiceContext, turn: TakeTurn): StreamMethod =>
@@ -66,19 +62,23 @@ async function* responses(context: ServiceContext, range: RangeRequest, caller: 
   // Pages follow the order of keys, so any other order takes one read.
   if (range.sort_target !== 'key') return yield* lastResponses(context, await read(context, range, caller));
   const limit = range.limit > 0 ? range.limit : Infinity;
-  let page = await readPage(context, { ...range, limit: Math.min(limit, FIRST_PAGE_KEYS) }, caller);
-  const { header, count } = page;
-  const matching = range.count_only ? 0 : count;
-  // [safety] All pages show the revision of the first, which is the same at every member: they need no quorum.
-  const pinned = { ...range, revision: range.revision > 0 ? range.revision : page.revision, serializable: true };
-  for (let left = Math.min(limit, matching) - page.kvs.length; left > 0; left -= page.kvs.length) {
-    for (const kvs of inMessages(page.kvs)) yield { kvs };
-    const key = concatBytes([(page.kvs.at(-1) as KeyValue).key, NUL]);
-    page = await readPage(context, { ...pinned, key, limit: Math.min(left, nextPageKeys(page.kvs)) }, caller);
+  let left = limit;
+  let first: Page | undefined;
+  const readPage = (key: Uint8Array, keys: number): Promise<Page> => {
+    // [safety] All pages show the revision of the first, which is the same at every member: they need no quorum.
+    const pinned = first && { revision: range.revision > 0 ? range.revision : first.revision, serializable: true };
+    return read(context, { ...range, ...pinned, key, limit: Math.min(left, keys) }, caller);
+  };
+  for await (const page of pagesFrom(range.key, readPage, SIZES)) {
+    first ??= page;
+    const { header, count } = first;
     // [safety] A gateway goes on with a cluster that has replaced its own, where the revision means something else.
     if (page.header.cluster_id !== header.cluster_id) throw errorOf('ClusterIDMismatch');
+    const matching = range.count_only ? 0 : count;
+    left = Math.min(left, matching) - page.kvs.length;
+    if (left <= 0) return yield* lastResponses(context, { ...page, header, more: limit < matching, count });
+    for (const kvs of inMessages(page.kvs)) yield { kvs };
   }
-  yield* lastResponses(context, { ...page, header, more: limit < matching, count });
 }
 
 function* lastResponses(context: ServiceContext, page: Page): Generator<Message, void> {
@@ -97,33 +97,16 @@ async function read(context: ServiceContext, body: RangeRequest, caller: Caller)
   return { ...resultOf(answered, 'kv.range'), header: answered.header };
 }
 
-/** Asks for fewer keys if their values turn out to be more than one read may return. */
-async function readPage(context: ServiceContext, body: RangeRequest, caller: Caller): Promise<Page> {
-  try {
-    return await read(context, body, caller);
-  } catch (error) {
-    if (body.limit === 1 || asQuorateError(error).code !== 'ResourceExhausted') throw error;
-    return readPage(context, { ...body, limit: Math.ceil(body.limit / PAGE_FACTOR) }, caller);
-  }
-}
-
-const bytesOf = ({ key, value }: KeyValue): number => key.length + value.length;
-
-function nextPageKeys(kvs: readonly KeyValue[]): number {
-  const bytes = kvs.reduce((sum, kv) => sum + bytesOf(kv), 0);
-  return Math.min(PAGE_KEYS_MAX, Math.ceil(kvs.length * Math.min(PAGE_FACTOR, PAGE_BYTES / bytes)));
-}
-
 function inMessages(kvs: readonly KeyValue[]): readonly unknown[] {
   const messages: KeyValue[][] = [];
   let space = 0;
   for (const kv of kvs) {
-    if (bytesOf(kv) > space) {
+    if (pairBytes(kv) > space) {
       messages.push([]);
       space = MESSAGE_BYTES_MAX;
     }
     messages.at(-1)?.push(kv);
-    space -= bytesOf(kv);
+    space -= pairBytes(kv);
   }
   return messages.map(writePairs);
 }

@@ -2,6 +2,7 @@
  * Finds keys that exist only at a mirror's destination: those deleted while no mirror ran, and those of other writers.
  * The source's history distinguishes them, unless it is compacted.
  */
+import { PAGE_SIZES, pagesFrom } from '../../../../common/api/pages.js';
 import { concatBytes, NUL, prefixEnd } from '../../../../common/base/bytes.js';
 import type { CompactedError } from '../../../../client/watch-types.js';
 import type { Client, KeyValue } from '../../../../client/types.js';
@@ -19,7 +20,8 @@ export interface Surplus {
   judge(revision: number): Promise<{ readonly gone: readonly Uint8Array[]; readonly unknown: readonly Uint8Array[] }>;
 }
 
-export const PAGE_KEYS = 1_000;
+/** The keys of a page are written at the same time. */
+export const MIRROR_PAGES = { ...PAGE_SIZES, first_keys: 1_000, keys_max: 1_000 };
 
 /** Where a range over all keys with this prefix begins. */
 export const firstKey = (prefix: Uint8Array): Uint8Array => (prefix.length === 0 ? NUL : prefix);
@@ -33,18 +35,13 @@ export function createSurplus(source: Client, destination: Client, { from, to }:
     async compare(first, last, there) {
       const known = new Set(there.map(({ key }) => textOf(key)));
       const rangeEnd = last === undefined ? prefixEnd(to) : concatBytes([moved(last), NUL]);
-      let key = firstKey(moved(first));
-      for (;;) {
-        const page = await withinLimits(destination, () =>
-          destination.kv.get(key, { rangeEnd, limit: PAGE_KEYS, keysOnly: true }),
-        );
-        for (const kv of page.kvs) {
+      const read = (key: Uint8Array, limit: number) =>
+        withinLimits(destination, () => destination.kv.get(key, { rangeEnd, limit, keysOnly: true }));
+      for await (const { kvs } of pagesFrom(firstKey(moved(first)), read, MIRROR_PAGES)) {
+        for (const kv of kvs) {
           const original = concatBytes([from, kv.key.subarray(to.length)]);
           if (!known.has(textOf(original))) found.set(textOf(original), original);
         }
-        const end = page.kvs.at(-1);
-        if (!page.more || end === undefined) return;
-        key = concatBytes([end.key, NUL]);
       }
     },
     async judge(revision) {

@@ -2,11 +2,12 @@
 import type { Client } from '../../../../client/types.js';
 import { concatBytes, NUL, prefixEnd } from '../../../../common/base/bytes.js';
 import { isError } from '../../../../common/api/errors.js';
+import { pagesFrom } from '../../../../common/api/pages.js';
 import type { Watcher, WatchEvent } from '../../../../client/watch-types.js';
 import { op } from '../../../../client/txn.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
 import { quote } from '../../go-format/quote.js';
-import { createSurplus, firstKey, PAGE_KEYS } from './mirror-surplus.js';
+import { createSurplus, firstKey, MIRROR_PAGES } from './mirror-surplus.js';
 import { withinLimits } from '../../../../client/connection/wait.js';
 
 export interface MirrorSettings {
@@ -61,33 +62,34 @@ async function copyState(
 ): Promise<Watcher> {
   const { from, timeout_ms } = settings;
   const surplus = createSurplus(source, destination, settings);
-  const options = { rangeEnd: prefixEnd(from), limit: PAGE_KEYS, timeoutMs: timeout_ms };
-  let key = firstKey(from);
-  const readPage = (revision: number) => withinLimits(source, () => source.kv.get(key, { ...options, revision }));
-  let page = await readPage(0);
-  let { revision } = page.header;
-  const began = revision;
-  // Watch from now on, so that a compaction cannot remove changes that are still to be copied.
-  const watcher = watchFrom(source, from, began + 1);
-  for (;;) {
-    await Promise.all(page.kvs.map((kv) => write([kv])));
-    const last = page.kvs.at(-1);
-    const isLast = !page.more || last === undefined;
-    await surplus.compare(key, isLast ? undefined : last.key, page.kvs);
-    if (isLast) break;
-    key = concatBytes([last.key, NUL]);
-    page = await readPage(revision).catch((error: unknown) => {
+  const options = { rangeEnd: prefixEnd(from), timeoutMs: timeout_ms };
+  const readAt = (revision: number, key: Uint8Array, limit: number) =>
+    withinLimits(source, () => source.kv.get(key, { ...options, limit, revision }));
+  let revision = 0;
+  const read = (key: Uint8Array, limit: number) =>
+    readAt(revision, key, limit).catch((error: unknown) => {
       if (!isError(error, 'Compacted')) throw error;
       // Copy the rest at the current revision: the watch replays the changes since, and reaches the same state.
-      return readPage(0);
+      return readAt(0, key, limit);
     });
-    revision = Math.max(revision, page.header.revision);
+  let began = 0;
+  let watcher: Watcher | undefined;
+  let first = firstKey(from);
+  for await (const { header, kvs, more } of pagesFrom(first, read, MIRROR_PAGES)) {
+    began ||= header.revision;
+    revision = Math.max(revision, header.revision);
+    // Watch from the first page on, so that a compaction cannot remove changes that are still to be copied.
+    watcher ??= watchFrom(source, from, began + 1);
+    await Promise.all(kvs.map((kv) => write([kv])));
+    const last = more ? kvs.at(-1)?.key : undefined;
+    await surplus.compare(first, last, kvs);
+    if (last !== undefined) first = concatBytes([last, NUL]);
   }
   const { gone, unknown } = await surplus.judge(began);
   if (!settings.prune && unknown.length > 0) reports.left(unknown);
   const doomed = settings.prune ? [...gone, ...unknown] : gone;
   await write(doomed.map((each) => ({ key: each, value: null })));
-  return watcher;
+  return watcher as Watcher;
 }
 
 /* ---- writing --------------------------------------------------------------------------------------------------- */

@@ -1,7 +1,7 @@
 /** Writes the keys of one revision as JSON. The closing brackets come last, so an incomplete file is no valid JSON. */
 import { isCompacted } from '../../../../client/history/undo-plan.js';
 import { rangeOfPrefix } from '../../../../client/listing/children.js';
-import { pagesFrom } from '../../../../client/listing/pages.js';
+import { pagesFrom } from '../../../../common/api/pages.js';
 import type { GetResponse, KeyValue, Kv } from '../../../../client/types.js';
 import { bytesAsJson, fromText } from '../../../../common/base/bytes.js';
 import { counted, grouped } from '../../../../common/text/amounts.js';
