@@ -1,5 +1,6 @@
 /** Slows the writing and reading of a snapshot file, so that a busy cluster keeps most of its throughput. */
 import { limits } from '../../common/limits.js';
+import { createThrottle } from '../../common/network/throttle.js';
 import type { NodePorts } from '../shared/ports.js';
 
 const MiB = 1024 * 1024;
@@ -22,16 +23,14 @@ export type RateLimit = (bytes: number) => Promise<void>;
 export function createPace({ clock, log }: Pick<NodePorts, 'clock' | 'log'>, work: keyof typeof rates): RateLimit {
   const began_ms = clock.now_ms();
   let sample = { at_ms: began_ms, index: log.last, isBusy: false };
-  let due_ms = began_ms;
-  return async (bytes) => {
+  const throttle = createThrottle(clock, CATCH_UP_MS);
+  return (bytes) => {
     const now_ms = clock.now_ms();
     if (now_ms - sample.at_ms >= SAMPLE_MS) {
       const writes_per_second = (1_000 * (log.last - sample.index)) / (now_ms - sample.at_ms);
       sample = { at_ms: now_ms, index: log.last, isBusy: writes_per_second >= BUSY_WRITES_PER_SECOND };
     }
     const isSlowed = sample.isBusy && now_ms - began_ms < SLOWED_MS_MAX;
-    const rate = isSlowed ? rates[work].busy : rates[work].quiet;
-    due_ms = Math.max(now_ms - CATCH_UP_MS, due_ms + (1_000 * bytes) / rate);
-    if (due_ms - now_ms >= 1) await new Promise<void>((resolve) => clock.setTimeout(resolve, due_ms - now_ms));
+    return throttle(bytes, isSlowed ? rates[work].busy : rates[work].quiet);
   };
 }

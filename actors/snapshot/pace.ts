@@ -1,6 +1,7 @@
 /** Slows the snapshot for a new member while clients write, so that they keep most of their throughput. */
 import { limits } from '../../common/limits.js';
 import { findMember, hasVoter } from '../../common/api/members.js';
+import { createThrottle } from '../../common/network/throttle.js';
 import type { MemberId } from '../../common/raft-types.js';
 import type { SnapshotSource } from '../../store/ports.js';
 import type { NodePorts } from '../shared/ports.js';
@@ -19,7 +20,7 @@ export function paced(
   const { configuration } = source.mark;
   if (hasVoter(configuration, to) || findMember(configuration, to)?.replaces !== undefined) return source;
   let lastIndex = log.last;
-  let due_ms = clock.now_ms();
+  const throttle = createThrottle(clock, 0);
   let readAhead: Promise<Uint8Array | null> | undefined;
   return {
     ...source,
@@ -31,11 +32,8 @@ export function paced(
       readAhead.catch(() => undefined);
       const isWriting = log.last !== lastIndex;
       lastIndex = log.last;
-      const now_ms = clock.now_ms();
-      const chunk_ms = (1_000 * (chunk?.length ?? 0)) / PACED_BYTES_PER_SECOND;
       const isPaced = isWriting && log.bytes < PACED_LOG_BYTES_MAX;
-      due_ms = isPaced ? Math.max(now_ms, due_ms + chunk_ms) : now_ms;
-      if (due_ms - now_ms >= 1) await new Promise<void>((resolve) => clock.setTimeout(resolve, due_ms - now_ms));
+      await throttle(chunk?.length ?? 0, isPaced ? PACED_BYTES_PER_SECOND : Infinity);
       return chunk;
     },
   };

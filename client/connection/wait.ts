@@ -126,8 +126,17 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Prom
 export const isLimitedForNow = (error: unknown): boolean =>
   isOverRate(error) && !/" allows 0 /.test((error as Error).message);
 
+interface LimitWaitOptions extends WaitOptions {
+  /** Gets a line of progress before each pause. */
+  readonly report?: (progress: string) => void;
+}
+
 /** Repeats a request for as long as a limit of the cluster rejects it, or until its options end the wait. */
-export async function withinLimits<T>(client: object, request: () => Promise<T>, options?: WaitOptions): Promise<T> {
+export async function withinLimits<T>(
+  client: object,
+  request: () => Promise<T>,
+  options?: LimitWaitOptions,
+): Promise<T> {
   const clock = clockOf(client);
   const deadline_ms = clock.now_ms() + (options?.timeoutMs ?? Infinity);
   for (let failures = 1; ; failures++) {
@@ -136,6 +145,7 @@ export async function withinLimits<T>(client: object, request: () => Promise<T>,
     } catch (error) {
       const pause_ms = pauseAfter(error, failures, clock);
       if (!isLimitedForNow(error) || clock.now_ms() + pause_ms >= deadline_ms) throw error;
+      options?.report?.(`waiting: ${(error as Error).message}`);
       await pause(clock, pause_ms, options?.signal);
     }
   }

@@ -6,12 +6,9 @@ import { counted } from '../../common/text/amounts.js';
 import type { OldPair, UndoAction, UndoPlanOptions } from '../history-types.js';
 import type { CallOptions, GetResponse, KeyValue, Kv } from '../types.js';
 import { pairAt } from './reads.js';
-import { clockOf } from '../clock.js';
-import { isLimitedForNow, pause } from '../connection/wait.js';
+import { withinLimits } from '../connection/wait.js';
 import { withJson } from '../convert/to-json.js';
 import type { Leases } from '../lease-types.js';
-
-const RETRY_MS = 250;
 
 /** All that the undo of one key needs of a client. */
 export interface UndoClient {
@@ -33,17 +30,8 @@ export interface Scope {
  * The undo of a prefix waits for rate limits, so that it does not stop halfway. A request that a rate limit has
  * rejected was not applied, so it is safe to send it again.
  */
-export async function paced<T>(scope: Scope, request: () => Promise<T>, signal = scope.options.signal): Promise<T> {
-  for (;;) {
-    try {
-      return await request();
-    } catch (error) {
-      if (scope.rangeEnd === undefined || !isLimitedForNow(error)) throw error;
-      scope.report(`waiting: ${(error as Error).message}`);
-      await pause(clockOf(scope.client), RETRY_MS, signal);
-    }
-  }
-}
+export const paced = <T>(scope: Scope, request: () => Promise<T>, signal = scope.options.signal): Promise<T> =>
+  scope.rangeEnd === undefined ? request() : withinLimits(scope.client, request, { signal, report: scope.report });
 
 /** What the undo does with one key. */
 export interface Step extends OldPair {

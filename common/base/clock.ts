@@ -47,6 +47,9 @@ export function withAnyDelay(timers: Timers): Timers {
   };
 }
 
+export const sleep = (clock: Pick<Clock, 'setTimeout'>, delay_ms: number): Promise<void> =>
+  new Promise((resolve) => clock.setTimeout(resolve, delay_ms));
+
 /** The result of `work`, or undefined if it takes longer than `delay_ms`. */
 export function orTimeout<T>(clock: Clock, delay_ms: number, work: Promise<T>): Promise<T | undefined> {
   return new Promise((resolve, reject) => {

@@ -1,14 +1,9 @@
 /** Lets a command that makes many requests wait for the cluster's rate limits, instead of stopping halfway. */
-import { isLimitedForNow, withinLimits } from '../../../client/connection/wait.js';
+import { withinLimits } from '../../../client/connection/wait.js';
 
 export type Paced = <T>(request: () => Promise<T>) => Promise<T>;
 
 export const pacer =
   (client: object, report: (progress: string) => void): Paced =>
   (request) =>
-    withinLimits(client, () =>
-      request().catch((error: unknown) => {
-        if (isLimitedForNow(error)) report(`waiting: ${(error as Error).message}`);
-        throw error;
-      }),
-    );
+    withinLimits(client, request, { report });

@@ -7,7 +7,7 @@
  * each server counts.
  */
 import type { ConnectionEvent, Server } from '../../../machines/nats/connection.machine.js';
-import { isLoopback } from '../dial/race.js';
+import { isOnThisMachine } from '../dial/race.js';
 import type { Greeting } from '../dial/server-pool.js';
 import { rest, type Tested } from './checks.js';
 
@@ -86,7 +86,7 @@ export async function compare(tested: Tested, greeting_kept_ms = 0): Promise<Con
 }
 
 async function shortestPing({ login, pings }: Tested): Promise<number> {
-  const noise_ms = isLoopback(login.server.address) ? LOOPBACK_MS : 0;
+  const noise_ms = isOnThisMachine(login.server) ? LOOPBACK_MS : 0;
   for (let count = 0; count < PINGS && isClearlyLess(0, pings.least_ms - noise_ms); count++) await pings.ping();
   return pings.least_ms - noise_ms;
 }

@@ -1,4 +1,5 @@
 /** Finds a near server for the first dial: connects to all at once, and takes the first that accepts. */
+import { isLoopback } from '../../../common/base/hosts.js';
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
 import { open, type Opened } from './handshake.js';
 import { hostAndPort } from '../server-urls.js';
@@ -8,7 +9,8 @@ const GRACE_SHARE = 1 / 8;
 /** A close runner-up may have accepted already. Later ones are given up before they see a connection. */
 const RUNNER_UP_MS = 10;
 
-export const isLoopback = (address: string): boolean => /^(127\.|\[::1\])/.test(address);
+export const isOnThisMachine = ({ address }: { readonly address: string }): boolean =>
+  isLoopback(hostAndPort(address).host);
 
 export interface Accepted<Server> extends Opened {
   readonly server: Server;
@@ -22,7 +24,7 @@ export async function race<Server extends { readonly address: string }>(
   signal: AbortSignal,
   dismiss: (loser: Accepted<Server>) => void,
 ): Promise<Accepted<Server> | undefined> {
-  if (signal.aborted || servers.length < 2 || servers.every(({ address }) => isLoopback(address))) return undefined;
+  if (signal.aborted || servers.length < 2 || servers.every(isOnThisMachine)) return undefined;
   const accepted = new Map<Server, Accepted<Server>>();
   const pending = new Set<AbortController>();
   const abortPending = (): void => pending.forEach((end) => end.abort());
