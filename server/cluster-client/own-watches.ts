@@ -78,7 +78,6 @@ function streamTo(
       throw new InvariantError('unexpected unfragmented response: local watchers always accept fragments', {});
     },
     refuse: (error) => clock.soon(() => refused(error)),
-    complain: (error) => clock.soon(() => refused(error)),
     close: (): void => {
       stream.isOpen = false;
     },

@@ -47,7 +47,6 @@ script('[safety] a watch from now begins after them', async (s, follower) => {
     send: (message) => messages.push(message),
     beginResponse: fail,
     refuse: fail,
-    complain: fail,
     close: fail,
   };
   const create = defaultWatch({ key: bytesOf('a'), range_end: bytesOf('') });

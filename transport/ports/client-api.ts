@@ -83,8 +83,6 @@ export interface WatchStream {
   beginResponse(): LongResponse;
   /** Sends an error instead of the first message. */
   refuse(error: QuorateError): void;
-  /** Sends the error of a malformed or refused request. The stream continues. */
-  complain(error: QuorateError): void;
   /** Nothing more is sent or received. */
   close(): void;
 }

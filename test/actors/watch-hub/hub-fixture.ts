@@ -84,7 +84,6 @@ export async function openHub(commit = 0) {
         };
       },
       refuse: (error) => (refused = error.message),
-      complain: (error) => assert.fail(error.message),
       close: () => (closed = true),
     };
     const listener = clientHandlers(system, ports, input.services).watching(
