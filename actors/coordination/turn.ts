@@ -14,14 +14,18 @@ interface Queued extends Pick<Place, 'name' | 'key'> {
   readonly waiting_lease: bigint | null;
 }
 
-interface Turn {
+interface TurnOutcome {
   /** `gone`: the contender's key was deleted. `late`: the deadline passed first. */
   readonly outcome: 'first' | 'gone' | 'late';
   /** The last read of the queue. */
   readonly response: Succeeded;
 }
 
-export async function awaitTurn({ client, waits }: LockContext, caller: PendingRequest, queued: Queued): Promise<Turn> {
+export async function awaitTurn(
+  { client, waits }: LockContext,
+  caller: PendingRequest,
+  queued: Queued,
+): Promise<TurnOutcome> {
   const { rev, deadline_ms, waiting_lease } = queued;
   const key = toHex(queued.key);
   for (;;) {

@@ -5,7 +5,7 @@ import type { InspectionEvent } from 'xstate';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
-import { denial } from '../../machines/guard.js';
+import { denial } from '../../machines/permission-checks.js';
 import type { InspectionStream } from '../../transport/ports/client-api.js';
 import type { Self } from '../../transport/ports/peers.js';
 import { runDrill } from './drills.js';

@@ -4,7 +4,7 @@ import { errorOf } from '../../common/api/errors.js';
 import type { Drill } from '../../common/api/inspection.js';
 import type { Principal } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
-import { denial } from '../../machines/guard.js';
+import { denial } from '../../machines/permission-checks.js';
 import type { ClientApiHandlers, PendingRequest } from '../../transport/ports/client-api.js';
 import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import { linkChanged } from './peer-handlers.js';

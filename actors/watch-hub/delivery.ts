@@ -10,14 +10,14 @@ import type { AppliedChanges } from '../../store/ports.js';
 import { Backlog, type Job } from '../shared/queues/backlog.js';
 import type { Channels } from './channels.js';
 import { type FanOut, slicesOf } from './fan-out.js';
-import type { Pace } from './pace.js';
+import type { DeliveryPause } from './delivery-pause.js';
 import type { PreviousValues } from './previous-values.js';
 
 interface Parts {
   readonly channels: Channels;
   readonly fanOut: FanOut;
   readonly previousValues: PreviousValues;
-  readonly pace: Pace;
+  readonly pause: DeliveryPause;
   /** Must lead to a call of `work` in a later turn of the event loop. */
   readonly later: () => void;
   /** Runs at the end of each delivery. */
@@ -76,9 +76,9 @@ export class Delivery {
   /** A delivery waits for the previous one and for the pause after it, unless a whole slice of events has gathered. */
   beginIfDue(): void {
     if (!this.#isDue) return;
-    const { channels, pace } = this.parts;
+    const { channels, pause } = this.parts;
     const isFull = this.#gatheredEvents >= limits.watch_slice_events;
-    const mayBegin = isFull || channels.isEmpty || (this.#backlog.isEmpty && pace.requestDelivery());
+    const mayBegin = isFull || channels.isEmpty || (this.#backlog.isEmpty && pause.requestDelivery());
     if (!mayBegin) return;
     const writes = this.#takeGathered();
     this.#isDue = false;
@@ -101,9 +101,9 @@ export class Delivery {
   }
 
   *#advanceTo(revision: number, gathered: readonly Write[]): Job {
-    const { channels, fanOut, previousValues, pace } = this.parts;
+    const { channels, fanOut, previousValues, pause } = this.parts;
     const { plain, previous } = channels;
-    pace.beginDelivery();
+    pause.beginDelivery();
     const writes = gathered.filter((write) => write.revision > plain.delivered);
     const hasEveryRevision = writes[0]?.revision === plain.delivered + 1 && writes.at(-1)?.revision === revision;
     if (!hasEveryRevision || channels.isEmpty) {

@@ -8,7 +8,7 @@ import { FanOut } from './fan-out.js';
 import { HistoryReads } from './history-reads.js';
 import type { WatchHubInput } from './input.js';
 import { postToHub } from './messages.js';
-import { Pace } from './pace.js';
+import { DeliveryPause } from './delivery-pause.js';
 import { PausedWatchers } from './paused-watchers.js';
 import { Polls } from './polls.js';
 import { PreviousValues } from './previous-values.js';
@@ -35,8 +35,8 @@ export function buildParts(input: WatchHubInput, system: System, isLearner: () =
   const traffic = new WatchTraffic(input.services.traffic, rates);
   const channels = new Channels(kv.applied.revision);
   const queue = new CatchUpQueue(rates);
-  const pace = new Pace(clock, () => postToHub(system, { type: 'rested' }));
-  const sessions = new Sessions({ kv, clock, rates, memory, traffic, status, channels, queue, pace });
+  const pause = new DeliveryPause(clock, () => postToHub(system, { type: 'rested' }));
+  const sessions = new Sessions({ kv, clock, rates, memory, traffic, status, channels, queue, pause });
 
   // Past events, from the store.
   const reads = new HistoryReads({ kv, clock, system, channels, sessions, queue });
@@ -51,7 +51,7 @@ export function buildParts(input: WatchHubInput, system: System, isLearner: () =
     catchUp.startReads();
   };
   const delivery = new Delivery(
-    { channels, fanOut, previousValues, pace, later: postSoon('continue'), onDelivered },
+    { channels, fanOut, previousValues, pause, later: postSoon('continue'), onDelivered },
     kv.applied,
   );
 
@@ -82,7 +82,7 @@ export function buildParts(input: WatchHubInput, system: System, isLearner: () =
     traffic,
     channels,
     queue,
-    pace,
+    pause,
     sessions,
     transfers,
     catchUp,

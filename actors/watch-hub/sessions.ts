@@ -3,14 +3,14 @@ import type { Principal } from '../../common/api/principal.js';
 import { normalize, toName } from '../../common/api/ranges.js';
 import { type KeyRange, type WatchCreate, type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
 import type { Clock } from '../../common/base/clock.js';
-import { denialOfOpen } from '../../machines/guard.js';
+import { denialOfOpen } from '../../machines/permission-checks.js';
 import { advance, newWatcher } from '../../machines/watchers.js';
 import type { WatchStream } from '../../transport/ports/client-api.js';
 import type { Rates } from '../shared/services/rates.js';
 import type { CatchUpQueue } from './catch-up-queue.js';
 import type { Channels } from './channels.js';
 import type { WatchedStore } from './input.js';
-import type { Pace } from './pace.js';
+import type { DeliveryPause } from './delivery-pause.js';
 import type { ReportedStatus } from './reported-status.js';
 import { beginsInPast, type Bundle, fragmented, Session, type WatcherRecord } from './session.js';
 import type { WatchTraffic } from './watch-traffic.js';
@@ -25,7 +25,7 @@ interface Parts {
   readonly status: ReportedStatus;
   readonly channels: Channels;
   readonly queue: CatchUpQueue;
-  readonly pace: Pace;
+  readonly pause: DeliveryPause;
 }
 
 interface NewWatcher {
@@ -76,7 +76,7 @@ export class Sessions {
 
   /** Puts events into the session's outbox, and counts them. */
   enqueueEvents({ session, create }: Bundle, response: WatchResponse): void {
-    this.parts.pace.countReceivers(response.watch_ids.length);
+    this.parts.pause.countReceivers(response.watch_ids.length);
     this.parts.traffic.countEvents(session, response);
     for (const part of fragmented(create, response)) session.enqueue(part);
   }

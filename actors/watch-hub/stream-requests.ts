@@ -6,7 +6,7 @@ import { type WatchCreate, type WatchRequest, watchResponse } from '../../common
 import { EMPTY, isEmptyRange } from '../../common/base/bytes.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
-import { denial } from '../../machines/guard.js';
+import { denial } from '../../machines/permission-checks.js';
 import type { System } from '../shared/messages/dispatch.js';
 import type { Rates } from '../shared/services/rates.js';
 import { isFetchingState } from '../shared/views/raft.js';

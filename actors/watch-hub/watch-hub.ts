@@ -134,8 +134,8 @@ class WatchHub {
   }
 
   close(): void {
-    const { pace, polls, sessions } = this.#parts;
-    pace.close();
+    const { pause, polls, sessions } = this.#parts;
+    pause.close();
     polls.close();
     sessions.close();
   }

@@ -10,7 +10,7 @@ import { openJwt } from '../../server/auth/jwt.js';
 import { realClock } from '../../server/process/clock.js';
 import { instantSecrets } from '../../test-kit/testing/simulated/instant-secrets.js';
 import { principalOf } from '../../common/api/principal.js';
-import { hasTokenEnded } from '../../machines/guard.js';
+import { hasTokenEnded } from '../../machines/permission-checks.js';
 import type { KvStore } from '../../store/ports.js';
 import { AuthTable } from '../../store/tables/auth-table.js';
 import { clusterOf } from '../store/kv-steps.js';

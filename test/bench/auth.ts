@@ -5,7 +5,7 @@ import { freePorts } from '../process/support/ports.js';
 import { userBy } from '../../common/api/principal.js';
 import { defaultRange } from '../../common/api/default-requests.js';
 import * as change from '../../common/auth/changes.js';
-import { denial } from '../../machines/guard.js';
+import { denial } from '../../machines/permission-checks.js';
 import { AuthTable } from '../../store/tables/auth-table.js';
 import { LeaseTable } from '../../store/tables/lease-table.js';
 import { log } from './attempts.js';

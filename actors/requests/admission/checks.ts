@@ -41,7 +41,7 @@ import { type Command, toCommand } from '../../../common/operations/commands.js'
 import type { LeaderChoices } from '../../../common/operations/operation.js';
 import { routeOf, validate } from '../../../common/operations/registry.js';
 import { type AdmissionState, errorInState, overQuota } from '../../../machines/admission.js';
-import { denial, takesOverLease } from '../../../machines/guard.js';
+import { denial, takesOverLease } from '../../../machines/permission-checks.js';
 import { lastIndex } from '../../../machines/raft/unstable-log.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import { raftNow } from '../../shared/views/raft.js';

@@ -4,7 +4,7 @@ import { indexOf } from '../../../common/api/principal.js';
 import { mayWriteLeases } from '../../../common/auth/key-rules.js';
 import { deny } from '../../../common/auth/rights.js';
 import type { Index } from '../../../common/raft-types.js';
-import { hasTokenEnded } from '../../../machines/guard.js';
+import { hasTokenEnded } from '../../../machines/permission-checks.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import { withoutPeerKey } from '../../shared/services/tokens.js';
 import { raftNow } from '../../shared/views/raft.js';

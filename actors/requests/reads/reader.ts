@@ -4,7 +4,7 @@ import { isHeaderProbe } from '../../../common/api/default-requests.js';
 import type { Header } from '../../../common/api/store-types.js';
 import type { ReadLane } from '../../../common/overload/read-lanes.js';
 import { index, type Index } from '../../../common/raft-types.js';
-import { denial } from '../../../machines/guard.js';
+import { denial } from '../../../machines/permission-checks.js';
 import type { PendingRequest, Result } from '../../../transport/ports/client-api.js';
 import { sizeOfResult } from '../../../transport/ports/message-size.js';
 import { headerOf } from '../../shared/responses/header.js';

@@ -14,7 +14,7 @@ export interface LoadReport {
 }
 
 /** Resolves when the next write may begin; to false when there is none left. */
-export type Pace = () => Promise<boolean>;
+export type AwaitWrite = () => Promise<boolean>;
 
 const DIALLED_TOGETHER = 50;
 
@@ -35,7 +35,7 @@ export const randomKey = (prefix: Uint8Array, size: number): Uint8Array =>
 
 export async function runLoad(
   writers: readonly Client[],
-  pace: Pace,
+  pace: AwaitWrite,
   makeKey: () => Uint8Array,
   value: Uint8Array,
   written: () => void,

@@ -4,7 +4,7 @@ import { pause, realClock } from '../../../../server/process/clock.js';
 import type { CheckFlags, LoadName } from './shared.js';
 import { cleanUp, loadOf, refuseKeys, printErrors } from './shared.js';
 import { exitCodes, SilentFailure } from '../../command-error.js';
-import type { LoadReport, Pace } from './load-generator.js';
+import type { LoadReport, AwaitWrite } from './load-generator.js';
 import { connectWriters, randomKey, runLoad } from './load-generator.js';
 import { showProgress } from './progress-bar.js';
 import type { CommandContext } from '../../command-context.js';
@@ -46,7 +46,7 @@ export async function checkPerf(context: CommandContext, flags: CheckFlags, seco
 }
 
 /** Each write has its own time slot; a slot is lost if no writer is free. */
-function steadily(perSecond: number, duration_ms: number): Pace {
+function steadily(perSecond: number, duration_ms: number): AwaitWrite {
   const end_ms = realClock.now_ms() + duration_ms;
   let next_ms = realClock.now_ms();
   return async () => {

@@ -2,7 +2,7 @@
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 
-export class Pace {
+export class DeliveryPause {
   /** How many watchers were sent events since the last delivery began. */
   #receivers = 0;
   #began_ms = -Infinity;

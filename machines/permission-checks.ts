@@ -1,8 +1,11 @@
 /**
- * Checks the rights of what is not logged. [safety] Every way into a node calls it: a read when its wait is over and
- * before any cache, a delegated request at admission, and watchers, inspections and drills when they begin and
- * after each change of rights. A logged command is checked when it is applied (store/apply/handlers.ts),
- * except for what rests on a member's notes: the leader checks that here, before it proposes.
+ * Checks the permissions for requests that do not go through the log. [safety] Every way into a node calls this:
+ * - a read, after its wait and before any cache;
+ * - a delegated request, at admission;
+ * - a watcher, an inspection or a drill, when it begins and after each change of permissions.
+ *
+ * A logged command is checked when it is applied (store/apply/handlers.ts). The exceptions are checks that need a
+ * member's own notes, which are not replicated. The leader makes those here, before it proposes the command.
  */
 import { errorOf, type QuorateError } from '../common/api/errors.js';
 import { allDeclarations, type Request } from '../common/operations/registry.js';
