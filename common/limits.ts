@@ -38,11 +38,10 @@ export const limits = {
   txn_ops_max: 128,
   /** Transactions within transactions. */
   txn_depth_max: 64,
-  apply_lag_entries_max: 20_000,
   /** Entries that are applied together. A member that has more to apply has a backlog. */
   entries_per_apply_max: 5_000,
   request_timeout_ms: 7_000,
-  requests_waiting_max: 65_536,
+  reads_waiting_max: 65_536,
   /** The size of all messages that hold unanswered requests. */
   requests_waiting_bytes_max: 256 * MiB,
   batch_requests_max: 4_096,
@@ -276,7 +275,11 @@ invariant(
   'the state writes before it is full',
   limits,
 );
-invariant(limits.writes_in_flight_max < limits.apply_lag_entries_max, 'writes wait before any is rejected', limits);
+invariant(
+  limits.write_bytes_in_flight_max < limits.uncommitted_bytes_max,
+  'writes wait before Raft rejects any',
+  limits,
+);
 invariant(limits.bytes_per_append_max <= limits.bytes_in_flight_max, 'one append fits the window', limits);
 invariant(limits.answer_bytes_max <= limits.answers_unsent_bytes_max, 'one answer can be sent', limits);
 invariant(

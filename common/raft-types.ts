@@ -365,8 +365,8 @@ export type Effect =
   | { readonly type: 'answerRead'; readonly id: ReadId; readonly index: Index }
   /** No read index for these: the leader is unknown, has changed, or does not serve yet. */
   | { readonly type: 'cancelReads'; readonly ids: readonly ReadId[] }
-  /** Start serving clients as the leader of this term. */
-  | { readonly type: 'startServing'; readonly term: Term }
+  /** Start serving clients as the leader of this term, whose no-op entry is at `firstIndex`. */
+  | { readonly type: 'startServing'; readonly term: Term; readonly firstIndex: Index }
   /** Stop serving. Proposals of this term that are not answered "may have been applied". */
   | { readonly type: 'stopServing'; readonly term: Term }
   /** The role, the term, the known leader or the membership has changed. */

@@ -1,6 +1,5 @@
-/** Decides whether a member admits a request, given the request's route and the member's role, load and quota. */
+/** Decides whether a member admits a request, given the request's route and the member's role and quota. */
 import { errorOf, type QuorateError } from '../common/api/errors.js';
-import { limits } from '../common/limits.js';
 import type { MemberId, Role, Term } from '../common/raft-types.js';
 import type { Route } from '../common/operations/operation.js';
 import { declarationOf, type Operation, type Request } from '../common/operations/registry.js';
@@ -16,11 +15,6 @@ export interface AdmissionState {
   readonly draining: boolean;
   /** The members' states differ and the right one is unknown, so writes are rejected (B-80). */
   readonly corrupt: boolean;
-  readonly requestsWaiting: number;
-  readonly unapplied_entries: number;
-  readonly unapplied_bytes: number;
-  readonly db_size_in_use: number;
-  readonly quota_bytes: number;
 }
 
 /**
@@ -34,7 +28,6 @@ export function errorInState(
   route: Route,
   servedTerm: Term | null,
 ): QuorateError | null {
-  if (state.requestsWaiting >= limits.requests_waiting_max) return errorOf('RequestTooManyRequests');
   // Clients that knew a replaced member by this name retry this error at another member.
   if (state.joining && op !== 'maintenance.status') return errorOf('CatchingUp');
   if (route === 'local') return state.role === 'learner' && op === 'kv.txn' ? notForLearner() : null;
@@ -46,18 +39,19 @@ export function errorInState(
   // [safety] A request belongs to the term whose endpoint received it. Nothing was appended, so a retry is safe.
   if (state.serving === null || state.draining) return errorOf('NotLeader');
   if (servedTerm !== null && servedTerm !== state.serving) return errorOf('NotLeader');
-  if (route !== 'propose') return null;
-  if (state.corrupt) return errorOf('Corrupt');
-  const behind = state.unapplied_entries > limits.apply_lag_entries_max;
-  if (behind || state.unapplied_bytes > limits.unflushed_bytes_max) return errorOf('RequestTooManyRequests');
-  return null;
+  return route === 'propose' && state.corrupt ? errorOf('Corrupt') : null;
 }
 
 const notForLearner = (): QuorateError => errorOf('NotSupportedForLearner');
 
+interface Quota {
+  readonly db_size_in_use: number;
+  readonly quota_bytes: number;
+}
+
 /** The write would exceed the quota (B-76). The leader decides this, and logs the refusal if the request has an id. */
-export const overQuota = (state: AdmissionState, { op, body }: Request): boolean => {
-  if (state.quota_bytes <= 0) return false;
+export const overQuota = (quota: Quota, { op, body }: Request): boolean => {
+  if (quota.quota_bytes <= 0) return false;
   const cost = declarationOf(op).quotaCost?.(body) ?? 0;
-  return cost > 0 && state.db_size_in_use + cost > state.quota_bytes;
+  return cost > 0 && quota.db_size_in_use + cost > quota.quota_bytes;
 };

@@ -1,6 +1,7 @@
 /** Serves a replica's NATS clients from its router. */
 import { createLogThrottle } from '../actors/shared/logging/log-throttle.js';
 import { onAbort } from '../client/internal.js';
+import { timeLeft } from '../common/api/deadline.js';
 import { asQuorateError, errorOf } from '../common/api/errors.js';
 import type { ReplicaStatus } from '../common/api/replica-status.js';
 import { toName } from '../common/api/ranges.js';
@@ -118,9 +119,8 @@ function requestsTo(router: NatsApiParts['router'], clock: Clock, stopped: Abort
   };
   const run = async (pending: PendingRequest, after: Promise<unknown> | undefined): Promise<Answer> => {
     const { request, principal, origin, sender, isPublisher, id } = pending;
-    const deadline_ms = clock.now_ms() + pending.timeout_ms;
     if (after !== undefined) await after;
-    const timeout_ms = Math.max(1, deadline_ms - clock.now_ms());
+    const timeout_ms = timeLeft(pending, clock.now_ms());
     const answer = router.request(request, { principal, origin, sender, isPublisher, id: id ?? undefined, timeout_ms });
     return 'wait_ms' in request.body ? unlessStopped(answer, stopped, request.op !== 'watch.follow') : answer;
   };

@@ -102,7 +102,7 @@ export class MvccStore implements KvStore {
 
   async apply(
     entries: readonly Entry[],
-    isAwaited: (index: Index) => boolean = () => true,
+    isAwaited: (entry: Entry) => boolean = () => true,
   ): Promise<readonly AppliedEntry[]> {
     const state = this.#open();
     const next = state.applied.index + 1;

@@ -333,7 +333,7 @@ export interface KvStore {
    * early, after one entry at least, when the results or the unflushed changes are large. A large result that nobody
    * awaits may be truncated; by default all are awaited.
    */
-  apply(entries: readonly Entry[], isAwaited?: (index: Index) => boolean): Promise<readonly AppliedEntry[]>;
+  apply(entries: readonly Entry[], isAwaited?: (entry: Entry) => boolean): Promise<readonly AppliedEntry[]>;
   /** From now on, `observer` gets each command as it is applied. It replaces the one before. */
   observe(observer: CommandObserver | undefined): void;
   /** The error for an operation that would cost too much to apply after `unapplied_puts` more puts, or null. */

@@ -5,8 +5,6 @@ import type { AppliedEntry, KvStore } from '../../store/ports.js';
 import { entrySummary } from '../shared/entry-summary.js';
 import type { GroupQueue } from '../shared/queues/group-commit.js';
 import type { ApplyJob } from '../shared/messages/apply.js';
-import type { System } from '../shared/messages/dispatch.js';
-import { isInspected } from '../shared/views/summaries.js';
 import type { FlushTracker } from './flush-tracker.js';
 
 /** An entry with its outcome. It is decoded only if a summary shows it. */
@@ -15,23 +13,23 @@ interface Noted extends Pick<AppliedSummary, 'revision' | 'events' | 'error'> {
 }
 
 export class ApplySummarizer {
-  readonly #last: Noted[] = [];
+  /** Null while nobody inspects. */
+  #last: Noted[] | null = null;
 
   constructor(
     private readonly kv: KvStore,
-    private readonly system: System,
     private readonly queue: GroupQueue<ApplyJob>,
     private readonly flushes: FlushTracker,
   ) {}
 
+  inspected(isOn: boolean): void {
+    this.#last = isOn ? [] : null;
+  }
+
   /** `applied` has the results of the first of `entries`. */
   noteApplied(entries: readonly Entry[], applied: readonly AppliedEntry[]): void {
     const last = this.#last;
-    if (!isInspected(this.system)) {
-      // The next inspection must not take older commands for the last ones.
-      last.length = 0;
-      return;
-    }
+    if (last === null) return;
     for (let at = Math.max(0, applied.length - SUMMARY_ROWS_MAX); at < applied.length; at++) {
       const { revision, events, result } = applied[at] as AppliedEntry;
       const error = result?.type === 'error' ? result.error : '';
@@ -50,7 +48,7 @@ export class ApplySummarizer {
       flushed: kv.flushed.index,
       unflushed_bytes: kv.unflushed_bytes,
       awaits_flush: flushes.isAwaited,
-      commands: this.#last.map(({ entry, ...outcome }) => ({ ...entrySummary(entry), ...outcome })),
+      commands: (this.#last ?? []).map(({ entry, ...outcome }) => ({ ...entrySummary(entry), ...outcome })),
     };
   }
 }

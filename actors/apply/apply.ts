@@ -1,14 +1,12 @@
 /** The actor that applies committed entries to the store and releases their answers. The state writer flushes them. */
 import { limits } from '../../common/limits.js';
-import type { Entry, SnapshotMark } from '../../common/raft-types.js';
+import type { Entry, SnapshotMark, Term } from '../../common/raft-types.js';
 import type { AppliedChanges, AppliedEntry } from '../../store/ports.js';
 import { countApplied } from '../shared/services/metric-counters.js';
 import { groupCommitActor } from '../shared/queues/group-commit.js';
 import { post, type System } from '../shared/messages/dispatch.js';
-import { isDormant } from '../shared/views/dormant.js';
-import { statusNow } from '../shared/views/status.js';
 import { FlushTracker } from './flush-tracker.js';
-import type { ApplyJob, FlushProgress } from '../shared/messages/apply.js';
+import type { ApplyJob, ApplyNotice, Subscriber } from '../shared/messages/apply.js';
 import type { NodePorts } from '../shared/ports.js';
 import { offerSummary } from '../shared/views/summaries.js';
 import { ApplySummarizer } from './apply-summary.js';
@@ -40,12 +38,11 @@ const changesOf = (entries: readonly AppliedEntry[], last: AppliedEntry): Applie
   events: entries.filter(({ events }) => events.length > 0).map(({ revision, events }) => ({ revision, events })),
 });
 
-function publish(system: System, changes: AppliedChanges): void {
+function publish({ system, subscribers }: ApplyState, changes: AppliedChanges): void {
   const message = { type: 'applied', changes } as const;
-  // A dormant hub needs it too, because its next watcher begins after this revision.
+  // A hub without watchers needs it too, because its next watcher begins after this revision.
   post(system, 'watchHub', message);
-  if (!isDormant(system, 'coordination')) post(system, 'coordination', message);
-  if (!isDormant(system, 'eventFeed')) post(system, 'eventFeed', message);
+  for (const subscriber of subscribers) post(system, subscriber, message);
 }
 
 type ApplyPorts = Pick<NodePorts, 'kv' | 'snapshots' | 'vitals'>;
@@ -54,28 +51,58 @@ interface ApplyState extends ApplyPorts {
   readonly system: System;
   readonly flushes: FlushTracker;
   readonly summarizer: ApplySummarizer;
+  readonly subscribers: Set<Subscriber>;
+  /** The terms in which this member has led. Only their entries have a caller here who waits for the result. */
+  ownTerms: readonly Term[];
   /** The term of the last applied entry. */
   lastTerm: number;
 }
 
 /** [safety] Entries arrive committed and durable in this node's own log, so the state never runs ahead of it. */
 export const applyActor = ({ kv, snapshots, vitals }: ApplyPorts) =>
-  groupCommitActor<ApplyJob, Applied, FlushProgress>((system, queue) => {
+  groupCommitActor<ApplyJob, Applied, ApplyNotice>((system, queue) => {
     const flushes = new FlushTracker(system);
-    const summarizer = new ApplySummarizer(kv, system, queue, flushes);
-    const state: ApplyState = { kv, snapshots, vitals, system, flushes, summarizer, lastTerm: 0 };
+    const summarizer = new ApplySummarizer(kv, queue, flushes);
+    const subscribers = new Set<Subscriber>();
+    const state: ApplyState = {
+      kv,
+      snapshots,
+      vitals,
+      system,
+      flushes,
+      summarizer,
+      subscribers,
+      ownTerms: [],
+      lastTerm: 0,
+    };
     offerSummary(system, 'apply', () => summarizer.summary());
     return {
       groupSize,
       write: (jobs) => applyGroup(state, jobs),
       leftOver: ({ left }) => (left.length === 0 ? [] : [{ type: 'apply', entries: left }]),
       written: (_jobs, outcome) => announce(state, outcome),
-      other: (message) => state.flushes.receive(message),
+      other: (message) => note(state, message),
     };
   });
 
+function note(state: ApplyState, message: ApplyNotice): void {
+  switch (message.type) {
+    case 'startServing':
+      state.ownTerms = [...state.ownTerms.filter((term) => term >= state.lastTerm), message.term];
+      return;
+    case 'subscribe':
+      return void state.subscribers.add(message.subscriber);
+    case 'unsubscribe':
+      return void state.subscribers.delete(message.subscriber);
+    case 'inspected':
+      return state.summarizer.inspected(message.isOn);
+    default:
+      return state.flushes.receive(message);
+  }
+}
+
 async function applyGroup(state: ApplyState, jobs: readonly ApplyJob[]): Promise<Applied> {
-  const { kv, snapshots, vitals, system, flushes } = state;
+  const { kv, snapshots, vitals, flushes } = state;
   const [first] = jobs;
   if (first?.type === 'switch') {
     // [safety] A flush meant for the old state must not run on the new one: it would report the new index to Raft.
@@ -93,7 +120,7 @@ async function applyGroup(state: ApplyState, jobs: readonly ApplyJob[]): Promise
     kv.unflushed_bytes > unflushed_max || kv.applied.index - kv.flushed.index > limits.unflushed_entries_max;
   while (isFlushBehind()) await flushes.nextFlush();
   const ended = vitals.begin('apply');
-  const applied = await kv.apply(entries, statusNow(system)?.isAwaited);
+  const applied = await kv.apply(entries, ({ term }) => state.ownTerms.includes(term));
   ended();
   state.summarizer.noteApplied(entries, applied);
   return { applied, switched: null, left: entries.slice(applied.length) };
@@ -104,7 +131,7 @@ function announce(state: ApplyState, { applied, switched }: Applied): void {
   const { kv, vitals, system } = state;
   if (switched) {
     post(system, 'raft', { type: 'snapshot.installed', lastIncluded: switched });
-    publish(system, { index: switched.index, revision: kv.applied.revision, events: [] });
+    publish(state, { index: switched.index, revision: kv.applied.revision, events: [] });
     post(system, 'requests', { type: 'applied', index: switched.index, entries: [] });
   }
   const last = applied.at(-1);
@@ -116,7 +143,7 @@ function announce(state: ApplyState, { applied, switched }: Applied): void {
     post(system, 'leaseTicker', { type: 'applied', term: last.term, leases });
   }
   state.lastTerm = last.term;
-  publish(system, changesOf(applied, last));
+  publish(state, changesOf(applied, last));
   post(system, 'requests', { type: 'applied', index: last.index, entries: applied });
   state.flushes.applied(kv.unflushed_bytes);
 }

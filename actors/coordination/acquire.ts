@@ -8,6 +8,7 @@
  *
  * If a step fails, the key is deleted again.
  */
+import { endOf } from '../../common/api/deadline.js';
 import {
   type Contender,
   contenderFor,
@@ -42,7 +43,7 @@ export async function acquire(
   contenders.begin();
   const contest: Contest = {
     contender: contenderFor(request, () => drawLeaseId(context.ports.random)),
-    deadline_ms: context.ports.clock.now_ms() + caller.timeout_ms,
+    deadline_ms: endOf(caller, context.ports.clock.now_ms()),
     rev: 0,
     keyExisted: false,
     pendingEnter: null,

@@ -20,16 +20,30 @@ import { leaderOf, observe } from './election-observer.js';
 import { hold, leaveQueue } from './hold.js';
 import { register } from './register.js';
 import { unlock } from './unlock.js';
+import { post, postIfOpen } from '../shared/messages/dispatch.js';
 import { dormantWhile } from '../shared/views/dormant.js';
 import { offerSummary } from '../shared/views/summaries.js';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
+
+type Caller = PendingRequest<CoordinationRequest['op']>;
 
 export const coordinationActor = fromCallback<CoordinationMessage, CoordinationInput>(({ input, system, receive }) => {
   const { ports, settings } = input;
   const client = new LocalClient(system, ports);
   const waits = new Waits(ports, client);
   const context = { ports, settings, client, waits, contenders: new Contenders(), queuedKeys: new QueuedKeys() };
-  receive((message) => handle(context, message));
+  let serving = 0;
+  /** Only a request that is being served can wait for a change. */
+  const serveSubscribed = async (caller: Caller): Promise<void> => {
+    serving++;
+    if (serving === 1) post(system, 'apply', { type: 'subscribe', subscriber: 'coordination' });
+    await serve(context, caller);
+    serving--;
+    if (serving === 0) postIfOpen(system, 'apply', { type: 'unsubscribe', subscriber: 'coordination' });
+  };
+  receive((message) =>
+    message.type === 'coordinate' ? void serveSubscribed(message.pending) : handle(context, message),
+  );
   dormantWhile(system, 'coordination', () => waits.isEmpty && context.contenders.abandoned === 0);
   offerSummary(system, 'coordination', () => summaryOf(context));
 });
@@ -43,16 +57,13 @@ function summaryOf({ contenders, waits }: LockContext): BriefSummary {
   };
 }
 
-function handle(context: LockContext, message: CoordinationMessage): void {
+function handle(context: LockContext, message: Exclude<CoordinationMessage, { type: 'coordinate' }>): void {
   switch (message.type) {
     case 'startServing':
       return context.client.startServing(message.term);
     case 'stopServing':
       context.client.stopServing();
       return context.waits.endAll('deposed');
-    case 'coordinate':
-      void serve(context, message.pending);
-      return;
     case 'applied':
       return context.waits.applied(message.changes);
     case 'waitingLeases':
@@ -65,7 +76,7 @@ function handle(context: LockContext, message: CoordinationMessage): void {
 }
 
 /** Always responds, with a result or an error. */
-async function serve(context: LockContext, caller: PendingRequest<CoordinationRequest['op']>): Promise<void> {
+async function serve(context: LockContext, caller: Caller): Promise<void> {
   try {
     caller.answer(await responseTo(context, caller, caller.request));
   } catch (error) {

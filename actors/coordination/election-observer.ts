@@ -1,4 +1,5 @@
 /** Serves `election.observe`: waits for an election's next leader, or for the current leader's next value. */
+import { endOf } from '../../common/api/deadline.js';
 import { holder } from '../../common/operations/lock-queue.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import type { ObserveRequest } from '../../common/operations/lock-types.js';
@@ -19,7 +20,7 @@ export async function observe(
   { name, after_revision }: ObserveRequest,
 ): Promise<Answer> {
   if (waits.observers >= limits.observers_max) throw errorOf('RequestTooManyRequests');
-  const deadline_ms = ports.clock.now_ms() + caller.timeout_ms;
+  const deadline_ms = endOf(caller, ports.clock.now_ms());
   const before = after_revision === 0 ? undefined : await leaderAt(client, caller, name, after_revision);
   for (;;) {
     // Subscribe before reading, so that no change is missed in between.

@@ -73,7 +73,7 @@ export class LocalClient {
    * own requests count against no rate, because a rejected renewal would end its lease.
    */
   writeWithinRates(caller: PendingRequest, request: Request): Promise<Succeeded> {
-    return this.#send(placedStepOf(caller, request), 'admitWithinRates').then(succeeded);
+    return this.#send(placedStepOf(caller, request), 'arrived').then(succeeded);
   }
 
   async transact(caller: PendingRequest, body: TxnRequest, id?: RequestId): Promise<Transacted> {
@@ -109,7 +109,7 @@ export class LocalClient {
     postIfOpen(this.system, 'requests', { type: 'propose', proposals: [{ operation, term, done: () => undefined }] });
   }
 
-  #send(step: Step, type: 'admit' | 'admitInOrder' | 'admitWithinRates' = 'admit'): Promise<Answer> {
+  #send(step: Step, type: 'admit' | 'admitInOrder' | 'arrived' = 'admit'): Promise<Answer> {
     const term = this.#term;
     if (term === null) return Promise.resolve({ ok: false, error: errorOf('LeaderChanged') });
     return new Promise((answer) => post(this.system, 'requests', { type, requests: [{ ...step, term, answer }] }));
@@ -124,8 +124,8 @@ const stepOf = ({ principal, timeout_ms }: PendingRequest, request: Request, id:
 });
 
 function placedStepOf(caller: PendingRequest, request: Request): Step {
-  const { origin, sender, isPublisher, caller_timeout_ms, place } = caller;
-  return { ...stepOf(caller, request), origin, sender, isPublisher, caller_timeout_ms, place };
+  const { origin, sender, isPublisher, deadline_ms, place } = caller;
+  return { ...stepOf(caller, request), origin, sender, isPublisher, deadline_ms, place };
 }
 
 function succeeded(response: Answer): Succeeded {

@@ -11,7 +11,6 @@ import { postIfOpen } from '../shared/messages/dispatch.js';
 import type { EventFeedMessage } from '../shared/messages/watch-hub.js';
 import type { NodeSettings } from '../shared/ports.js';
 import { type FeedPorts, Publisher } from './publisher.js';
-import { dormantWhile } from '../shared/views/dormant.js';
 import { offerSummary } from '../shared/views/summaries.js';
 
 export interface EventFeedInput {
@@ -33,7 +32,7 @@ export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
       if (term === null || applied.index < raft.hardState.commitIndex) return;
       publisher ??= new Publisher(ports, term, applied.revision as Revision, later);
     };
-    dormantWhile(system, 'eventFeed', () => !settings.event_feed);
+    if (settings.event_feed) postIfOpen(system, 'apply', { type: 'subscribe', subscriber: 'eventFeed' });
     offerSummary(system, 'eventFeed', () => {
       const waiting = settings.event_feed ? 'standing by' : 'off';
       const published = publisher?.revision;

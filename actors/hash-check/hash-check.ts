@@ -4,6 +4,7 @@
  * - `wrong`: this member differs from a majority that agrees. Its state is replaced.
  * - `split`: no majority agrees. The CORRUPT alarm is raised.
  */
+import { fromCallback } from 'xstate';
 import { type Comparison, findingOf, noComparison, receiveHash, type Finding } from '../../machines/hash-check.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
@@ -14,8 +15,6 @@ import type { Self } from '../../transport/ports/peers.js';
 import { failIn, post, type System } from '../shared/messages/dispatch.js';
 import type { HashCheckMessage } from '../shared/messages/hash-check.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
-import type { HashCheckView } from '../shared/views/hash-check.js';
-import { withView } from '../shared/views/with-view.js';
 import { offerSummary } from '../shared/views/summaries.js';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { durationText } from '../../common/text/durations.js';
@@ -30,11 +29,9 @@ export interface HashCheckInput {
 /** Keys are compared at a revision, users and roles at a log index. */
 type Part = 'keys' | 'auth';
 
-export const hashCheckActor = withView({
-  open: (input: HashCheckInput, system) => new HashCheck(input, system),
-  view: (check): HashCheckView => ({ isCorrupt: () => check.isCorrupt }),
-  start: (check) => check.start(),
-  handle: (check, message: HashCheckMessage) => check.handle(message),
+export const hashCheckActor = fromCallback<HashCheckMessage, HashCheckInput>(({ input, system, receive }) => {
+  const check = new HashCheck(input, system);
+  receive((message) => check.handle(message));
 });
 
 class HashCheck {
@@ -59,14 +56,11 @@ class HashCheck {
     this.#voters = idsOf(input.configuration);
     this.#begun_ms = { keys: now_ms, auth: now_ms };
     this.#compact_revision = input.ports.kv.flushed.compact_revision;
+    offerSummary(system, 'hashCheck', () => this.#summary());
   }
 
-  get isCorrupt(): boolean {
+  get #isCorrupt(): boolean {
     return this.#findings.keys === 'split' || this.#findings.auth === 'split';
-  }
-
-  start(): void {
-    offerSummary(this.system, 'hashCheck', () => this.#summary());
   }
 
   handle(message: HashCheckMessage): void {
@@ -87,7 +81,7 @@ class HashCheck {
     const { hash_check_ms } = this.input.settings;
     const usual = hash_check_ms === 0 ? 'off' : 'scheduled';
     return {
-      state: this.isCorrupt ? 'stores differ' : usual,
+      state: this.#isCorrupt ? 'stores differ' : usual,
       queued: 0,
       facts: {
         'compares every': hash_check_ms === 0 ? 'never' : durationText(hash_check_ms),
@@ -166,7 +160,9 @@ class HashCheck {
     const { revision } = comparison;
     const fields = part === 'keys' ? { revision } : { users_at_index: revision };
     if (finding === 'split') ports.logger.error('data inconsistency: state hashes differ, with no majority', fields);
-    post(this.system, 'backupSchedule', { type: 'compared', corrupt: this.isCorrupt });
+    const compared = { type: 'compared', corrupt: this.#isCorrupt } as const;
+    post(this.system, 'requests', compared);
+    post(this.system, 'backupSchedule', compared);
     if (finding !== 'wrong') return;
     const what = part === 'keys' ? `the keys at revision ${revision}` : `the users and roles at log entry ${revision}`;
     failIn(this.system, 'requests')(new DamagedStateError(`store: ${what} differ from those of the majority`));

@@ -11,9 +11,9 @@ import type { Self } from '../../transport/ports/peers.js';
 import { runDrill } from './drills.js';
 import type { InspectedActor } from './inspected-actor.js';
 import { type CreateInspector, type FrameContent, Inspection } from './inspection.js';
-import type { System } from '../shared/messages/dispatch.js';
+import { postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { InspectorMessage } from '../shared/messages/inspector.js';
-import type { NodePorts } from '../shared/ports.js';
+import type { NodePorts, Owner } from '../shared/ports.js';
 import type { InspectorView } from '../shared/views/inspector.js';
 import { withView } from '../shared/views/with-view.js';
 import { memberName, memberSummaryOf } from './member-summary.js';
@@ -21,6 +21,7 @@ import { offerSummary, summariesNow } from '../shared/views/summaries.js';
 
 export interface InspectorInput {
   readonly ports: Pick<NodePorts, 'kv' | 'peers' | 'drill' | 'clock' | 'logger'>;
+  readonly owner: Pick<Owner, 'inspected'>;
   readonly self: Self;
   readonly cluster: ClusterId;
 }
@@ -54,15 +55,31 @@ export const inspectorActor = withView({
       facts: { 'open inspections': open.size, drills: ports.drill === null ? 'off' : 'allowed' },
     })),
   handle,
-  close: (state) => endAll(state, CLOSING),
+  close: (state) => {
+    endAll(state, CLOSING);
+    state.owner.inspected(false);
+  },
 });
 
 const endAll = ({ open }: InspectorState, why: string): void => open.forEach((end) => end(why));
+
+/** While a node is inspected, Raft takes no direct steps, and two actors keep a history for their summaries. */
+function announce({ owner, system }: InspectorState, isOn: boolean): void {
+  owner.inspected(isOn);
+  postIfOpen(system, 'log', { type: 'inspected', isOn });
+  postIfOpen(system, 'apply', { type: 'inspected', isOn });
+}
+
+function forget(state: InspectorState, stream: InspectionStream): void {
+  const wasOpen = state.open.delete(stream);
+  if (wasOpen && state.open.size === 0) announce(state, false);
+}
 
 function handle(state: InspectorState, message: InspectorMessage): void {
   switch (message.type) {
     case 'opened':
       state.open.set(message.stream, () => undefined);
+      if (state.open.size === 1) announce(state, true);
       // Loaded on first use, because most nodes are never inspected.
       import('@statelyai/inspect').then(
         ({ createInspector }) => begin(state, message, createInspector as unknown as CreateInspector),
@@ -71,8 +88,7 @@ function handle(state: InspectorState, message: InspectorMessage): void {
       return;
     case 'gone':
       state.open.get(message.stream)?.(CLOSING);
-      state.open.delete(message.stream);
-      return;
+      return forget(state, message.stream);
     case 'drill':
       return message.answer(runDrill(state, message, (why) => endAll(state, why)));
     default:
@@ -83,7 +99,7 @@ function handle(state: InspectorState, message: InspectorMessage): void {
 /** Loading fails, for example, while no file descriptor is free. The node can do without inspections. */
 function rejectInspection(state: InspectorState, stream: InspectionStream, error: unknown): void {
   if (!state.open.has(stream)) return;
-  state.open.delete(stream);
+  forget(state, stream);
   sendFrame(state, stream, { events: [], untold: 0 }, `the member failed to load its inspector: ${String(error)}`);
   stream.close();
 }
@@ -122,7 +138,7 @@ function begin(
     clock.clearTimeout(timer);
     sendFrame(state, stream, withEvents ? inspection.frame() : { events: [], untold: 0 }, why);
     stream.close();
-    state.open.delete(stream);
+    forget(state, stream);
   };
   const next = (): void => {
     const denied = denial(ports.kv, principal, { op: 'inspect.start', body: null });

@@ -2,6 +2,7 @@
  * The actor that times leases. While this member leads, it renews them, revokes the expired ones and checkpoints the
  * remaining TTL of the others. Its modes are in machines/lease-ticker.machine.ts.
  */
+import type { EventFromLogic, SnapshotFrom } from 'xstate';
 import { errorOf } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { leaseTickerMachine } from '../../machines/lease-ticker.machine.js';
@@ -9,7 +10,7 @@ import { holdsBack, type Pulse } from '../../machines/lease-timers.js';
 import { post, type System } from '../shared/messages/dispatch.js';
 import type { LeaseTickerMessage } from '../shared/messages/lease-ticker.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
-import { type RunningChart, type StartChart, withChart } from '../shared/views/with-chart.js';
+import { type ChartedActor, withChart } from '../shared/views/with-chart.js';
 import { AwaitedLeases } from './awaited-leases.js';
 import { type Propose, TimedLeases } from './timed-leases.js';
 import { dormantWhile } from '../shared/views/dormant.js';
@@ -23,17 +24,20 @@ export interface LeaseTickerInput {
 
 type Chart = typeof leaseTickerMachine;
 
-class LeaseTicker {
-  readonly chart: RunningChart<Chart>;
-  readonly view = undefined;
+class LeaseTicker implements ChartedActor<Chart, LeaseTickerMessage> {
+  readonly chart: Chart;
   readonly #leases: TimedLeases;
   readonly #awaited: AwaitedLeases;
   #pulse: Pulse = { ticked_ms: 0, held_ms: null };
   readonly #tick_ms: number;
 
-  constructor({ ports, settings }: LeaseTickerInput, system: System, start: StartChart<Chart>) {
+  constructor(
+    { ports, settings }: LeaseTickerInput,
+    system: System,
+    private readonly mode: () => SnapshotFrom<Chart>,
+  ) {
     const propose: Propose = (proposals) => {
-      const { term } = this.chart.snapshot.context;
+      const { term } = this.mode().context;
       post(system, 'requests', { type: 'propose', proposals: proposals.map((each) => ({ ...each, term })) });
     };
     this.#leases = new TimedLeases(ports, propose);
@@ -44,20 +48,19 @@ class LeaseTicker {
       this.#leases.start();
     };
     const actions = { startTimers, discardTimers: () => this.#leases.discard() };
-    this.chart = start(leaseTickerMachine.provide({ actions }));
-    dormantWhile(system, 'leaseTicker', () => this.chart.snapshot.value === 'inactive');
+    this.chart = leaseTickerMachine.provide({ actions });
+    dormantWhile(system, 'leaseTicker', () => this.mode().value === 'inactive');
     offerSummary(system, 'leaseTicker', () => tickerSummary(ports, this.#leases.expiring(), this.#awaited.size));
   }
 
   handle(message: LeaseTickerMessage): void {
-    const mode = this.chart.snapshot.value;
+    const mode = this.mode().value;
     switch (message.type) {
       case 'startServing':
       case 'stopServing':
-        return this.chart.send(message);
+        return;
       case 'applied':
         if (mode === 'timing') this.#leases.applied(message.leases);
-        else if (mode === 'awaitingFirstEntry') this.chart.send(message);
         return;
       case 'awaited':
         return this.#awaited.add(message.ids);
@@ -79,9 +82,14 @@ class LeaseTicker {
     }
   }
 
+  eventFor(message: LeaseTickerMessage): EventFromLogic<Chart> | null {
+    if (message.type === 'startServing' || message.type === 'stopServing') return message;
+    return message.type === 'applied' && this.mode().value === 'awaitingFirstEntry' ? message : null;
+  }
+
   /** An inactive ticker need not wait: it times leases again only after all earlier entries are applied. */
   #releaseOnceApplied(ids: readonly bigint[]): void {
-    if (this.chart.snapshot.value === 'inactive') this.#awaited.release(ids);
+    if (this.mode().value === 'inactive') this.#awaited.release(ids);
     else this.#awaited.releaseOnceApplied(ids);
   }
 
@@ -89,12 +97,12 @@ class LeaseTicker {
   #tick(now_ms: number): void {
     const unsettled = this.#awaited.takeUnsettled();
     if (unsettled.length > 0) this.#releaseOnceApplied(unsettled);
-    if (this.chart.snapshot.value !== 'timing' || holdsBack(this.#pulse, now_ms, this.#tick_ms)) return;
+    if (this.mode().value !== 'timing' || holdsBack(this.#pulse, now_ms, this.#tick_ms)) return;
     this.#leases.expire(now_ms, (id) => this.#awaited.has(id));
   }
 }
 
 export const leaseTickerActor = withChart<Chart, LeaseTickerInput, LeaseTickerMessage, undefined>(
   leaseTickerMachine,
-  (input, system, start) => new LeaseTicker(input, system, start),
+  (input, system, mode) => new LeaseTicker(input, system, mode),
 );

@@ -8,11 +8,11 @@ import type { System } from '../shared/messages/dispatch.js';
 import type { LogJob } from '../shared/messages/log.js';
 import type { NodePorts } from '../shared/ports.js';
 import { raftNow } from '../shared/views/raft.js';
-import { isInspected } from '../shared/views/summaries.js';
 
 const BATCHES_MAX = 24;
 
 export class LogSummarizer {
+  #isInspected = false;
   #batches: readonly BatchSummary[] = [];
   /** When the current write began; null if nobody was inspecting then. */
   #began_ms: number | null = null;
@@ -23,16 +23,17 @@ export class LogSummarizer {
     private readonly queue: GroupQueue<LogJob>,
   ) {}
 
+  inspected(isOn: boolean): void {
+    this.#isInspected = isOn;
+    this.#batches = [];
+  }
+
   noteWriting(): void {
-    this.#began_ms = isInspected(this.system) ? this.ports.clock.now_ms() : null;
+    this.#began_ms = this.#isInspected ? this.ports.clock.now_ms() : null;
   }
 
   noteWritten(jobs: readonly LogJob[]): void {
-    if (this.#began_ms === null) {
-      // The next inspection must not take older batches for the last ones.
-      this.#batches = [];
-      return;
-    }
+    if (this.#began_ms === null) return;
     const { clock } = this.ports;
     const sync_ms = Math.round((clock.now_ms() - this.#began_ms) * 100) / 100;
     const batch = { at_ms: clock.wall_ms(), entries: entriesIn(jobs), sync_ms };

@@ -3,6 +3,7 @@ import type { EffectOf, Entry, Envelope } from '../../common/raft-types.js';
 import type { LogStore } from '../../store/ports.js';
 import { groupCommitActor } from '../shared/queues/group-commit.js';
 import { deliver, post, type System } from '../shared/messages/dispatch.js';
+import type { Inspected } from '../shared/messages/inspector.js';
 import type { LogJob } from '../shared/messages/log.js';
 import type { NodePorts } from '../shared/ports.js';
 import { offerSummary } from '../shared/views/summaries.js';
@@ -11,7 +12,7 @@ import { LogSummarizer } from './log-summary.js';
 type Persist = EffectOf<'persist'>;
 
 export const logWriterActor = (ports: Pick<NodePorts, 'log' | 'clock' | 'vitals'>) =>
-  groupCommitActor<LogJob, void>((system, queue) => {
+  groupCommitActor<LogJob, void, Inspected>((system, queue) => {
     const summarizer = new LogSummarizer(ports, system, queue);
     offerSummary(system, 'log', () => summarizer.summary());
     let endTiming = (): void => undefined;
@@ -27,6 +28,7 @@ export const logWriterActor = (ports: Pick<NodePorts, 'log' | 'clock' | 'vitals'
         summarizer.noteWritten(jobs);
         announce(system, jobs);
       },
+      other: ({ isOn }) => summarizer.inspected(isOn),
     };
   });
 

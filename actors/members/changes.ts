@@ -4,6 +4,7 @@
  * A *job* is one change with the callers that wait for it. Its *intent* says where it comes from: a client's command, a
  * node's request to join, or the next step of a join or replacement (machines/members/types.ts).
  */
+import { endOf } from '../../common/api/deadline.js';
 import { type Actor, type AnyActorRef, createActor } from 'xstate';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { findMember, membersOf } from '../../common/api/members.js';
@@ -114,7 +115,7 @@ export class Changes {
   /** Queues a client's request. A retry has the same request id, and joins the job of the first attempt. */
   addCommand(pending: PendingRequest<MemberOperation>): void {
     const { clock, random, vitals } = this.context.ports;
-    const { id, request, timeout_ms } = pending;
+    const { id, request } = pending;
     const key = id === null ? null : `${toHex(id.client)}-${id.number}`;
     // The id for the member, if the command adds one.
     const fresh = memberId(BigInt(`0x${toHex(random.bytes(8))}`) || 1n);
@@ -122,7 +123,7 @@ export class Changes {
       if (!response.ok && request.op === 'cluster.promote') countFailedPromotion(vitals.counts, response.error);
       pending.answer(response);
     };
-    const caller = { pending: { ...pending, answer }, deadline_ms: clock.now_ms() + timeout_ms };
+    const caller = { pending: { ...pending, answer }, deadline_ms: endOf(pending, clock.now_ms()) };
     this.add(key, { type: 'command', request, key, fresh }, [caller]);
   }
 

@@ -42,9 +42,12 @@ export function clientHandlers(
       const [first] = requests;
       // A `watch.follow` is never part of a batch, so it comes alone.
       if (first !== undefined && isFollow(first)) followAtMember(system, clock, first);
-      else post(system, 'requests', { type: 'admitWithinRates', requests });
+      else post(system, 'requests', { type: 'arrived', requests });
     },
-    takeUndecoded: (job) => statusNow(system)?.takeUndecoded(job) ?? false,
+    receivedUndecoded: (write) => {
+      if (system.get('requests') === undefined) write.decode(false);
+      else post(system, 'requests', { type: 'arrivedUndecoded', write });
+    },
     watching: (stream, opening, opener) => {
       if (system.get('watchHub') === undefined) throw errorOf('NoLeader');
       post(system, 'watchHub', { type: 'opened', stream, opening, principal: tokens.identify(opener) });

@@ -56,14 +56,20 @@ function hasNothingNew(request: FollowRequest, { reset, events }: FollowResult):
 }
 
 export function followAtMember(system: System, clock: Clock, pending: PendingRequest<'watch.follow'>): void {
-  follow(new MemberSteps(system, pending), clock, pending.request.body).then(
+  const { request, deadline_ms } = pending;
+  // The wait for events is not part of the caller's timeout.
+  const patient = {
+    ...pending,
+    deadline_ms: deadline_ms === undefined ? undefined : deadline_ms + request.body.wait_ms,
+  };
+  follow(new MemberSteps(system, patient), clock, request.body).then(
     (followed) => pending.answer(followed),
     (error: unknown) => pending.answer({ ok: false, error: asQuorateError(error, 'Internal') }),
   );
 }
 
 /** Whether a read counts against its caller's rates. */
-type Admit = 'admit' | 'admitWithinRates';
+type Admit = 'admit' | 'arrived';
 
 /** At a member, each read goes through the requests actor, like any other. */
 class MemberSteps implements FollowSteps {
@@ -73,13 +79,13 @@ class MemberSteps implements FollowSteps {
   ) {}
 
   async read(request: FollowRequest, hasWaited: boolean): Promise<Followed> {
-    let followed = await this.#readPage(request, hasWaited ? 'admit' : 'admitWithinRates');
+    let followed = await this.#readPage(request, hasWaited ? 'admit' : 'arrived');
     if (followed !== null) return followed;
     // This member may only be behind the cursor. After a linearizable read it is not.
     await this.#send({ op: 'kv.timeline', body: { timeline: 0, revision: 0 } }, 'admit');
-    followed = await this.#readPage(request, 'admitWithinRates');
+    followed = await this.#readPage(request, 'arrived');
     // Start over. A compaction may overtake even that read, which is no error of the caller's.
-    while (followed === null) followed = await this.#readPage({ ...request, cursor: null }, 'admitWithinRates');
+    while (followed === null) followed = await this.#readPage({ ...request, cursor: null }, 'arrived');
     return followed;
   }
 

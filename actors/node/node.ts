@@ -8,7 +8,6 @@ import { CLOSE_MS_MAX, StuckDiskError } from '../../store/errors.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { ownNodeOf } from './own-node.js';
-import { inspectionsNow } from '../shared/views/inspector.js';
 import { type NodeStats, statusNow } from '../shared/views/status.js';
 import { clientHandlers } from './client-handlers.js';
 import type { NodeServices } from '../shared/services/services.js';
@@ -62,9 +61,15 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
   const serving = new Promise<void>((resolve) => (leaderKnown = resolve));
   let steppedDown = (): void => undefined;
   const lastWork: LastWork[] = [];
-  const owner: Owner = { leaderKnown, steppedDown: () => steppedDown(), atClose: (work) => lastWork.push(work) };
+  let isInspected = false;
+  const owner: Owner = {
+    leaderKnown,
+    steppedDown: () => steppedDown(),
+    inspected: (isOn) => (isInspected = isOn),
+    atClose: (work) => lastWork.push(work),
+  };
 
-  const consensus = withDirectSteps(raft, () => inspectionsNow(system) > 0);
+  const consensus = withDirectSteps(raft, () => isInspected);
   const actors = nodeActorsMachine(ports, consensus, change);
   const reopening = new Reopening(ports.clock, ports.logger);
   const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(actors).provide({

@@ -62,7 +62,8 @@ type PeersState = ReturnType<typeof openPeers>;
 export const peersActor = withView({
   open: openPeers,
   view: ({ clientUrls }): PeersView => ({ reports: () => clientUrls.reports() }),
-  start: ({ ports, cluster, configuration, system }) => {
+  start: ({ ports, cluster, configuration, system, clientUrls }) => {
+    post(system, 'requests', { type: 'membersReported', reports: clientUrls.reports() });
     ports.peers.join(cluster, configuration);
     offerSummary(system, 'peers', () => summaryOf(ports.peers.meters));
   },
@@ -162,7 +163,8 @@ function received(state: PeersState, event: PeerEvent): void {
       state.logDropped('signature of a request to join', event.from);
       return post(system, 'members', { type: 'wrongKey' });
     case 'addresses':
-      return state.clientUrls.receive(event.from, event.reports, event.wall_ms);
+      state.clientUrls.receive(event.from, event.reports, event.wall_ms);
+      return post(system, 'requests', { type: 'membersReported', reports: state.clientUrls.reports() });
     case 'progress':
       return state.progress.receive(event.from, event.report);
     case 'dropped':

@@ -1,5 +1,5 @@
-/** This member's place in the cluster: its role, term and leader as Raft last reported them, and whether it serves. */
-import { isJoining } from '../../common/api/members.js';
+/** What the messages of other actors have told the requests actor about its member: role, term, leader, health. */
+import { type ClientAddresses, isJoining } from '../../common/api/members.js';
 import type { Configuration, EffectOf, MemberId, Role, Term } from '../../common/raft-types.js';
 
 /** As in etcd, this many election timeouts without a leader mean a lost quorum rather than an election. */
@@ -11,6 +11,9 @@ export class MemberStatus {
   #hadLeader = false;
   #serving: Term | null = null;
   #servingFrom = 0;
+  #lastAppended = 0;
+  #corrupt = false;
+  #reports: readonly ClientAddresses[] = [];
   #draining = false;
   #behind = false;
   /** Ticks without a leader. Negative while the count has yet to begin. */
@@ -58,6 +61,21 @@ export class MemberStatus {
     return this.#servingFrom;
   }
 
+  /** While it serves: the last index of its log, synced or not. */
+  get lastAppended(): number {
+    return this.#lastAppended;
+  }
+
+  /** The members' states differ, and no majority of them agrees. */
+  get corrupt(): boolean {
+    return this.#corrupt;
+  }
+
+  /** What each member last reported of itself: its URLs and its log format. */
+  get reports(): readonly ClientAddresses[] {
+    return this.#reports;
+  }
+
   /** The node is shutting down. */
   get draining(): boolean {
     return this.#draining;
@@ -86,6 +104,19 @@ export class MemberStatus {
   startServing(term: Term, firstIndex: number): void {
     this.#serving = term;
     this.#servingFrom = firstIndex;
+    this.#lastAppended = firstIndex;
+  }
+
+  appended(lastIndex: number): void {
+    this.#lastAppended = lastIndex;
+  }
+
+  compared(isCorrupt: boolean): void {
+    this.#corrupt = isCorrupt;
+  }
+
+  membersReported(reports: readonly ClientAddresses[]): void {
+    this.#reports = reports;
   }
 
   stopServing(): void {

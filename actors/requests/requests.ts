@@ -12,7 +12,6 @@ import { errorOf } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import type { EffectOf, Term } from '../../common/raft-types.js';
 import type { RequestsMessage } from '../shared/messages/requests.js';
-import { raftNow } from '../shared/views/raft.js';
 import { withView } from '../shared/views/with-view.js';
 import { createParts, type Parts } from './parts.js';
 import { errorOfRejection } from './responses.js';
@@ -40,9 +39,11 @@ function summaryOf({ context, status, writes, reads, admission }: Parts): BriefS
 function handle(parts: Parts, message: RequestsMessage): void {
   const { admission, rounds, writes, reads, status } = parts;
   switch (message.type) {
-    case 'admitWithinRates':
+    case 'arrived':
       admission.admitWithinRates(message.requests);
       return rounds.schedule();
+    case 'arrivedUndecoded':
+      return parts.writeLine.passUndecoded(message.write);
     case 'admitInOrder':
       admission.admitInOrder(message.requests);
       return rounds.schedule();
@@ -62,6 +63,7 @@ function handle(parts: Parts, message: RequestsMessage): void {
     case 'startRound':
       return rounds.startDue();
     case 'confirmAppended':
+      status.appended(message.first + message.ids.length - 1);
       rounds.writesAppended(message.first);
       return writes.appended(message.ids, message.first);
     case 'rejectProposals':
@@ -81,11 +83,15 @@ function handle(parts: Parts, message: RequestsMessage): void {
       reads.cancel(message.ids);
       return rounds.schedule();
     case 'startServing':
-      return startServing(parts, message.term);
+      return startServing(parts, message);
     case 'stopServing':
       return stopServing(parts, message.term);
     case 'reportStatus':
       return statusChanged(parts, message);
+    case 'compared':
+      return status.compared(message.corrupt);
+    case 'membersReported':
+      return status.membersReported(message.reports);
     case 'linkChanged':
       return status.linkChanged(message.isSilent);
     case 'lagChanged':
@@ -105,9 +111,8 @@ function handle(parts: Parts, message: RequestsMessage): void {
   }
 }
 
-function startServing({ context, status, logFormat, transfers, timeline, rounds }: Parts, term: Term): void {
-  // The term's no-op entry. The commit index would be stale: Raft's snapshot is still that from before this step.
-  const firstIndex = raftNow(context.system)?.context.noOpIndex ?? 0;
+function startServing(parts: Parts, { term, firstIndex }: EffectOf<'startServing'>): void {
+  const { context, status, logFormat, transfers, timeline, rounds } = parts;
   status.startServing(term, firstIndex);
   logFormat.startTerm();
   transfers.beginAll();

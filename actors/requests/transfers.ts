@@ -1,4 +1,5 @@
 /** Requests to transfer leadership. Each waits until its target leads, or until it is clear that it will not. */
+import { endOf } from '../../common/api/deadline.js';
 import { errorOf, type ErrorName } from '../../common/api/errors.js';
 import type { Header } from '../../common/api/store-types.js';
 import { limits } from '../../common/limits.js';
@@ -10,7 +11,7 @@ import type { Handover } from './handover.js';
 interface Transfer {
   readonly pending: PendingRequest;
   readonly target: MemberId;
-  readonly deadline_ms: number;
+  readonly end_ms: number;
   /** The ticks for which this member has remained leader since the transfer began. */
   ticks: number;
 }
@@ -32,7 +33,7 @@ export class Transfers {
   add(pending: PendingRequest<'maintenance.moveleader'>, now_ms: number): void {
     const { self, status } = this.context;
     const { target } = pending.request.body;
-    const transfer: Transfer = { pending, target, deadline_ms: now_ms + pending.timeout_ms, ticks: 0 };
+    const transfer: Transfer = { pending, target, end_ms: endOf(pending, now_ms), ticks: 0 };
     if (target === self.member.id) return this.#succeed(transfer);
     const voters = status.configuration?.voters ?? [];
     if (!voters.some(({ id }) => id === target)) return this.#fail(transfer, 'BadLeaderTransferee');
@@ -60,7 +61,7 @@ export class Transfers {
   tick(now_ms: number): void {
     for (const transfer of this.#waiting) {
       if (this.context.status.role === 'leader' && !this.handover.isWanted) transfer.ticks++;
-      const isOver = transfer.ticks > limits.transfer_ticks_max || transfer.deadline_ms <= now_ms;
+      const isOver = transfer.ticks > limits.transfer_ticks_max || transfer.end_ms <= now_ms;
       if (isOver) this.#fail(transfer, 'TimeoutLeaderTransfer');
     }
   }

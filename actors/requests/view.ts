@@ -13,14 +13,12 @@ export function statusViewOf(parts: Parts): StatusView {
   return {
     isLearner: () => status.role === 'learner' && !status.joining,
     isBehind: () => status.behind,
-    isAwaited: (index) => writes.awaits(index),
     knowsPermissions: () => {
       // Auth cannot be enabled without a peer key.
       if (!context.services.tokens.canSign) return true;
       return reader.stateHasMember() && reads.applied >= context.committed;
     },
     formatNeeded: () => logFormat.neededToJoin(reads.applied, timeline.isProposed),
-    takeUndecoded: (job) => parts.writeLine.takeUndecoded(job),
     routing: () => routingOf(context),
     explain: (error, pending) => explained(error, pending, circumstancesOf(context)),
     stats: () => nodeStatsOf({ ...context, writeLimits }, reads.applied, writes.size),

@@ -32,19 +32,19 @@
  *   `next` = 51 is not beyond `settled` = 51, so the watcher reads again.
  * - That read ends at 51. Now `next` = 52, and the watcher is live.
  */
+import type { EventFromLogic, SnapshotFrom } from 'xstate';
 import { busyError, errorOf, type QuorateError } from '../../common/api/errors.js';
 import { isJoining } from '../../common/api/members.js';
 import type { Principal } from '../../common/api/principal.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
-import type { EffectOf } from '../../common/raft-types.js';
 import { watchHubMachine } from '../../machines/watch-hub.machine.js';
 import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
 import { postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { Poll } from '../shared/messages/watch-hub.js';
 import { isFetchingState } from '../shared/views/raft.js';
 import type { WatchStats } from '../shared/views/watch-hub.js';
-import { type RunningChart, type StartChart, withChart } from '../shared/views/with-chart.js';
+import { type ChartedActor, withChart } from '../shared/views/with-chart.js';
 import { dormantWhile } from '../shared/views/dormant.js';
 import { offerSummary } from '../shared/views/summaries.js';
 import { hubSummary } from './hub-summary.js';
@@ -54,8 +54,8 @@ import { buildParts, type HubParts } from './parts.js';
 
 type Chart = typeof watchHubMachine;
 
-class WatchHub {
-  readonly chart: RunningChart<Chart>;
+class WatchHub implements ChartedActor<Chart, HubMessage, () => WatchStats> {
+  readonly chart: Chart;
   readonly view = (): WatchStats => statsOf(this.#parts);
   readonly #parts: HubParts;
   #ticked_ms: number;
@@ -63,11 +63,11 @@ class WatchHub {
   constructor(
     private readonly input: WatchHubInput,
     private readonly system: System,
-    start: StartChart<Chart>,
+    private readonly mode: () => SnapshotFrom<Chart>,
   ) {
     const actions = { endStreams: () => this.#endStreams(), sendAway: () => this.#sendAway() };
-    this.chart = start(watchHubMachine.provide({ actions }));
-    this.#parts = buildParts(input, system, () => this.chart.snapshot.hasTag('learner'));
+    this.chart = watchHubMachine.provide({ actions });
+    this.#parts = buildParts(input, system, () => mode().hasTag('learner'));
     this.#ticked_ms = input.ports.clock.now_ms();
     dormantWhile(system, 'watchHub', () => !this.#hasClients);
     offerSummary(system, 'watchHub', () => hubSummary(this.#parts));
@@ -118,10 +118,10 @@ class WatchHub {
         previousValues.receive(message.round, message.writes);
         return catchUp.startReads();
       case 'reportStatus':
-        return this.#updateStatus(message);
+        return this.#parts.status.update(message);
       case 'lagChanged':
       case 'drain':
-        return this.chart.send(message);
+        return;
       case 'tick':
         return this.#tick(message.now_ms);
       case 'sample':
@@ -131,6 +131,16 @@ class WatchHub {
       default:
         return unreachable(message);
     }
+  }
+
+  eventFor(message: HubMessage): EventFromLogic<Chart> | null {
+    if (message.type === 'lagChanged' || message.type === 'drain') return message;
+    if (message.type !== 'reportStatus') return null;
+    return {
+      type: 'reportStatus',
+      isJoining: isJoining(message, this.input.self.member.id),
+      isLearner: message.role === 'learner',
+    };
   }
 
   close(): void {
@@ -144,18 +154,9 @@ class WatchHub {
     return this.#parts.sessions.size + this.#parts.polls.size > 0;
   }
 
-  #updateStatus(status: EffectOf<'reportStatus'>): void {
-    this.#parts.status.update(status);
-    this.chart.send({
-      type: 'reportStatus',
-      isJoining: isJoining(status, this.input.self.member.id),
-      isLearner: status.role === 'learner',
-    });
-  }
-
   /** Why this member takes no new streams or polls, or null. */
   #rejection(): QuorateError | null {
-    const { snapshot } = this.chart;
+    const snapshot = this.mode();
     const { ports, self } = this.input;
     if (snapshot.matches('draining')) return errorOf('Stopped');
     if (snapshot.matches('behind')) return errorOf('MemberBehind');
@@ -252,5 +253,5 @@ function statsOf({ sessions, polls, previousValues, traffic, memory }: HubParts)
 
 export const watchHubActor = withChart<Chart, WatchHubInput, HubMessage, () => WatchStats>(
   watchHubMachine,
-  (input, system, start) => new WatchHub(input, system, start),
+  (input, system, mode) => new WatchHub(input, system, mode),
 );

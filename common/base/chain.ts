@@ -29,6 +29,12 @@ export class Chain<Item> {
     return link;
   }
 
+  shift(): Item | undefined {
+    const link = this.#first;
+    if (link !== undefined) this.remove(link);
+    return link?.item;
+  }
+
   /** The link must be in this chain. */
   remove(link: ChainLink<Item>): void {
     const { previous, next } = link;

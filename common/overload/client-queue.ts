@@ -8,7 +8,7 @@
 import type { QuorateError } from '../api/errors.js';
 import { Chain, type ChainLink } from '../base/chain.js';
 import { limits } from '../limits.js';
-import { type Caller, EXPIRED, type Job, OVERLOADED } from './job.js';
+import { type Caller, EXPIRED, type Job, OVERLOADED, patienceOf } from './job.js';
 
 /** A client whose queue is empty this often gets its share, and loses nothing to an overload. */
 const STANDING_MS = 1_000;
@@ -20,7 +20,8 @@ const SHORT_WAIT_MS = 100;
 /** A job that was taken may wait for this many times as long. */
 const TOLERANCE = 3;
 
-const wantedWaitOf = ({ timeout_ms = 0 }: Caller): number => Math.max(SHORT_WAIT_MS, SHARE_OF_TIMEOUT * timeout_ms);
+const wantedWaitOf = (caller: Caller, queued_ms: number): number =>
+  Math.max(SHORT_WAIT_MS, SHARE_OF_TIMEOUT * (patienceOf(caller, queued_ms) ?? 0));
 
 /** The moment of a decision. */
 export interface Situation {
@@ -70,7 +71,7 @@ export class ClientQueue {
   isTooLongFor(caller: Caller, situation: Situation): boolean {
     if (caller.isPublisher === true || !this.#isStanding(situation)) return false;
     const ms_per_job = (situation.now_ms - this.since_ms) / (this.#served + 1);
-    return (this.size - 1) * ms_per_job > wantedWaitOf(caller);
+    return (this.size - 1) * ms_per_job > wantedWaitOf(caller, situation.now_ms);
   }
 
   add(entry: Entry): void {
@@ -88,8 +89,8 @@ export class ClientQueue {
     if (job === null || caller.isPublisher === true) return null;
     const waited_ms = situation.now_ms - queued_ms;
     const default_ms = situation.isStuck === true ? limits.request_timeout_ms : Infinity;
-    if (waited_ms >= (caller.timeout_ms ?? default_ms)) return EXPIRED;
-    return this.#isStanding(situation) && waited_ms > TOLERANCE * wantedWaitOf(caller) ? OVERLOADED : null;
+    if (situation.now_ms >= (caller.deadline_ms ?? queued_ms + default_ms)) return EXPIRED;
+    return this.#isStanding(situation) && waited_ms > TOLERANCE * wantedWaitOf(caller, queued_ms) ? OVERLOADED : null;
   }
 
   /** A queue whose burst has ended only shrinks, so an overload sheds nothing of it. */

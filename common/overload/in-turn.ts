@@ -7,10 +7,10 @@ export function inTurn<Result>(
   queue: RequestQueue,
   lane: Lane,
   job: Omit<Job, 'run' | 'reject'>,
-  start: (waited_ms: number) => Promise<Result>,
+  start: () => Promise<Result>,
 ): Promise<Result> {
-  if (queue.mayStart(lane)) return start(0);
+  if (queue.mayStart(lane)) return start();
   return new Promise((resolve, reject) => {
-    queue.add(lane, { ...job, run: (waited_ms) => resolve(start(waited_ms)), reject });
+    queue.add(lane, { ...job, run: () => resolve(start()), reject });
   });
 }

@@ -19,16 +19,20 @@ export interface Caller {
   readonly client: Origin;
   /** Only for a write that came over NATS. */
   readonly sender?: Sender | undefined;
-  /** How much longer the caller waits for its response. Undefined if it has not said so. */
-  readonly timeout_ms: number | undefined;
+  /** When the caller gives up. Undefined if it has not said so. */
+  readonly deadline_ms: number | undefined;
   /** It gets no response, so it could not learn that its job was shed. Only a full queue rejects such a job. */
   readonly isPublisher?: boolean | undefined;
 }
 
+/** For how long the caller waits from then on. */
+export const patienceOf = ({ deadline_ms }: Pick<Caller, 'deadline_ms'>, from_ms: number): number | undefined =>
+  deadline_ms === undefined ? undefined : deadline_ms - from_ms;
+
 /** The next step of one request. Exactly one of `run` and `reject` is called. */
 export interface Job extends Caller {
   readonly bytes: number;
-  readonly run: (waited_ms: number) => void;
+  readonly run: () => void;
   /** Nothing of the step was done. */
   readonly reject: (error: QuorateError) => void;
 }

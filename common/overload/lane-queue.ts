@@ -14,7 +14,7 @@ import { ANY_SENDER, type Origin } from '../api/origin.js';
 import { Chain } from '../base/chain.js';
 import { limits } from '../limits.js';
 import { ClientQueue, type Entry, type Situation } from './client-queue.js';
-import type { Caller, Job } from './job.js';
+import { type Caller, type Job, patienceOf } from './job.js';
 
 type Shed = (job: Job, queued_ms: number, error: QuorateError) => void;
 
@@ -180,9 +180,11 @@ export function backlogOf(lanes: Iterable<LaneQueue>, now_ms: number): Backlog {
   const jobsByClient = new Map<Origin, number>();
   let { waiting, delay_ms, isLate, busiest } = NO_BACKLOG;
   for (const lane of lanes) {
-    const waited_ms = now_ms - (lane.oldest?.queued_ms ?? now_ms);
+    if (lane.oldest === undefined) continue;
+    const { caller, queued_ms } = lane.oldest;
+    const waited_ms = now_ms - queued_ms;
     delay_ms = Math.max(delay_ms, waited_ms);
-    isLate ||= waited_ms >= (lane.oldest?.caller.timeout_ms ?? USUAL_TIMEOUT_MS) / 2;
+    isLate ||= waited_ms >= (patienceOf(caller, queued_ms) ?? USUAL_TIMEOUT_MS) / 2;
     for (const { size, oldest } of lane.clients()) {
       const client = oldest?.caller.client ?? '';
       const sum = (jobsByClient.get(client) ?? 0) + size;

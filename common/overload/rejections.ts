@@ -1,7 +1,7 @@
 /** Delays the errors of shed jobs. A caller that is rejected at once comes back at once, and multiplies the load. */
 import type { QuorateError } from '../api/errors.js';
-import { Fifo } from '../base/fifo.js';
-import type { Job } from './job.js';
+import { Chain } from '../base/chain.js';
+import { type Job, patienceOf } from './job.js';
 
 /** The time from a job's arrival to its error. It varies, or the callers would come back in waves. */
 const DELAY_MS = { least: 2_000, most: 4_000 };
@@ -18,7 +18,7 @@ const OVERHEAD_BYTES = 512;
 const BYTES_MAX = 64 * 1024 * 1024;
 
 /** `bytes`: what `reject` keeps in memory. */
-export type Rejected = Pick<Job, 'timeout_ms' | 'bytes' | 'reject'>;
+export type Rejected = Pick<Job, 'deadline_ms' | 'bytes' | 'reject'>;
 
 interface Rejection {
   readonly reject: Job['reject'];
@@ -34,7 +34,7 @@ export class Rejections {
   #size = 0;
   #delayed_bytes = 0;
   #spread = 0;
-  readonly #due = new Fifo<Rejection>();
+  readonly #due = new Chain<Rejection>();
 
   get size(): number {
     return this.#size;
@@ -42,12 +42,12 @@ export class Rejections {
 
   add(job: Rejected, queued_ms: number, error: QuorateError): void {
     this.#spread = (this.#spread + SPREAD_STEP) % 1;
-    const share_ms = between(SHARE_OF_TIMEOUT, this.#spread) * (job.timeout_ms ?? Infinity);
+    const share_ms = between(SHARE_OF_TIMEOUT, this.#spread) * (patienceOf(job, queued_ms) ?? Infinity);
     const due_ms = queued_ms + Math.min(between(DELAY_MS, this.#spread), share_ms);
     const bytes = OVERHEAD_BYTES + job.bytes;
     const rejection = { reject: job.reject, error, bytes };
     this.#size++;
-    if (this.#delayed_bytes + bytes > BYTES_MAX) return this.#due.push(rejection);
+    if (this.#delayed_bytes + bytes > BYTES_MAX) return void this.#due.push(rejection);
     const period = Math.floor(due_ms / PERIOD_MS);
     const others = this.#delayed.get(period);
     if (others === undefined) this.#delayed.set(period, [rejection]);

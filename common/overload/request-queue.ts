@@ -101,7 +101,7 @@ export class RequestQueue {
     if (client === undefined || client !== this.#hasTurn) return queues === undefined && this.#slice.hasTime();
     // The next step of a job that has just had its turn does not wait for another.
     this.#hasTurn = undefined;
-    return queues?.of({ client, timeout_ms: undefined }) === undefined;
+    return queues?.of({ client, deadline_ms: undefined }) === undefined;
   }
 
   get isOverloaded(): boolean {
@@ -213,16 +213,15 @@ export class RequestQueue {
 
   #runNext(lane: Lane): void {
     const queues = this.#lanes.get(lane) as LaneQueue;
-    const situation = this.#situation();
-    const entry = queues.take(situation);
+    const entry = queues.take(this.#situation());
     this.#lanes.delete(lane);
     if (queues.oldest !== undefined) this.#lanes.set(lane, queues);
     if (!entry?.job) return;
-    const { job, queued_ms } = entry;
+    const { job } = entry;
     this.#count(-1, -job.bytes);
     if (this.#second !== null) this.#second.started++;
     this.#hasTurn = job.client;
-    job.run(situation.now_ms - queued_ms);
+    job.run();
     this.#hasTurn = undefined;
   }
 

@@ -216,6 +216,7 @@ const additions = [
   'isLeaderGone',
   'isLeaderStillGone',
   'outranksRival',
+  'firstIndex',
 ] as const;
 const isAddition = (name: unknown): boolean => (additions as readonly unknown[]).includes(name);
 

@@ -44,7 +44,7 @@ export const noOpCommitted = (c: RaftContext): boolean => c.hardState.commitInde
 
 export const startServing = (c: RaftContext): Step => ({
   next: { isServing: true },
-  out: [{ type: 'startServing', term: c.hardState.currentTerm }],
+  out: [{ type: 'startServing', term: c.hardState.currentTerm, firstIndex: c.noOpIndex }],
 });
 
 /** Ends all leader work: stops serving clients, cancels pending reads and closes snapshot streams. */

@@ -69,14 +69,15 @@ export async function readLocally(parts: ReadParts, request: Read, limit: ReadLi
 
 /** One probe can release thousands of expensive reads, so they take turns in the request queue. */
 export function inTurnToRead<Answer extends { readonly result: Result } | null>(
-  { queue, laneOf }: ReadParts,
+  { queue, laneOf, clock }: ReadParts,
   request: Request,
   { origin = '', timeout_ms }: ReadLimit,
   read: () => Promise<Answer>,
 ): Promise<Answer> {
   const lane = laneOf(request);
   const sizeOf = (answer: Answer) => (answer === null ? { pairs: 0, bytes: 0 } : sizeOfResult(answer.result));
-  return inTurn(queue, lane, { client: origin, timeout_ms, bytes: 0 }, () => lane.meter(read(), sizeOf));
+  const deadline_ms = timeout_ms === undefined ? undefined : clock.now_ms() + timeout_ms;
+  return inTurn(queue, lane, { client: origin, deadline_ms, bytes: 0 }, () => lane.meter(read(), sizeOf));
 }
 
 async function readCopy(parts: ReadParts, request: Read, mayBeStale: boolean): Promise<LocalAnswer | null> {

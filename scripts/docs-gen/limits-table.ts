@@ -49,7 +49,6 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     '--max-txn-ops',
   ],
   txn_depth_max: ['the nesting of transactions', 'InvalidArgument'],
-  apply_lag_entries_max: ['entries appended and not yet applied', BUSY],
   entries_per_apply_max: TUNING,
   request_timeout_ms: ['the default timeout of a request', '`etcdserver: request timed out`'],
   client_slice_ms: TUNING,
@@ -71,7 +70,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'the size of the request queue, or less in a small heap. Requests of up to 256 bytes are exempt',
     BUSY,
   ],
-  requests_waiting_max: ['unanswered requests that have left the request queue', BUSY],
+  reads_waiting_max: ['unanswered reads that have left the request queue', BUSY],
   requests_waiting_bytes_max: [
     'the size of the messages with unanswered requests. Those of up to 256 bytes are exempt',
     '`etcdserver: too many requests`, for the whole message',

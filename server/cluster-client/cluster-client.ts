@@ -124,7 +124,8 @@ export function clusterClientOn(connection: Connection, client: Client, options:
       const write = needsRequestId(request);
       const destination = forwardingDestination(request, how.member);
       const call = { signal: how.signal, principal: how.principal, origin: how.origin, passedId: how.id };
-      return forwarding.inTurn(request, how, (timeoutMs, onHeld) =>
+      const deadline_ms = how.isPublisher === true ? undefined : state.clock.now_ms() + how.timeout_ms;
+      return forwarding.inTurn(request, { ...how, deadline_ms }, (timeoutMs, onHeld) =>
         connection.request(request, write, destination, { ...call, timeoutMs, onHeld }, (answer) => answer),
       );
     },

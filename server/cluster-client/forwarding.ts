@@ -2,6 +2,7 @@
  * Keeps the writes that a member, a gateway or a replica forwards in the request queue while enough are on their way.
  * The connection sends in the order of arrival, so a flood in there would delay everybody's renewals.
  */
+import { timeLeft, type TimeLimit } from '../../common/api/deadline.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import { routeOf } from '../../common/operations/registry.js';
@@ -16,7 +17,7 @@ import { requestBytes } from '../../transport/ports/message-size.js';
 /** `timeout_ms` is the time that the request has left. `onHeld` is for the option of that name. */
 type Send = (timeout_ms: number, onHeld?: () => void) => Promise<Answered>;
 
-type Caller = Pick<RequestOptions, 'origin' | 'sender' | 'isPublisher' | 'timeout_ms'>;
+type Caller = Pick<RequestOptions, 'origin' | 'sender' | 'isPublisher'> & TimeLimit;
 
 export class Forwarding {
   #writes = 0;
@@ -33,17 +34,16 @@ export class Forwarding {
   }
 
   inTurn(request: Request, options: Caller, send: Send): Promise<Answered> {
-    const { origin = '', sender, isPublisher, timeout_ms } = options;
-    if (routeOf(request) !== 'propose') return send(timeout_ms);
+    const { origin = '', sender, isPublisher, deadline_ms } = options;
+    if (routeOf(request) !== 'propose') return send(timeLeft(options, this.clock.now_ms()));
     const bytes = requestBytes(request);
-    const job = { client: origin, sender, isPublisher, timeout_ms, bytes };
-    return inTurn(this.queueOf(), this.#lane, job, async (waited_ms) => {
+    const job = { client: origin, sender, isPublisher, deadline_ms, bytes };
+    return inTurn(this.queueOf(), this.#lane, job, async () => {
       // A write that waits for a rate limit at the leader must not keep those of other teams out.
       const release = this.#hold(bytes);
       const sent_ms = this.clock.now_ms();
       try {
-        const left_ms = isPublisher === true ? timeout_ms : Math.max(1, timeout_ms - waited_ms);
-        const answered = await send(left_ms, release);
+        const answered = await send(timeLeft(options, sent_ms), release);
         this.#window.noteRoundTrip(answered.header.raft_term, this.clock.now_ms() - sent_ms);
         return answered;
       } finally {

@@ -2,6 +2,7 @@
  * Routes the calls of a node's etcd API. The node serves reads itself, and writes while it leads. Every other call is
  * forwarded over NATS, and so is a call that the node fails to finish.
  */
+import { timeLeft, type TimeLimit } from '../../common/api/deadline.js';
 import type { RequestId } from '../../common/api/store-types.js';
 import { errorOf, isError } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
@@ -53,11 +54,10 @@ interface Options extends RequestOptions {
   readonly untilOutcome?: boolean | undefined;
 }
 
-interface Call {
+interface Call extends TimeLimit {
   readonly request: Request;
   readonly route: Route;
   readonly options: Options;
-  readonly started_ms: number;
 }
 
 export function ownCalls(parts: Parts): (request: Request, options: Options) => Promise<Answered> {
@@ -75,7 +75,9 @@ export function ownCalls(parts: Parts): (request: Request, options: Options) => 
     }, STEP_DOWN_GRACE_MS);
   });
   return (request, options) => {
-    const call = { request, route: routeOf(request), options, started_ms: clock.now_ms() };
+    const { timeout_ms, untilOutcome } = options;
+    const deadline_ms = untilOutcome ? undefined : clock.now_ms() + timeout_ms;
+    const call = { request, route: routeOf(request), options, deadline_ms, timeout_ms };
     // The connection rejects an aborted call without sending it.
     if (options.signal?.aborted) return forward(router, call);
     return LEADER_ROUTES.has(call.route) ? callLeader(router, call) : callMember(router, call);
@@ -85,7 +87,7 @@ export function ownCalls(parts: Parts): (request: Request, options: Options) => 
 /** A call that only the leader can serve. If NATS forbids it, it is forwarded, so that the caller gets NATS's error. */
 async function callLeader(router: Router, call: Call): Promise<Answered> {
   const { node, name, connection, openAtLeader } = router;
-  const { request, options } = call;
+  const { request, options, deadline_ms, timeout_ms } = call;
   if (!node.status()?.isLeader) return forward(router, call);
   const subject = subjectOf(connection.state.cluster, forwardingDestination(request, options.member), name);
   const refusal = await router.checkPermission(subject);
@@ -95,20 +97,11 @@ async function callLeader(router: Router, call: Call): Promise<Answered> {
 
   connection.state.identity.pin(status.cluster);
   const id = connection.state.calls.newRequestId(status.commit);
-  const { principal, origin, timeout_ms } = options;
+  const { principal, origin } = options;
   const result = await new Promise<Answer>((answer) => {
     openAtLeader.set(id.number, answer);
     const writeId = needsRequestId(request) ? id : null;
-    node.request({
-      request,
-      principal,
-      origin,
-      id: writeId,
-      timeout_ms,
-      caller_timeout_ms: timeout_ms,
-      term: null,
-      answer,
-    });
+    node.request({ request, principal, origin, id: writeId, deadline_ms, timeout_ms, term: null, answer });
   });
   openAtLeader.delete(id.number);
   // [safety] A forwarded retry keeps the id, so the write is applied at most once.
@@ -135,7 +128,7 @@ async function callMember(router: Router, call: Call): Promise<Answered> {
  */
 async function readSerializably(router: Router, call: Call): Promise<Answer> {
   const { index, at_ms } = router.lastForwarded;
-  const wait_ms = at_ms + READ_TIMEOUT_MS - call.started_ms;
+  const wait_ms = at_ms + READ_TIMEOUT_MS - router.connection.state.clock.now_ms();
   const hasCaughtUp = (router.node.status()?.commit ?? 0) >= router.missedIndex;
   if (wait_ms > 0 && hasCaughtUp) {
     const answer = await requestAtNode(router, call, index, wait_ms);
@@ -146,27 +139,12 @@ async function readSerializably(router: Router, call: Call): Promise<Answer> {
 }
 
 /** The node answers once it has applied the log up to `after_index`. */
-function requestAtNode(
-  { node }: Router,
-  { request, options }: Call,
-  after_index: number,
-  wait_ms: number,
-): Promise<Answer> {
+function requestAtNode({ node }: Router, call: Call, after_index: number, wait_ms: number): Promise<Answer> {
+  const { request, options, deadline_ms } = call;
   const { principal, origin } = options;
-  const caller_timeout_ms = options.timeout_ms;
-  const timeout_ms = Math.min(caller_timeout_ms, wait_ms);
+  const timeout_ms = Math.min(call.timeout_ms, wait_ms);
   return new Promise((answer) =>
-    node.request({
-      request,
-      principal,
-      origin,
-      id: null,
-      timeout_ms,
-      caller_timeout_ms,
-      term: null,
-      after_index,
-      answer,
-    }),
+    node.request({ request, principal, origin, id: null, deadline_ms, timeout_ms, term: null, after_index, answer }),
   );
 }
 
@@ -177,18 +155,16 @@ function settleOrForward(router: Router, call: Call, answer: Answer, id?: Reques
     return answer;
   }
   const isFinal = isOutcome(answer.error) && !isError(answer.error, 'NotSupportedForLearner');
+  const isLate = router.connection.state.clock.now_ms() >= (call.deadline_ms ?? Infinity);
   // As in etcd, a request to hand over leadership is not forwarded.
-  if (isFinal || call.route === 'transfer' || timeLeft(router, call) <= 0) throw answer.error;
+  if (isFinal || call.route === 'transfer' || isLate) throw answer.error;
   return forward(router, call, id);
 }
-
-const timeLeft = ({ connection }: Router, { options, started_ms }: Call): number =>
-  options.untilOutcome ? options.timeout_ms : started_ms + options.timeout_ms - connection.state.clock.now_ms();
 
 /** Sends the call over NATS. `id` is the request id under which the node has already tried it. */
 function forward(router: Router, call: Call, id?: RequestId): Promise<Answered> {
   const { connection } = router;
-  const { request, options } = call;
+  const { request, options, deadline_ms, timeout_ms } = call;
   const destination = forwardingDestination(request, options.member);
   const callOptions = {
     signal: options.signal,
@@ -210,8 +186,7 @@ function forward(router: Router, call: Call, id?: RequestId): Promise<Answered> 
       noteIndex,
       id,
     );
-  const timeout_ms = Math.max(1, timeLeft(router, call));
   // [safety] A write that the node has tried may be applied, and the queue's errors would deny that.
-  if (id !== undefined || options.untilOutcome) return send(timeout_ms);
-  return router.forwarding.inTurn(request, { origin: options.origin, timeout_ms }, send);
+  if (id !== undefined || options.untilOutcome) return send(timeLeft(call, connection.state.clock.now_ms()));
+  return router.forwarding.inTurn(request, { origin: options.origin, deadline_ms, timeout_ms }, send);
 }

@@ -18,7 +18,7 @@ import type { OwnNode } from '../../transport/ports/own-node.js';
 import { every, realClock, within } from '../process/clock.js';
 import { errorText } from '../process/error-text.js';
 import { memoryShareBytes } from '../process/heap.js';
-import { isMemoryScarce } from '../process/memory-pressure.js';
+import { messageBudgets } from '../process/memory-pressure.js';
 import { listenAtUrl } from '../process/listen.js';
 import { etcdVersion } from '../process/version.js';
 import { type EtcdApiListener, listenFlag, socketsOf, hasTwin } from '../options/listeners.js';
@@ -95,7 +95,7 @@ export async function serveEtcdApi(
     version: etcdVersion,
     request_bytes_max: settings.request_bytes_max,
     request_memory_bytes_max: memoryShareBytes(),
-    isMemoryScarce,
+    budgets: messageBudgets,
     clock: realClock,
     ...(settings.started === undefined ? {} : { started: settings.started }),
     http: settings.http,

@@ -1,7 +1,8 @@
 /** Watches the memory that this process really uses, and gives garbage back when it becomes scarce. */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { createMessageBudgets } from '../../transport/wire/held-messages.js';
 import { every } from './clock.js';
-import { heapBytes } from './heap.js';
+import { heapBytes, memoryShareBytes } from './heap.js';
 import { loadLibc } from './libc.js';
 import { residentBytes } from './memory-size.js';
 
@@ -18,6 +19,9 @@ const heap_bytes = heapBytes();
 
 export const isMemoryScarce = (): boolean =>
   residentBytes() > SCARCE_SHARE * Math.max(2 * heap_bytes, MEMORY_BYTES_MIN);
+
+/** They divide the heap, so the process has only these. */
+export const messageBudgets = createMessageBudgets(memoryShareBytes(), isMemoryScarce);
 
 export function limitGarbage(): void {
   paceCollections();

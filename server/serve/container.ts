@@ -29,7 +29,7 @@ import { openSecrets } from '../auth/secrets.js';
 import { openRuntimeStats } from '../metrics/runtime.js';
 import { realClock, realRandom } from '../process/clock.js';
 import { memoryShareBytes } from '../process/heap.js';
-import { isMemoryScarce } from '../process/memory-pressure.js';
+import { isMemoryScarce, messageBudgets } from '../process/memory-pressure.js';
 import { requestStart } from '../process/start-requests.js';
 import { exitWithoutWaiting } from '../process/stuck-disk.js';
 
@@ -157,6 +157,7 @@ const natsSettings = (
   event_feed: settings.event_feed,
   request_bytes_max: settings.request_bytes_max,
   request_memory_bytes_max: memoryShareBytes(),
+  budgets: messageBudgets,
   isMemoryScarce,
   version: settings.version,
 });

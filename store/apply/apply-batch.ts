@@ -3,7 +3,7 @@ import { after, type Eventually } from '../../common/base/eventually.js';
 import { decodeCommand } from '../../common/formats/codec.js';
 import type { Command, CommandResult } from '../../common/operations/commands.js';
 import { limits } from '../../common/limits.js';
-import type { Entry, Index, Revision } from '../../common/raft-types.js';
+import type { Entry, Revision } from '../../common/raft-types.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { RECORD_WORK, workOfBytes } from '../../common/base/time-slices.js';
 import type { Pending } from '../state/write-batch.js';
@@ -36,7 +36,7 @@ export async function applyBatch(
   state: StoreState,
   entries: readonly Entry[],
   pending: () => Pending,
-  isAwaited: (index: Index) => boolean,
+  isAwaited: (entry: Entry) => boolean,
   observer?: CommandObserver,
 ): Promise<readonly AppliedEntry[]> {
   const applied: AppliedEntry[] = [];
@@ -44,7 +44,7 @@ export async function applyBatch(
   let prefetched = 0;
   for (const entry of entries) {
     const { fetch_count } = state;
-    const answer = new AnswerReader(state, isAwaited(entry.index));
+    const answer = new AnswerReader(state, isAwaited(entry));
     const turn = state.pace(RECORD_WORK + (entry.kind === 'command' ? workOfBytes(entry.data.length) : 0));
     if (turn !== undefined) await turn;
     let step =

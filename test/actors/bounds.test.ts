@@ -29,13 +29,16 @@ function startRequests(ports: NodePorts, more: Partial<NodeSettings> = {}) {
   return actor;
 }
 
-test('reads that the store is serving count as waiting, so one beyond the limit is rejected', async () => {
+test('reads that the store is serving count as waiting, so one beyond the limit is rejected, but no write', async () => {
   let answerAll = nothing;
   const stuck = new Promise<RangeResult>(
     (resolve) => (answerAll = () => void resolve({ revision: revision(1), kvs: [], more: false, count: 0 })),
   );
-  const ports = testPorts({ kv: { ...storeAt(1), range: () => stuck } });
+  const clock = { ...manualClock(), soon: nothing };
+  const ports = testPorts({ kv: { ...storeAt(1), range: () => stuck }, clientApi: { lead: nothing }, clock });
+  await ports.kv.open('store/0');
   const actor = startRequests(ports);
+  actor.send({ type: 'startServing', term: 1 as Term, firstIndex: index(0) });
 
   const answers: Answer[] = [];
   const request = { op: 'kv.range' as const, body: { ...rangeRequest('a'), serializable: true } as RangeRequest };
@@ -47,12 +50,15 @@ test('reads that the store is serving count as waiting, so one beyond the limit 
     term: null,
     answer: (given) => void answers.push(given),
   };
-  const most = Array<PendingRequest>(limits.requests_waiting_max).fill(submit);
+  const most = Array<PendingRequest>(limits.reads_waiting_max).fill(submit);
   actor.send({ type: 'admit', requests: most });
   assert.equal(answers.length, 0);
   actor.send({ type: 'admit', requests: [submit] });
   const messages = () => answers.map((answer) => (answer.ok ? 'ok' : answer.error.message));
   assert.deepEqual(messages(), ['etcdserver: too many requests']);
+  const put = { op: 'kv.put', body: defaultPut(fromText('a')) } as const;
+  actor.send({ type: 'admit', requests: [{ ...submit, request: put }] });
+  assert.equal(answers.length, 1, 'a write is still admitted');
   answerAll();
   await new Promise(setImmediate);
   assert.equal(answers.length, most.length + 1);
@@ -79,7 +85,7 @@ test('a put of the largest size that exceeds the quota is refused in the log, no
   await ports.kv.open('store/0');
   const actor = startRequests(ports, { request_bytes_max, quota_bytes: 1 });
   const term = 1 as Term;
-  actor.send({ type: 'startServing', term });
+  actor.send({ type: 'startServing', term, firstIndex: index(0) });
   const answers: Answer[] = [];
   const submit: PendingRequest = {
     request,

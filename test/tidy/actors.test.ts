@@ -59,3 +59,17 @@ test('the checker finds such assignments', () => {
   const bad = ['input.handlers.stats = null', 'hub.rates.watchers ??= list', 'Object.assign(kv, { observer })'];
   assert.deepEqual(sharedAssignments([...bad, 'hub.term = 1', 'vitals.counts.puts++'].join('\n')), bad);
 });
+
+/** The files that take a write from its arrival to its response. */
+const WRITE_PATH =
+  /^(raft|log|apply|state|lease-ticker|requests\/(admission|auth|limits|rounds|writes))\/|^requests\/requests/;
+
+test("the actors on a write's path read no other actor's state, except to describe themselves", () => {
+  const paths = readdirSync(actors, { recursive: true, encoding: 'utf8' });
+  const onPath = paths.filter((path) => WRITE_PATH.test(path) && path.endsWith('.ts') && !path.endsWith('-summary.ts'));
+  assert.ok(onPath.includes('requests/admission/checks.ts'));
+  const readers = onPath.filter((path) =>
+    /\b(\w+Now|viewOf|isDormant)\((this\.|context\.)*system\b/.test(read(path).replaceAll('flushNow', '')),
+  );
+  assert.deepEqual(readers, []);
+});

@@ -1,10 +1,10 @@
 /** Reads and validates the headers of a request. */
+import type { TimeLimit } from '../../common/api/deadline.js';
 import type { RequestId } from '../../common/api/store-types.js';
 import { badRequest, errorOf } from '../../common/api/errors.js';
 import { type Principal, principalOf } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
-import type { PendingRequest } from '../ports/client-api.js';
 import type { RequestMessage, SessionMessage } from './types.js';
 import { encodingOf, formatClusterId, headerNames, parseCount, parseRequestId } from '../wire/codec.js';
 import { ANY_SENDER, type Origin, originOf, type Sender, senderOf } from '../../common/api/origin.js';
@@ -29,21 +29,21 @@ export const senderIn = ({ inbox }: SessionMessage, origin: Origin): Sender | un
   inbox === undefined || isShared(inbox) ? senderOf(origin) : ANY_SENDER;
 
 /** How long the client says that it waits. */
-export function givenTimeout(message: RequestMessage): number | undefined {
+function givenTimeout(message: RequestMessage): number | undefined {
   const text = message.header(headerNames.timeoutMs);
   return text === '' ? undefined : Math.min(parseCount(headerNames.timeoutMs, text), TIMEOUT_MAX_MS);
 }
 
 export const timeout = (message: RequestMessage): number => givenTimeout(message) ?? limits.request_timeout_ms;
 
-/** What is left after a wait in the request queue. The default is not the client's, and begins only after the wait. */
-export function timeoutsAfter(
-  message: RequestMessage,
-  waited_ms: number,
-): Pick<PendingRequest, 'timeout_ms' | 'caller_timeout_ms'> {
+/** A publisher waits for nothing, so it has no deadline. */
+export function timeLimitOf(message: RequestMessage, arrived_ms: number): Required<TimeLimit> {
   const given_ms = givenTimeout(message);
-  if (given_ms === undefined) return { timeout_ms: limits.request_timeout_ms, caller_timeout_ms: undefined };
-  return { timeout_ms: given_ms - waited_ms, caller_timeout_ms: given_ms - waited_ms };
+  const hasDeadline = given_ms !== undefined && message.isPublished !== true;
+  return {
+    deadline_ms: hasDeadline ? arrived_ms + given_ms : undefined,
+    timeout_ms: given_ms ?? limits.request_timeout_ms,
+  };
 }
 
 /** [safety] A request id needs the log index that its client had seen, or a late retry could be applied again. */

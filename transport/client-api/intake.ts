@@ -4,13 +4,16 @@
  * [safety] One sender's writes reach the lane of writes in their order. So while an urgent one waits here, such as a
  * registration, the later ones wait behind it.
  */
+import type { TimeLimit } from '../../common/api/deadline.js';
 import type { QuorateError } from '../../common/api/errors.js';
+import type { Clock } from '../../common/base/clock.js';
 import { declarationOf, isWrite } from '../../common/operations/registry.js';
-import { type Caller, type Job, type Lane, OVERLOADED, QUEUE_FULL, URGENT } from '../../common/overload/job.js';
+import { type Caller, type Lane, OVERLOADED, QUEUE_FULL, URGENT } from '../../common/overload/job.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
+import type { ClientApiHandlers, UndecodedWrite } from '../ports/client-api.js';
 import { type Endpoint, isOperation } from '../subjects.js';
 import { type Encoding, encodingOf, operationIn } from '../wire/codec.js';
-import { clientOf, givenTimeout, senderIn } from './headers.js';
+import { clientOf, senderIn, timeLimitOf } from './headers.js';
 import type { OpenRequests } from './open-requests.js';
 import type { RequestMessage } from './types.js';
 
@@ -23,13 +26,26 @@ const URGENT_BYTES_MAX = 16 * 1024;
 /** All that is needed to send an error. It does not keep the message's body in memory. */
 export type ReplyTarget = Pick<RequestMessage, 'endpoint' | 'tally' | 'reply'>;
 
+/** A message, with the facts that are fixed when it arrives. */
+export interface Arrival extends Required<TimeLimit> {
+  readonly message: RequestMessage;
+  readonly arrived_ms: number;
+}
+
 interface Parts {
+  readonly clock: Clock;
   readonly queue: RequestQueue;
   readonly open: OpenRequests;
+  readonly handlers: Pick<ClientApiHandlers, 'receivedUndecoded'>;
   /** Never throws. */
-  readonly decode: (message: RequestMessage, waited_ms: number, hasHadTurn?: boolean) => void;
-  readonly takeUndecoded: (job: Job) => boolean;
+  readonly decode: (arrival: Arrival, hasHadTurn?: boolean) => void;
   readonly reject: (target: ReplyTarget, error: QuorateError, encoding: Encoding) => void;
+}
+
+/** Throws if the header with the timeout is malformed. */
+export function arrivalOf(message: RequestMessage, arrived_ms: number): Arrival {
+  const { deadline_ms, timeout_ms } = timeLimitOf(message, arrived_ms);
+  return { message, arrived_ms, deadline_ms, timeout_ms };
 }
 
 export class Intake {
@@ -37,52 +53,60 @@ export class Intake {
 
   /** Throws if a header is malformed. */
   receive(message: RequestMessage): void {
-    if (mayWrite(message.endpoint)) return this.#receiveWrite(message);
-    const lane = isUrgent(message) ? URGENT : READS;
-    const { queue, decode } = this.parts;
-    if (!queue.isOverloaded && queue.mayStart(lane)) return decode(message, 0);
-    const caller = { client: clientOf(message), timeout_ms: givenTimeout(message) };
-    if (queue.turnsAway(lane.kind, caller)) return this.#turnAway(message, caller);
-    this.#enqueue(lane, message, caller);
+    const arrival = arrivalOf(message, this.parts.clock.now_ms());
+    if (mayWrite(message.endpoint)) this.#receiveWrite(arrival);
+    else this.#receiveRead(arrival);
   }
 
-  #receiveWrite(message: RequestMessage): void {
-    const { queue, open, decode, takeUndecoded } = this.parts;
-    if (queue.size === 0 && queue.mayStart(URGENT_WRITES)) return decode(message, 0);
+  #receiveRead(arrival: Arrival): void {
+    const { queue, decode } = this.parts;
+    const { message, deadline_ms } = arrival;
+    const lane = isUrgent(message) ? URGENT : READS;
+    if (!queue.isOverloaded && queue.mayStart(lane)) return decode(arrival);
+    const caller = { client: clientOf(message), deadline_ms };
+    if (queue.turnsAway(lane.kind, caller)) return this.#turnAway(arrival);
+    this.#enqueue(lane, arrival, caller);
+  }
+
+  #receiveWrite(arrival: Arrival): void {
+    const { queue, handlers, decode } = this.parts;
+    if (queue.size === 0 && queue.mayStart(URGENT_WRITES)) return decode(arrival);
+    const { message, deadline_ms } = arrival;
     const { endpoint, body } = message;
     const client = clientOf(message);
-    const sender = senderIn(message, client);
-    const caller = { client, sender, timeout_ms: givenTimeout(message), isPublisher: message.isPublished };
-    if (queue.mayHaveJobsOf(URGENT_WRITES, caller)) return this.#enqueue(URGENT_WRITES, message, caller);
-    if (endpoint === 'batch') return decode(message, 0);
+    const caller = { client, sender: senderIn(message, client), deadline_ms, isPublisher: message.isPublished };
+    if (queue.mayHaveJobsOf(URGENT_WRITES, caller)) return this.#enqueue(URGENT_WRITES, arrival, caller);
+    if (endpoint === 'batch') return decode(arrival);
     if (isUrgent(message)) {
-      return queue.mayStart(URGENT_WRITES) ? decode(message, 0) : this.#enqueue(URGENT_WRITES, message, caller);
+      return queue.mayStart(URGENT_WRITES) ? decode(arrival) : this.#enqueue(URGENT_WRITES, arrival, caller);
     }
-    if (queue.turnsAway('write', caller)) return this.#turnAway(message, caller);
+    if (queue.turnsAway('write', caller)) return this.#turnAway(arrival);
     const isPlain = KEY_WRITES.has(endpoint) && body.length <= URGENT_BYTES_MAX;
-    const isQueued = isPlain && takeUndecoded(this.#jobFor(message, caller, true));
-    if (isQueued) open.begin();
-    else decode(message, 0);
+    if (isPlain && handlers.receivedUndecoded) handlers.receivedUndecoded(this.#hold(arrival, caller));
+    else decode(arrival);
   }
 
   /** The queue would shed the request anyway, after it has cost more. */
-  #turnAway(message: RequestMessage, { timeout_ms }: Caller): void {
+  #turnAway({ message, deadline_ms }: Arrival): void {
     this.parts.open.begin();
-    this.parts.queue.turnAway({ timeout_ms, bytes: 0, reject: this.#rejecter(message) });
+    this.parts.queue.turnAway({ deadline_ms, bytes: 0, reject: this.#rejecter(message) });
   }
 
-  #enqueue(lane: Lane, message: RequestMessage, caller: Caller): void {
-    this.parts.open.begin();
-    this.parts.queue.add(lane, this.#jobFor(message, caller, false));
+  #enqueue(lane: Lane, arrival: Arrival, caller: Caller): void {
+    const { client, sender, deadline_ms, isPublisher, bytes, decode, reject } = this.#hold(arrival, caller);
+    this.parts.queue.add(lane, { client, sender, deadline_ms, isPublisher, bytes, run: () => decode(false), reject });
   }
 
-  #jobFor(message: RequestMessage, { client, sender, timeout_ms, isPublisher }: Caller, isInWriteLane: boolean): Job {
-    const run = (waited_ms: number): void => {
-      this.parts.decode(message, waited_ms, isInWriteLane);
+  /** Counts the message as open until it is decoded or rejected. */
+  #hold(arrival: Arrival, { client, sender, deadline_ms, isPublisher }: Caller): UndecodedWrite {
+    const { message } = arrival;
+    const decode = (hasHadTurn: boolean): void => {
+      this.parts.decode(arrival, hasHadTurn);
       this.parts.open.end();
     };
+    this.parts.open.begin();
     const bytes = message.body.length;
-    return { client, sender, timeout_ms, isPublisher, bytes, run, reject: this.#rejecter(message) };
+    return { client, sender, deadline_ms, isPublisher, bytes, decode, reject: this.#rejecter(message) };
   }
 
   /** A method of its own, because closures that are made in one scope keep each other's variables alive. */

@@ -10,7 +10,7 @@ import { failure } from './failure.js';
 import { acknowledges, takesPieces, timeout } from './headers.js';
 import { openSession, type Sessions } from './sessions.js';
 import { BULK_BYTES_MIN, partsOf, pieceHeaders } from '../wire/piece-headers.js';
-import { HeldMessages, type MessageSize } from '../wire/held-messages.js';
+import type { HeldMessages, MessageSize } from '../wire/held-messages.js';
 import { Readers, SendWindow } from './flow-control.js';
 import { type Encoded, encodeInSlices, type LateFields } from '../wire/sliced-encoding.js';
 import { decodeWatchRequest } from '../wire/watch-requests.js';
@@ -71,13 +71,13 @@ export function createLargeAnswers(
   options: RequestHandlerOptions,
   sessions: Sessions,
   queue: RequestQueue,
+  held: HeldMessages,
 ): LargeAnswers {
   const turn = makeTurns(options.clock);
-  const encodings = new EncodingTurns(queue);
+  const encodings = new EncodingTurns(queue, options.clock);
   const readers = new Readers(options.clock);
   /** The tail of each send queue: one per request message, and two per connection. */
   const last = new Map<RequestMessage | string, Promise<void>>();
-  const held = new HeldMessages(options.request_memory_bytes_max, options.isMemoryScarce);
 
   const send = async (answer: LargeAnswer, deadline_ms: number): Promise<void> => {
     const { message } = answer;

@@ -12,7 +12,7 @@ interface OpenBatch {
 }
 
 export class ProgressNotices {
-  readonly #batches = new TransientMap<OpenBatch, { readonly arrived_ms: number; readonly timeout_ms: number }>();
+  readonly #batches = new TransientMap<OpenBatch, { readonly arrived_ms: number; readonly end_ms: number }>();
   #isScheduled = false;
 
   constructor(
@@ -20,8 +20,8 @@ export class ProgressNotices {
     private readonly queue: Pick<RequestQueue, 'size'>,
   ) {}
 
-  add(batch: OpenBatch, arrived_ms: number, timeout_ms: number): void {
-    this.#batches.set(batch, { arrived_ms, timeout_ms });
+  add(batch: OpenBatch, arrived_ms: number, end_ms: number): void {
+    this.#batches.set(batch, { arrived_ms, end_ms });
     this.#schedule();
   }
 
@@ -38,10 +38,9 @@ export class ProgressNotices {
   #report(): void {
     this.#isScheduled = false;
     const now_ms = this.clock.now_ms();
-    for (const [batch, { arrived_ms, timeout_ms }] of this.#batches) {
-      const age_ms = now_ms - arrived_ms;
-      if (age_ms >= timeout_ms) this.#batches.delete(batch);
-      else batch.reportProgress(age_ms >= INTERVAL_MS, this.queue.size > 0);
+    for (const [batch, { arrived_ms, end_ms }] of this.#batches) {
+      if (now_ms >= end_ms) this.#batches.delete(batch);
+      else batch.reportProgress(now_ms - arrived_ms >= INTERVAL_MS, this.queue.size > 0);
     }
     this.#schedule();
   }

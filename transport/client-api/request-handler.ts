@@ -2,6 +2,7 @@
  * Decodes client messages into requests, checks their headers and size, and sends the answers. The NATS and memory
  * adapters only carry the bytes.
  */
+import { endOf } from '../../common/api/deadline.js';
 import { errorOf, type QuorateError, badRequest } from '../../common/api/errors.js';
 import { EMPTY, fromText } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';
@@ -10,17 +11,8 @@ import { RequestQueue } from '../../common/overload/request-queue.js';
 import { BatchAnswers } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
-import {
-  acknowledges,
-  checkCluster,
-  mayBeOurClient,
-  originsIn,
-  principalIn,
-  requestId,
-  senderIn,
-  timeoutsAfter,
-} from './headers.js';
-import { Intake, type ReplyTarget } from './intake.js';
+import { acknowledges, checkCluster, mayBeOurClient, originsIn, principalIn, requestId, senderIn } from './headers.js';
+import { type Arrival, arrivalOf, Intake, type ReplyTarget } from './intake.js';
 import { createClientApiCounter, type EndpointTally, newTally } from './metrics.js';
 import { ProgressNotices } from './progress-notices.js';
 import { OpenRequests } from './open-requests.js';
@@ -47,6 +39,7 @@ import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { decodeBatch } from '../wire/batch.js';
 import { acknowledgingStream } from '../wire/jetstream-ack.js';
 import { decodeRequest, type Encoding, encodingOf, headerNames } from '../wire/codec.js';
+import { createMessageBudgets } from '../wire/held-messages.js';
 import { PROBE_REPEATS } from '../wire/probe.js';
 import { tooLarge } from '../ports/message-size.js';
 import { declarationOf } from '../../common/operations/registry.js';
@@ -85,10 +78,10 @@ interface HandlerState {
 }
 
 export function createRequestHandler(options: RequestHandlerOptions): RequestHandler {
-  const { clock, queue = new RequestQueue(clock) } = options;
+  const { clock, queue = new RequestQueue(clock), budgets = createMessageBudgets() } = options;
   const open = new OpenRequests(clock);
   const sessions: Sessions = new Map();
-  const large = createLargeAnswers(options, sessions, queue);
+  const large = createLargeAnswers(options, sessions, queue, budgets.answers);
   const sendLarge = (answer: LargeAnswer): void => {
     const ended = (): void => {
       answer.ended();
@@ -105,14 +98,15 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     requiresClusterId: false,
     open,
     intake: new Intake({
+      clock,
       queue,
       open,
-      decode: (message, waited_ms, hasHadTurn) => decode(state, message, waited_ms, hasHadTurn),
-      takeUndecoded: (job) => options.handlers.takeUndecoded?.(job) ?? false,
+      handlers: options.handlers,
+      decode: (arrival, hasHadTurn) => decode(state, arrival, hasHadTurn),
       reject: (target, error, encoding) => reject(state, target, error, encoding),
     }),
     leaderWaiters: new LeaderWaiters(options.clock),
-    memory: createRequestMemory(options.request_memory_bytes_max),
+    memory: createRequestMemory(budgets.transactions),
     outbound: {
       clock: options.clock,
       maxPayload: () => options.maxPayload(),
@@ -158,17 +152,17 @@ function receive(state: HandlerState, message: RequestMessage, joined: boolean):
   }
 }
 
-/** `waited_ms`: how long the message was in the request queue. */
-function decode(state: HandlerState, message: RequestMessage, waited_ms: number, hasHadTurn = false): void {
+function decode(state: HandlerState, arrival: Arrival, hasHadTurn = false): void {
   const { options, sessions } = state;
+  const { message } = arrival;
   const { endpoint } = message;
   try {
     state.memory.check(message.body.length);
-    if (endpoint === 'batch' || endpoint === 'batch.read') receiveBatch(state, message, waited_ms);
+    if (endpoint === 'batch' || endpoint === 'batch.read') receiveBatch(state, arrival);
     else if (endpoint === 'watch.create') openStream(state, message);
     else if (endpoint === 'inspect.start') openInspection(options, sessions, message);
     else if (isDrillEndpoint(endpoint)) runDrill(options, message, drillOf(endpoint));
-    else receiveOne(state, message, endpoint, waited_ms, hasHadTurn);
+    else receiveOne(state, arrival, endpoint, hasHadTurn);
   } catch (error) {
     refuse(state, message, error);
   }
@@ -178,7 +172,8 @@ function answerProbe(state: HandlerState, message: RequestMessage): void {
   const position = message.header(headerNames.timeline);
   if (position !== '') {
     checkCluster(message, state.cluster, state.requiresClusterId);
-    return receiveOne(state, { ...message, body: fromText(position) }, 'kv.timeline', 0);
+    const arrival = arrivalOf({ ...message, body: fromText(position) }, state.options.clock.now_ms());
+    return receiveOne(state, arrival, 'kv.timeline', false);
   }
   if (message.header(headerNames.nextLeader) !== '') {
     const isWaiting = state.leaderWaiters.add(message);
@@ -223,14 +218,9 @@ function openStream({ options, sessions, counter, outlets }: HandlerState, messa
   counter.streamOpened();
 }
 
-function receiveOne(
-  state: HandlerState,
-  message: RequestMessage,
-  op: Operation,
-  waited_ms: number,
-  hasHadTurn = false,
-): void {
+function receiveOne(state: HandlerState, arrival: Arrival, op: Operation, hasHadTurn: boolean): void {
   const { options } = state;
+  const { message, arrived_ms, deadline_ms, timeout_ms } = arrival;
   const { request: given, encoding } = decodeRequest(op, message.body, !mayBeOurClient(message));
   const request = given.op === 'watch.follow' ? inOneMessage(given, wholeBytes(message, options.maxPayload())) : given;
   const refusal = tooLarge(request, options.request_bytes_max);
@@ -238,16 +228,15 @@ function receiveOne(
   const id = requestId(message);
   const principal = principalIn(message);
   const origin = originsIn(message)(0);
-  const { timeout_ms, caller_timeout_ms } = timeoutsAfter(message, waited_ms);
   const release = state.memory.hold(message.body.length, [request]);
-  const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms() - waited_ms, release, (result) => {
+  const answer = answerOnce(state, message, kindOf(request), arrived_ms, release, (result) => {
     const releasing = releasingUnclaimed(options, state.sessions, message, { request, principal, origin }, result);
     replyOne(releasing ?? message, request.op, result, encoding, state.outbound);
   });
   const { term, isPublished: isPublisher } = message;
   const sender = senderIn(message, origin);
   options.handlers.received([
-    { request, principal, origin, sender, isPublisher, hasHadTurn, id, timeout_ms, caller_timeout_ms, term, answer },
+    { request, principal, origin, sender, isPublisher, hasHadTurn, id, deadline_ms, timeout_ms, term, answer },
   ]);
 }
 
@@ -256,10 +245,10 @@ function inOneMessage({ op, body }: Request<'watch.follow'>, message_bytes: numb
   return { op, body: { ...body, max_bytes } };
 }
 
-function receiveBatch(state: HandlerState, message: RequestMessage, waited_ms: number): void {
+function receiveBatch(state: HandlerState, arrival: Arrival): void {
+  const { message, arrived_ms, deadline_ms, timeout_ms } = arrival;
   const { handlers, request_bytes_max, clock } = state.options;
   const { client, items, encoding } = decodeBatch(message.body, !mayBeOurClient(message));
-  const { timeout_ms, caller_timeout_ms } = timeoutsAfter(message, waited_ms);
   const originAt = originsIn(message);
   const shared = principalIn(message);
   const principals = items.map((item) => ('token' in item ? principalIn(message, item.token) : shared));
@@ -269,9 +258,8 @@ function receiveBatch(state: HandlerState, message: RequestMessage, waited_ms: n
   const refused: (() => void)[] = [];
   const decoded = items.map((item) => ('error' in item ? null : item.request));
   const release = state.memory.hold(message.body.length, decoded);
-  const arrived_ms = clock.now_ms() - waited_ms;
   const takesNotices = mayBeOurClient(message) && acknowledges(message) && message.mayGetOneResponse !== true;
-  if (takesNotices) state.outbound.notices.add(answers, arrived_ms, waited_ms + timeout_ms);
+  if (takesNotices) state.outbound.notices.add(answers, arrived_ms, endOf(arrival, clock.now_ms()));
   const held = (request: Request) => answers.hold(items[decoded.indexOf(request)]?.number ?? 0);
   const batch = {
     orderedBy: message.header(headerNames.unordered) === '' ? client : null,
@@ -298,8 +286,8 @@ function receiveBatch(state: HandlerState, message: RequestMessage, waited_ms: n
       isPublisher: message.isPublished,
       id: client !== null && isWrite(item.request) ? { client, number, since: item.since } : null,
       batch,
+      deadline_ms,
       timeout_ms,
-      caller_timeout_ms,
       term: message.term,
       answer: answerOnce(state, message, kind, arrived_ms, release, (given) => {
         const releasing = releasingUnclaimed(state.options, state.sessions, message, pending, given);

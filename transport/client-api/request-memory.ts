@@ -3,7 +3,7 @@ import { errorOf } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import { txnSize } from '../../common/api/sizes.js';
 import type { Request } from '../ports/client-api.js';
-import { HeldMessages } from '../wire/held-messages.js';
+import type { HeldMessages } from '../wire/held-messages.js';
 
 /** Only their number limits such messages, so that large values cannot keep renewals out. */
 const SMALL_BYTES = 256;
@@ -18,8 +18,7 @@ export interface RequestMemory {
   hold(bytes: number, requests: readonly (Request | null)[]): () => boolean;
 }
 
-export function createRequestMemory(request_memory_bytes_max?: number): RequestMemory {
-  const transactions = new HeldMessages(request_memory_bytes_max);
+export function createRequestMemory(transactions: HeldMessages): RequestMemory {
   let held = 0;
   return {
     check: (bytes) => {

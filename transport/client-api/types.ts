@@ -5,6 +5,7 @@ import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { Term } from '../../common/raft-types.js';
 import type { ClientApiHandlers } from '../ports/client-api.js';
 import type { Endpoint } from '../subjects.js';
+import type { MessageBudgets } from '../wire/held-messages.js';
 import type { EndpointTally } from './metrics.js';
 
 /** A message from a client, and the means to reply to it. */
@@ -45,8 +46,8 @@ export interface RequestHandlerOptions {
   /** By default the handler has its own. */
   readonly queue?: RequestQueue;
   readonly request_bytes_max: number;
-  /** Where the heap allows less than the limit of that name. */
-  readonly request_memory_bytes_max?: number | undefined;
+  /** By default the handler has its own. */
+  readonly budgets?: MessageBudgets | undefined;
   readonly isMemoryScarce?: (() => boolean) | undefined;
   /** Makes a session name. It must be unguessable, because knowing it is enough to end the session. */
   sessionName(): string;

@@ -34,7 +34,7 @@ import { lockService } from './services/lock.js';
 import { maintenanceService } from './services/maintenance.js';
 import { createOpenStreams } from './open-streams.js';
 import { createLockWaiters } from './lock-waiters.js';
-import { HeldMessages } from '../wire/held-messages.js';
+import { createMessageBudgets, type HeldMessages, type MessageBudgets } from '../wire/held-messages.js';
 import { Pacer } from './pacer.js';
 import { createProtocolDetector } from './protocol-detection.js';
 import { watchService } from './services/watch.js';
@@ -57,7 +57,8 @@ export interface EtcdServerOptions extends Pick<AcceptorOptions, 'onRefusal'> {
   readonly request_bytes_max: number;
   /** Where the heap allows less than the limit of that name. */
   readonly request_memory_bytes_max?: number;
-  readonly isMemoryScarce?: () => boolean;
+  /** By default the server has its own. */
+  readonly budgets?: MessageBudgets;
   readonly clock: Clock;
   /** Times tokens and how long there has been no leader, for a cluster whose time is not that of the sockets. */
   readonly clusterClock?: Clock;
@@ -97,11 +98,12 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const waiters = createLockWaiters(options.cluster, clock);
   const cluster = { ...options.cluster, contend: waiters.contend };
   const logins = createLogins(options.clusterClock ?? clock, renewalsOver(options.cluster, member));
-  const pacer = new Pacer(clock, new HeldMessages(options.request_memory_bytes_max, options.isMemoryScarce));
+  const { transactions, answers } = options.budgets ?? createMessageBudgets();
+  const pacer = new Pacer(clock, answers);
   const context = createServiceContext({ cluster, member, version, message_bytes_max, started, clock });
   const guard = guardLeader(context, options.clusterClock ?? clock, started ?? Promise.resolve());
   const streams = createOpenStreams();
-  const services = servicesOf(context, options, pacer).map((service) =>
+  const services = servicesOf(context, options, pacer, transactions).map((service) =>
     streams.follow(intercept(guard(guardLogins(service, started)))),
   );
   const grpc = createGrpcServer({ clock, message_bytes_max, onError, methods: grpcMethods(services, pacer, logins) });
@@ -152,12 +154,17 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   };
 }
 
-function servicesOf(context: ServiceContext, options: EtcdServerOptions, pacer: Pacer): readonly Service[] {
+function servicesOf(
+  context: ServiceContext,
+  options: EtcdServerOptions,
+  pacer: Pacer,
+  transactions: HeldMessages,
+): readonly Service[] {
   const { clock, member, isLearner = () => false } = options;
   const checks = callerChecks(context);
   const auth = (): Service => authService(context, checks);
   const maintenance = (): Service => maintenanceService(context, checks, { clock, member, isLearner });
-  const kv = (): Service => kvService(context, pacer.turn, new HeldMessages(options.request_memory_bytes_max));
+  const kv = (): Service => kvService(context, pacer.turn, transactions);
   const watch = (): Service => watchService(context, clock, pacer.turn);
   const etcd = [kv, watch, leaseService, clusterService, maintenance, auth];
   const made = [...etcd, lockService, electionService].map((service) => guardLearner(service(context), isLearner));

@@ -95,7 +95,7 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
       clock: this.clock,
       queue: this.queue,
       request_bytes_max: this.settings.request_bytes_max,
-      request_memory_bytes_max: this.settings.request_memory_bytes_max,
+      budgets: this.settings.budgets,
       isMemoryScarce: this.settings.isMemoryScarce,
       // Cryptographically random: knowing the name is enough to control the session.
       sessionName: () => randomBytes(12).toString('hex'),

@@ -18,6 +18,7 @@ import {
   probeSubject,
 } from '../subjects.js';
 import { messageBytes } from '../wire/codec.js';
+import type { MessageBudgets } from '../wire/held-messages.js';
 import { NodeConnection } from './connection/node-connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { poolOf } from './dial/server-pool.js';
@@ -34,6 +35,7 @@ export interface NatsSettings {
   readonly event_feed?: boolean;
   readonly request_bytes_max: number;
   readonly request_memory_bytes_max?: number;
+  readonly budgets?: MessageBudgets;
   readonly isMemoryScarce?: () => boolean;
   /** Quorate's version, as service discovery shows it. */
   readonly version: string;

@@ -1,4 +1,5 @@
 /** The port at which a node serves clients. The NATS and in-memory adapters implement it and pass the same tests. */
+import type { TimeLimit } from '../../common/api/deadline.js';
 import type { Header, RequestId, StoreEvent } from '../../common/api/store-types.js';
 import type { QuorateError } from '../../common/api/errors.js';
 import type { Drill, InspectionFrame, InspectionRequest } from '../../common/api/inspection.js';
@@ -34,15 +35,11 @@ export interface EarlierWrites {
 }
 
 /** A request that waits for its answer. `answer` is called exactly once. */
-export interface PendingRequest<Op extends Operation = Operation> {
+export interface PendingRequest<Op extends Operation = Operation> extends TimeLimit {
   readonly request: Request<Op>;
   readonly principal: Principal;
   readonly origin?: Origin | undefined;
   readonly id: RequestId | null;
-  /** How long the client waits, counted from arrival. */
-  readonly timeout_ms: number;
-  /** How long the caller says that it waits, which bounds a wait in the request queue. Undefined: it has not said. */
-  readonly caller_timeout_ms?: number | undefined;
   /** Absent if its order among other writes does not matter. */
   readonly sender?: Sender | undefined;
   /** It has waited in the lane of writes, before it was decoded. */
@@ -69,6 +66,12 @@ export interface PendingRequest<Op extends Operation = Operation> {
     readonly progressed?: ((request: Request) => void) | undefined;
   };
   answer(answer: Answer): void;
+}
+
+/** Under a flood, most writes are shed. They cost less if they wait without being decoded. */
+export interface UndecodedWrite extends Omit<Job, 'run'> {
+  /** Passes it to `received`. Exactly one of `decode` and `reject` is called. */
+  readonly decode: (hasHadTurn: boolean) => void;
 }
 
 /** One client's stream of watches, as a node sees it. */
@@ -136,8 +139,8 @@ export interface ClientApiHandlers {
   watching(stream: WatchStream, opening: WatchOpening, principal: Principal): WatchListener;
   /** The requests of one message, in order. */
   received(requests: readonly PendingRequest[]): void;
-  /** Offers a write of keys that is not decoded yet. True: it waits in the request queue, as this job. */
-  takeUndecoded?(job: Job): boolean;
+  /** A write arrives while requests wait. Without this handler, it is decoded at once. */
+  receivedUndecoded?(write: UndecodedWrite): void;
   link(state: 'silent' | 'heard'): void;
   /** The data that `$SRV.STATS` shows beside the counters. */
   stats(): Record<string, unknown>;

@@ -14,6 +14,19 @@ export const FEW_PAIRS = 16;
 /** The same for its size. A single pair is smaller. */
 const FEW_BYTES = limits.request_bytes_max;
 
+/** A process has one of these, which its NATS API and its etcd API share. Together they take one request's memory. */
+export interface MessageBudgets {
+  /** Transactions that are not answered yet. */
+  readonly transactions: HeldMessages;
+  /** Long answers that are not sent yet. */
+  readonly answers: HeldMessages;
+}
+
+export const createMessageBudgets = (memory_bytes?: number, isMemoryScarce?: () => boolean): MessageBudgets => ({
+  transactions: new HeldMessages(memory_bytes),
+  answers: new HeldMessages(memory_bytes, isMemoryScarce),
+});
+
 export class HeldMessages {
   #pairs = 0;
   #bytes = 0;

@@ -2,13 +2,10 @@
 import { errorOf, type QuorateError, stacklessError } from '../../../common/api/errors.js';
 import { unreachable } from '../../../common/base/invariant.js';
 import { isWrite, validate } from '../../../common/operations/registry.js';
-import type { AdmissionState } from '../../../machines/admission.js';
 import type { Meter } from '../../../machines/limits/meter.js';
 import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';
 import { postIfOpen } from '../../shared/messages/dispatch.js';
 import type { Batch } from '../../shared/messages/requests.js';
-import { quotaUsed } from '../../shared/limits/quota.js';
-import { isCorruptNow } from '../../shared/views/hash-check.js';
 import type { Context } from '../context.js';
 import { type Exits, RateGate } from '../limits/rate-gate.js';
 import { barrierFor, type PendingReads } from '../reads/pending-reads.js';
@@ -56,19 +53,15 @@ export class Admission {
   /** Admits the requests of one message at once, in order. */
   admit(requests: readonly PendingRequest[], batch = newBatch()): void {
     const now_ms = this.context.ports.clock.now_ms();
-    const state = this.#state();
-    for (const pending of requests) this.#admitOne(pending, batch, state, now_ms);
+    for (const pending of requests) this.#admitOne(pending, batch, now_ms);
   }
 
   /** Like `admit`, but a request may have to wait in the request queue, and be rejected there. */
   admitInOrder(requests: readonly PendingRequest[], batch = newBatch()): void {
     const now_ms = this.context.ports.clock.now_ms();
-    let state: AdmissionState | undefined;
     for (const given of requests) {
       const pending = this.parts.writeLine.pass(given, batch);
-      if (pending === null) continue;
-      state ??= this.#state();
-      this.#admitOne(pending, batch, state, now_ms);
+      if (pending !== null) this.#admitOne(pending, batch, now_ms);
     }
   }
 
@@ -107,33 +100,15 @@ export class Admission {
     this.#rateGate.clear();
   }
 
-  #admitOne(given: PendingRequest, batch: Batch, state: AdmissionState, now_ms: number): void {
+  #admitOne(given: PendingRequest, batch: Batch, now_ms: number): void {
     const { checks, permissions, responder } = this.parts;
     // A renewal or a revocation keeps its leases from expiring from now on, unless its caller may not make it.
     const pending = permissions.leaseDenial(given) === null ? holdLeases(this.context.system, given) : given;
     try {
-      this.#carryOut(checks.decide(pending, state), pending, batch, now_ms);
+      this.#carryOut(checks.decide(pending), pending, batch, now_ms);
     } catch (error) {
       responder.fail(pending, error);
     }
-  }
-
-  #state(): AdmissionState {
-    const { ports, settings, system, status } = this.context;
-    const { writes } = this.parts;
-    return {
-      role: status.role,
-      joining: status.joining,
-      leader: status.leader,
-      serving: status.serving,
-      draining: status.draining,
-      corrupt: isCorruptNow(system),
-      requestsWaiting: this.waiting,
-      unapplied_entries: writes.unapplied_entries,
-      unapplied_bytes: writes.unapplied_bytes,
-      db_size_in_use: quotaUsed(ports),
-      quota_bytes: settings.quota_bytes,
-    };
   }
 
   #carryOut(decision: Decision, pending: PendingRequest, batch: Batch, now_ms: number): void {

@@ -10,7 +10,7 @@
  *
  * The order, in which the first check that decides wins
  *  1. The request itself. A malformed request gets the same error from every member.
- *  2. The member's role and load. These errors send the client elsewhere, or make it try again later.
+ *  2. The member's role. These errors send the client elsewhere, or make it try again later.
  *  3. Reads leave here. Their permissions are checked after their wait, on the state that they read.
  *  4. All later checks read permissions, so the request waits until the state has the current ones.
  *  5. Requests for a handler at the leader leave here, if they are permitted. Only writes remain.
@@ -40,11 +40,10 @@ import { encodeCommand } from '../../../common/formats/codec.js';
 import { type Command, toCommand } from '../../../common/operations/commands.js';
 import type { LeaderChoices } from '../../../common/operations/operation.js';
 import { routeOf, validate } from '../../../common/operations/registry.js';
-import { type AdmissionState, errorInState, overQuota } from '../../../machines/admission.js';
+import { errorInState, overQuota } from '../../../machines/admission.js';
 import { denial, takesOverLease } from '../../../machines/permission-checks.js';
-import { lastIndex } from '../../../machines/raft/unstable-log.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
-import { raftNow } from '../../shared/views/raft.js';
+import { quotaUsed } from '../../shared/limits/quota.js';
 import type { Context } from '../context.js';
 import type { WriteLimits } from '../limits/write-limits.js';
 import type { PendingReads } from '../reads/pending-reads.js';
@@ -82,13 +81,13 @@ export class Checks {
   readonly #leaderChoices: LeaderChoices;
 
   constructor(
-    private readonly context: Pick<Context, 'ports' | 'settings' | 'services' | 'system' | 'status'>,
+    private readonly context: Pick<Context, 'ports' | 'settings' | 'services' | 'status'>,
     private readonly parts: Parts,
   ) {
     this.#leaderChoices = { min_lease_ttl_ms: context.settings.min_lease_ttl_ms, random: context.ports.random };
   }
 
-  decide(pending: PendingRequest, state: AdmissionState): Decision {
+  decide(pending: PendingRequest): Decision {
     const { ports, settings, status } = this.context;
     const { permissions, logFormat, writeLimits, reads } = this.parts;
     const { request, principal, id } = pending;
@@ -98,8 +97,8 @@ export class Checks {
     const invalid = validate(request, settings);
     if (invalid !== null) return { type: 'invalid', error: invalid };
 
-    // 2. The member's role and load.
-    const unavailable = errorInState(state, request.op, route, pending.term);
+    // 2. The member's role.
+    const unavailable = errorInState(status, request.op, route, pending.term);
     if (unavailable !== null) return reject(unavailable);
 
     // 3. Reads.
@@ -120,15 +119,15 @@ export class Checks {
     const tokenError = permissions.tokenError(pending);
     if (tokenError !== null) return reject(tokenError);
 
-    // 7. A write that was first sent to an earlier cluster.
-    if (this.#hasSeenLongerLog(pending)) return { type: 'rejectIfStillLeader' };
+    // 7. A write that was first sent to an earlier cluster. Its client has seen an index beyond the end of this log.
+    if (id !== null && id.since > status.lastAppended) return { type: 'rejectIfStillLeader' };
 
     // 8. A new password.
     const passwordDenial = setsPassword(request) ? deny(ports.kv, principal, 'root', null) : null;
     if (setsPassword(request) && passwordDenial === null) return { type: 'hashPassword', request };
 
     // 9. A forbidden write. With an id, it is refused below.
-    const forbidden = passwordDenial ?? permissions.leaseDenial(pending) ?? this.#quotaError(pending, state);
+    const forbidden = passwordDenial ?? permissions.leaseDenial(pending) ?? this.#quotaError(pending);
     if (forbidden !== null && id === null) return reject(errorOf(forbidden));
 
     // 10. The command.
@@ -154,19 +153,11 @@ export class Checks {
     return { type: 'propose', command, data, refused: null, detailed: undefined, release: verdict.release };
   }
 
-  /** Whether the write's client has seen a log index beyond the end of this log. */
-  #hasSeenLongerLog({ id }: PendingRequest): boolean {
-    const { ports, system } = this.context;
-    if (id === null || id.since <= ports.log.last) return false;
-    // Followers may have applied entries that the leader is still writing.
-    const raft = raftNow(system)?.context;
-    return raft === undefined || id.since > lastIndex(raft);
-  }
-
-  #quotaError({ request }: PendingRequest, state: AdmissionState): ErrorName | null {
-    if (!overQuota(state, request)) return null;
-    const { db_size_in_use, quota_bytes } = state;
-    this.context.services.logs.overQuota.note('write', { db_size_in_use, quota_bytes });
+  #quotaError({ request }: PendingRequest): ErrorName | null {
+    const { ports, settings, services } = this.context;
+    const quota = { db_size_in_use: quotaUsed(ports), quota_bytes: settings.quota_bytes };
+    if (!overQuota(quota, request)) return null;
+    services.logs.overQuota.note('write', quota);
     return 'NoSpace';
   }
 }

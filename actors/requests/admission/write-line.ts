@@ -16,7 +16,7 @@ import { ANY_SENDER, type Sender } from '../../../common/api/origin.js';
 import { declarationOf, routeOf } from '../../../common/operations/registry.js';
 import { type Caller, type Job, type Lane, type Place, QUEUE_FULL, URGENT } from '../../../common/overload/job.js';
 import type { WriteWindow } from '../../../common/overload/write-window.js';
-import type { PendingRequest, Request } from '../../../transport/ports/client-api.js';
+import type { PendingRequest, Request, UndecodedWrite } from '../../../transport/ports/client-api.js';
 import { requestBytes } from '../../../transport/ports/message-size.js';
 import { post } from '../../shared/messages/dispatch.js';
 import type { Batch } from '../../shared/messages/requests.js';
@@ -70,25 +70,23 @@ export class WriteLine {
     return write;
   }
 
-  /** Returns true if the write has to wait, and may do so undecoded. Its `job` then has its position in the lane. */
-  takeUndecoded(job: Job): boolean {
-    const { sender } = job;
-    if (sender === undefined || !this.#undecoded.allows(sender) || this.#queue.mayStart(this.#lane)) return false;
-    const { client, timeout_ms, bytes, run, reject } = job;
+  /** A write that has to wait does so undecoded, if its sender allows it. Any other is decoded, and arrives again. */
+  passUndecoded({ client, sender, deadline_ms, bytes, decode, reject }: UndecodedWrite): void {
+    const mayWait = sender !== undefined && this.#undecoded.allows(sender);
+    if (!mayWait || this.#queue.mayStart(this.#lane)) return decode(false);
     this.#undecoded.begin(sender);
     this.#queue.add(this.#lane, {
       client,
       sender,
-      timeout_ms,
+      deadline_ms,
       isPublisher: false,
       bytes,
-      run: (waited_ms) => {
-        run(waited_ms);
+      run: () => {
+        decode(true);
         this.#undecoded.end(sender);
       },
       reject: endingFirst(this.#undecoded, sender, reject),
     });
-    return true;
   }
 
   close(): void {
@@ -156,15 +154,10 @@ export class WriteLine {
   }
 
   #jobFor(pending: PendingRequest, batch: Batch): Job {
-    const { clock } = this.context.ports;
-    const since_ms = clock.now_ms();
     return {
-      client: pending.origin ?? '',
-      sender: pending.sender,
-      timeout_ms: pending.caller_timeout_ms,
-      isPublisher: pending.isPublisher,
+      ...callerOf(pending),
       bytes: requestBytes(pending.request),
-      run: () => this.#admit(afterWait(pending, clock.now_ms() - since_ms), batch),
+      run: () => this.#admit(pending, batch),
       reject: (error) => this.parts.responder.fail(pending, error),
     };
   }
@@ -177,10 +170,10 @@ function mayChangeKeys(request: Request): boolean {
   return effect !== 'read' && urgent !== true;
 }
 
-const callerOf = ({ origin = '', sender, caller_timeout_ms, isPublisher }: PendingRequest): Caller => ({
+const callerOf = ({ origin = '', sender, deadline_ms, isPublisher }: PendingRequest): Caller => ({
   client: origin,
   sender,
-  timeout_ms: caller_timeout_ms,
+  deadline_ms,
   isPublisher,
 });
 
@@ -199,11 +192,4 @@ function whenAnswered(pending: PendingRequest, then: (() => void) | null): Pendi
     pending.answer(given);
   };
   return { ...pending, answer };
-}
-
-/** The default timeout is not the caller's, and begins only after the wait. */
-function afterWait(pending: PendingRequest, waited_ms: number): PendingRequest {
-  if (pending.caller_timeout_ms === undefined || pending.isPublisher === true) return pending;
-  const caller_timeout_ms = pending.caller_timeout_ms - waited_ms;
-  return { ...pending, caller_timeout_ms, timeout_ms: Math.min(pending.timeout_ms, caller_timeout_ms) };
 }

@@ -7,12 +7,11 @@ import type { Index } from '../../../common/raft-types.js';
 import { hasTokenEnded } from '../../../machines/permission-checks.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import { withoutPeerKey } from '../../shared/services/tokens.js';
-import { raftNow } from '../../shared/views/raft.js';
 import type { Context } from '../context.js';
 
 export class Permissions {
   constructor(
-    private readonly context: Pick<Context, 'ports' | 'services' | 'system' | 'status'>,
+    private readonly context: Pick<Context, 'ports' | 'services' | 'status'>,
     private readonly reads: { readonly applied: Index },
   ) {}
 
@@ -21,9 +20,9 @@ export class Permissions {
    * [safety] A new leader may not have applied a change of permissions that its predecessor has acknowledged.
    */
   currentFrom({ principal }: PendingRequest): number {
-    const { status, system } = this.context;
-    if (status.serving !== null) return Math.max(indexOf(principal), status.servingFrom);
-    return Math.max(indexOf(principal), raftNow(system)?.context.hardState.commitIndex ?? 0);
+    const { status, ports } = this.context;
+    // A leader that does not serve yet has every committed entry in its log.
+    return Math.max(indexOf(principal), status.serving === null ? ports.log.last : status.servingFrom);
   }
 
   areCurrent(pending: PendingRequest): boolean {

@@ -5,6 +5,7 @@
  * A *meter* is the token bucket of one rate for one user or prefix (machines/limits/meter.ts). A request passes once
  * all its meters have tokens, and no earlier request waits for one of them.
  */
+import { endOf } from '../../../common/api/deadline.js';
 import { txnBytes } from '../../../common/api/sizes.js';
 import { toName } from '../../../common/api/ranges.js';
 import { type Costs, costsOf, countedAs } from '../../../machines/limits/costs.js';
@@ -40,7 +41,8 @@ interface Waiter {
   /** The meter that first held the request back. Its `waiting_bytes` include `bytes`. */
   readonly heldBy: Meter;
   readonly bytes: number;
-  readonly since_ms: number;
+  /** When it is rejected. */
+  readonly end_ms: number;
 }
 
 /** A lane is the requests of one client that must keep their order. Null if the request may pass others. */
@@ -84,7 +86,8 @@ export class RateGate {
       return null;
     }
     heldBy.waiting_bytes += bytes;
-    this.#addWaiter({ pending, costs, exits, lane: laneOf(pending), heldBy, bytes, since_ms: now_ms }, heldBy);
+    const end_ms = now_ms + Math.min(WAIT_MS, SHARE_OF_TIMEOUT * (endOf(pending, now_ms) - now_ms));
+    this.#addWaiter({ pending, costs, exits, lane: laneOf(pending), heldBy, bytes, end_ms }, heldBy);
     pending.batch?.held(pending.request);
     // One team's limit must not hold up the writes of others.
     pending.place?.leave();
@@ -98,14 +101,13 @@ export class RateGate {
     this.clear();
     for (const waiter of waiters) {
       const { pending, costs, exits, lane } = waiter;
-      const waited_ms = now_ms - waiter.since_ms;
       const blocker = admitsAll ? undefined : this.#blockingMeter(costs, lane, now_ms);
-      if (blocker !== undefined && waited_ms < Math.min(WAIT_MS, SHARE_OF_TIMEOUT * pending.timeout_ms)) {
+      if (blocker !== undefined && now_ms < waiter.end_ms) {
         this.#addWaiter(waiter, blocker);
         continue;
       }
       waiter.heldBy.waiting_bytes -= waiter.bytes;
-      const rest = { ...pending, hasHadTurn: false, timeout_ms: pending.timeout_ms - waited_ms };
+      const rest = { ...pending, hasHadTurn: false };
       if (blocker === undefined) exits.admit([this.#charge(rest, costs, now_ms)]);
       else exits.reject(rest, blocker);
     }

@@ -8,15 +8,13 @@ import { isUsableHash } from '../../../common/auth/passwords.js';
 import { EMPTY, NUL } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
 import { withoutPeerKey } from '../../shared/services/tokens.js';
-import { reportsNow } from '../../shared/views/peers.js';
 import type { Context } from '../context.js';
 
-type Node = Pick<Context, 'ports' | 'services' | 'system' | 'status'>;
+type Node = Pick<Context, 'ports' | 'services' | 'status'>;
 
 /** In a rolling upgrade some members would reject a JWT. Until all verify them, etcd's clients get our own token. */
-function allVerifyJwts({ status: { configuration }, system }: Node): boolean {
+function allVerifyJwts({ status: { configuration, reports } }: Node): boolean {
   if (configuration === null) return false;
-  const reports = reportsNow(system);
   return membersOf(configuration).every(({ id }) => reports.some(({ member, jwt }) => member === id && jwt));
 }
 

@@ -12,7 +12,6 @@ import { flushNow } from '../../shared/calls/flush-now.js';
 import { post, type System } from '../../shared/messages/dispatch.js';
 import { archiveNow } from '../../shared/views/backup-schedule.js';
 import { membersNow } from '../../shared/views/members.js';
-import { reportsNow } from '../../shared/views/peers.js';
 import { committedConfiguration, raftNow } from '../../shared/views/raft.js';
 import type { WriteLimits } from '../limits/write-limits.js';
 import { listMembers } from '../../shared/responses/member-list.js';
@@ -125,7 +124,7 @@ function memberList({ linearizable }: RequestBody<'cluster.list'>, node: ReadCon
   const { settings, status, system } = node;
   const configuration = linearizable ? committedMembers(system) : status.configuration;
   if (configuration === null) return { members: [] };
-  const gossip = { reports: reportsNow(system), catchUp: membersNow(system)?.catchUp() ?? new Map() };
+  const gossip = { reports: status.reports, catchUp: membersNow(system)?.catchUp() ?? new Map() };
   return { members: listMembers(settings.cluster_name, configuration, gossip) };
 }
 

@@ -3,16 +3,18 @@
  * index, and then for the state to reach that index. A local read waits only for the state. Under load, either
  * then waits in the request queue, because one read index can release thousands of expensive reads.
  */
+import { endOf } from '../../../common/api/deadline.js';
 import { defaultRange, isHeaderProbe } from '../../../common/api/default-requests.js';
 import { errorOf, type QuorateError } from '../../../common/api/errors.js';
 import { indexOf, MEMBER } from '../../../common/api/principal.js';
 import { NUL } from '../../../common/base/bytes.js';
 import { TransientMap } from '../../../common/base/transient-map.js';
+import { limits } from '../../../common/limits.js';
 import { declarationOf } from '../../../common/operations/registry.js';
 import type { Job } from '../../../common/overload/job.js';
 import { type ReadLane, readLanes } from '../../../common/overload/read-lanes.js';
 import { bootCount, index, type Index, type ReadId } from '../../../common/raft-types.js';
-import type { PendingRequest } from '../../../transport/ports/client-api.js';
+import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';
 import { postIfOpen } from '../../shared/messages/dispatch.js';
 import type { PrecedingWrite } from '../../shared/messages/requests.js';
 import type { Context } from '../context.js';
@@ -21,11 +23,13 @@ import type { Reader } from './reader.js';
 
 interface PendingRead {
   readonly pending: PendingRequest;
-  readonly deadline_ms: number;
+  readonly end_ms: number;
   readonly after: PrecedingWrite;
   /** The index that the state must reach. */
   index: Index;
 }
+
+const TOO_MANY: Answer = { ok: false, error: errorOf('RequestTooManyRequests') };
 
 export class PendingReads {
   /** The id of the next round. */
@@ -69,10 +73,12 @@ export class PendingReads {
   }
 
   addLinearizable(pending: PendingRequest, now_ms: number, after: PrecedingWrite): void {
+    if (this.#isFull) return pending.answer(TOO_MANY);
     this.#gathered.push(newRead(pending, now_ms, after));
   }
 
   addLocal(pending: PendingRequest, now_ms: number): void {
+    if (this.#isFull) return pending.answer(TOO_MANY);
     const read = newRead(pending, now_ms, null);
     // [safety] No read is older than what the client has seen, or what this member may have served before a restart.
     const oldest = Math.max(this.context.committed, pending.after_index ?? 0);
@@ -147,6 +153,10 @@ export class PendingReads {
     this.#isClosed = true;
   }
 
+  get #isFull(): boolean {
+    return this.size >= limits.reads_waiting_max;
+  }
+
   /** A token may be newer than the state, so its index counts too. */
   #serveWhenReached(read: PendingRead, needed: number): void {
     read.index = index(Math.max(needed, indexOf(read.pending.principal)));
@@ -173,11 +183,10 @@ export class PendingReads {
   }
 
   #jobFor(read: PendingRead, lane: ReadLane): Job {
-    const { origin = '', timeout_ms, caller_timeout_ms } = read.pending;
-    const waited_ms = this.context.ports.clock.now_ms() - (read.deadline_ms - timeout_ms);
+    const { origin = '', deadline_ms } = read.pending;
     return {
       client: origin,
-      timeout_ms: caller_timeout_ms === undefined ? undefined : caller_timeout_ms - waited_ms,
+      deadline_ms,
       bytes: 0,
       run: () => (this.#isClosed ? reject(read, errorOf('NoLeader')) : this.#serve(read, lane)),
       reject: (error) => reject(read, error),
@@ -202,7 +211,7 @@ export const barrierFor = (pending: PendingRequest, answer: PendingRequest['answ
 
 const newRead = (pending: PendingRequest, now_ms: number, after: PrecedingWrite): PendingRead => ({
   pending,
-  deadline_ms: now_ms + pending.timeout_ms,
+  end_ms: endOf(pending, now_ms),
   after,
   index: index(0),
 });
@@ -210,7 +219,7 @@ const newRead = (pending: PendingRequest, now_ms: number, after: PrecedingWrite)
 /** Rejects the reads that have timed out, and returns the others. */
 function withoutExpired(reads: readonly PendingRead[], now_ms: number): PendingRead[] {
   return reads.filter((read) => {
-    if (read.deadline_ms > now_ms) return true;
+    if (read.end_ms > now_ms) return true;
     reject(read, errorOf('Timeout'));
     return false;
   });

@@ -10,7 +10,6 @@ import {
 import type { Index } from '../../../common/raft-types.js';
 import type { NodeSettings } from '../../shared/ports.js';
 import { scheduledBackupNow } from '../../shared/views/backup-schedule.js';
-import { isCorruptNow } from '../../shared/views/hash-check.js';
 import type { Context } from '../context.js';
 import { quotaUsed } from '../../shared/limits/quota.js';
 
@@ -55,11 +54,11 @@ export function statusOf(node: Node, applied: Index): StatusResult {
   };
 }
 
-function errorsOf({ self, ports, settings, system, status }: Node, hasNoSpace: boolean, vitals: VitalSigns): string[] {
+function errorsOf({ self, ports, settings, status }: Node, hasNoSpace: boolean, vitals: VitalSigns): string[] {
   const errors: string[] = [];
   if (status.leader === null) errors.push('etcdserver: no leader');
   if (hasNoSpace) errors.push(`memberID:${self.member.id} alarm:NOSPACE`);
-  if (isCorruptNow(system)) errors.push(`memberID:${self.member.id} alarm:CORRUPT`);
+  if (status.corrupt) errors.push(`memberID:${self.member.id} alarm:CORRUPT`);
   errors.push(...stalledWrites(vitals, settings));
   if (ports.clientApi.meters.links.some(({ connected }) => !connected)) errors.push(WITHOUT_NATS);
   return errors;

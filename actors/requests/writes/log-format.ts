@@ -13,7 +13,6 @@ import { encodeCommand } from '../../../common/formats/codec.js';
 import type { Index, Member } from '../../../common/raft-types.js';
 import type { KvStore } from '../../../store/ports.js';
 import { membersKnowing, notCapable, UNGATED_COMMAND_FORMAT } from '../../../machines/members/format-gate.js';
-import { reportsNow } from '../../shared/views/peers.js';
 import type { Context } from '../context.js';
 
 /** The newest format among the applied commands, which every member therefore knows. */
@@ -26,7 +25,7 @@ export class LogFormat {
   /** Whether a command in the auth format was admitted in the latest term that this member served. */
   #hasAdmittedAuth = false;
 
-  constructor(private readonly context: Pick<Context, 'ports' | 'system' | 'status'>) {}
+  constructor(private readonly context: Pick<Context, 'ports' | 'status'>) {}
 
   /** [safety] A proposal of an earlier term may be lost, and a node of an older format may have joined since. */
   startTerm(): void {
@@ -39,10 +38,10 @@ export class LogFormat {
 
   /** The members that may be unable to read this format. Null until Raft has reported who the members are. */
   membersLacking(format: number): readonly Member[] | null {
-    const { ports, system, status } = this.context;
+    const { ports, status } = this.context;
     if (format <= formatInUse(ports.kv)) return [];
     if (status.configuration === null) return null;
-    const capable = membersKnowing(format, reportsNow(system), ports.peers);
+    const capable = membersKnowing(format, status.reports, ports.peers);
     return membersOf(status.configuration).filter(({ id }) => !capable.has(id));
   }
 

@@ -2,6 +2,7 @@
  * The writes that have no outcome yet. Each goes through three stages: it is gathered for the next round, proposed to
  * Raft, and appended to the log at an index. It ends when the entry at that index is applied, or when it times out.
  */
+import { endOf, type TimeLimit } from '../../../common/api/deadline.js';
 import { errorOf, type QuorateError } from '../../../common/api/errors.js';
 import { index, type Index, type Proposal, type ProposalId, type Term } from '../../../common/raft-types.js';
 import { compareBytes } from '../../../common/base/bytes.js';
@@ -12,8 +13,7 @@ import type { Counts } from '../../shared/ports.js';
 import { TransientMap } from '../../../common/base/transient-map.js';
 
 /** The origin of a write: a client, or the node itself. */
-export interface Writer {
-  readonly timeout_ms: number;
+export interface Writer extends TimeLimit {
   done(outcome: ProposalResult): void;
   /** Frees what was reserved for the write. After a timeout, that is once its entry is applied or replaced. */
   readonly release?: (() => void) | undefined;
@@ -24,7 +24,7 @@ export interface PendingWrite {
   readonly id: ProposalId;
   readonly term: Term;
   readonly data: Uint8Array;
-  readonly deadline_ms: number;
+  readonly end_ms: number;
   /** Its log index; null until Raft has appended it. */
   index: Index | null;
 }
@@ -80,10 +80,6 @@ export class PendingWrites {
     return this.#gathered[0]?.term === this.#inFlightTerm;
   }
 
-  get unapplied_entries(): number {
-    return this.#appended.size + this.#overdue.length;
-  }
-
   /** With those that have timed out, and those that are not appended yet. */
   get unapplied(): number {
     return this.size + this.#overdue.length;
@@ -91,11 +87,6 @@ export class PendingWrites {
 
   get unapplied_bytes(): number {
     return this.#unapplied_bytes;
-  }
-
-  /** Whether a writer waits for the entry at this index. */
-  awaits(at: Index): boolean {
-    return this.#appended.get(at) !== undefined;
   }
 
   gather(writer: Writer, term: Term, data: Uint8Array, now_ms: number): PendingWrite {
@@ -133,7 +124,7 @@ export class PendingWrites {
         this.#inFlight = 0;
       }
       this.#inFlight++;
-      if (write.deadline_ms <= now_ms) {
+      if (write.end_ms <= now_ms) {
         this.#fail(write, errorOf('Timeout', false));
         continue;
       }
@@ -196,7 +187,7 @@ export class PendingWrites {
     const id = this.#nextId as ProposalId;
     this.#nextId++;
     this.#unapplied_bytes += data.length;
-    return { writer, id, term, data, deadline_ms: now_ms + writer.timeout_ms, index: null };
+    return { writer, id, term, data, end_ms: endOf(writer, now_ms), index: null };
   }
 
   #gatherLarge(writer: Writer, term: Term, data: Uint8Array, now_ms: number): PendingWrite {
@@ -212,7 +203,7 @@ export class PendingWrites {
 
   #expireIn<Key>(stage: TransientMap<Key, PendingWrite>, now_ms: number): void {
     for (const [key, write] of stage) {
-      if (write.deadline_ms > now_ms) continue;
+      if (write.end_ms > now_ms) continue;
       stage.delete(key);
       if (write.index === null) this.#release(write);
       else this.#overdue.push({ ...write, index: write.index, writer: { release: write.writer.release } });

@@ -5,7 +5,7 @@ import type { BackupScheduleMessage } from './backup-schedule.js';
 import type { BackupMessage } from './backup.js';
 import type { CompactorMessage } from './compactor.js';
 import type { HashCheckMessage } from './hash-check.js';
-import type { InspectorMessage } from './inspector.js';
+import type { Inspected, InspectorMessage } from './inspector.js';
 import type { LeaseTickerMessage } from './lease-ticker.js';
 import type { CoordinationMessage } from './coordination.js';
 import type { LogJob } from './log.js';
@@ -19,7 +19,7 @@ import type { EventFeedMessage, WatchHubMessage } from './watch-hub.js';
 
 export interface MessagesByActor {
   readonly raft: RaftEvent;
-  readonly log: { readonly type: 'add'; readonly items: readonly LogJob[] };
+  readonly log: { readonly type: 'add'; readonly items: readonly LogJob[] } | Inspected;
   readonly apply: ApplyMessage;
   readonly state: StateWriterMessage;
   readonly requests: RequestsMessage;

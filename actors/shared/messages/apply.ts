@@ -1,5 +1,6 @@
 /** The messages that the apply actor accepts. */
 import type { EffectOf, SnapshotMark } from '../../../common/raft-types.js';
+import type { Inspected } from './inspector.js';
 
 /** Work for the apply actor, done in order. */
 export type ApplyJob =
@@ -10,4 +11,14 @@ export type ApplyJob =
 /** From the state writer to the apply actor. */
 export type FlushProgress = { readonly type: 'flushStarted' } | { readonly type: 'flushed'; readonly batches: number };
 
-export type ApplyMessage = { readonly type: 'add'; readonly items: readonly ApplyJob[] } | FlushProgress;
+/** The actors that get the applied changes only while they ask for them. The watch hub always gets them. */
+export type Subscriber = 'coordination' | 'eventFeed';
+
+/** What the apply actor is told beside its work. */
+export type ApplyNotice =
+  | FlushProgress
+  | EffectOf<'startServing'>
+  | Inspected
+  | { readonly type: 'subscribe' | 'unsubscribe'; readonly subscriber: Subscriber };
+
+export type ApplyMessage = { readonly type: 'add'; readonly items: readonly ApplyJob[] } | ApplyNotice;

@@ -48,6 +48,9 @@ export function dispatch(system: System, effect: Effect): void {
     case 'apply':
       return post(system, 'apply', { type: 'add', items: [effect] });
     case 'confirmAppended':
+      post(system, 'requests', effect);
+      if (effect.ids[0] === CHANGE_PROPOSAL) post(system, 'members', effect);
+      return;
     case 'rejectProposals':
       return post(system, effect.ids[0] === CHANGE_PROPOSAL ? 'members' : 'requests', effect);
     case 'answerRead':
@@ -55,6 +58,7 @@ export function dispatch(system: System, effect: Effect): void {
       return post(system, 'requests', effect);
     case 'startServing':
     case 'stopServing':
+      if (effect.type === 'startServing') post(system, 'apply', effect);
       post(system, 'leaseTicker', effect);
       post(system, 'coordination', effect);
       post(system, 'eventFeed', effect);

@@ -24,3 +24,9 @@ export type InspectorMessage =
     }
   /** The stream's client has gone. */
   | { readonly type: 'gone'; readonly stream: InspectionStream };
+
+/** From the inspector: its first inspection has begun, or its last one has ended. */
+export interface Inspected {
+  readonly type: 'inspected';
+  readonly isOn: boolean;
+}

@@ -1,8 +1,9 @@
 /** The messages that the requests actor accepts. */
+import type { ClientAddresses } from '../../../common/api/members.js';
 import type { EffectOf, Index, MemberId } from '../../../common/raft-types.js';
 import type { Tick } from './tick.js';
 import type { AppliedEntry } from '../../../store/ports.js';
-import type { PendingRequest } from '../../../transport/ports/client-api.js';
+import type { PendingRequest, UndecodedWrite } from '../../../transport/ports/client-api.js';
 import type { InternalProposal } from './proposals.js';
 
 /** The last write before a read in the same message, which the read must see. It has no index until it is appended. */
@@ -17,7 +18,9 @@ export interface Batch {
 
 export type RequestsMessage =
   /** Requests of clients, which count against the rates of `--limits-file`. */
-  | { readonly type: 'admitWithinRates'; readonly requests: readonly PendingRequest[] }
+  | { readonly type: 'arrived'; readonly requests: readonly PendingRequest[] }
+  /** A client's write, while requests wait in the queue. It arrives again once it is decoded. */
+  | { readonly type: 'arrivedUndecoded'; readonly write: UndecodedWrite }
   /** The write of a request that has kept a place for it, and counts against no rate. */
   | { readonly type: 'admitInOrder'; readonly requests: readonly PendingRequest[] }
   /** Requests that count against no rate: those of other actors, and those that are admitted a second time. */
@@ -35,6 +38,10 @@ export type RequestsMessage =
   | { readonly type: 'handOver'; readonly target: MemberId | null }
   /** The node is shutting down. */
   | { readonly type: 'drain' }
+  /** The hash check has compared the members' states. */
+  | { readonly type: 'compared'; readonly corrupt: boolean }
+  /** What each member has last said of itself. */
+  | { readonly type: 'membersReported'; readonly reports: readonly ClientAddresses[] }
   /** A connection to NATS has gone silent, or has recovered. */
   | { readonly type: 'linkChanged'; readonly isSilent: boolean }
   /** This member has fallen behind the others, or is back. */

@@ -5,8 +5,6 @@ import type { System } from '../messages/dispatch.js';
 /** More than Raft's bound on uncommitted bytes allows, so only a bug in a sender reaches it. */
 const ITEMS_MAX = 1_000_000;
 
-const RESOLVED = Promise.resolve();
-
 export interface GroupCommitOptions<Item, Written, Other = never> {
   /** The most items that may wait for a write. */
   readonly items_max?: number;
@@ -53,8 +51,8 @@ export const groupCommitActor = <Item, Written, Other extends EventObject = neve
       const items = size < ready.length ? ready.slice(0, size) : ready;
       waiting = ready.slice(size);
       writing = items;
-      // The write begins after two microtasks, so that the messages emitted with it, which leave after one, go first.
-      RESOLVED.then(() => items)
+      // XState has delivered `add` in the middle of its sender's step. The write begins once that step has ended.
+      Promise.resolve(items)
         .then(write)
         .then(
           (outcome) => self.send({ type: 'written', outcome }),

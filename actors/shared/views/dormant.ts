@@ -1,6 +1,6 @@
 /**
- * An actor is *dormant* while it waits for nothing. It then gets fewer ticks (beat/beat.ts), and no news that would
- * only wake it in vain. The sender asks each time, so no actor has to announce that it has work again.
+ * An actor is *dormant* while it waits for nothing. It then gets fewer ticks (beat/beat.ts). The beat asks each time,
+ * so no actor has to announce that it has work again.
  */
 import type { Address } from '../messages/addresses.js';
 import type { System } from '../messages/dispatch.js';

@@ -1,8 +1,7 @@
 /** The member's status, for code that cannot wait for a reply. The requests actor owns it; the others only read it. */
-import type { Job } from '../../../common/overload/job.js';
 import type { QuorateError } from '../../../common/api/errors.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
-import type { Index, MemberId } from '../../../common/raft-types.js';
+import type { MemberId } from '../../../common/raft-types.js';
 import type { NodeStatus } from '../../../transport/ports/own-node.js';
 import type { System } from '../messages/dispatch.js';
 import { viewOf } from './with-view.js';
@@ -40,14 +39,10 @@ export interface StatusView {
   isLearner(): boolean;
   /** This member is behind the others, and sends watchers to them. */
   isBehind(): boolean;
-  /** Whether a write at this member waits for the result of that entry. */
-  readonly isAwaited: (index: Index) => boolean;
   /** False while the state is so incomplete that it may show auth as off although it is on. */
   knowsPermissions(): boolean;
   /** The log format that a new member must know; null while that is not known. */
   formatNeeded(): number | null;
-  /** As in `ClientApiHandlers`. */
-  takeUndecoded(job: Job): boolean;
   /** What the node's etcd API needs to route a call. */
   routing(): NodeStatus | null;
   /** The error with a `detail`, if its text alone misleads. */

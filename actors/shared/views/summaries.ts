@@ -6,7 +6,6 @@ import type { ActorSummaries } from '../../../common/api/actor-summaries.js';
 import type { Logger } from '../ports.js';
 import { messageOf } from '../../../common/base/realms.js';
 import type { System } from '../messages/dispatch.js';
-import { inspectionsNow } from './inspector.js';
 
 type Summarized = keyof ActorSummaries;
 
@@ -44,6 +43,3 @@ export function summariesNow(
   }
   return summaries;
 }
-
-/** An actor keeps a history for its summary only while this is true. */
-export const isInspected = (system: System): boolean => inspectionsNow(system) > 0;

@@ -11,8 +11,9 @@ import { limits } from '../../../common/limits.js';
 import type { Index, SnapshotMark, Term } from '../../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { MvccStore } from '../../../store/mvcc.js';
+import type { AppliedEntry } from '../../../store/ports.js';
 import { stillVitals } from '../../../test-kit/testing/simulated/still-vitals.js';
-import { Driver, eagerClock, entryOf, memberOf, put } from '../../store/kv-steps.js';
+import { Driver, eagerClock, entryOf, memberOf, put, putRequest } from '../../store/kv-steps.js';
 
 type Received = MessagesByActor['raft'] | MessagesByActor['requests'] | MessagesByActor['leaseTicker'];
 
@@ -124,5 +125,28 @@ test('applying waits for the flush of many entries, however few bytes they have'
   assert.equal(kv.applied.index, many);
   post(system, 'state', { type: 'flushRequested' });
   await next;
+  await kv.close();
+});
+
+test('a large result is kept only for entries of a term in which this member has led', async () => {
+  const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
+  await kv.open('store/0');
+  let applied = (_type: string | undefined): void => undefined;
+  const system = startActors(kv, (message) => {
+    if ('entries' in message) applied((message.entries[0] as AppliedEntry).result?.type);
+  });
+  const operation = { type: 'put', put: { ...putRequest('a', 'v'.repeat(10_000)), prev_kv: true } } as const;
+  const apply = (index: number, term: number) =>
+    new Promise((resolve) => {
+      applied = resolve;
+      const entries = [{ ...entryOf(index, operation), term: term as Term }];
+      post(system, 'apply', { type: 'add', items: [{ type: 'apply', entries }] });
+    });
+  await apply(1, 1);
+  // Its entries of term 2 are committed only in term 4.
+  for (const term of [2, 4])
+    post(system, 'apply', { type: 'startServing', term: term as Term, firstIndex: 0 as Index });
+  const results = [await apply(2, 1), await apply(3, 2), await apply(4, 3), await apply(5, 4)];
+  assert.deepEqual(results, ['truncated', 'put', 'truncated', 'put']);
   await kv.close();
 });

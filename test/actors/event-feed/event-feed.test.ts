@@ -44,7 +44,7 @@ function startActor(event_feed = true, commit = 0) {
     clientApi,
     auth: ports.kv.auth,
     turns,
-    open: (term: number) => send({ type: 'startServing', term: term as Term }),
+    open: (term: number) => send({ type: 'startServing', term: term as Term, firstIndex: index(0) }),
     close: (term: number) => send({ type: 'stopServing', term: term as Term }),
     tick: (now_ms: number) => send({ type: 'tick', now_ms }),
     /** One revision with puts to these keys. */

@@ -6,7 +6,6 @@ import { createActor, fromCallback, setup } from 'xstate';
 import { hashCheckActor } from '../../../actors/hash-check/hash-check.js';
 import type { MessagesByActor } from '../../../actors/shared/messages/addresses.js';
 import { post, type System } from '../../../actors/shared/messages/dispatch.js';
-import { isCorruptNow } from '../../../actors/shared/views/hash-check.js';
 import type { StateHash } from '../../../common/operations/status.js';
 import { memberId, revision } from '../../../common/raft-types.js';
 import { DamagedStateError } from '../../../store/errors.js';
@@ -20,6 +19,7 @@ const reportOf = (hash: number): StateHash => ({ revision: REVISION, compact_rev
 async function compareWith(hashes: readonly number[]) {
   const sent: StateHash[] = [];
   const failures: unknown[] = [];
+  let isCorrupt = false;
   const hashed = { revision: REVISION, hash: LOCAL_HASH, hash_revision: REVISION, compact_revision: 0 };
   const ports = testPorts({
     kv: { hashKv: () => Promise.resolve(hashed) },
@@ -32,6 +32,7 @@ async function compareWith(hashes: readonly number[]) {
   const requests = fromCallback<MessagesByActor['requests']>(({ receive }) =>
     receive((message) => {
       if (message.type === 'failed') failures.push(message.error);
+      if (message.type === 'compared') isCorrupt = message.corrupt;
     }),
   );
   const idle = fromCallback(() => undefined);
@@ -48,7 +49,7 @@ async function compareWith(hashes: readonly number[]) {
   }
   post(system, 'hashCheck', { type: 'tick', now_ms: 0 });
   await nextTurn();
-  return { sent, failures, isCorrupt: isCorruptNow(system) };
+  return { sent, failures, isCorrupt };
 }
 
 test('a follower that has received no hash sends none', async () => {

@@ -12,7 +12,7 @@ import {
   type InspectionRequest,
   type MailboxesReport,
 } from '../../../common/api/inspection.js';
-import { memberId, term } from '../../../common/raft-types.js';
+import { index, memberId, term } from '../../../common/raft-types.js';
 import { leaseTickerActor } from '../../../actors/lease-ticker/lease-ticker.js';
 import { post, type System } from '../../../actors/shared/messages/dispatch.js';
 import { watchHubActor } from '../../../actors/watch-hub/watch-hub.js';
@@ -201,7 +201,7 @@ test('the lease ticker and the watch hub report their charts, and frequent messa
   const root = createActor(actors).start();
   const system = root.system as System;
   const inspection = inspect(root, { per_second: 10_000 });
-  post(system, 'leaseTicker', { type: 'startServing', term: term(2) });
+  post(system, 'leaseTicker', { type: 'startServing', term: term(2), firstIndex: index(1) });
   for (const applied of [1, 2, 2]) post(system, 'leaseTicker', { type: 'applied', term: term(applied), leases: [] });
   post(system, 'leaseTicker', { type: 'stopServing', term: term(2) });
   post(system, 'watchHub', { type: 'applied', changes: { index: 1, revision: 1, events: [] } });
@@ -234,7 +234,7 @@ test('renamed messages to the requests actor appear in the feed under their rele
   const machine = setup({ actors: { requests } }).createMachine({ invoke: { src: 'requests', systemId: 'requests' } });
   const root = createActor(machine, { systemId: 'node' }).start();
   const inspection = inspect(root);
-  post(root.system, 'requests', { type: 'admitWithinRates', requests: [] });
+  post(root.system, 'requests', { type: 'arrived', requests: [] });
   post(root.system, 'requests', { type: 'admit', requests: [] });
   post(root.system, 'requests', { type: 'startRound' });
   const { events } = inspection.frame();

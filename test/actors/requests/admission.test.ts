@@ -3,9 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { createActor } from 'xstate';
 import { requestsActor } from '../../../actors/requests/requests.js';
-import type { PeersView } from '../../../actors/shared/views/peers.js';
 import { statusNow } from '../../../actors/shared/views/status.js';
-import { withView } from '../../../actors/shared/views/with-view.js';
 import { commandOf } from '../../../common/operations/commands.js';
 import { EMPTY, fromText } from '../../../common/base/bytes.js';
 import type { Request } from '../../../common/operations/registry.js';
@@ -35,12 +33,9 @@ async function startLeader(t: TestContext) {
     input: testInput(ports),
   }).start();
   t.after(() => actor.stop());
-  let reports: ReturnType<PeersView['reports']> = [];
-  const peers = withView({ open: ignore, view: (): PeersView => ({ reports: () => reports }), handle: ignore });
-  createActor(peers, { systemId: 'peers', parent: actor, input: undefined }).start();
   const configuration = { voters: [memberOf(1n, 'n1'), memberOf(2n, 'n2')], learners: [memberOf(3n, 'n3')] };
   actor.send(statusReport({ role: 'leader', leader: memberId(1n), configuration }));
-  actor.send({ type: 'startServing', term: term(1) });
+  actor.send({ type: 'startServing', term: term(1), firstIndex: index(0) });
   return {
     actor,
     ports,
@@ -54,9 +49,10 @@ async function startLeader(t: TestContext) {
     },
     /** The reports of n1, n2 and so on. */
     report(...all: readonly { readonly format?: number; readonly epoch?: number }[]): void {
-      reports = all.map(({ epoch = 2, ...rest }, n) => {
+      const reports = all.map(({ epoch = 2, ...rest }, n) => {
         return { member: memberId(BigInt(n + 1)), epoch: epoch as Epoch, urls: [], ...rest };
       });
+      actor.send({ type: 'membersReported', reports });
     },
   };
 }

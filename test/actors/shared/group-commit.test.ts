@@ -89,8 +89,10 @@ test('too many items at once exceed the bound, even if no write is under way', (
   assert.match(String(errors[0]), /more than 2 items/);
 });
 
-test('a message that is sent just after the items were added leaves before the write begins', async () => {
+test("a write does not begin during its sender's step", async () => {
   const { writes, add } = gather();
   add('a');
-  assert.equal(await Promise.resolve().then(() => writes.length), 0);
+  assert.equal(writes.length, 0);
+  await new Promise(setImmediate);
+  assert.equal(writes.length, 1);
 });

@@ -19,7 +19,7 @@ function server() {
   /** `pairs` resolves with the size of the result. */
   const read = (request: typeof LIST, pairs: Promise<number>): Promise<number> => {
     const lane = laneOf(request);
-    const job = { client: 'one', timeout_ms: undefined, bytes: 0 };
+    const job = { client: 'one', deadline_ms: undefined, bytes: 0 };
     return inTurn(queue, lane, job, () => lane.meter(pairs, (found) => ({ pairs: found, bytes: 0 })));
   };
   const turn = async (): Promise<void> => {

@@ -30,8 +30,9 @@ function serverOf(cost_ms: number) {
       loop.spend(cost_ms);
       respond(null);
     };
+    const deadline_ms = timeout_ms === undefined ? undefined : loop.now_ms() + timeout_ms;
     if (queue.mayStart(lane)) run();
-    else queue.add(lane, { client, timeout_ms, bytes, sender, isPublisher, run, reject: respond });
+    else queue.add(lane, { client, deadline_ms, bytes, sender, isPublisher, run, reject: respond });
   };
   return { loop, queue, send };
 }
@@ -288,7 +289,7 @@ test('no job starts before an earlier job or open place that may be of the same 
   let passes = 0;
   for (let n = 0; n < 3_000; n++) {
     const sender = senders[random(senders.length)];
-    const caller = { client: `label ${random(3)}`, sender, timeout_ms: undefined, isPublisher: true };
+    const caller = { client: `label ${random(3)}`, sender, deadline_ms: undefined, isPublisher: true };
     const run = (): void => {
       const passed = [...waiting].filter(([number]) => number < n).map(([, other]) => other);
       const mayBeSame = (other?: string) => other === sender || other === ANY_SENDER || sender === ANY_SENDER;
@@ -334,7 +335,7 @@ test('a turn that has read megabytes leaves less time for the requests that wait
   const servedInTurn = (read_bytes: number): number => {
     const { loop, queue } = serverOf(1);
     for (let n = 0; n < 100; n++)
-      queue.add(ORDINARY, { client: 'one', timeout_ms: undefined, bytes: 0, run: () => loop.spend(1), reject() {} });
+      queue.add(ORDINARY, { client: 'one', deadline_ms: undefined, bytes: 0, run: () => loop.spend(1), reject() {} });
     queue.mayRead(read_bytes);
     loop.run(1);
     return 100 - queue.size;

@@ -36,9 +36,7 @@ const rewriting =
 
 const onArrival = (change: (pending: PendingRequest, kv: KvStore) => PendingRequest): ClusterTwist =>
   rewriting<RequestsMessage>('requests', (message, kv) =>
-    message.type === 'admitWithinRates'
-      ? { ...message, requests: message.requests.map((each) => change(each, kv)) }
-      : message,
+    message.type === 'arrived' ? { ...message, requests: message.requests.map((each) => change(each, kv)) } : message,
   );
 
 /** These requests are never checked again. */

@@ -11,6 +11,7 @@ import { type Endpoint, LEADER_ENDPOINTS, MEMBER_ENDPOINTS } from '../../../tran
 import { type BatchAnswer, decodeBatchAnswers, encodeBatch } from '../../../transport/wire/batch.js';
 import { decodeAnswer, encodeRequest } from '../../../transport/wire/codec.js';
 import { pack } from '../../../transport/wire/encoders/msgpack-encode.js';
+import { createMessageBudgets } from '../../../transport/wire/held-messages.js';
 import { isServedBy, PROBE_BODY } from '../../../transport/wire/probe.js';
 import { putRequest, rangeRequest } from '../../store/kv-steps.js';
 import { collectingInto, idleQueue } from './collecting-handlers.js';
@@ -18,7 +19,7 @@ import { collectingInto, idleQueue } from './collecting-handlers.js';
 const MiB = 1024 * 1024;
 const header = { cluster_id: 1n as ClusterId, member_id: memberId(2n), revision: 3, raft_term: 4, raft_index: 5 };
 
-function openHandler(unsent = 0) {
+function openHandler(unsent = 0, budgets = createMessageBudgets(8 * MiB)) {
   const pending: PendingRequest[] = [];
   const queue = idleQueue();
   const handler = createRequestHandler({
@@ -27,7 +28,7 @@ function openHandler(unsent = 0) {
     clock: realClock,
     sessionName: () => 'session',
     request_bytes_max: limits.request_bytes_max,
-    request_memory_bytes_max: 8 * MiB,
+    budgets,
     maxPayload: () => 4 * MiB,
     unsentBytes: () => unsent,
   });
@@ -100,6 +101,29 @@ test('long transactions wait for their answers only as far as the heap allows', 
   assert.equal(messageOf(decodeAnswer('kv.txn', send('kv.txn', body)[0] ?? body)), 'etcdserver: too many requests');
   pending[0]?.answer({ ok: true, header, truncated: true });
   assert.deepEqual(send('kv.txn', body), []);
+});
+
+test("a long transaction is rejected while those of the process's other API fill the budget", () => {
+  const budgets = createMessageBudgets(8 * MiB);
+  const { send } = openHandler(0, budgets);
+  const success = Array.from({ length: 6_000 }, () => ({ put: putRequest('k') }));
+  const body = encodeRequest({ op: 'kv.txn', body: { compare: [], success, failure: [] } }, 'msgpack');
+  const release = budgets.transactions.hold({ pairs: 6_000, bytes: 0 });
+  assert.equal(messageOf(decodeAnswer('kv.txn', send('kv.txn', body)[0] ?? body)), 'etcdserver: too many requests');
+  release();
+  assert.deepEqual(send('kv.txn', body), []);
+});
+
+test("a request's deadline counts from its arrival, and only a timeout header gives it one", () => {
+  const { pending, send } = openHandler();
+  const before_ms = realClock.now_ms();
+  send('kv.put', encodeRequest(put, 'msgpack'), { 'Quorate-Timeout-Ms': '60000' });
+  const after_ms = realClock.now_ms();
+  send('kv.put', encodeRequest(put, 'msgpack'));
+  const [timed, untimed] = pending;
+  const deadline_ms = timed?.deadline_ms ?? 0;
+  assert.ok(deadline_ms >= before_ms + 60_000 && deadline_ms <= after_ms + 60_000);
+  assert.deepEqual([untimed?.deadline_ms, untimed?.timeout_ms], [undefined, limits.request_timeout_ms]);
 });
 
 test('answers of many small pairs wait to be encoded only as far as the heap allows, and one always does', async () => {
