@@ -80,7 +80,8 @@ export const applyActor = ({ kv, snapshots, vitals }: ApplyPorts) =>
       groupSize,
       write: (jobs) => applyGroup(state, jobs),
       leftOver: ({ left }) => (left.length === 0 ? [] : [{ type: 'apply', entries: left }]),
-      written: (_jobs, outcome) => announce(state, outcome),
+      written: (_jobs, { applied, switched }) =>
+        switched === null ? announceApplied(state, applied) : announceSwitch(state, switched),
       other: (message) => note(state, message),
     };
   });
@@ -126,14 +127,16 @@ async function applyGroup(state: ApplyState, jobs: readonly ApplyJob[]): Promise
   return { applied, switched: null, left: entries.slice(applied.length) };
 }
 
-/** Sends the results to the other actors. Answers and events do not wait for the flush. */
-function announce(state: ApplyState, { applied, switched }: Applied): void {
+function announceSwitch(state: ApplyState, mark: SnapshotMark): void {
+  const { kv, system } = state;
+  post(system, 'raft', { type: 'snapshot.installed', lastIncluded: mark });
+  publish(state, { index: mark.index, revision: kv.applied.revision, events: [] });
+  post(system, 'requests', { type: 'applied', index: mark.index, entries: [] });
+}
+
+/** Answers and events do not wait for the flush. */
+function announceApplied(state: ApplyState, applied: readonly AppliedEntry[]): void {
   const { kv, vitals, system } = state;
-  if (switched) {
-    post(system, 'raft', { type: 'snapshot.installed', lastIncluded: switched });
-    publish(state, { index: switched.index, revision: kv.applied.revision, events: [] });
-    post(system, 'requests', { type: 'applied', index: switched.index, entries: [] });
-  }
   const last = applied.at(-1);
   if (last === undefined) return;
   countApplied(vitals.counts, applied);

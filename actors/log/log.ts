@@ -26,23 +26,26 @@ export const logWriterActor = (ports: Pick<NodePorts, 'log' | 'clock' | 'vitals'
       written: (jobs) => {
         endTiming();
         summarizer.noteWritten(jobs);
-        announce(system, jobs);
+        sendWhatWaited(system, jobs);
+        switchIfInstalled(system, jobs[0]);
       },
       other: ({ isOn }) => summarizer.inspected(isOn),
     };
   });
 
 /** [safety] Messages that depend on the write are sent only here, after it is durable. */
-function announce(system: System, jobs: readonly LogJob[]): void {
+function sendWhatWaited(system: System, jobs: readonly LogJob[]): void {
   const envelopes = jobs.flatMap((job): readonly Envelope[] => (job.type === 'persist' ? job.messages : []));
   deliver(system, envelopes);
-  for (const job of jobs) {
-    if (job.type !== 'install') continue;
-    const { mark, stateDirectory } = job;
-    post(system, 'apply', { type: 'add', items: [{ type: 'switch', mark, stateDirectory }] });
-    // The old state must be flushed before the switch.
-    post(system, 'state', { type: 'flushRequested' });
-  }
+}
+
+/** An `install` is a group of its own. */
+function switchIfInstalled(system: System, job: LogJob | undefined): void {
+  if (job?.type !== 'install') return;
+  const { mark, stateDirectory } = job;
+  post(system, 'apply', { type: 'add', items: [{ type: 'switch', mark, stateDirectory }] });
+  // The old state must be flushed before the switch.
+  post(system, 'state', { type: 'flushRequested' });
 }
 
 /** Neighbouring `persist` jobs are one group. Any other job is a group of its own. */

@@ -39,6 +39,7 @@ import type { Principal } from '../../common/api/principal.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { watchHubMachine } from '../../machines/watch-hub.machine.js';
+import type { AppliedChanges } from '../../store/ports.js';
 import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
 import { postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { Poll } from '../shared/messages/watch-hub.js';
@@ -78,11 +79,7 @@ class WatchHub implements ChartedActor<Chart, HubMessage, () => WatchStats> {
     sessions.cancelDenied();
     switch (message.type) {
       case 'applied':
-        polls.applied(message.changes);
-        // Without a session, the delivery can wait for the next tick or the first session, and needs no writes.
-        if (sessions.size === 0) return delivery.skip(message.changes);
-        delivery.gather(message.changes);
-        return delivery.beginIfDue();
+        return this.#applied(message.changes);
       case 'continue':
         delivery.work();
         catchUp.startReads();
@@ -152,6 +149,15 @@ class WatchHub implements ChartedActor<Chart, HubMessage, () => WatchStats> {
 
   get #hasClients(): boolean {
     return this.#parts.sessions.size + this.#parts.polls.size > 0;
+  }
+
+  #applied(changes: AppliedChanges): void {
+    const { polls, sessions, delivery } = this.#parts;
+    polls.applied(changes);
+    // While nobody watches, the hub only notes the revision.
+    if (sessions.size === 0) return delivery.skip(changes);
+    delivery.gather(changes);
+    delivery.beginIfDue();
   }
 
   /** Why this member takes no new streams or polls, or null. */

@@ -1,8 +1,9 @@
 /**
- * Copies Raft's code and the output of its scenarios into a document. A mark names a file of machines/raft/ and its
- * functions or transitions, or a file of test/scenarios/ and the numbers of its blocks:
+ * Copies code and the output of Raft's scenarios into a document. A mark names a file and its functions, methods or
+ * transitions, or a file of test/scenarios/ and the numbers of its blocks. A bare name is a file of machines/raft/.
  *
  *   <!-- excerpt: election.ts hasVoteFor mayVote --> <!-- end -->
+ *   <!-- excerpt: actors/log/log.ts sendWhatWaited --> <!-- end -->
  *   <!-- excerpt: election/campaign.txt 1 2 --> <!-- end -->
  */
 import { readFileSync } from 'node:fs';
@@ -13,16 +14,18 @@ export function withExcerpts(text: string): string {
   return text.replace(/<!-- excerpt: (.+?) -->[^]*?(<!--.*?-->|$)/g, (_, mark: string, end: string) => {
     if (end !== '<!-- end -->') throw new Error(`the excerpt "${mark}" must close with <!-- end -->`);
     const [file = '', ...parts] = mark.split(' ');
+    const path = file.startsWith('actors/') ? file : `machines/raft/${file}`;
     const lines = file.endsWith('.txt')
       ? ['```text', ...parts.map((block) => output(`test/scenarios/${file}`, Number(block)))]
-      : ['```ts', `// ${file}`, parts.map((name) => declaration(`machines/raft/${file}`, name)).join('\n\n')];
+      : ['```ts', `// ${file}`, parts.map((name) => declaration(path, name)).join('\n\n')];
     return [`<!-- excerpt: ${mark} -->`, '', ...lines, '```', '', end].join('\n');
   });
 }
 
-/** A function or a list of transitions, without its comment. The code is formatted, so indentation shows the end. */
+/** A function, a method or a list of transitions, without its comment. Its indentation shows where it ends. */
 export function declaration(path: string, name: string): string {
-  const first = `^(?:(?:export )?(?:const|function) ${name}\\b|( +)${name}: \\[).*`;
+  const indented = `${name}: \\[|${name}\\(.*\\{$|const ${name} = \\(`;
+  const first = `^(?:(?:export )?(?:const|function) ${name}\\b|( +)(?:${indented})).*`;
   const [found, ...others] = read(path).matchAll(new RegExp(`${first}(?:\\n+\\1[ )}\\]].*)*`, 'gm'));
   if (found === undefined || others.length > 0) throw new Error(`${path} must declare ${name} exactly once`);
   return found[0].replace(new RegExp(`^${found[1] ?? 'export '}`, 'gm'), '');

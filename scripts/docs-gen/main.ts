@@ -33,7 +33,8 @@ export function drawDocuments(): readonly {
   readonly is: string;
   readonly shouldBe: string;
 }[] {
-  const documents = [...new Set(drawings.flatMap((drawing) => drawing.documents)), 'docs/raft-step-by-step.md'];
+  const lessons = ['docs/raft-step-by-step.md', 'docs/actors-step-by-step.md'];
+  const documents = [...new Set(drawings.flatMap((drawing) => drawing.documents)), ...lessons];
   return documents.map((document) => {
     const is = readFileSync(pathOf(document), 'utf8');
     const own = drawings.filter((drawing) => drawing.documents.includes(document));

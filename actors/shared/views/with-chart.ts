@@ -17,11 +17,17 @@ export interface ChartedActor<Chart extends AnyStateMachine, Message, View = und
   close?(): void;
 }
 
+export type LogicWithChart<Chart extends AnyStateMachine, Input, Message extends EventObject, View> = ActorLogic<
+  SnapshotFrom<Chart> & { readonly view: View },
+  Message,
+  Input
+>;
+
 /** `open` sends no message, because the other actors may not exist yet. Nor may it call `mode` at once. */
 export function withChart<Chart extends AnyStateMachine, Input, Message extends EventObject, View>(
   chart: Chart,
   open: (input: Input, system: System, mode: () => SnapshotFrom<Chart>) => ChartedActor<Chart, Message, View>,
-): ActorLogic<SnapshotFrom<Chart> & { readonly view: View }, Message, Input> {
+): LogicWithChart<Chart, Input, Message, View> {
   const actors = new WeakMap<AnyActorRef, ChartedActor<Chart, Message, View>>();
   const logic: ActorLogic<SnapshotFrom<AnyStateMachine>, Message, Input> = {
     // The inspection feed takes an actor's definition from here.
@@ -44,7 +50,7 @@ export function withChart<Chart extends AnyStateMachine, Input, Message extends 
     },
     getPersistedSnapshot: (snapshot) => chart.getPersistedSnapshot(snapshot),
   };
-  return logic as unknown as ActorLogic<SnapshotFrom<Chart> & { readonly view: View }, Message, Input>;
+  return logic as unknown as LogicWithChart<Chart, Input, Message, View>;
 }
 
 function handle<Message extends EventObject>(
