@@ -50,15 +50,11 @@ export const advanceCommitIndex = (c: RaftContext): Step => {
 
 /** Advances the commit index and emits the entries that can now be applied. */
 export function commitTo(c: RaftContext, commitIndex: Index): Step {
-  invariant(commitIndex >= c.hardState.commitIndex, 'commit never goes back', {
-    commitIndex,
-    before: c.hardState.commitIndex,
-  });
-  invariant(commitIndex <= lastPosition(c).index, 'what is committed is in the log', {
-    commitIndex,
-    last: lastPosition(c).index,
-  });
-  if (commitIndex === c.hardState.commitIndex) return nothing;
+  const before = c.hardState.commitIndex;
+  const last = lastPosition(c).index;
+  invariant(commitIndex >= before, 'commit never goes back', { commitIndex, before });
+  invariant(commitIndex <= last, 'what is committed is in the log', { commitIndex, last });
+  if (commitIndex === before) return nothing;
   return emitApply(c, { hardState: { ...c.hardState, commitIndex }, ...stillUncommitted(c, commitIndex) });
 }
 

@@ -1,6 +1,7 @@
 /** The leader's side of log replication: appends proposals, sends entries and counts acknowledgements (Raft §5.3). */
 import { invariant } from '../../common/base/invariant.js';
 import type {
+  AppendEntries,
   Effect,
   Entry,
   EventOf,
@@ -8,6 +9,7 @@ import type {
   Envelope,
   LogPosition,
   MemberId,
+  PeerMessage,
   Proposal,
   SnapshotOffer,
 } from '../../common/raft-types.js';
@@ -66,22 +68,21 @@ export function appendAsLeader(
   bytes: number,
   before: readonly Effect[],
 ): Step {
-  const last = entries[entries.length - 1];
-  invariant(last !== undefined && entries[0]?.index === lastIndex(c) + 1, 'a leader only appends to its log', {
-    first: entries[0]?.index,
-    last: lastIndex(c),
-  });
+  const first = entries[0]?.index;
+  const last = lastIndex(c);
+  invariant(first === last + 1, 'a leader only appends to its log', { first, last });
   const configurations = configurationsAfter(c.configurations, entries);
   const next: Partial<RaftContext> = {
     unstable: appended(c, entries),
-    uncommitted: [...c.uncommitted, { last: last.index, bytes }],
+    uncommitted: [...c.uncommitted, { last: index(last + entries.length), bytes }],
     uncommitted_bytes: c.uncommitted_bytes + bytes,
     ...(configurations === c.configurations
       ? {}
       : { configurations, progress: progressOfMembers(updated(c, { configurations })) }),
   };
-  const result = followedBy(c, { next, out: before }, sendAppendEntries);
-  return { next: result.next, out: [...result.out, persist(updated(c, next), entries, [])] };
+  const after = updated(c, next);
+  const sending = sendAppendEntries(after);
+  return { next: { ...next, ...sending.next }, out: [...before, ...sending.out, persist(after, entries, [])] };
 }
 
 /** The progress of every other member of the active configuration. Existing records are kept. */
@@ -109,9 +110,9 @@ export function sendAppendEntries(c: RaftContext): Step {
   const messages: Envelope[] = [];
   const out: Effect[] = [];
   let changed: Map<MemberId, Progress> | undefined;
-  const slices = new Map<Index, readonly Entry[]>();
+  const appends = new Map<Index, AppendEntries>();
   for (const [id, progress] of c.progress) {
-    const after = fillWindow(c, id, progress, messages, out, slices);
+    const after = fillWindow(c, id, progress, messages, out, appends);
     if (after === progress) continue;
     changed ??= new Map(c.progress);
     changed.set(id, after);
@@ -121,57 +122,59 @@ export function sendAppendEntries(c: RaftContext): Step {
   return { next: { progress: changed }, out };
 }
 
-/** Fills one member's window. `slices` is shared, so entries for several members are read from the log once. */
+/** Fills one member's window. Members with the same next index share one of the `appends`, which is encoded once. */
 function fillWindow(
   c: RaftContext,
   id: MemberId,
   before: Progress,
   messages: Envelope[],
   out: Effect[],
-  slices: Map<Index, readonly Entry[]>,
+  appends: Map<Index, AppendEntries>,
 ): Progress {
   let progress = before;
-  while (hasCapacity(progress)) {
-    const prevLogIndex = index(progress.nextIndex - 1);
-    const prevLogTerm = termAt(c, prevLogIndex);
-    if (prevLogTerm === undefined) {
+  while (hasCapacity(progress) && needsAppend(c, progress)) {
+    const message = appends.get(progress.nextIndex) ?? appendFrom(c, progress.nextIndex);
+    if (message === undefined) {
       // A leader that has lost its state cannot make a snapshot.
       if (c.needsSnapshot) return progress;
       out.push({ type: 'prepareSnapshot', to: id });
       return becomeSnapshot(progress, c.ticks);
     }
-    const entries = slices.get(progress.nextIndex) ?? sliceForAppend(c, progress.nextIndex);
-    slices.set(progress.nextIndex, entries);
-    if (entries.length === 0 && progress.state === 'replicate' && !needsCommitIndex(c, progress)) return progress;
-    messages.push(appendTo(c, id, { index: prevLogIndex, term: prevLogTerm }, entries));
-    const bytes = totalBytes(entries);
-    progress = sent(progress, index(prevLogIndex + entries.length), bytes, c.hardState.commitIndex, c.ticks);
+    appends.set(progress.nextIndex, message);
+    messages.push({ to: id, message });
+    const { prevLog, entries, leaderCommit } = message;
+    progress = sent(progress, index(prevLog.index + entries.length), totalBytes(entries), leaderCommit, c.ticks);
   }
   return progress;
 }
-
-const totalBytes = (entries: readonly Entry[]): number => entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
-
-const appendTo = (c: RaftContext, to: MemberId, prevLog: LogPosition, entries: readonly Entry[]): Envelope => ({
-  to,
-  message: {
-    type: 'appendEntries',
-    from: c.self,
-    term: c.hardState.currentTerm,
-    prevLog,
-    entries,
-    leaderCommit: c.hardState.commitIndex,
-  },
-});
 
 /**
  * A member that was sent all entries gets an empty append with the new commit index. A node holds that back briefly, in
  * case an append with entries follows (actors/peers/commit-notices.ts).
  */
-function needsCommitIndex(c: RaftContext, progress: Progress): boolean {
+function needsAppend(c: RaftContext, progress: Progress): boolean {
+  if (progress.state === 'probe' || progress.nextIndex <= lastIndex(c)) return true;
   if (progress.inflights.length > 0 && !c.settings.pipelines) return false;
-  return progress.sentCommit < Math.min(c.hardState.commitIndex, progress.nextIndex - 1);
+  return progress.sentCommit < c.hardState.commitIndex;
 }
+
+/** The append whose entries begin at `from`; undefined if the entry before them was trimmed. */
+function appendFrom(c: RaftContext, from: Index): AppendEntries | undefined {
+  const previous = index(from - 1);
+  const term = termAt(c, previous);
+  return term === undefined ? undefined : appendAfter(c, { index: previous, term }, sliceForAppend(c, from));
+}
+
+const appendAfter = (c: RaftContext, prevLog: LogPosition, entries: readonly Entry[]): AppendEntries => ({
+  type: 'appendEntries',
+  from: c.self,
+  term: c.hardState.currentTerm,
+  prevLog,
+  entries,
+  leaderCommit: c.hardState.commitIndex,
+});
+
+const totalBytes = (entries: readonly Entry[]): number => entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
 
 /* ---- responses --------------------------------------------------------------------------------------------------- */
 
@@ -183,10 +186,8 @@ export function withProgress(c: RaftContext, id: MemberId, progress: Progress): 
 export const advanceMatchIndex: Handler<EventOf<'appendEntriesResponse'>> = (c, event) => {
   const progress = c.progress.get(event.from);
   if (progress === undefined) return nothing;
-  invariant(event.matchIndex <= lastIndex(c), 'nobody acknowledges what its leader does not hold', {
-    event,
-    last: lastIndex(c),
-  });
+  const last = lastIndex(c);
+  invariant(event.matchIndex <= last, 'nobody acknowledges what its leader does not hold', { event, last });
   const active = markActive(progress, c.ticks);
   if (progress.state !== 'snapshot')
     return { next: withProgress(c, event.from, acknowledged(active, event.matchIndex, c.ticks)), out: [] };
@@ -257,7 +258,7 @@ function resendAppends(c: RaftContext, to: MemberId, progress: Progress): Step {
   const lastSent = index(progress.nextIndex - 1);
   const term = termAt(c, lastSent);
   if (term !== undefined && unacknowledgedBytes(c, progress) > RESEND_BYTES_MAX)
-    return sendAndWait(c, to, progress, appendTo(c, to, { index: lastSent, term }, []));
+    return sendAndWait(c, to, progress, appendAfter(c, { index: lastSent, term }, []));
   const from = progress.state === 'probe' ? progress.nextIndex : index(progress.matchIndex + 1);
   return followedBy(c, { next: withProgress(c, to, becomeProbe(progress, from, c.ticks)), out: [] }, sendAppendEntries);
 }
@@ -267,10 +268,10 @@ const unacknowledgedBytes = (c: RaftContext, progress: Progress): number =>
 
 function resendOffer(c: RaftContext, to: MemberId, progress: Progress, snapshot: SnapshotOffer): Step {
   const message = { type: 'installSnapshot', from: c.self, term: c.hardState.currentTerm, snapshot } as const;
-  return sendAndWait(c, to, progress, { to, message });
+  return sendAndWait(c, to, progress, message);
 }
 
-const sendAndWait = (c: RaftContext, to: MemberId, progress: Progress, envelope: Envelope): Step => ({
+const sendAndWait = (c: RaftContext, to: MemberId, progress: Progress, message: PeerMessage): Step => ({
   next: withProgress(c, to, { ...progress, advanced_tick: c.ticks }),
-  out: [{ type: 'send', messages: [envelope] }],
+  out: [{ type: 'send', messages: [{ to, message }] }],
 });

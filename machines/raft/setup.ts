@@ -1,7 +1,7 @@
 /** Binds every action and guard name in the chart to its handler. The names are public API. */
 import { assign, setup } from 'xstate';
 import { invariant } from '../../common/base/invariant.js';
-import type { Effect, EventOf, RaftEvent, RaftEventType, Role } from '../../common/raft-types.js';
+import type { Effect, EventOf, HardState, RaftEvent, RaftEventType, Role } from '../../common/raft-types.js';
 import type { Handler, Step, RaftContext, RaftInput } from './context.js';
 import { because, nothing } from './context.js';
 import * as status from './status.js';
@@ -38,24 +38,12 @@ const base = setup({
 });
 
 /** Invariants of the hard state, checked after every handler, in production too. */
-function checkStep(before: RaftContext, next: Partial<RaftContext>): void {
-  const { hardState } = next;
-  if (hardState === undefined) return;
-  invariant(hardState.currentTerm >= before.hardState.currentTerm, 'term never goes back', {
-    hardState,
-    before: before.hardState,
-  });
-  invariant(hardState.commitIndex >= before.hardState.commitIndex, 'commit never goes back', {
-    hardState,
-    before: before.hardState,
-  });
-  invariant(
-    hardState.currentTerm > before.hardState.currentTerm ||
-      before.hardState.votedFor === null ||
-      hardState.votedFor === before.hardState.votedFor,
-    'a vote is given once a term',
-    { hardState, before: before.hardState },
-  );
+function checkHardState(before: HardState, after: HardState): void {
+  const facts = { before, after };
+  invariant(after.currentTerm >= before.currentTerm, 'term never goes back', facts);
+  invariant(after.commitIndex >= before.commitIndex, 'commit never goes back', facts);
+  const mayVote = after.currentTerm > before.currentTerm || before.votedFor === null;
+  invariant(mayVote || after.votedFor === before.votedFor, 'a vote is given once a term', facts);
 }
 
 const handlers = new WeakMap<object, Handler<RaftEvent>>();
@@ -67,7 +55,7 @@ export const handlerOf = (action: object | undefined): Handler<RaftEvent> | unde
 export function step<T extends RaftEventType>(handler: Handler<EventOf<T>>) {
   const checked: Handler<RaftEvent> = (context, event) => {
     const result = handler(context, event as EventOf<T>);
-    checkStep(context, result.next);
+    if (result.next.hardState !== undefined) checkHardState(context.hardState, result.next.hardState);
     return result;
   };
   const action = base.enqueueActions(({ context, event, enqueue }) => {

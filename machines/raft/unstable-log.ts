@@ -30,17 +30,8 @@ export function lastPosition(c: Pick<RaftContext, 'log' | 'unstable' | 'incoming
   const found = termAt(c, last);
   if (found === undefined && c.incomingSnapshot !== null)
     return { index: c.log.last, term: c.log.termAt(c.log.last) ?? c.log.start.term };
-  return positionAt(c, last);
-}
-
-function positionAt(c: Log, at: Index): LogPosition {
-  const found = termAt(c, at);
-  invariant(found !== undefined, 'a position lies within the log', {
-    at,
-    start: c.log.start.index,
-    last: lastIndex(c),
-  });
-  return { index: at, term: found };
+  invariant(found !== undefined, 'a position lies within the log', { last, unstable: c.unstable.first });
+  return { index: last, term: found };
 }
 
 /** The entries from `from` on that fit into one append. */
@@ -65,7 +56,8 @@ export function sliceForAppend(c: Log, from: Index): readonly Entry[] {
 export function appended(c: Log, entries: readonly Entry[]): Unstable {
   const from = entries[0]?.index;
   if (from === undefined) return c.unstable;
-  invariant(from <= lastIndex(c) + 1, 'the log has no holes', { from, last: lastIndex(c) });
+  const last = lastIndex(c);
+  invariant(from <= last + 1, 'the log has no holes', { from, last });
   if (from <= c.unstable.first) return { first: from, entries };
   const kept = from - c.unstable.first;
   const before = kept === c.unstable.entries.length ? c.unstable.entries : c.unstable.entries.slice(0, kept);
