@@ -43,6 +43,10 @@ function toBase64(bytes: Uint8Array): string {
   return btoa(parts.join(''));
 }
 
+/** The same memory, but no Buffer, whose views would be Buffers too, with another slice() and another prototype. */
+export const plainBytes = (bytes: Uint8Array): Uint8Array =>
+  bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shared = Math.min(a.length, b.length);
   for (let i = 0; i < shared; i++) {

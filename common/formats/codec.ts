@@ -1,19 +1,16 @@
-/** The canonical bytes of entries, commands, configurations and peer messages, in MessagePack. */
+/** The canonical bytes of entries, commands and configurations, in MessagePack. */
 import { Encoder } from '@msgpack/msgpack';
-import { EMPTY, putUint32, putUint64, takeUint32, takeUint64 } from '../base/bytes.js';
+import { EMPTY, plainBytes, putUint32, putUint64, takeUint32, takeUint64 } from '../base/bytes.js';
 import { commandFromTuple, commandToTuple } from './command-codec.js';
 import type { Command } from '../operations/commands.js';
 import { invariant } from '../base/invariant.js';
 import { configurationFromTuple, configurationToTuple } from './configuration-codec.js';
-import { messageFromTuple, messageToTuple } from './peer-codec.js';
-import { count, DecodeError, list, tuple, UnknownVersionError } from '../decoding/decode-checks.js';
+import { count, DecodeError, UnknownVersionError } from '../decoding/decode-checks.js';
 import { MalformedError, unpack as unpackValue } from '../decoding/msgpack-decode.js';
-import type { Configuration, Entry, Index, PeerMessage, Term } from '../raft-types.js';
+import type { Configuration, Entry, Index, Term } from '../raft-types.js';
 import { Slab } from '../base/slab.js';
 
 export { DecodeError, UnknownVersionError } from '../decoding/decode-checks.js';
-
-const PEER_VERSION = 1;
 
 /**
  * Depth: a transaction nests three arrays a level (limits.txn_depth_max). Ids of 64 bits are bigint, or they are
@@ -23,7 +20,7 @@ const encoder = new Encoder({ useBigInt64: true, maxDepth: 256 });
 
 /** For commands, which live as long as the log has them. */
 const kept = new Slab();
-/** For encoded entries, which are sent and forgotten. */
+/** For encoded entries and messages, which are sent and forgotten. */
 const transient = new Slab();
 
 /**
@@ -33,22 +30,20 @@ export function pack(value: unknown, slab = kept): Uint8Array {
   return slab.copy(encoder.encodeSharedRef(value));
 }
 
+export const packTransient = (value: unknown): Uint8Array => pack(value, transient);
+
 /**
  * The one value that `bytes` hold, shape unchecked (decode-checks.ts checks it); DecodeError when they hold none, or
  * more. Byte strings in it are views of `bytes`.
  */
 export function unpack(bytes: Uint8Array): unknown {
   try {
-    return unpackValue(plain(bytes), 'bigint');
+    return unpackValue(plainBytes(bytes), 'bigint');
   } catch (error) {
     if (!(error instanceof MalformedError)) throw error;
     throw new DecodeError(`not MessagePack: ${error.message}`, { cause: error });
   }
 }
-
-/** A Buffer would make every view of it a Buffer, with another slice() and another prototype. */
-const plain = (bytes: Uint8Array): Uint8Array =>
-  bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /* ---- commands ---------------------------------------------------------------------------------------------------- */
 
@@ -100,7 +95,7 @@ export function writeEntry(entry: Entry, bytes: Uint8Array, at: number): void {
  * larger buffer copies them first; a frame of entries or a log record is fine.
  */
 export function decodeEntry(bytes: Uint8Array): Entry {
-  const whole = plain(bytes);
+  const whole = plainBytes(bytes);
   if (whole.length < ENTRY_HEAD)
     throw new DecodeError(`entry: expected at least ${ENTRY_HEAD} bytes, got ${whole.length}`);
   if (whole[0] !== 0x94 || whole[2] !== 0xcf || whole[11] !== 0xcf || whole[20] !== 0xc6) {
@@ -139,28 +134,3 @@ function putNumber(bytes: Uint8Array, at: number, value: number): void {
 }
 
 const takeNumber = (bytes: Uint8Array, at: number, what: string): number => count(takeUint64(bytes, at + 1), what);
-
-/* ---- peer messages ----------------------------------------------------------------------------------------------- */
-
-/**
- * The payload of one frame. The caller must copy it at once: the next encoding overwrites it.
- * Frames that share the map `encoded` encode each entry only once.
- */
-export function encodePeerMessages(messages: readonly PeerMessage[], encoded?: Map<Entry, Uint8Array>): Uint8Array {
-  const encodeOnce = (entry: Entry): Uint8Array => {
-    const bytes = encoded?.get(entry) ?? encodeEntry(entry);
-    encoded?.set(entry, bytes);
-    return bytes;
-  };
-  return encoder.encodeSharedRef([PEER_VERSION, messages.map((message) => messageToTuple(message, encodeOnce))]);
-}
-
-/** Entries are views of `bytes` and keep them alive. */
-export function decodePeerMessages(bytes: Uint8Array): PeerMessage[] {
-  const values = list(unpack(bytes), 'peer frame');
-  const version = count(values[0], 'peer frame.version');
-  if (version !== PEER_VERSION) throw new UnknownVersionError('peer frame', version, PEER_VERSION);
-  return list(tuple(values, 2, 'peer frame')[1], 'peer frame.messages').map((message) =>
-    messageFromTuple(message, decodeEntry),
-  );
-}

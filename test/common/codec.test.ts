@@ -3,24 +3,24 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { PutRequest, TxnRequest } from '../../common/api/store-types.js';
 import type { Command, CommandBody } from '../../common/operations/commands.js';
+import { toHex } from '../../common/base/bytes.js';
 import { InvariantError } from '../../common/base/invariant.js';
 import {
   decodeCommand,
   decodeConfiguration,
   DecodeError,
   decodeEntry,
-  decodePeerMessages,
   encodeCommand,
   encodeConfiguration,
   encodedEntryBytes,
   encodeEntry,
-  encodePeerMessages,
   pack,
   unpack,
   UnknownVersionError,
 } from '../../common/formats/codec.js';
+import { decodePeerMessages, encodePeerMessages } from '../../common/formats/peer-codec.js';
 import { limits } from '../../common/limits.js';
-import type { Entry, Index, Term } from '../../common/raft-types.js';
+import type { Entry, Index, PeerMessage, Term } from '../../common/raft-types.js';
 import { chanceFrom, commandOf, configurationOf, entryOf, messagesOf, putOf } from './codec-values.js';
 
 describe('round trips', () => {
@@ -37,7 +37,7 @@ describe('round trips', () => {
   test('a command, which is kept, shares no buffer with frames, which are not', () => {
     const c = chanceFrom(2);
     const command = encodeCommand({ request: null, refused: null, operation: { type: 'compact', revision: 1 } });
-    for (const bytes of [encodePeerMessages(messagesOf(c)).slice(), encodeEntry(entryOf(c))]) {
+    for (const bytes of [encodePeerMessages(messagesOf(c)), encodeEntry(entryOf(c))]) {
       assert.notEqual(bytes.buffer, command.buffer);
     }
   });
@@ -95,6 +95,30 @@ describe('versions', () => {
     const flags = { prev_kv: true, ignore_value: false, ignore_lease: false };
     const command: Command = { request: null, refused: null, operation: { type: 'put', put: { ...plain, ...flags } } };
     assert.deepEqual(encodeCommand(command), pack([1, null, null, [0, plain.key, plain.value, 3n, 1]]));
+  });
+
+  test('[safety] each peer message keeps its kind, and the order and bytes of its fields', () => {
+    const at = { index: 3, term: 4 };
+    const snapshot = { id: 's', size_bytes: 5, ...at, configuration: { voters: [], learners: [] } };
+    for (const [type, fields, head, rest] of [
+      ['preVote', { lastLog: at, campaign: 5 }, '9501', '92030405'],
+      ['preVoteResponse', { campaign: 5, voteGranted: true }, '9502', '05c3'],
+      ['requestVote', { lastLog: at, campaign: 5, leaderTransfer: true }, '9603', '92030405c3'],
+      ['requestVoteResponse', { campaign: 5, voteGranted: true }, '9504', '05c3'],
+      ['appendEntries', { prevLog: at, leaderCommit: 5, entries: [] }, '9605', '9203040590'],
+      ['appendEntriesResponse', { matchIndex: 5 }, '9406', '05'],
+      ['appendEntriesRejection', { prevLogIndex: 5, hint: at, needsSnapshot: true }, '9607', '05920304c3'],
+      ['heartbeat', { leaderCommit: 5, round: 2 ** 48 + 1 }, '9508', '05cb42f0000000000010'],
+      ['heartbeatResponse', { round: 5 }, '9409', '05'],
+      ['installSnapshot', { snapshot }, '940a', '95a173050304929090'],
+      ['installSnapshotRejection', { index: 5, reason: 'r' }, '950b', '05a172'],
+      ['readIndex', { id: 5 }, '940c', '05'],
+      ['readIndexResponse', { id: 5, index: 6 }, '950d', '0506'],
+      ['timeoutNow', {}, '930e', ''],
+    ] as const) {
+      const message = { type, from: 1n, term: 2, ...fields } as PeerMessage;
+      assert.equal(toHex(encodePeerMessages([message])), `920191${head}cf000000000000000102${rest}`, type);
+    }
   });
 
   test('[safety] what knows of leases says so, so that such a member stops and does not skip it', () => {

@@ -4,7 +4,8 @@
  */
 import type { BackupReport, StateHash } from '../../common/operations/status.js';
 import { compareBytes } from '../../common/base/bytes.js';
-import { decodePeerMessages, DecodeError, UnknownVersionError } from '../../common/formats/codec.js';
+import { DecodeError, UnknownVersionError } from '../../common/decoding/decode-checks.js';
+import { decodePeerMessages } from '../../common/formats/peer-codec.js';
 import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { BootstrapMessage, Self } from '../ports/peers.js';
 import { SIGNATURE_BYTES, signedContent, signInPlace } from './signature.js';

@@ -2,14 +2,13 @@
 import type { MembershipMessage } from '../../common/api/members.js';
 import type { BackupReport, StateHash } from '../../common/operations/status.js';
 import type { Clock } from '../../common/base/clock.js';
-import { encodePeerMessages } from '../../common/formats/codec.js';
+import { encodePeerMessages } from '../../common/formats/peer-codec.js';
 import type { Value } from '../../common/decoding/msgpack-decode.js';
 import { limits } from '../../common/limits.js';
 import type {
   AppendEntries,
   ClusterId,
   Configuration,
-  Entry,
   Epoch,
   MemberId,
   PeerMessage,
@@ -129,7 +128,7 @@ export abstract class PeerProtocol implements PeerTransport {
   }
 
   send(envelopes: readonly Outgoing[]): void {
-    const encoded = new Map<Entry, Uint8Array>();
+    const encoded = new Map<AppendEntries, Uint8Array>();
     for (const { to, message } of envelopes) {
       if (message.type === 'appendEntries') this.sendAppend(to, message, encoded);
     }
@@ -252,14 +251,19 @@ export abstract class PeerProtocol implements PeerTransport {
     }
   }
 
-  private sealMessages(to: MemberId, messages: readonly PeerMessage[], encoded?: Map<Entry, Uint8Array>): Uint8Array {
-    return seal(this.opened.auth, 'messages', to, encodePeerMessages(messages, encoded));
+  private sealMessages(to: MemberId, messages: readonly PeerMessage[]): Uint8Array {
+    return seal(this.opened.auth, 'messages', to, encodePeerMessages(messages));
   }
 
-  private sendAppend(to: MemberId, append: AppendEntries, encoded: Map<Entry, Uint8Array>): void {
+  /** Members that have the same entries get the same append, so it is `encoded` only once. */
+  private sendAppend(to: MemberId, append: AppendEntries, encoded: Map<AppendEntries, Uint8Array>): void {
     const after = append.prevLog.index;
-    const last = after + append.entries.length;
-    this.sendBulk(to, 'bulk', { after, last, seal: () => this.sealMessages(to, [append], encoded) });
+    const sealAppend = (): Uint8Array => {
+      const body = encoded.get(append) ?? encodePeerMessages([append]);
+      encoded.set(append, body);
+      return seal(this.opened.auth, 'messages', to, body);
+    };
+    this.sendBulk(to, 'bulk', { after, last: after + append.entries.length, seal: sealAppend });
   }
 
   private sendBulk(to: MemberId, channel: BulkChannel, frame: BulkFrame): void {

@@ -1,5 +1,5 @@
 /** Peer frames of each kind, sealed as the peer protocol does. */
-import { encodePeerMessages } from '../../../common/formats/codec.js';
+import { encodePeerMessages } from '../../../common/formats/peer-codec.js';
 import type { Value } from '../../../common/decoding/msgpack-decode.js';
 import type { MemberId, PeerMessage } from '../../../common/raft-types.js';
 import { type FrameAuth, seal } from '../../../transport/peers/frame-auth.js';
