@@ -2,7 +2,7 @@
 import type { Msg, NatsConnection } from 'nats';
 import type { Clock } from '../../common/base/clock.js';
 import type { ClusterId } from '../../common/raft-types.js';
-import { headersOf } from './headers.js';
+import { isNoResponders } from './messages.js';
 import { discoverMembers, DISCOVERY_SUBJECT, readMemberInfo } from '../wire/member-info.js';
 import type { ServingMember } from '../ports/client-api.js';
 import type { ClientLink } from '../ports/link.js';
@@ -44,8 +44,8 @@ export function findForeignCluster(
       callback: (error, message) => {
         if (error !== null) return finish(null);
         const found = memberIn(message.data, cluster_name);
-        // 503: there is no such service at all.
-        if (message.data.length === 0 && hasNoResponders(message)) return finish(null);
+        // There is no such service at all.
+        if (hasNoResponders(message)) return finish(null);
         if (found === null) return shortenWait(ANSWERS_WITHIN_MS);
         if (found.cluster !== own) return finish(found);
         shortenWait(OTHERS_WITHIN_MS);
@@ -68,7 +68,7 @@ export async function reachesOnlyOthers(link: ClientLink, self: Self, cluster: C
 
 function hasNoResponders(message: Msg): boolean {
   try {
-    return headersOf(message)?.code === 503;
+    return isNoResponders(message);
   } catch {
     return false; // Malformed headers come from a responder, not from NATS.
   }

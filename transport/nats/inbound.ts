@@ -1,6 +1,6 @@
 /** Passes on the NATS messages of clients: requests, messages to sessions, and questions of service discovery. */
 import { headers as natsHeaders, type Msg, type NatsConnection, nuid } from 'nats';
-import { EMPTY } from '../../common/base/bytes.js';
+import { EMPTY, plainBytes } from '../../common/base/bytes.js';
 import type { Clock } from '../../common/base/clock.js';
 import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS, type Principal, userBy } from '../../common/api/principal.js';
@@ -33,7 +33,7 @@ import { pieceNumbering } from '../wire/piece-headers.js';
 import type { ControlLine } from './control-line.js';
 import type { CredentialsCheck } from './credentials-check.js';
 import { encodedHeaders, headerReader, toNatsHeaders } from './headers.js';
-import { isNoResponders, NO_RESPONDERS, plainBytes } from './messages.js';
+import { isNoResponders, NO_RESPONDERS } from './messages.js';
 import type { NodeConnection } from './connection/node-connection.js';
 
 /** A member or a replica. */

@@ -1,5 +1,6 @@
 /** Converts NATS messages and publish errors to the types of the ports, and guards subscription callbacks. */
 import type { Msg, MsgHdrs } from 'nats';
+import { plainBytes } from '../../common/base/bytes.js';
 import { messageOf } from '../../common/base/realms.js';
 import { headersOf, toNatsHeaders } from './headers.js';
 import { LinkError, type LinkMessage } from '../ports/link.js';
@@ -11,19 +12,16 @@ const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 /** What headers can add to a body, at most. */
 const HEADER_BYTES = 2048;
 
-/** nats.js sometimes returns a Buffer, whose slice() and prototype differ. The other layers expect Uint8Array. */
-export const plainBytes = (data: Uint8Array): Uint8Array =>
-  data.constructor === Uint8Array ? data : new Uint8Array(data.buffer, data.byteOffset, data.length);
-
 /**
  * A subscription's callback whose exceptions end the process: nats.js would log one and read nothing more from the
- * connection, and what is thrown here is a broken invariant.
+ * connection, and what is thrown here is a broken invariant. A node learns of a refusal from its connection's status.
  */
 export const guarded =
-  (callback: (error: Error | null, message: Msg) => void) =>
+  (receive: (message: Msg) => void, refused?: (error: Error) => void) =>
   (error: Error | null, message: Msg): void => {
     try {
-      callback(error, message);
+      if (error === null) receive(message);
+      else refused?.(error);
     } catch (thrown) {
       queueMicrotask(() => {
         throw thrown;

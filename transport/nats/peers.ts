@@ -3,6 +3,7 @@
  * way to the server. Between servers, all connections share one route.
  */
 import { type NatsConnection, nuid } from 'nats';
+import { plainBytes } from '../../common/base/bytes.js';
 import { type Clock } from '../../common/base/clock.js';
 import type { NatsServerStatus } from '../../common/operations/status.js';
 import { PeerProtocol } from '../peers/protocol.js';
@@ -22,7 +23,7 @@ import type { MessageBudgets } from '../wire/held-messages.js';
 import { NodeConnection } from './connection/node-connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { poolOf } from './dial/server-pool.js';
-import { guarded, isNoResponders, plainBytes } from './messages.js';
+import { guarded, isNoResponders } from './messages.js';
 
 /** What a node's NATS adapters are given. */
 export interface NatsSettings {
@@ -124,13 +125,11 @@ export class NatsPeers extends PeerProtocol {
 
   private listen(connection: NatsConnection, channel: Channel, self: Self, handlers: PeerHandlers): void {
     const receive = this.receiver(this.settings.request_bytes_max);
-    // An error is reported through `refused`.
     const subscribe = (subject: string, route?: JoinRoute) =>
       connection.subscribe(subject, {
-        callback: guarded((error, message) => {
+        callback: guarded(({ data }) => {
           // With an empty join request `quoratectl doctor` asks NATS whether any node listens.
-          if (error === null && (route === undefined || message.data.length > 0))
-            receive(plainBytes(message.data), route);
+          if (route === undefined || data.length > 0) receive(plainBytes(data), route);
         }),
       });
     subscribe(peerSubject(self.cluster_name, self.member.id, channel));
@@ -138,8 +137,8 @@ export class NatsPeers extends PeerProtocol {
     for (const subject of controlSubjects(self)) subscribe(subject);
     for (const route of JOIN_ROUTES) subscribe(joinSubject(self.cluster_name, route), route);
     connection.subscribe(`${this.replyPrefix}*`, {
-      callback: guarded((error, message) => {
-        if (error !== null || !isNoResponders(message)) return;
+      callback: guarded((message) => {
+        if (!isNoResponders(message)) return;
         this.noteReconnect();
         if (this.clock.now_ms() - this.control.since_ms < ROUTES_UP_MS) return;
         handlers.noResponders?.(Number(message.subject.slice(this.replyPrefix.length)));
@@ -148,8 +147,7 @@ export class NatsPeers extends PeerProtocol {
   }
 
   protected messageBytesMax(route: Route): number {
-    const connection = this.connections?.[channelOf(route)];
-    return connection?.connected === true ? messageBytes(connection.max_payload) : 0;
+    return messageBytes(this.connections?.[channelOf(route)].max_payload ?? 0);
   }
 
   protected publish(_self: Self, subject: string, route: Route, message: Uint8Array, probe?: number): boolean {

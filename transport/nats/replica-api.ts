@@ -171,21 +171,19 @@ export class NatsReplicaApi {
     const endpoints = new Map(
       served.map((endpoint) => [clusterSubject(root, endpoint), { endpoint, tally: newTally() }]),
     );
-    const receiveRequest = guarded((error, message) => {
-      if (error !== null || message.subject === `${root}.status`) return;
+    const receiveRequest = guarded((message) => {
+      if (message.subject === `${root}.status`) return;
       const cluster = options.cluster();
       if (cluster !== null) responder.handler.serve(cluster);
       // A replica that stops takes no new requests. The messages of open sessions still pass.
       receiveAtReplica(responder, this.isClosed ? new Map() : endpoints, message);
     });
     // NATS sends "no responders" to no queue group, and sessions need it to learn that their client has left.
-    const receiveNoResponders = guarded((error, message) => {
-      if (error !== null || message.data.length > 0 || endpoints.has(message.subject)) return;
+    const receiveNoResponders = guarded((message) => {
+      if (message.data.length > 0 || endpoints.has(message.subject)) return;
       receiveAtReplica(responder, endpoints, message);
     });
-    const sendStatus = guarded((error, message) => {
-      if (error === null) this.sendStatus(message);
-    });
+    const sendStatus = guarded((message) => this.sendStatus(message));
     return [
       nats.subscribe(`${root}.>`, { callback: receiveRequest, queue: QUEUE }),
       nats.subscribe(responder.sessionSubject(root, '*'), { callback: receiveNoResponders }),

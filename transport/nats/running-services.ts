@@ -90,9 +90,8 @@ export class RunningServices {
     const drained = all.map((subscription) => subscription.drain());
     // NATS reports a response that reaches nobody only to the login that has sent it.
     const member = this.running.get(MEMBER_KEY);
-    const callback = guarded((error, message) => {
-      if (error === null && member !== undefined && isNoResponders(message))
-        receiveAtService(receiver, member, message);
+    const callback = guarded((message) => {
+      if (member !== undefined && isNoResponders(message)) receiveAtService(receiver, member, message);
     });
     for (const subject of this.sessionSubjects()) old.subscribe(subject, { callback });
     await Promise.allSettled([...drained, old.flush()]);
@@ -131,9 +130,7 @@ export class RunningServices {
   private subscribe(subject: string, queue: string, receive: (message: Msg) => void): readonly Subscription[] {
     const { nats, connection } = this.receiver.link;
     if (nats === undefined || nats.isClosed() || connection.isHolding) return [];
-    const callback = guarded((error, message) => {
-      if (error === null) receive(message);
-    });
+    const callback = guarded(receive);
     return [nats.subscribe(subject, queue === '' ? { callback } : { queue, callback })];
   }
 }

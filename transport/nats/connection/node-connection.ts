@@ -81,7 +81,7 @@ export class NodeConnection {
     return this.connection.server?.name ?? '';
   }
 
-  /** Of the server that it is connected to now. */
+  /** Of the server that it is connected to now; 0 without one. */
   get max_payload(): number {
     return this.nats?.info?.max_payload ?? 0;
   }
@@ -113,13 +113,14 @@ export class NodeConnection {
    */
   publish(subject: string, bytes: Uint8Array, options?: PublishOptions, received_on?: NatsConnection): boolean {
     const { connection } = this;
-    const isLeft = received_on !== this.nats || connection.isHolding;
+    const { nats, isHolding } = connection;
+    const isLeft = received_on !== nats || isHolding;
     if (isLeft && received_on?.isClosed() === false) return put(received_on, subject, bytes, options);
-    if (connection.isHolding) {
+    if (isHolding) {
       connection.hold(() => this.publish(subject, bytes, options));
       return true;
     }
-    if (!put(this.nats, subject, bytes, options)) return false;
+    if (!put(nats, subject, bytes, options)) return false;
     if (this.#echoes?.sent(bytes.length) === true) this.#sendEcho();
     return true;
   }

@@ -106,7 +106,7 @@ export class NatsLink extends BaseLink {
 
   /** After a refusal this is retried with each request, because permissions can change. */
   private listen(nats: NatsConnectionLike): void {
-    const callback = guarded((error, message) => this.onMessage(error, message));
+    const callback = guarded(this.onMessage.bind(this), this.onDenied.bind(this));
     this.answers?.unsubscribe();
     const answers = nats.subscribe(`${this.inbox}.*`, { callback });
     this.answers = answers;
@@ -194,13 +194,14 @@ export class NatsLink extends BaseLink {
     if (this.owns === 'login') await (this.nats as NatsConnection).close();
   }
 
-  private onMessage(error: Error | null, message: Msg): void {
-    if (error !== null) {
-      // nats.js has ended the subscription, which it does only for permissions.
-      this.answers = null;
-      const reason = `${notAllowed('subscribe', `${this.inbox}.*`)}: choose an inbox prefix that it may subscribe to`;
-      return this.refuseInbox(this.denial(INBOX, reason, { cause: error }));
-    }
+  /** nats.js has ended the subscription, which it does only for permissions. */
+  private onDenied(error: Error): void {
+    this.answers = null;
+    const reason = `${notAllowed('subscribe', `${this.inbox}.*`)}: choose an inbox prefix that it may subscribe to`;
+    this.refuseInbox(this.denial(INBOX, reason, { cause: error }));
+  }
+
+  private onMessage(message: Msg): void {
     this.isInboxProven = true;
     const token = message.subject.slice(message.subject.lastIndexOf('.') + 1);
     try {
