@@ -92,7 +92,8 @@ export class CommitNotices {
   }
 
   #isWatching(member: MemberId): boolean {
-    return this.clock.now_ms() < (this.#watching_until_ms.get(member) ?? -Infinity);
+    const until_ms = this.#watching_until_ms.get(member);
+    return until_ms !== undefined && this.clock.now_ms() < until_ms;
   }
 
   /** Whether this acknowledgement has just been sent. Otherwise it is remembered. */

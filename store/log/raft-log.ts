@@ -108,12 +108,10 @@ export class RaftLog implements LogStore {
   write(batch: { readonly hardState: HardState; readonly entries: readonly Entry[] }): Promise<void> {
     return this.#inTurn('write', () => {
       const records: LogRecord[] = [];
-      let previous = batch.entries.length > 0 ? (batch.entries[0] as Entry).index - 1 : this.last;
-      invariant(previous >= this.start.index && previous <= this.last, 'entries follow the log or replace its end', {
-        previous,
-        start: this.start.index,
-        last: this.last,
-      });
+      const { start, last } = this;
+      let previous = (batch.entries[0]?.index ?? last + 1) - 1;
+      const facts = { previous, start: start.index, last };
+      invariant(previous >= start.index && previous <= last, 'entries follow the log or replace its end', facts);
       for (const entry of batch.entries) {
         invariant(entry.index === previous + 1, 'entries of a batch follow each other', {
           entry: entry.index,

@@ -170,8 +170,9 @@ export class Leaf {
     let shared_high = 0;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      const length = readVarint(bytes, this.#start(middle));
-      const at = this.#start(middle) + varintBytes(length);
+      const start = this.#start(middle);
+      const length = readVarint(bytes, start);
+      const at = start + varintBytes(length);
       const end = Math.min(length, key.length);
       let shared = Math.min(shared_low, shared_high);
       while (shared < end && bytes[at + shared] === key.charCodeAt(shared)) shared++;
@@ -253,7 +254,8 @@ export class Leaf {
   }
 
   #keyEnd(slot: number): number {
-    const length = readVarint(this.#bytes, this.#start(slot));
-    return this.#start(slot) + varintBytes(length) + length;
+    const start = this.#start(slot);
+    const length = readVarint(this.#bytes, start);
+    return start + varintBytes(length) + length;
   }
 }
