@@ -19,18 +19,11 @@ export { DecodeError, UnknownVersionError } from '../decoding/decode-checks.js';
 const encoder = new Encoder({ useBigInt64: true, maxDepth: 256 });
 
 /** For commands, which live as long as the log has them. */
-const kept = new Slab();
-/** For encoded entries and messages, which are sent and forgotten. */
-const transient = new Slab();
+const commands = new Slab();
 
-/**
- * MessagePack: Uint8Array as bin, bigint as 64 bits, number as short as it goes. A fresh array that the caller owns.
- */
-export function pack(value: unknown, slab = kept): Uint8Array {
-  return slab.copy(encoder.encodeSharedRef(value));
-}
-
-export const packTransient = (value: unknown): Uint8Array => pack(value, transient);
+/** MessagePack: Uint8Array as bin, bigint as 64 bits, number as short as it goes. Bytes that are kept take a `slab`. */
+export const pack = (value: unknown, slab?: Slab): Uint8Array =>
+  slab === undefined ? encoder.encode(value) : slab.copy(encoder.encodeSharedRef(value));
 
 /**
  * The one value that `bytes` hold, shape unchecked (decode-checks.ts checks it); DecodeError when they hold none, or
@@ -48,7 +41,7 @@ export function unpack(bytes: Uint8Array): unknown {
 /* ---- commands ---------------------------------------------------------------------------------------------------- */
 
 /** Canonical: equal commands are equal bytes. */
-export const encodeCommand = (command: Command): Uint8Array => pack(commandToTuple(command));
+export const encodeCommand = (command: Command): Uint8Array => pack(commandToTuple(command), commands);
 
 /** Keys and values are views of `bytes`, so a caller that keeps one longer than the entry must copy it. */
 export const decodeCommand = (bytes: Uint8Array): Command => commandFromTuple(unpack(bytes));
@@ -74,7 +67,7 @@ const entryKinds = ['empty', 'command', 'configuration'] as const;
 export const encodedEntryBytes = (entry: Entry): number => ENTRY_HEAD + dataOf(entry).length;
 
 export function encodeEntry(entry: Entry): Uint8Array {
-  const bytes = transient.carve(encodedEntryBytes(entry));
+  const bytes = new Uint8Array(encodedEntryBytes(entry));
   writeEntry(entry, bytes, 0);
   return bytes;
 }

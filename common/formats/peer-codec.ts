@@ -12,7 +12,7 @@ import {
   UnknownVersionError,
 } from '../decoding/decode-checks.js';
 import type { Entry, Index, LogPosition, PeerMessage, ReadId, Round, SnapshotOffer, Term } from '../raft-types.js';
-import { decodeEntry, encodeEntry, packTransient, unpack } from './codec.js';
+import { decodeEntry, encodeEntry, pack, unpack } from './codec.js';
 import { configurationFromTuple, configurationToTuple } from './configuration-codec.js';
 
 const PEER_VERSION = 1;
@@ -110,7 +110,7 @@ function messageFromTuple(value: unknown): PeerMessage {
 
 /** The payload of one frame. */
 export const encodePeerMessages = (messages: readonly PeerMessage[]): Uint8Array =>
-  packTransient([PEER_VERSION, messages.map(messageToTuple)]);
+  pack([PEER_VERSION, messages.map(messageToTuple)]);
 
 /** A wrong shape is refused by a DecodeError. Entries are views of `payload`, and keep it alive. */
 export function decodePeerMessages(payload: Uint8Array): PeerMessage[] {

@@ -3,9 +3,9 @@
  * takes quadratic time over many.
  */
 import type { Msg, MsgHdrs } from 'nats';
+import { fromText } from '../../common/base/bytes.js';
 import { messageOf } from '../../common/base/realms.js';
 import { badRequest } from '../../common/api/errors.js';
-import { Slab } from '../../common/base/slab.js';
 
 /** A token, a trace and a request id are a fraction of it. */
 const HEADERS_BYTES_MAX = 8 * 1024;
@@ -44,9 +44,6 @@ export function headerReader(message: Msg): (name: string) => string {
   };
 }
 
-const slab = new Slab();
-const toUtf8 = new TextEncoder();
-
 /** Every NATS package sends what `encode` returns, so this serves whichever of them made the connection. */
 class OutgoingHeaders extends Map<string, string> {
   encode(): Uint8Array {
@@ -55,9 +52,7 @@ class OutgoingHeaders extends Map<string, string> {
       if (/[\r\n]/.test(value)) throw new Error(`the value of header ${name} has a line break; it must be one line`);
       text += `${name}: ${value.trim()}\r\n`;
     }
-    text += '\r\n';
-    const ascii = slab.carve(text.length);
-    return toUtf8.encodeInto(text, ascii).read === text.length ? ascii : toUtf8.encode(text);
+    return fromText(`${text}\r\n`);
   }
 }
 

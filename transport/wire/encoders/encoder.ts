@@ -1,5 +1,4 @@
 /** What the encoders of JSON and MessagePack share: each writes values into one growing buffer. */
-import { Slab } from '../../../common/base/slab.js';
 import type { Value } from '../../../common/decoding/msgpack-decode.js';
 
 const KEPT_BYTES = 64 * 1024;
@@ -17,7 +16,6 @@ export abstract class Encoder {
   protected bytes = new Uint8Array(KEPT_BYTES);
   protected view = new DataView(this.bytes.buffer);
   protected end = 0;
-  readonly #slab = new Slab();
 
   abstract write(value: Value): void;
   abstract beginList(length: number): void;
@@ -31,7 +29,7 @@ export abstract class Encoder {
   encode(value: Value): Uint8Array {
     this.clear();
     this.write(value);
-    return this.#slab.copy(this.take());
+    return this.take().slice();
   }
 
   get length(): number {
