@@ -4,10 +4,9 @@
  */
 import type { AnyStateNode, AnyTransitionDefinition, SnapshotFrom } from 'xstate';
 import type { Effect, RaftEvent } from '../common/raft-types.js';
-import { type Handler, nothing, type RaftContext } from './raft/context.js';
+import { type Handler, nothing, type RaftContext, updated } from './raft/context.js';
 import type { raftChart } from './raft/raft.machine.js';
 import { handlerOf } from './raft/setup.js';
-import { updated } from './raft/update.js';
 
 type Chart = typeof raftChart;
 type Snapshot = SnapshotFrom<Chart>;

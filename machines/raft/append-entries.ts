@@ -3,7 +3,7 @@ import { invariant, LostDataError } from '../../common/base/invariant.js';
 import type { Effect, Entry, EventOf, Index, LogPosition, MemberId } from '../../common/raft-types.js';
 import { index } from '../../common/raft-types.js';
 import type { Handler, Step, RaftContext } from './context.js';
-import { followedBy, updated } from './update.js';
+import { followedBy, updated } from './context.js';
 import { commitTo, persist } from './commit.js';
 import { configurationsAfter } from './membership.js';
 import { appended, findConflictByTerm, lastIndex, lastPosition, termAt } from './unstable-log.js';

@@ -4,8 +4,7 @@ import { limits } from '../../common/limits.js';
 import type { Effect, Entry, EventOf, Index, Envelope } from '../../common/raft-types.js';
 import { index } from '../../common/raft-types.js';
 import type { Handler, Step, RaftContext } from './context.js';
-import { nothing } from './context.js';
-import { updated } from './update.js';
+import { nothing, updated } from './context.js';
 import { quorumMatch } from './quorum.js';
 import { lastPosition, stableTo, termAt } from './unstable-log.js';
 

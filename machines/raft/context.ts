@@ -203,6 +203,14 @@ export const nothing: Step = { next: {}, out: [] };
 /** The step that only sends these messages. */
 export const send = (...messages: readonly Envelope[]): Step => ({ next: {}, out: [{ type: 'send', messages }] });
 
+export const updated = (c: RaftContext, next: Partial<RaftContext>): RaftContext => ({ ...c, ...next });
+
+/** Chains two handlers: the second sees the context as the first left it. */
+export function followedBy(context: RaftContext, first: Step, second: (c: RaftContext) => Step): Step {
+  const then = second(updated(context, first.next));
+  return { next: { ...first.next, ...then.next }, out: [...first.out, ...then.out] };
+}
+
 export function initialContext(input: RaftInput): RaftContext {
   const { self, settings, log, hardState, configurations, flushedIndex, needsSnapshot } = input;
   // An applied entry was committed, even if the hard state on disk does not record that yet.

@@ -4,8 +4,7 @@ import type { Effect, EventOf, Envelope, MemberId, PeerMessage, ReadId, Round } 
 import { term } from '../../common/raft-types.js';
 import { drawTimeout } from './election-timeout.js';
 import type { GoneLeader, Handler, Step, RaftContext } from './context.js';
-import { because, nothing, send } from './context.js';
-import { followedBy, updated } from './update.js';
+import { because, followedBy, nothing, send, updated } from './context.js';
 import { persist } from './commit.js';
 import { activeConfiguration, isVoter, hasOtherVoters } from './membership.js';
 import { isUpToDate, lastPosition } from './unstable-log.js';

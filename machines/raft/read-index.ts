@@ -2,8 +2,7 @@
 import { invariant } from '../../common/base/invariant.js';
 import type { Effect, EventOf, Index, Envelope, MemberId, ReadId, Round } from '../../common/raft-types.js';
 import type { Handler, Step, PendingRead, RaftContext } from './context.js';
-import { nothing, send } from './context.js';
-import { followedBy, updated } from './update.js';
+import { followedBy, nothing, send, updated } from './context.js';
 import { isQuorum } from './quorum.js';
 import { activeConfiguration } from './membership.js';
 import { index } from '../../common/raft-types.js';

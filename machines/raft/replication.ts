@@ -15,8 +15,7 @@ import type {
 } from '../../common/raft-types.js';
 import { index } from '../../common/raft-types.js';
 import type { Handler, Step, RaftContext } from './context.js';
-import { entryBytes, nothing } from './context.js';
-import { followedBy, updated } from './update.js';
+import { entryBytes, followedBy, nothing, updated } from './context.js';
 import { persist } from './commit.js';
 import { noteTransit } from './extensions/stall-check.js';
 import { applyChange, configurationsAfter, activeConfiguration } from './membership.js';

@@ -1,7 +1,7 @@
 /** The mutants of a script: those of Stryker, and smaller ones that leave out a field, a `± 1` or a bound. */
 import ts from 'typescript';
 import type { RaftContext } from '../../machines/raft/context.js';
-import { updated } from '../../machines/raft/update.js';
+import { updated } from '../../machines/raft/context.js';
 import type { Script } from './load.js';
 import type { StrykerMutant } from './stryker.js';
 
