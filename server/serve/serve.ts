@@ -1,5 +1,4 @@
 /** `quorate serve`: one node in this process, until it is told to stop or cannot go on. */
-import { setFlagsFromString } from 'node:v8';
 import { type NodeParts, type RunningNode, startNode } from '../../actors/node/node.js';
 import type { HostFacts, Logger, NodePorts } from '../../actors/shared/ports.js';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
@@ -64,8 +63,6 @@ export interface Companion {
 /** Runs until the node has ended, and returns the exit code. */
 export async function serve(given: Given, compose = composeNode, companion?: Companion): Promise<number> {
   surviveHangup();
-  // Otherwise V8 discards the code of calls that were idle for a while, and compiles it again.
-  setFlagsFromString('--no-flush-bytecode');
   limitGarbage();
   const values = await withAutoTls(resolveOptions(serveOptions, given));
   const apiListeners = etcdApiListeners(withoutNatsCertificate(values));

@@ -10,7 +10,7 @@ import type { Caller } from './service-types.js';
 import type { Answered, ClusterPort } from './cluster-port.js';
 import { noteSeen } from './connections.js';
 import { leaderCheck } from './election-wait.js';
-import { fromId, type Int64 } from './int64.js';
+import { fromId } from './int64.js';
 import type { Message } from './schema.js';
 
 export interface ServiceContext {
@@ -60,8 +60,6 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
   let own: bigint | null = null;
   const name = member ?? undefined;
   const latest = { header: NONE };
-  const clusterId = cachedFromId();
-  const memberId = cachedFromId();
   const send = async (request: Request, timeout_ms: number, caller?: Caller): Promise<Answered> => {
     const principal = caller?.principal ?? MEMBER;
     const origin = caller?.connection.origin;
@@ -118,8 +116,8 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
       return checkLeader(timeout_ms).then(() => send(request, timeout_ms, caller));
     },
     header: (header, revision = header.revision) => ({
-      cluster_id: clusterId(header.cluster_id),
-      member_id: memberId(own ?? header.member_id),
+      cluster_id: fromId(header.cluster_id),
+      member_id: fromId(own ?? header.member_id),
       revision: revision === 0 ? undefined : revision,
       raft_term: header.raft_term,
     }),
@@ -146,15 +144,6 @@ function sharedCheck(check: ServiceContext['checkLeader']): ServiceContext['chec
       shared = check(LEADER_CHECK_MS);
     }
     return shared;
-  };
-}
-
-/** Converts an id only when it differs from the last one: arithmetic on bigints is slow. */
-function cachedFromId(): (id: bigint) => Int64 {
-  let last = { id: 0n, converted: fromId(0n) };
-  return (id) => {
-    if (id !== last.id) last = { id, converted: fromId(id) };
-    return last.converted;
   };
 }
 
