@@ -5,13 +5,15 @@
 import type { KeyValue } from '../../common/api/store-types.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { Slab } from '../../common/base/slab.js';
+import { RECORD_WORK } from '../../common/base/time-slices.js';
+import { limits } from '../../common/limits.js';
 import type { Leaf } from './index-leaf.js';
 import { locationAt } from './key-history.js';
 import type { KeyIndex, KeyRange } from './key-index.js';
 import { copyOf, type ValueCache } from './value-cache.js';
 
-/** A range is short up to this many keys, deleted ones included, and this many bytes. */
-export const SHORT_RANGE_KEYS = 1_000;
+/** A range is short if one turn of the event loop can read its keys, deleted ones included, and its bytes. */
+export const SHORT_RANGE_KEYS = limits.keys_per_turn_max / RECORD_WORK;
 const SHORT_RANGE_BYTES = 1024 * 1024;
 const RECORD_OVERHEAD = 256;
 const SLOT_BYTES = 8;

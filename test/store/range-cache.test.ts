@@ -5,7 +5,7 @@ import type { CommandBody } from '../../common/operations/commands.js';
 import type { KeyValue, RangeRequest, RangeResult } from '../../common/api/store-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { keyRange, makeIndexLoader } from '../../store/state/key-index.js';
-import { RangeCache } from '../../store/state/range-cache.js';
+import { RangeCache, SHORT_RANGE_KEYS } from '../../store/state/range-cache.js';
 import { makeValueCache } from '../../store/state/value-cache.js';
 import type { KvStore } from '../../store/ports.js';
 import { openKvFixture } from '../compliance/kv-fixture.js';
@@ -71,17 +71,17 @@ test('[safety] a range at the flushed revision shows nothing of a flush that is 
 test('earlier revisions, long ranges and records that are not in memory are left to the store', async (t) => {
   const read = watchCache(t);
   const { store, run, reopen } = await open();
-  await run(...Array.from({ length: 1_001 }, (_, n) => put(keyOf(n), 'small')));
+  await run(...Array.from({ length: SHORT_RANGE_KEYS + 1 }, (_, n) => put(keyOf(n), 'small')));
   const cached = async (given: object) => (await read(store, rangeRequest(ALL, { range_end: ALL, ...given }))).cached;
-  assert.equal(await cached({ limit: 1_000 }), 1_000);
+  assert.equal(await cached({ limit: SHORT_RANGE_KEYS }), SHORT_RANGE_KEYS);
   assert.equal(await cached({}), undefined);
   assert.equal(await cached({ limit: 5, revision: 100 }), undefined);
   await run(put(keyOf(0), new Uint8Array(600_000)), put(keyOf(1), new Uint8Array(600_000)));
   assert.deepEqual([await cached({ limit: 1 }), await cached({ limit: 2 })], [1, undefined]);
-  await run(remove(ALL, { range_end: keyOf(1_000) }));
+  await run(remove(ALL, { range_end: keyOf(SHORT_RANGE_KEYS) }));
   assert.equal(await cached({ limit: 1 }), undefined, 'deleted keys count as visited');
   const reopened = (await reopen()).store;
-  assert.equal((await read(reopened, rangeRequest(keyOf(1_000), { range_end: ALL }))).cached, undefined);
+  assert.equal((await read(reopened, rangeRequest(keyOf(SHORT_RANGE_KEYS), { range_end: ALL }))).cached, undefined);
   await reopened.close();
 });
 
