@@ -16,7 +16,7 @@ function check(value: Value): void {
   assert.equal(Buffer.from(print(value, 'json')).toString('latin1'), expected.toString('latin1'));
 }
 
-test('each byte is escaped as by JSON.stringify, at each place in a word', () => {
+test('each byte is escaped as by JSON.stringify, at each place in a value', () => {
   for (let byte = 0; byte < 256; byte++) {
     for (let place = 0; place < 9; place++) {
       const value = new Uint8Array(9).fill(0x23);

@@ -12,25 +12,28 @@ const QUOTE = codeOf('"');
 const BACKSLASH = codeOf('\\');
 const COMMA = codeOf(',');
 const COLON = codeOf(':');
+const SPACE = codeOf(' ');
 
-/** By byte: the letter of its escape of two characters, or 0. */
-const ESCAPES = new Uint8Array(256);
-for (const character of '"\\\b\f\n\r\t') ESCAPES[codeOf(character)] = JSON.stringify(character).charCodeAt(2);
-
-const WORD_BYTES = 4;
-/** A byte times this is a word that has it four times. */
-const EACH = 0x01010101;
-const HIGH_BITS = 0x80808080 | 0;
-
-/** Sets the high bit of the word's lowest byte that needs an escape, and of none below it. */
-function marksOfEscapes(word: number): number {
-  const controls = word - 0x20 * EACH;
-  const quotes = (word ^ (QUOTE * EACH)) - EACH;
-  const backslashes = (word ^ (BACKSLASH * EACH)) - EACH;
-  return (controls | quotes | backslashes) & ~word & HIGH_BITS;
+/** By two bytes: the two to four bytes that JSON has for them, and their number. That is 0 if they need more. */
+interface PairTable {
+  readonly texts: Int32Array;
+  readonly lengths: Uint8Array;
 }
 
-const bytesBelowMark = (marks: number): number => (31 - Math.clz32(marks & -marks)) >> 3;
+let pairTable: PairTable | undefined;
+
+function makePairTable(): PairTable {
+  const singles = Array.from({ length: 256 }, (_, byte) => JSON.stringify(String.fromCharCode(byte)).slice(1, -1));
+  const codes = singles.map((text) => codeOf(text) | (text.length > 1 ? text.charCodeAt(1) << 8 : 0));
+  const table = { texts: new Int32Array(0x10000), lengths: new Uint8Array(0x10000) };
+  for (let pair = 0; pair < 0x10000; pair++) {
+    const first = (singles[pair & 0xff] as string).length;
+    const length = first + (singles[pair >> 8] as string).length;
+    table.texts[pair] = (codes[pair & 0xff] as number) | ((codes[pair >> 8] as number) << (8 * first));
+    table.lengths[pair] = length > 4 ? 0 : length;
+  }
+  return table;
+}
 
 /** `JSON.stringify` is faster for longer texts. */
 const SHORT_TEXT_MAX = 64;
@@ -111,7 +114,7 @@ class JsonEncoder extends Encoder {
     const { bytes } = this;
     for (let i = 0; i < text.length; i++) {
       const code = text.charCodeAt(i);
-      if (code < 0x20 || code > 0x7f || code === QUOTE || code === BACKSLASH) {
+      if (code < SPACE || code > 0x7f || code === QUOTE || code === BACKSLASH) {
         this.end = start;
         return false;
       }
@@ -129,48 +132,28 @@ class JsonEncoder extends Encoder {
     this.write(bytesAsJson(value));
   }
 
-  /**
-   * Fails unless the value is UTF-8 in which each escape has two characters. It is put at the end of twice its space,
-   * and moves to the front a word at a time. So what is written never overtakes what is still to be read.
-   */
+  /** Fails unless the value is UTF-8 in which each escape has two characters. */
   #tryBytesAsText(value: Uint8Array): boolean {
-    let to = this.reserve(2 * value.length + 3 * WORD_BYTES);
-    const { bytes, view } = this;
-    const last = this.end - WORD_BYTES;
-    let from = last - value.length;
-    bytes.set(value, from);
-    // A control character after the value stops the loop.
-    bytes[last] = 0;
-    bytes[to] = QUOTE;
-    to++;
-    // The first byte beyond ASCII is marked too, so that the value is checked then.
-    let unchecked = HIGH_BITS;
-    for (;;) {
-      const word = view.getInt32(from, true);
-      view.setInt32(to, word, true);
-      const marks = marksOfEscapes(word) | (word & unchecked);
-      if (marks === 0) {
-        from += WORD_BYTES;
-        to += WORD_BYTES;
-        continue;
-      }
-      const plain = bytesBelowMark(marks);
-      from += plain;
-      to += plain;
-      if (from === last) break;
-      const byte = bytes[from] as number;
-      const escape = ESCAPES[byte] as number;
-      if (escape !== 0) {
-        bytes[to] = BACKSLASH;
-        bytes[to + 1] = escape;
-        from++;
-        to += 2;
-      } else if (byte > 0x7f && toText(value) !== undefined) unchecked = 0;
-      else return false;
+    pairTable ??= makePairTable();
+    const { texts, lengths } = pairTable;
+    const { length } = value;
+    this.appendByte(QUOTE);
+    let at = this.reserve(2 * length + 2);
+    const { view } = this;
+    let bits = 0;
+    for (let i = 0; i < length; i += 2) {
+      // A space completes an odd length, and is taken back below.
+      const pair = (value[i] as number) | ((i + 1 < length ? (value[i + 1] as number) : SPACE) << 8);
+      const text_bytes = lengths[pair] as number;
+      if (text_bytes === 0) return false;
+      view.setInt32(at, texts[pair] as number, true);
+      at += text_bytes;
+      bits |= pair;
     }
-    bytes[to] = QUOTE;
-    this.end = to + 1;
-    return true;
+    this.end = at - (length % 2);
+    this.appendByte(QUOTE);
+    const isAscii = (bits & 0x8080) === 0;
+    return isAscii || toText(value) !== undefined;
   }
 }
 
