@@ -6,7 +6,7 @@ import { inReleasedWords, withReleasedType } from '../../common/compat/feed-name
 import type { MemberId } from '../../common/raft-types.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import { isHousekeeping } from '../shared/services/housekeeping.js';
-import { createEventBudget, type EventBudget } from './event-budget.js';
+import { EventBudget } from './event-budget.js';
 import {
   describeTransition,
   feedNameOf,
@@ -16,7 +16,7 @@ import {
   isMachine,
   nearestLasting,
 } from './inspected-actor.js';
-import { createMailboxes } from './mailboxes.js';
+import { Mailboxes } from './mailboxes.js';
 import { type ObservedMessage, peerMessagesOf } from './peer-messages.js';
 import { redact } from './redact.js';
 
@@ -66,8 +66,8 @@ const SUMMARY_EVERY_FRAMES = 2;
 
 export class Inspection {
   readonly #stately: ReturnType<CreateInspector>;
-  readonly #budget: EventBudget;
-  readonly #mailboxes = createMailboxes<InspectedActor>();
+  #budget: EventBudget;
+  #mailboxes = new Mailboxes();
   /** The actors' names in the feed, by session id. */
   readonly #names = new Map<string, string>();
   /** The state of each machine when it was last reported, as JSON. */
@@ -89,7 +89,7 @@ export class Inspection {
       { send: (report) => void this.#events.push(report as Inspected) },
       { serialize: (report) => this.#withName(report) },
     );
-    this.#budget = createEventBudget(parts.request.filter.per_second / parts.frames_per_second);
+    this.#budget = this.#newBudget();
     for (const actor of [parts.root, ...parts.connections]) this.#announce(actor);
   }
 
@@ -110,16 +110,23 @@ export class Inspection {
     }
   }
 
-  /** Ends the current frame, and begins the next. */
+  /** Ends the current frame, and begins the next. Call it only while no actor is running. */
   frame(): FrameContent {
     for (const [actor, message] of this.#changed) this.#reportSnapshot(actor, message);
-    const boxes = this.#mailboxes.take();
+    const { boxes } = this.#mailboxes;
     if (boxes.length > 0) this.#events.push({ type: 'quorate.mailboxes', createdAt: this.#now(), boxes });
     if (this.#frames % SUMMARY_EVERY_FRAMES === 0) this.#reportSummary();
     this.#frames++;
-    const events = this.#events;
+    const frame = { events: this.#events, untold: this.#budget.refused };
     this.#events = [];
-    return { events, untold: this.#budget.renew() };
+    this.#budget = this.#newBudget();
+    // This also forgets an actor that threw, and so never reported its message as handled.
+    this.#mailboxes = new Mailboxes();
+    return frame;
+  }
+
+  #newBudget(): EventBudget {
+    return new EventBudget(this.parts.request.filter.per_second / this.parts.frames_per_second);
   }
 
   /** Reports the actor and its descendants. */

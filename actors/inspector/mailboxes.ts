@@ -3,10 +3,7 @@
  * synchronously, so the sender is the actor that is running when it arrives.
  */
 import type { MailboxesReport } from '../../common/api/inspection.js';
-
-interface Actor {
-  readonly sessionId: string;
-}
+import type { InspectedActor } from './inspected-actor.js';
 
 interface Box {
   readonly sessionId: string;
@@ -16,51 +13,37 @@ interface Box {
   waiting_max: number;
 }
 
-export interface Mailboxes<A extends Actor> {
-  /** Counts a message and returns its sender, or null if it came from outside the actor system. */
-  arrives(target: A, source: A | undefined, message: string): A | null;
-  /** The actor has finished its current message. */
-  handled(target: A): void;
-  /** Returns and resets the counts. Call it only while no actor is running. */
-  take(): MailboxesReport['boxes'];
-}
+/** The counts of one frame. */
+export class Mailboxes {
+  /** The actors that are handling a message, the innermost last. */
+  readonly #working: InspectedActor[] = [];
+  readonly #waiting = new Map<InspectedActor, number>();
+  readonly #boxes = new Map<string, Box>();
 
-export function createMailboxes<A extends Actor>(): Mailboxes<A> {
-  const working: A[] = [];
-  const waiting = new Map<A, number>();
-  let boxes = new Map<string, Box>();
-  return {
-    arrives: (target, given, message) => {
-      const source = given ?? working.at(-1) ?? null;
-      const isBusy = working.includes(target);
-      if (isBusy) waiting.set(target, (waiting.get(target) ?? 0) + 1);
-      else working.push(target);
-      const name = `${target.sessionId} ${source?.sessionId ?? ''} ${message}`;
-      const box = boxes.get(name) ?? {
-        sessionId: target.sessionId,
-        sourceId: source?.sessionId ?? null,
-        letter: message,
-        count: 0,
-        waiting_max: 0,
-      };
-      boxes.set(name, box);
-      box.count += 1;
-      box.waiting_max = Math.max(box.waiting_max, waiting.get(target) ?? 0);
-      return source;
-    },
-    handled: (target) => {
-      const left = waiting.get(target) ?? 0;
-      if (left > 1) waiting.set(target, left - 1);
-      else waiting.delete(target);
-      if (left === 0 && working.at(-1) === target) working.pop();
-    },
-    take: () => {
-      // An actor that threw never reported its message as handled.
-      working.length = 0;
-      waiting.clear();
-      const report = [...boxes.values()];
-      boxes = new Map();
-      return report;
-    },
-  };
+  get boxes(): MailboxesReport['boxes'] {
+    return [...this.#boxes.values()];
+  }
+
+  /** Counts a message and returns its sender, or null if it came from outside the actor system. */
+  arrives(target: InspectedActor, given: InspectedActor | undefined, letter: string): InspectedActor | null {
+    const source = given ?? this.#working.at(-1) ?? null;
+    const isBusy = this.#working.includes(target);
+    if (isBusy) this.#waiting.set(target, (this.#waiting.get(target) ?? 0) + 1);
+    else this.#working.push(target);
+    const { sessionId } = target;
+    const sourceId = source?.sessionId ?? null;
+    const name = `${sessionId} ${sourceId} ${letter}`;
+    const box = this.#boxes.get(name) ?? { sessionId, sourceId, letter, count: 0, waiting_max: 0 };
+    this.#boxes.set(name, box);
+    box.count++;
+    box.waiting_max = Math.max(box.waiting_max, this.#waiting.get(target) ?? 0);
+    return source;
+  }
+
+  /** The actor has finished its current message. */
+  handled(target: InspectedActor): void {
+    const left = this.#waiting.get(target) ?? 0;
+    if (left > 0) this.#waiting.set(target, left - 1);
+    else if (this.#working.at(-1) === target) this.#working.pop();
+  }
 }

@@ -5,29 +5,20 @@
 import { hex16, toText } from '../../common/base/bytes.js';
 import { plural } from '../../common/text/amounts.js';
 
-/** How much of a value is shown. The rest is replaced by a count. */
-interface Bounds {
-  readonly depth: number;
-  readonly items: number;
-  readonly fields: number;
-  readonly characters: number;
-  /** The total over all levels. */
-  readonly nodes: number;
-}
-
-const usual: Bounds = { depth: 6, items: 8, fields: 40, characters: 120, nodes: 400 };
+/** How much of a value is shown. The rest is replaced by a count. `nodes` is the total over all levels. */
+const BOUNDS = { depth: 6, items: 8, fields: 40, characters: 120, nodes: 400 };
 
 const KEYS = new Set(['key', 'range_end']);
 const SECRETS = /password|passwd|token|secret|creds|credential|nkey|seed|^(value|hash)$/i;
 
-export function redact(value: unknown, bounds: Bounds = usual): unknown {
-  let nodes = bounds.nodes;
+export function redact(value: unknown): unknown {
+  let nodes = BOUNDS.nodes;
 
   const list = (values: Iterable<unknown>, size: number, depth: number): unknown => {
     if (depth === 0) return `… ${size} ${plural(size, 'item')}`;
     const shown: unknown[] = [];
     for (const each of values) {
-      if (shown.length === bounds.items || nodes <= 0) break;
+      if (shown.length === BOUNDS.items || nodes <= 0) break;
       shown.push(show('', each, depth - 1));
     }
     return shown.length < size ? [...shown, `… ${size - shown.length} more`] : shown;
@@ -38,7 +29,7 @@ export function redact(value: unknown, bounds: Bounds = usual): unknown {
     const shown: Record<string, unknown> = {};
     let count = 0;
     for (const [name, each] of entries) {
-      if (count === bounds.fields || nodes <= 0) break;
+      if (count === BOUNDS.fields || nodes <= 0) break;
       const text = nameOf(name);
       shown[text] = show(text, each, depth - 1);
       count += 1;
@@ -51,7 +42,7 @@ export function redact(value: unknown, bounds: Bounds = usual): unknown {
     nodes -= 1;
     switch (typeof each) {
       case 'string':
-        return SECRETS.test(name) ? '‹hidden›' : short(each, bounds.characters);
+        return SECRETS.test(name) ? '‹hidden›' : short(each);
       case 'bigint':
         return hex16(each);
       case 'function':
@@ -64,18 +55,18 @@ export function redact(value: unknown, bounds: Bounds = usual): unknown {
         return each;
     }
     if (each === null) return null;
-    if (each instanceof Uint8Array) return bytesAs(name, each, bounds.characters);
+    if (each instanceof Uint8Array) return bytesAs(name, each);
     if (Array.isArray(each)) return list(each, each.length, depth);
     if (each instanceof Set) return list(each, each.size, depth);
     if (each instanceof Map) return fields(each as Map<unknown, unknown>, each.size, depth);
-    if (each instanceof Error) return short(`${each.name}: ${each.message}`, bounds.characters);
+    if (each instanceof Error) return short(`${each.name}: ${each.message}`);
     if (!isPlain(each)) return `‹${each.constructor.name}›`;
     // People type passwords where a name belongs.
     const entries = Object.entries('password' in each ? { ...each, name: '‹hidden›' } : each);
     return fields(entries, entries.length, depth);
   };
 
-  return show('', value, bounds.depth);
+  return show('', value, BOUNDS.depth);
 }
 
 const isPlain = (value: object): boolean => {
@@ -83,12 +74,12 @@ const isPlain = (value: object): boolean => {
   return prototype === null || prototype === Object.prototype;
 };
 
-const short = (text: string, characters: number): string =>
+const short = (text: string, characters = BOUNDS.characters): string =>
   text.length <= characters ? text : `${text.slice(0, characters)}… (${text.length} characters)`;
 
 const nameOf = (name: unknown): string => (typeof name === 'bigint' ? hex16(name) : short(String(name), 64));
 
-function bytesAs(name: string, bytes: Uint8Array, characters: number): string {
-  const text = KEYS.has(name) && bytes.length <= characters ? toText(bytes) : undefined;
+function bytesAs(name: string, bytes: Uint8Array): string {
+  const text = KEYS.has(name) && bytes.length <= BOUNDS.characters ? toText(bytes) : undefined;
   return text ?? `‹${bytes.length} ${plural(bytes.length, 'byte')}›`;
 }

@@ -32,7 +32,6 @@ export const membersActor = (machine: typeof changeMachine) =>
   withView({
     open: (input: MembersInput, system, self) => new Members(input, system, self, machine),
     view: (members) => members.view(),
-    start: (members) => members.start(),
     handle: (members, message: MembersMessage) => members.handle(message),
   });
 
@@ -60,14 +59,11 @@ class Members {
       learners: this.#learners,
     });
     this.#nameGuard = new NameGuard(input.ports, input.settings.election_ticks, input.cluster);
+    offerSummary(system, 'members', () => this.#summary());
   }
 
   view(): MembersView {
     return { isRemoved: (member) => this.#committed.removed.has(member), catchUp: () => this.#learners.progress };
-  }
-
-  start(): void {
-    offerSummary(this.#context.system, 'members', () => this.#summary());
   }
 
   handle(message: MembersMessage): void {

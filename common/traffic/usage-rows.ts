@@ -1,27 +1,21 @@
 /** Joins the members' answers to `maintenance.usage`. */
 import { fullestShare, type LimitUse, shareOf, type Usage, type UsageRow } from '../fields/usage.js';
+import { groupBy } from './load.js';
 
 /** One row for each rule and scope. Of the same limit, the fullest use counts, and the refusals add up. */
-export function joinRows(rows: readonly UsageRow[]): UsageRow[] {
-  const joined = new Map<string, UsageRow>();
-  for (const row of rows) {
-    const id = `${row.kind} ${row.scope.join()} ${row.rule}`;
-    const known = joined.get(id);
-    joined.set(id, known === undefined ? row : { ...row, uses: joinUses([...known.uses, ...row.uses]) });
-  }
-  return [...joined.values()];
-}
+export const joinRows = (rows: readonly UsageRow[]): UsageRow[] =>
+  [...groupBy(rows, ({ kind, scope, rule }) => `${kind} ${scope.join()} ${rule}`).values()].map((same) =>
+    same.reduce((first, row) => ({ ...row, uses: joinUses([...first.uses, ...row.uses]) })),
+  );
 
-function joinUses(uses: readonly LimitUse[]): LimitUse[] {
-  const joined = new Map<string, LimitUse>();
-  for (const use of uses) {
-    const known = joined.get(use.name);
-    const fullest = known === undefined || (shareOf(use) - shareOf(known) || use.used - known.used) > 0 ? use : known;
-    const ages = [use.refused_age_ms, known?.refused_age_ms ?? -1].filter((age) => age >= 0);
-    const refused_age_ms = ages.length === 0 ? -1 : Math.min(...ages);
-    joined.set(use.name, { ...fullest, refused_age_ms, refused: use.refused + (known?.refused ?? 0) });
-  }
-  return [...joined.values()];
+const joinUses = (uses: readonly LimitUse[]): LimitUse[] =>
+  [...groupBy(uses, ({ name }) => name).values()].map((same) => same.reduce(joinUse));
+
+function joinUse(known: LimitUse, use: LimitUse): LimitUse {
+  const fullest = (shareOf(use) - shareOf(known) || use.used - known.used) > 0 ? use : known;
+  const ages = [use.refused_age_ms, known.refused_age_ms].filter((age) => age >= 0);
+  const refused_age_ms = ages.length === 0 ? -1 : Math.min(...ages);
+  return { ...fullest, refused_age_ms, refused: use.refused + known.refused };
 }
 
 export const fullestFirst = (rows: readonly UsageRow[]): UsageRow[] =>

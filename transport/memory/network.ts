@@ -1,6 +1,7 @@
 /** An in-process stand-in for NATS, with a delivery policy that can misbehave as NATS can. */
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
+import { groupBy } from '../../common/traffic/load.js';
 import type { ServingMember } from '../ports/client-api.js';
 import { type Channel, type JoinRoute, splitUserSubject } from '../subjects.js';
 
@@ -112,24 +113,18 @@ export class MemoryNetwork {
     subscriptions.add(subscription);
     this.bySubject.set(subject, subscriptions);
     return () => {
-      if (!subscriptions.has(subscription)) return;
-      subscriptions.delete(subscription);
-      if (subscriptions.size === 0) this.bySubject.delete(subject);
+      const wasSubscribed = subscriptions.delete(subscription);
+      if (wasSubscribed && subscriptions.size === 0) this.bySubject.delete(subject);
     };
   }
 
   /** One member of each queue group receives it; false when there is none. */
   request(from: string, request: MemoryRequest): boolean {
-    const groups = new Map<string, Subscription[]>();
-    for (const each of this.bySubject.get(splitUserSubject(request.subject)?.subject ?? request.subject) ?? []) {
-      const group = groups.get(each.group);
-      if (group === undefined) groups.set(each.group, [each]);
-      else group.push(each);
-    }
+    const subscriptions = this.bySubject.get(splitUserSubject(request.subject)?.subject ?? request.subject) ?? [];
+    const groups = groupBy([...subscriptions], ({ group }) => group);
     for (const group of groups.values()) {
-      const chosen = group[this.turn % group.length];
+      const chosen = group[this.turn % group.length] as Subscription;
       this.turn++;
-      if (chosen === undefined) continue;
       const message: MemoryMessage = { from, to: chosen.name, channel: 'request', bytes: request.body };
       this.schedule(message, () => chosen.receive(request));
     }
