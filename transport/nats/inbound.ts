@@ -37,7 +37,7 @@ import { isNoResponders, NO_RESPONDERS } from './messages.js';
 import type { NodeConnection } from './connection/node-connection.js';
 
 /** A member or a replica. */
-export interface Responder {
+export interface NatsResponder {
   readonly self: Pick<Self, 'cluster_name'>;
   readonly sessionSubject: (root: string, session: string) => string;
   readonly handlers: ClientApiHandlers;
@@ -50,7 +50,7 @@ export interface Responder {
   misdirected: number;
 }
 
-export interface Receiver extends Responder {
+export interface Receiver extends NatsResponder {
   readonly self: Self;
   readonly credentials: CredentialsCheck;
 }
@@ -86,14 +86,14 @@ export function receiveAtService(receiver: Receiver, service: Service, message: 
 }
 
 /** A replica has no terms, and no subjects for NATS users. */
-export function receiveAtReplica(replica: Responder, endpoints: Service['endpoints'], message: Msg): void {
+export function receiveAtReplica(replica: NatsResponder, endpoints: Service['endpoints'], message: Msg): void {
   const target = { subject: message.subject, root: replica.self.cluster_name };
   const isAdmitted = admitReply(replica, message);
   if (isAdmitted) serve(replica, { plan: { term: null }, endpoints }, message, target);
 }
 
 const endpointAt = (
-  { cluster_name }: Responder['self'],
+  { cluster_name }: NatsResponder['self'],
   subject: string,
   endpoints: readonly Endpoint[],
 ): Endpoint | undefined => endpoints.find((endpoint) => clusterSubject(cluster_name, endpoint) === subject);
@@ -121,7 +121,7 @@ function receiveFromUser(receiver: Receiver, service: Service, message: Msg, use
   });
 }
 
-function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, target: Target): void {
+function serve(receiver: NatsResponder, { plan, endpoints }: Served, message: Msg, target: Target): void {
   const { self, handler, line, sessionSubject } = receiver;
   // One turn could read megabytes of small messages.
   if (!receiver.queue.mayRead(message.data.length)) receiver.link.connection.pauseReading();
@@ -152,7 +152,7 @@ function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, t
 }
 
 /** Answers a request that matched a wildcard, but no endpoint. */
-function answerUnserved(receiver: Responder, message: Msg, { subject, root }: Target): void {
+function answerUnserved(receiver: NatsResponder, message: Msg, { subject, root }: Target): void {
   const { reply = '' } = message;
   if (reply === '') return;
   // The name of the operation follows the cluster's name, or that of this member or replica.
@@ -184,7 +184,7 @@ export function receiveDiscovery(receiver: Receiver, services: Iterable<Service>
  * Drops a request whose reply subject would make this node publish where the client itself may not, or write a line at
  * which the server closes the connection.
  */
-export function admitReply(receiver: Responder, { subject, reply = '' }: Msg): boolean {
+export function admitReply(receiver: NatsResponder, { subject, reply = '' }: Msg): boolean {
   const { cluster_name } = receiver.self;
   const isAllowed =
     takesAnswers(cluster_name, reply) || (subject.startsWith('$SRV.INFO') && isDiscoveryInbox(cluster_name, reply));
@@ -194,7 +194,7 @@ export function admitReply(receiver: Responder, { subject, reply = '' }: Msg): b
   return false;
 }
 
-function toSessionMessage(responder: Responder, message: Msg, root: string): SessionMessage {
+function toSessionMessage(responder: NatsResponder, message: Msg, root: string): SessionMessage {
   const { reply = '' } = message;
   const imported = isImported(reply);
   const header = headerReader(message);
@@ -214,7 +214,7 @@ const newSender = (): string => nuid.next();
 
 /** The result does not keep the message in memory. */
 function replyingTo(
-  responder: Responder,
+  responder: NatsResponder,
   reply: string,
   root: string,
   received_on?: NatsConnection,

@@ -4,7 +4,7 @@
  */
 import type { NatsConnection, Subscription } from 'nats';
 import type { Leaving } from './connection/connection.js';
-import type { Responder } from './inbound.js';
+import type { NatsResponder } from './inbound.js';
 
 /** By then, a client has probed for a late response. */
 const PAUSE_ROUND_TRIPS = 3;
@@ -21,7 +21,7 @@ export async function stopTakingWrites(old: NatsConnection, subscriptions: reado
 }
 
 /** The old login is finished at the first moment without an open request. */
-export function leaving({ handler, clock }: Responder, flushed: Promise<void>): Leaving {
+export function leaving({ handler, clock }: NatsResponder, flushed: Promise<void>): Leaving {
   const until_ms = clock.now_ms() + OLD_KEPT_MS;
   return { flushed, isFinished: () => handler.isIdle() || clock.now_ms() > until_ms };
 }

@@ -21,7 +21,7 @@ import { NodeConnection } from './connection/node-connection.js';
 import { ControlLine } from './control-line.js';
 import type { ConnectionOptions } from './credentials.js';
 import { readStatus } from '../wire/replica-status.js';
-import { admitReply, receiveAtReplica, type Responder } from './inbound.js';
+import { admitReply, receiveAtReplica, type NatsResponder } from './inbound.js';
 import { flushed, guarded } from './messages.js';
 import { leaving, stopTakingWrites } from './leaving.js';
 
@@ -57,7 +57,7 @@ export interface ReplicaApiOptions {
 
 export class NatsReplicaApi {
   private readonly root: string;
-  private readonly responder: Responder;
+  private readonly responder: NatsResponder;
   private tickTimer: unknown = null;
   private isClosed = false;
   /** Null while the replica does not have its name. */
