@@ -24,9 +24,7 @@ export interface Namespace {
 
 /** These operations have no keys. */
 type WithoutKeys =
-  | Administration
-  | `kv.${'compact' | 'revision' | 'timeline'}`
-  | `lease.${'grant' | 'revoke' | 'keepalive' | 'list'}`;
+  Administration | `kv.${'compact' | 'revision' | 'timeline'}` | `lease.${'grant' | 'revoke' | 'keepalive' | 'list'}`;
 
 /** A namespace never sends these. Its recipes use the calls of `kv`, and its watchers use streams. */
 type NeverSent =
