@@ -41,7 +41,7 @@ export const limits = {
   /** Entries that are applied together. A member that has more to apply has a backlog. */
   entries_per_apply_max: 5_000,
   request_timeout_ms: 7_000,
-  reads_waiting_max: 65_536,
+  requests_waiting_max: 65_536,
   /** The size of all messages that hold unanswered requests. */
   requests_waiting_bytes_max: 256 * MiB,
   batch_requests_max: 4_096,

@@ -142,10 +142,9 @@ function announceApplied(state: ApplyState, applied: readonly AppliedEntry[]): v
   countApplied(vitals.counts, applied);
   // The lease ticker comes first, so that it knows a lease before its first renewal. A new term starts its timers.
   const leases = applied.flatMap((entry) => entry.leases);
-  if (leases.length > 0 || last.term !== state.lastTerm) {
-    post(system, 'leaseTicker', { type: 'applied', term: last.term, leases });
-  }
+  const isNewTerm = last.term !== state.lastTerm;
   state.lastTerm = last.term;
+  if (leases.length > 0 || isNewTerm) post(system, 'leaseTicker', { type: 'applied', term: last.term, leases });
   publish(state, changesOf(applied, last));
   post(system, 'requests', { type: 'applied', index: last.index, entries: applied });
   state.flushes.applied(kv.unflushed_bytes);

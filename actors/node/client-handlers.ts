@@ -45,7 +45,7 @@ export function clientHandlers(
       else post(system, 'requests', { type: 'arrived', requests });
     },
     receivedUndecoded: (write) => {
-      if (system.get('requests') === undefined) write.decode(false);
+      if (system.get('requests') === undefined) write.run();
       else post(system, 'requests', { type: 'arrivedUndecoded', write });
     },
     watching: (stream, opening, opener) => {

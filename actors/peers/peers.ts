@@ -163,8 +163,7 @@ function received(state: PeersState, event: PeerEvent): void {
       state.logDropped('signature of a request to join', event.from);
       return post(system, 'members', { type: 'wrongKey' });
     case 'addresses':
-      state.clientUrls.receive(event.from, event.reports, event.wall_ms);
-      return post(system, 'requests', { type: 'membersReported', reports: state.clientUrls.reports() });
+      return addressesReceived(state, event);
     case 'progress':
       return state.progress.receive(event.from, event.report);
     case 'dropped':
@@ -172,6 +171,13 @@ function received(state: PeersState, event: PeerEvent): void {
     default:
       return unreachable(event);
   }
+}
+
+function addressesReceived({ clientUrls, system }: PeersState, event: Extract<PeerEvent, { type: 'addresses' }>): void {
+  const before = clientUrls.reports();
+  clientUrls.receive(event.from, event.reports, event.wall_ms);
+  const reports = clientUrls.reports();
+  if (reports !== before) post(system, 'requests', { type: 'membersReported', reports });
 }
 
 function frameDropped(state: PeersState, reason: string, from: string | undefined): void {

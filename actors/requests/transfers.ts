@@ -37,6 +37,7 @@ export class Transfers {
     if (target === self.member.id) return this.#succeed(transfer);
     const voters = status.configuration?.voters ?? [];
     if (!voters.some(({ id }) => id === target)) return this.#fail(transfer, 'BadLeaderTransferee');
+    if (this.size >= limits.requests_waiting_max) return this.#fail(transfer, 'RequestTooManyRequests');
     this.#waiting.add(transfer);
     if (status.serving !== null) this.#begin(transfer);
   }

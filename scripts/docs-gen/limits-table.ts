@@ -70,7 +70,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'the size of the request queue, or less in a small heap. Requests of up to 256 bytes are exempt',
     BUSY,
   ],
-  reads_waiting_max: ['unanswered reads that have left the request queue', BUSY],
+  requests_waiting_max: ['unanswered reads that have left the request queue; the same for leadership transfers', BUSY],
   requests_waiting_bytes_max: [
     'the size of the messages with unanswered requests. Those of up to 256 bytes are exempt',
     '`etcdserver: too many requests`, for the whole message',
@@ -101,10 +101,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'answers that have not yet passed the NATS server',
     'if its answer exceeds 64 KiB, a read fails with `etcdserver: too many requests`. A write returns only its header',
   ],
-  unflushed_bytes_max: [
-    'commands that wait to be applied. Commands that wait to be flushed have a separate limit of the same size',
-    '`etcdserver: too many requests`; applying waits for the flush',
-  ],
+  unflushed_bytes_max: ['changes that are applied and not flushed', 'applying waits for the flush'],
   unflushed_entries_max: TUNING,
   unflushed_bytes_before_flush: TUNING,
   quota_bytes: [

@@ -55,6 +55,7 @@ interface Options extends RequestOptions {
 }
 
 interface Call extends TimeLimit {
+  readonly deadline_ms: number;
   readonly request: Request;
   readonly route: Route;
   readonly options: Options;
@@ -75,8 +76,8 @@ export function ownCalls(parts: Parts): (request: Request, options: Options) => 
     }, STEP_DOWN_GRACE_MS);
   });
   return (request, options) => {
-    const { timeout_ms, untilOutcome } = options;
-    const deadline_ms = untilOutcome ? undefined : clock.now_ms() + timeout_ms;
+    const { timeout_ms } = options;
+    const deadline_ms = clock.now_ms() + timeout_ms;
     const call = { request, route: routeOf(request), options, deadline_ms, timeout_ms };
     // The connection rejects an aborted call without sending it.
     if (options.signal?.aborted) return forward(router, call);
@@ -155,7 +156,7 @@ function settleOrForward(router: Router, call: Call, answer: Answer, id?: Reques
     return answer;
   }
   const isFinal = isOutcome(answer.error) && !isError(answer.error, 'NotSupportedForLearner');
-  const isLate = router.connection.state.clock.now_ms() >= (call.deadline_ms ?? Infinity);
+  const isLate = !call.options.untilOutcome && router.connection.state.clock.now_ms() >= call.deadline_ms;
   // As in etcd, a request to hand over leadership is not forwarded.
   if (isFinal || call.route === 'transfer' || isLate) throw answer.error;
   return forward(router, call, id);
@@ -186,7 +187,8 @@ function forward(router: Router, call: Call, id?: RequestId): Promise<Answered> 
       noteIndex,
       id,
     );
+  if (options.untilOutcome) return send(timeout_ms);
   // [safety] A write that the node has tried may be applied, and the queue's errors would deny that.
-  if (id !== undefined || options.untilOutcome) return send(timeLeft(call, connection.state.clock.now_ms()));
+  if (id !== undefined) return send(timeLeft(call, connection.state.clock.now_ms()));
   return router.forwarding.inTurn(request, { origin: options.origin, deadline_ms, timeout_ms }, send);
 }

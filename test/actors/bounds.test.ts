@@ -50,7 +50,7 @@ test('with the most reads running in the store, another read is rejected, and a 
     term: null,
     answer: (given) => void answers.push(given),
   };
-  const most = Array<PendingRequest>(limits.reads_waiting_max).fill(submit);
+  const most = Array<PendingRequest>(limits.requests_waiting_max).fill(submit);
   actor.send({ type: 'admit', requests: most });
   assert.equal(answers.length, 0);
   actor.send({ type: 'admit', requests: [submit] });

@@ -8,7 +8,7 @@ import type { ClusterId } from '../../common/raft-types.js';
 import type { RequestMessage, SessionMessage } from './types.js';
 import { encodingOf, formatClusterId, headerNames, parseCount, parseRequestId } from '../wire/codec.js';
 import { ANY_SENDER, type Origin, originOf, type Sender, senderOf } from '../../common/api/origin.js';
-import { isImported } from '../subjects.js';
+import { isImported, isOperation } from '../subjects.js';
 import { readOrigins } from '../wire/origins.js';
 
 const TIMEOUT_MAX_MS = 3_600_000;
@@ -31,7 +31,10 @@ export const senderIn = ({ inbox }: SessionMessage, origin: Origin): Sender | un
 /** How long the client says that it waits. */
 function givenTimeout(message: RequestMessage): number | undefined {
   const text = message.header(headerNames.timeoutMs);
-  return text === '' ? undefined : Math.min(parseCount(headerNames.timeoutMs, text), TIMEOUT_MAX_MS);
+  if (text === '') return undefined;
+  // A stream or a drill has no timeout, so a malformed one is no reason to reject it.
+  const isIgnored = !isOperation(message.endpoint) && !message.endpoint.startsWith('batch') && !/^\d{1,15}$/.test(text);
+  return isIgnored ? undefined : Math.min(parseCount(headerNames.timeoutMs, text), TIMEOUT_MAX_MS);
 }
 
 export const timeout = (message: RequestMessage): number => givenTimeout(message) ?? limits.request_timeout_ms;

@@ -93,20 +93,19 @@ export class Intake {
   }
 
   #enqueue(lane: Lane, arrival: Arrival, caller: Caller): void {
-    const { client, sender, deadline_ms, isPublisher, bytes, decode, reject } = this.#hold(arrival, caller);
-    this.parts.queue.add(lane, { client, sender, deadline_ms, isPublisher, bytes, run: () => decode(false), reject });
+    this.parts.queue.add(lane, this.#hold(arrival, caller));
   }
 
   /** Counts the message as open until it is decoded or rejected. */
   #hold(arrival: Arrival, { client, sender, deadline_ms, isPublisher }: Caller): UndecodedWrite {
     const { message } = arrival;
-    const decode = (hasHadTurn: boolean): void => {
+    const run = (hasHadTurn?: boolean): void => {
       this.parts.decode(arrival, hasHadTurn);
       this.parts.open.end();
     };
     this.parts.open.begin();
     const bytes = message.body.length;
-    return { client, sender, deadline_ms, isPublisher, bytes, decode, reject: this.#rejecter(message) };
+    return { client, sender, deadline_ms, isPublisher, bytes, run, reject: this.#rejecter(message) };
   }
 
   /** A method of its own, because closures that are made in one scope keep each other's variables alive. */

@@ -5,7 +5,7 @@ import { txnSize } from '../../common/api/sizes.js';
 import type { Request } from '../ports/client-api.js';
 import type { HeldMessages } from '../wire/held-messages.js';
 
-/** Only their number limits such messages, so that large values cannot keep renewals out. */
+/** Such messages are exempt, so that large values cannot keep renewals out. The request queue limits their number. */
 const SMALL_BYTES = 256;
 
 export interface RequestMemory {

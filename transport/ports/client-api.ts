@@ -69,9 +69,9 @@ export interface PendingRequest<Op extends Operation = Operation> extends TimeLi
 }
 
 /** Under a flood, most writes are shed. They cost less if they wait without being decoded. */
-export interface UndecodedWrite extends Omit<Job, 'run'> {
-  /** Passes it to `received`. Exactly one of `decode` and `reject` is called. */
-  readonly decode: (hasHadTurn: boolean) => void;
+export interface UndecodedWrite extends Job {
+  /** Decodes it, and passes it to `received`. */
+  readonly run: (hasHadTurn?: boolean) => void;
 }
 
 /** One client's stream of watches, as a node sees it. */

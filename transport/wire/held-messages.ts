@@ -14,7 +14,7 @@ export const FEW_PAIRS = 16;
 /** The same for its size. A single pair is smaller. */
 const FEW_BYTES = limits.request_bytes_max;
 
-/** A process has one of these, which its NATS API and its etcd API share. Together they take one request's memory. */
+/** A node has one of these, which its NATS API and its etcd API share. Together they take one request's memory. */
 export interface MessageBudgets {
   /** Transactions that are not answered yet. */
   readonly transactions: HeldMessages;

@@ -146,8 +146,13 @@ export class Admission {
   }
 
   #awaitPermissions(pending: PendingRequest, now_ms: number): void {
-    const { reads, permissions } = this.parts;
-    const barrier = barrierFor(pending, (read) => (read.ok ? this.#admitAgain(pending) : pending.answer(read)));
+    const { reads, permissions, writeLine } = this.parts;
+    const release = writeLine.setAside(pending);
+    const barrier = barrierFor(pending, (read) => {
+      release();
+      if (read.ok) this.#admitAgain(pending);
+      else pending.answer(read);
+    });
     reads.addLocal({ ...barrier, after_index: permissions.currentFrom(pending) }, now_ms);
   }
 

@@ -37,6 +37,8 @@ export class WriteLine {
   readonly #unfinished: UnfinishedWrites;
   readonly #undecoded = new UndecodedWrites();
   readonly #places = new Set<Place>();
+  /** The requests that have left the line, and wait for something else before they are proposed. */
+  readonly #aside = { writes: 0, bytes: 0 };
   #isClosed = false;
 
   constructor(
@@ -71,9 +73,9 @@ export class WriteLine {
   }
 
   /** A write that has to wait does so undecoded, if its sender allows it. Any other is decoded, and arrives again. */
-  passUndecoded({ client, sender, deadline_ms, bytes, decode, reject }: UndecodedWrite): void {
+  passUndecoded({ client, sender, deadline_ms, bytes, run, reject }: UndecodedWrite): void {
     const mayWait = sender !== undefined && this.#undecoded.allows(sender);
-    if (!mayWait || this.#queue.mayStart(this.#lane)) return decode(false);
+    if (!mayWait || this.#queue.mayStart(this.#lane)) return run();
     this.#undecoded.begin(sender);
     this.#queue.add(this.#lane, {
       client,
@@ -82,11 +84,22 @@ export class WriteLine {
       isPublisher: false,
       bytes,
       run: () => {
-        decode(true);
+        run(true);
         this.#undecoded.end(sender);
       },
       reject: endingFirst(this.#undecoded, sender, reject),
     });
+  }
+
+  /** Counts the request against the window until the result is called. Otherwise any number could return at once. */
+  setAside({ request }: PendingRequest): () => void {
+    const bytes = requestBytes(request);
+    this.#aside.writes++;
+    this.#aside.bytes += bytes;
+    return () => {
+      this.#aside.writes--;
+      this.#aside.bytes -= bytes;
+    };
   }
 
   close(): void {
@@ -103,7 +116,7 @@ export class WriteLine {
     const { status } = this.context;
     if (this.#isClosed || status.serving === null || status.draining) return true;
     const { writes, window } = this.parts;
-    return window.admitsMore(writes.unapplied, writes.unapplied_bytes);
+    return window.admitsMore(writes.unapplied + this.#aside.writes, writes.unapplied_bytes + this.#aside.bytes);
   }
 
   #enqueue(pending: PendingRequest, batch: Batch): null {

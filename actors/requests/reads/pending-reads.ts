@@ -154,7 +154,7 @@ export class PendingReads {
   }
 
   get #isFull(): boolean {
-    return this.size >= limits.reads_waiting_max;
+    return this.size >= limits.requests_waiting_max;
   }
 
   /** A token may be newer than the state, so its index counts too. */

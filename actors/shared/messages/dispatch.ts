@@ -1,7 +1,7 @@
 /** Sends messages to a node's actors, and routes each of Raft's effects to the actors that carry it out. */
 import type { EventObject } from 'xstate';
 import { invariant, unreachable } from '../../../common/base/invariant.js';
-import type { Effect, Envelope, ProposalId } from '../../../common/raft-types.js';
+import type { Effect, EffectOf, Envelope, ProposalId } from '../../../common/raft-types.js';
 import type { Address, MessagesByActor } from './addresses.js';
 
 /** The part of XState's actor system that is needed to send messages. */
@@ -37,6 +37,12 @@ export function deliver(system: System, envelopes: readonly Envelope[]): void {
   for (const { to, message } of envelopes) if (to === 'self') post(system, 'raft', message);
 }
 
+/** `requests` comes last, so that the others are ready for the first request. */
+function postToLeaderActors(system: System, effect: EffectOf<'startServing' | 'stopServing'>): void {
+  for (const to of ['leaseTicker', 'coordination', 'eventFeed', 'members', 'requests'] as const)
+    post(system, to, effect);
+}
+
 /** Sends a Raft effect to the actors that carry it out. */
 export function dispatch(system: System, effect: Effect): void {
   switch (effect.type) {
@@ -57,13 +63,10 @@ export function dispatch(system: System, effect: Effect): void {
     case 'cancelReads':
       return post(system, 'requests', effect);
     case 'startServing':
+      post(system, 'apply', effect);
+      return postToLeaderActors(system, effect);
     case 'stopServing':
-      if (effect.type === 'startServing') post(system, 'apply', effect);
-      post(system, 'leaseTicker', effect);
-      post(system, 'coordination', effect);
-      post(system, 'eventFeed', effect);
-      post(system, 'members', effect);
-      return post(system, 'requests', effect);
+      return postToLeaderActors(system, effect);
     case 'reportStatus':
       post(system, 'requests', effect);
       post(system, 'peers', effect);

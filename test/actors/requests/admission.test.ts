@@ -63,6 +63,16 @@ test('the commands of released builds are proposed beside members that report no
   assert.equal(leader.send({ op: 'lease.grant', body: { id: 1n, ttl_ms: 5_000 } })(), 'waiting');
 });
 
+test('writes that wait for current permissions count against the window, so the others stay in the queue', async (t) => {
+  const { actor, ports } = await startLeader(t);
+  enableAuth(ports.kv.auth);
+  actor.send({ type: 'startServing', term: term(1), firstIndex: index(5) });
+  const request: Request = { op: 'kv.put', body: { ...putRequest('a'), value: new Uint8Array(2 ** 20) } };
+  const pending = { request, principal: OWNER, id: null, timeout_ms: 60_000, term: null, answer: ignore };
+  actor.send({ type: 'arrived', requests: Array<typeof pending>(20).fill(pending) });
+  assert.equal(ports.clientApi.queue.size, 12);
+});
+
 test('[safety] a command of a newer format is rejected until every member has reported that format', async (t) => {
   const leader = await startLeader(t);
   t.mock.method(commandOf('put') as Required<ReturnType<typeof commandOf>>, 'formatOf', () => 3);

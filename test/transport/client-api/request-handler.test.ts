@@ -6,6 +6,7 @@ import { limits } from '../../../common/limits.js';
 import { type ClusterId, memberId, revision } from '../../../common/raft-types.js';
 import { realClock } from '../../../server/process/clock.js';
 import { createRequestHandler } from '../../../transport/client-api/request-handler.js';
+import { timeLimitOf } from '../../../transport/client-api/headers.js';
 import type { Answer, PendingRequest, Request } from '../../../transport/ports/client-api.js';
 import { type Endpoint, LEADER_ENDPOINTS, MEMBER_ENDPOINTS } from '../../../transport/subjects.js';
 import { type BatchAnswer, decodeBatchAnswers, encodeBatch } from '../../../transport/wire/batch.js';
@@ -40,7 +41,11 @@ function openHandler(unsent = 0, budgets = createMessageBudgets(8 * MiB)) {
   };
   const sendToSession = (body: Uint8Array) =>
     handler.receiveAtSession('session', { body, header: () => '', reply: () => true });
-  return { pending, send, sendToSession, queue, settled: () => handler.settled() };
+  // The handler's own wait ends after a few seconds, which a busy machine may need.
+  const settled = async (): Promise<void> => {
+    while (!handler.isIdle()) await handler.settled();
+  };
+  return { pending, send, sendToSession, queue, settled };
 }
 
 const range = (key: Uint8Array): Request & { op: 'kv.range' } => ({ op: 'kv.range', body: rangeRequest(key) });
@@ -124,6 +129,13 @@ test("a request's deadline counts from its arrival, and only a timeout header gi
   const deadline_ms = timed?.deadline_ms ?? 0;
   assert.ok(deadline_ms >= before_ms + 60_000 && deadline_ms <= after_ms + 60_000);
   assert.deepEqual([untimed?.deadline_ms, untimed?.timeout_ms], [undefined, limits.request_timeout_ms]);
+});
+
+test('a malformed timeout fails a request, but not the opening of a stream', () => {
+  const at = (endpoint: Endpoint) =>
+    timeLimitOf({ endpoint, term: null, body: new Uint8Array(0), header: () => '5s', reply: () => true }, 0);
+  assert.throws(() => at('kv.put'), /must be a whole number/);
+  assert.equal(at('watch.create').deadline_ms, undefined);
 });
 
 test('answers of many small pairs wait to be encoded only as far as the heap allows, and one always does', async () => {
