@@ -27,33 +27,29 @@ interface ProclaimMessage {
 export const electionService = (context: ServiceContext): Service => ({
   name: 'v3electionpb.Election',
   unary: {
-    Campaign: (message: CampaignMessage, caller) =>
-      unmapped(async () => {
-        const { name } = message;
-        const queued = await contend(context, message, toBytes(message.value), caller);
-        const leader = { name, key: queued.key, rev: queued.revision, lease: fromId(queued.lease) };
-        return { header: context.header(queued.header), leader };
-      }),
-    Proclaim: ({ leader, value }: ProclaimMessage, caller) =>
-      unmapped(async () => {
-        const { key, revision, lease } = readLeader(leader);
-        const body = proclaim(key, revision, toBytes(value), lease);
-        const answered = await context.request({ op: 'kv.txn', body }, caller);
-        if (!resultOf(answered, 'kv.txn').succeeded) throw errorOf('ElectionNotLeader');
-        return { header: context.header(answered.header) };
-      }),
-    Leader: ({ name }: NameMessage, caller) =>
-      unmapped(async () => {
-        const { answered, leader } = await leaderOf(context, toBytes(name), caller);
-        if (leader === undefined) throw errorOf('ElectionNoLeader');
-        return { header: context.header(answered.header), kv: writePair(leader) };
-      }),
-    Resign: ({ leader }: ProclaimMessage, caller) =>
-      unmapped(async () => {
-        const { key, revision } = readLeader(leader);
-        const answered = await context.request({ op: 'kv.txn', body: leave(key, revision) }, caller);
-        return { header: context.header(answered.header) };
-      }),
+    Campaign: unmapped(async (message: CampaignMessage, caller) => {
+      const { name } = message;
+      const queued = await contend(context, message, toBytes(message.value), caller);
+      const leader = { name, key: queued.key, rev: queued.revision, lease: fromId(queued.lease) };
+      return { header: context.header(queued.header), leader };
+    }),
+    Proclaim: unmapped(async ({ leader, value }: ProclaimMessage, caller) => {
+      const { key, revision, lease } = readLeader(leader);
+      const body = proclaim(key, revision, toBytes(value), lease);
+      const answered = await context.request({ op: 'kv.txn', body }, caller);
+      if (!resultOf(answered, 'kv.txn').succeeded) throw errorOf('ElectionNotLeader');
+      return { header: context.header(answered.header) };
+    }),
+    Leader: unmapped(async ({ name }: NameMessage, caller) => {
+      const { answered, leader } = await leaderOf(context, toBytes(name), caller);
+      if (leader === undefined) throw errorOf('ElectionNoLeader');
+      return { header: context.header(answered.header), kv: writePair(leader) };
+    }),
+    Resign: unmapped(async ({ leader }: ProclaimMessage, caller) => {
+      const { key, revision } = readLeader(leader);
+      const answered = await context.request({ op: 'kv.txn', body: leave(key, revision) }, caller);
+      return { header: context.header(answered.header) };
+    }),
   },
   streams: { Observe: (streaming) => observe(context, streaming) },
 });

@@ -1,12 +1,11 @@
 /** The part that etcd's Lock and Election services share: waiting in a queue of keys that are bound to leases. */
 import { QuorateError } from '../../../common/api/errors.js';
 import { refusalFor } from '../auth/refusals.js';
-import type { Caller } from '../service-types.js';
+import type { Caller, UnaryMethod } from '../service-types.js';
 import type { QueuedKey } from '../cluster-port.js';
 import { noteSeen } from '../connections.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
 import { type FieldBytes, type Int64, toBytes, toId } from '../int64.js';
-import type { Message } from '../schema.js';
 
 export interface ContendMessage {
   readonly name: FieldBytes;
@@ -17,13 +16,12 @@ export interface ContendMessage {
 const LEASE_MS = 60_000;
 
 /** In etcd these services call the server as clients, so errors lose their code. Clients match on the text. */
-export async function unmapped(work: () => Promise<Message>): Promise<Message> {
-  try {
-    return await work();
-  } catch (error) {
-    if (!(error instanceof QuorateError) || error.code === 'Unavailable') throw error;
-    throw new QuorateError('Unknown', error.message, error.maybe_applied, { cause: error });
-  }
+export function unmapped(method: UnaryMethod): UnaryMethod {
+  return (request, caller) =>
+    method(request, caller).catch((error: unknown) => {
+      if (!(error instanceof QuorateError) || error.code === 'Unavailable') throw error;
+      throw new QuorateError('Unknown', error.message, error.maybe_applied, { cause: error });
+    });
 }
 
 export async function contend(
