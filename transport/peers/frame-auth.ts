@@ -4,7 +4,7 @@
  */
 import type { BackupReport, StateHash } from '../../common/operations/status.js';
 import { compareBytes } from '../../common/base/bytes.js';
-import { DecodeError, UnknownVersionError } from '../../common/decoding/decode-checks.js';
+import { DecodeError, integer, refuse, text, tuple, UnknownVersionError } from '../../common/decoding/decode-checks.js';
 import { decodePeerMessages } from '../../common/formats/peer-codec.js';
 import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { BootstrapMessage, Self } from '../ports/peers.js';
@@ -23,7 +23,7 @@ import {
   readPiece,
   readPull,
 } from './payloads.js';
-import { MalformedError, unpack, type Value } from '../../common/decoding/msgpack-decode.js';
+import { MalformedError, unpack } from '../../common/decoding/msgpack-decode.js';
 import { isMemberName, type MembershipMessage } from '../../common/api/members.js';
 import { pack } from '../wire/encoders/msgpack-encode.js';
 import { allocateWhole, frameIn } from './pieces.js';
@@ -172,33 +172,22 @@ function verified(key: Uint8Array | null, frame: Uint8Array): Uint8Array | 'dama
 
 function decodeHead(auth: FrameAuth, bytes: Uint8Array): Head {
   for (const known of auth.knownHeads) if (compareBytes(known.bytes, bytes) === 0) return known.head;
-  const head = readHead(unpack(bytes));
+  const head = readHead(bytes);
   auth.knownHeads = [{ bytes: new Uint8Array(bytes), head }, ...auth.knownHeads].slice(0, KNOWN_HEADS_MAX);
   return head;
 }
 
-const KINDS: ReadonlySet<string> = new Set(FRAME_KINDS);
-
-function readHead(value: Value): Head {
-  if (!Array.isArray(value) || value.length !== 8) throw new MalformedError('invalid frame header');
-  const [kind, cluster, clusterName, from, fromName, to, epoch, toEpoch] = value as Value[];
-  const wellFormed =
-    typeof kind === 'string' &&
-    KINDS.has(kind) &&
-    typeof clusterName === 'string' &&
-    typeof fromName === 'string' &&
-    Number.isSafeInteger(epoch) &&
-    Number.isSafeInteger(toEpoch);
-  if (!wellFormed) throw new MalformedError('invalid frame header');
+function readHead(bytes: Uint8Array): Head {
+  const [kind, cluster, clusterName, from, fromName, to, epoch, toEpoch] = tuple(unpack(bytes), 8, 'frame head');
   return {
-    kind: kind as FrameKind,
+    kind: FRAME_KINDS.find((each) => each === kind) ?? refuse('frame kind', 'a known one', kind),
     cluster: readBig(cluster),
-    clusterName,
+    clusterName: text(clusterName, 'cluster name'),
     from: readBig(from) as MemberId,
-    fromName,
+    fromName: text(fromName, 'sender name'),
     to: typeof to === 'string' ? to : (readBig(to) as MemberId),
-    epoch: epoch as Epoch,
-    toEpoch: toEpoch as Epoch,
+    epoch: integer(epoch, 'sender epoch') as Epoch,
+    toEpoch: integer(toEpoch, 'receiver epoch') as Epoch,
   };
 }
 

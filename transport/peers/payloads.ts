@@ -7,7 +7,9 @@ import { type Lineage, PREDECESSORS_MAX, type RestoredState } from '../../common
 import { limits } from '../../common/limits.js';
 import type { ClusterId, Epoch, MemberId } from '../../common/raft-types.js';
 import type { BootstrapMessage, ClientAddresses, ProgressReport } from '../ports/peers.js';
-import { MalformedError, type Value } from '../../common/decoding/msgpack-decode.js';
+import { bytes, count, id64, integer, refuse, text } from '../../common/decoding/decode-checks.js';
+import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
+import { isMap } from '../../common/decoding/read-fields.js';
 import { CATCH_UP_PHASES, type CatchUp, type MembershipMessage } from '../../common/api/members.js';
 
 export interface Gossip {
@@ -28,35 +30,16 @@ export interface PullResponse {
   readonly bytes: Uint8Array | null;
 }
 
-export function readBig(value: Value | undefined): bigint {
-  if (typeof value === 'bigint') return value;
-  if (typeof value === 'number' && Number.isSafeInteger(value)) return BigInt(value);
-  throw new MalformedError('an id is not an integer');
-}
+const countOf = (value: Value | undefined): number => count(value, 'count');
+const textOf = (value: Value | undefined): string => text(value, 'name');
+const mapOf = (value: Value | undefined): Fields => (isMap(value) ? value : refuse('frame body', 'a map', value));
 
-function mapOf(value: Value | undefined): Readonly<Record<string, Value | undefined>> {
-  const map = typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
-  if (!map) throw new MalformedError('frame body is not a map');
-  return value as Readonly<Record<string, Value>>;
-}
+export const readBig = (value: unknown): bigint => (typeof value === 'bigint' ? value : BigInt(integer(value, 'id')));
+export const readId = (value: unknown): bigint => id64(readBig(value), 'id');
 
-function countOf(value: Value | undefined): number {
-  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
-  throw new MalformedError('a count is not a whole number');
-}
-
-function textOf(value: Value | undefined): string {
-  if (typeof value === 'string') return value;
-  throw new MalformedError('a name is not a string');
-}
-
-function listOf<T>(
-  value: Value | undefined,
-  read: (each: Value) => T,
-  longest: number = limits.members_max,
-): readonly T[] {
+function listOf<T>(value: Value | undefined, read: (each: Value) => T, longest: number = limits.members_max): T[] {
   if (Array.isArray(value) && value.length <= longest) return (value as Value[]).map(read);
-  throw new MalformedError(`expected a list of at most ${longest} items`);
+  return refuse('list', `at most ${longest} items`, value);
 }
 
 export function readBootstrap(value: Value): BootstrapMessage {
@@ -79,14 +62,8 @@ export function readBootstrap(value: Value): BootstrapMessage {
       return { type: 'born', members };
     }
     default:
-      throw new MalformedError('unknown bootstrap message type');
+      return refuse('bootstrap message', 'a known type', type);
   }
-}
-
-export function readId(value: Value | undefined): bigint {
-  const id = readBig(value);
-  if (id > 0n) return id;
-  throw new MalformedError('an id is not above 0');
 }
 
 export function readMembership(value: Value): MembershipMessage {
@@ -137,7 +114,7 @@ export function readMembership(value: Value): MembershipMessage {
     case 'learner.progressed':
       return { type, cluster: cluster(), id: member('id'), progress: readCatchUp(body['progress']) };
     default:
-      throw new MalformedError('unknown membership message type');
+      return refuse('membership message', 'a known type', type);
   }
 }
 
@@ -158,8 +135,7 @@ function readRestored(value: Value): RestoredState {
 
 function readCatchUp(value: Value | undefined): CatchUp {
   const body = mapOf(value);
-  const phase = CATCH_UP_PHASES.find((each) => each === body['phase']);
-  if (phase === undefined) throw new MalformedError('a learner is in an unknown phase');
+  const phase = CATCH_UP_PHASES.find((each) => each === body['phase']) ?? refuse('phase', 'a known one', body['phase']);
   return { phase, match_index: countOf(body['match_index']), commit_index: countOf(body['commit_index']) };
 }
 
@@ -227,7 +203,7 @@ export function readBackupReport(value: Value): BackupReport {
 
 function urlOf(value: Value): string {
   if (typeof value === 'string' && value.length <= limits.client_url_length_max) return value;
-  throw new MalformedError(`a URL is not a string of at most ${limits.client_url_length_max} characters`);
+  return refuse('URL', `at most ${limits.client_url_length_max} characters`, value);
 }
 
 export function readPull(value: Value): PullRequest {
@@ -237,7 +213,5 @@ export function readPull(value: Value): PullRequest {
 
 export function readPiece(value: Value): PullResponse {
   const body = mapOf(value);
-  const bytes = body['bytes'];
-  if (bytes !== null && !(bytes instanceof Uint8Array)) throw new MalformedError('a piece has no bytes');
-  return { question: countOf(body['question']), bytes };
+  return { question: countOf(body['question']), bytes: body['bytes'] === null ? null : bytes(body['bytes'], 'piece') };
 }
