@@ -1,7 +1,7 @@
 /** Opens a socket to a NATS server and reads its greeting, with TLS before or after that, as the server is set up. */
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
 import { checkServerIdentity, connect as connectTls, type PeerCertificate, type SecureContextOptions } from 'node:tls';
 import { ErrorCode, NatsError, type ServerInfo } from 'nats';
 import type { RoundTrip } from '../../../common/network/round-trip.js';
@@ -119,7 +119,7 @@ function readGreeting(socket: Socket, wait_ms: number): Promise<Buffer | null> {
     const closed = (): void => reject(NatsError.errorForCode(ErrorCode.ConnectionRefused));
     if (socket.destroyed) return closed();
     const finish = (greeting: Buffer | null): void => {
-      socket.pause().setTimeout(0).off('data', read).off('timeout', silent).off('error', reject).off('close', closed);
+      socket.pause().off('data', read).off('error', reject).off('close', closed);
       resolve(greeting);
     };
     // After a stall, the timer runs before the greeting is read.
@@ -128,7 +128,9 @@ function readGreeting(socket: Socket, wait_ms: number): Promise<Buffer | null> {
       received = Buffer.concat([received, bytes]);
       if (received.includes('\r\n') || received.length > BYTES_MAX) finish(received);
     };
-    socket.setTimeout(wait_ms).on('data', read).on('timeout', silent).on('error', reject).on('close', closed);
+    socket.on('data', read).on('error', reject).on('close', closed);
+    // A timeout of the socket itself would leave a timer that each later read and write refreshes.
+    if (wait_ms > 0) void delay(wait_ms, undefined, { ref: false }).then(silent);
   });
 }
 

@@ -4,6 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { NatsConnection } from 'nats';
+import { plainBytes } from '../../../common/base/bytes.js';
 
 /** What we use of a connection's private `protocol`. */
 interface Protocol {
@@ -20,7 +21,8 @@ export function useSocketDirectly(nats: NatsConnection, socket: Socket): void {
   const protocol = protocolOf(nats);
   socket.removeAllListeners('data').on('data', (bytes: Buffer) => {
     try {
-      protocol.parser.parse(bytes);
+      // The parser takes several views of each message, and those of a Buffer cost more.
+      protocol.parser.parse(plainBytes(bytes));
     } catch (error) {
       socket.destroy(error as Error);
     }
