@@ -1,8 +1,7 @@
 /** The mutants of a script: those of Stryker, and smaller ones that leave out a field, a `± 1` or a bound. */
+import { readFileSync } from 'node:fs';
 import ts from 'typescript';
-import type { RaftContext } from '../../machines/raft/context.js';
-import { updated } from '../../machines/raft/context.js';
-import type { Script } from './load.js';
+import { RAFT, type Script } from './load.js';
 import type { StrykerMutant } from './stryker.js';
 
 export interface Mutant {
@@ -33,7 +32,14 @@ function short(code: string): string {
   return line.length <= 70 ? line : `${line.slice(0, 40)}…${line.slice(-29)}`;
 }
 
-const contextFields = Object.keys(updated({} as RaftContext, {}));
+function fieldsOf(file: string, type: string): readonly string[] {
+  const { statements } = ts.createSourceFile(file, readFileSync(file, 'utf8'), ts.ScriptTarget.Latest, true);
+  const declared = statements.filter(ts.isInterfaceDeclaration).find(({ name }) => name.text === type);
+  if (declared === undefined) throw new Error(`${file} declares no interface ${type}`);
+  return declared.members.map(({ name }) => name?.getText() ?? '');
+}
+
+const contextFields = fieldsOf(`${RAFT}/context.ts`, 'RaftContext');
 
 /** An object that lists changes, to a copy or to the context. Any other would not compile without one of its fields. */
 function isUpdate(node: ts.Node): node is ts.ObjectLiteralExpression {
