@@ -63,7 +63,7 @@ test('the commands of released builds are proposed beside members that report no
   assert.equal(leader.send({ op: 'lease.grant', body: { id: 1n, ttl_ms: 5_000 } })(), 'waiting');
 });
 
-test('writes that wait for current permissions count against the window, so the others stay in the queue', async (t) => {
+test('writes that wait for permissions count against the window, so the others stay in the queue', async (t) => {
   const { actor, ports } = await startLeader(t);
   enableAuth(ports.kv.auth);
   actor.send({ type: 'startServing', term: term(1), firstIndex: index(5) });
