@@ -1,6 +1,6 @@
 /** Lets the check for a leader sit out a quick election, so that calls that require a leader do not fail in it. */
 import type { StatusResult } from '../../common/operations/status.js';
-import type { Clock } from '../../common/base/clock.js';
+import { type Clock, sleep } from '../../common/base/clock.js';
 
 /** A leader whose process has ended is replaced well within this time. */
 const ELECTION_MS = 300;
@@ -16,7 +16,7 @@ export function leaderCheck(statusOf: StatusOf, clock: Clock): (timeout_ms: numb
     const until_ms = clock.now_ms() + ELECTION_MS;
     try {
       while (clock.now_ms() < until_ms) {
-        await new Promise<void>((resolve) => clock.setTimeout(resolve, POLL_MS));
+        await sleep(clock, POLL_MS);
         if ((await statusOf(ELECTION_MS)).leader !== 0n) return true;
       }
       waitedInTerm = term;

@@ -4,6 +4,7 @@ import { errorOf } from '../../common/api/errors.js';
 import { invariant } from '../../common/base/invariant.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { CallListener, GrpcCall, GrpcMethod } from '../grpc/types.js';
+import { callAs } from './auth/caller-checks.js';
 import type { Logins } from './auth/logins.js';
 import { type Connection, originAt } from './connections.js';
 import { isLong, writeLong, writeParts } from './long-responses.js';
@@ -64,13 +65,8 @@ function openStream(
     return { ...noopListener, received: () => undefined };
   }
   const caller = new GrpcCaller(call, logins);
-  const { principal, remaining_ms, requireLeader, signal, connection } = caller;
   const listener = method({
-    principal,
-    remaining_ms,
-    requireLeader,
-    signal,
-    connection,
+    ...callAs(caller.principal, caller),
     reportAge: (age_ms) => caller.reportAge(age_ms),
     send: (message) => {
       if (message instanceof Uint8Array) return call.send(message);

@@ -7,35 +7,31 @@ export const FIRST_BYTES_MS = 300_000;
 /** HTTP/2 begins with this. */
 const PREFACE = Buffer.from('PRI * HTTP/2.0');
 
-/** The servers that take over a connection, by protocol. */
-export type ProtocolHandlers = Readonly<Record<'http1' | 'http2', (socket: Socket) => void>>;
+export class ProtocolDetector {
+  readonly #waiting = new Set<Socket>();
 
-export interface ProtocolDetector {
-  readonly accept: (socket: Socket) => void;
+  /** `servers` take over a connection, by protocol. */
+  constructor(private readonly servers: Readonly<Record<'http1' | 'http2', (socket: Socket) => void>>) {}
+
+  accept(socket: Socket): void {
+    const { http1, http2 } = this.servers;
+    if (socket instanceof TLSSocket && socket.alpnProtocol === 'h2') return http2(socket);
+    this.#waiting.add(socket);
+    socket.once('close', () => this.#waiting.delete(socket));
+    // A client that disconnects before its first request is not worth reporting.
+    socket.on('error', () => socket.destroy());
+    readFirstBytes(socket, (bytes) => {
+      this.#waiting.delete(socket);
+      socket.unshift(bytes);
+      if (bytes.subarray(0, PREFACE.length).equals(PREFACE)) http2(socket);
+      else http1(socket);
+    });
+  }
+
   /** Closes the connections whose protocol is not known yet. */
-  close(): void;
-}
-
-export function createProtocolDetector({ http1, http2 }: ProtocolHandlers): ProtocolDetector {
-  const waiting = new Set<Socket>();
-  return {
-    accept: (socket) => {
-      if (socket instanceof TLSSocket && socket.alpnProtocol === 'h2') return http2(socket);
-      waiting.add(socket);
-      socket.once('close', () => waiting.delete(socket));
-      // A client that disconnects before its first request is not worth reporting.
-      socket.on('error', () => socket.destroy());
-      readFirstBytes(socket, (bytes) => {
-        waiting.delete(socket);
-        socket.unshift(bytes);
-        if (bytes.subarray(0, PREFACE.length).equals(PREFACE)) http2(socket);
-        else http1(socket);
-      });
-    },
-    close: () => {
-      for (const socket of waiting) socket.destroy();
-    },
-  };
+  close(): void {
+    for (const socket of this.#waiting) socket.destroy();
+  }
 }
 
 /** Reads just enough to identify the protocol. */

@@ -49,13 +49,10 @@ export interface MethodSchema {
 export const methodsOf = (service: string): readonly MethodSchema[] =>
   root()
     .lookupService(service)
-    .methodsArray.map(({ name, requestStream = false }) => {
-      const { request, response } = methodTypes(service, name);
-      return {
-        name,
-        path: `/${service}/${name}`,
-        request: messageType(request),
-        response: messageType(response),
-        requestStream,
-      };
-    });
+    .methodsArray.map(({ name, resolvedRequestType, resolvedResponseType, requestStream = false }) => ({
+      name,
+      path: `/${service}/${name}`,
+      request: resolvedRequestType as protobuf.Type,
+      response: resolvedResponseType as protobuf.Type,
+      requestStream,
+    }));

@@ -36,7 +36,7 @@ import { createOpenStreams } from './open-streams.js';
 import { createLockWaiters } from './lock-waiters.js';
 import { createMessageBudgets, type HeldMessages, type MessageBudgets } from '../wire/held-messages.js';
 import { Pacer } from './pacer.js';
-import { createProtocolDetector } from './protocol-detection.js';
+import { ProtocolDetector } from './protocol-detection.js';
 import { watchService } from './services/watch.js';
 import { createHttp1Server } from './json/http1-server.js';
 import { routeStream } from './json/http2-adapter.js';
@@ -103,7 +103,7 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const context = createServiceContext({ cluster, member, version, message_bytes_max, started, clock });
   const guard = guardLeader(context, options.clusterClock ?? clock, started ?? Promise.resolve());
   const streams = createOpenStreams();
-  const services = servicesOf(context, options, pacer, transactions).map((service) =>
+  const services = servicesOf(context, pacer, transactions, options.isLearner).map((service) =>
     streams.follow(intercept(guard(guardLogins(service, started)))),
   );
   const grpc = createGrpcServer({ clock, message_bytes_max, onError, methods: grpcMethods(services, pacer, logins) });
@@ -114,7 +114,7 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const unsent_total_bytes_max = unsentBytesMax(options.request_memory_bytes_max);
   const http2 = createHttp2Server({ clock, limits: { streams_max, unsent_total_bytes_max }, onError });
   const forHttp = new WeakSet<Socket>();
-  const detector = createProtocolDetector({
+  const detector = new ProtocolDetector({
     http1: (socket) => http1.serve(socket),
     http2: (socket) => {
       const isForHttp = forHttp.has(socket);
@@ -156,17 +156,20 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
 
 function servicesOf(
   context: ServiceContext,
-  options: EtcdServerOptions,
   pacer: Pacer,
   transactions: HeldMessages,
+  isLearner = () => false,
 ): readonly Service[] {
-  const { clock, member, isLearner = () => false } = options;
   const checks = callerChecks(context);
-  const auth = (): Service => authService(context, checks);
-  const maintenance = (): Service => maintenanceService(context, checks, { clock, member, isLearner });
-  const kv = (): Service => kvService(context, pacer.turn, transactions);
-  const watch = (): Service => watchService(context, clock, pacer.turn);
-  const etcd = [kv, watch, leaseService, clusterService, maintenance, auth];
-  const made = [...etcd, lockService, electionService].map((service) => guardLearner(service(context), isLearner));
+  const made = [
+    kvService(context, pacer.turn, transactions),
+    watchService(context, context.clock, pacer.turn),
+    leaseService(context),
+    clusterService(context),
+    maintenanceService(context, checks, isLearner),
+    authService(context, checks),
+    lockService(context),
+    electionService(context),
+  ].map((service) => guardLearner(service, isLearner));
   return [...made, healthService(new Set(made.map(({ name }) => name)))];
 }

@@ -1,6 +1,6 @@
 /** The context that all etcd services share: the cluster, and the member in whose name they answer. */
 import type { Header } from '../../common/api/store-types.js';
-import { errorOf, errors, QuorateError, truncatedError, withoutDetail } from '../../common/api/errors.js';
+import { errorOf, isError, QuorateError, truncatedError, withoutDetail } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import { MEMBER } from '../../common/api/principal.js';
@@ -12,14 +12,22 @@ import { noteSeen } from './connections.js';
 import { leaderCheck } from './election-wait.js';
 import { fromId } from './int64.js';
 import type { Message } from './schema.js';
+import type { ResultBody } from '../../common/operations/registry.js';
 
-export interface ServiceContext {
+export interface ServiceContextOptions {
   readonly cluster: ClusterPort;
   readonly clock: Clock;
+  /** The member that this server runs in; null for a standalone gateway. */
+  readonly member: string | null;
+  /** Resolves when that member serves. */
+  readonly started?: Promise<void> | undefined;
   /** The largest request, and the size above which a response is split for clients that accept fragments. */
   readonly message_bytes_max: number;
   /** The etcd version that is reported to clients. */
   readonly version: string;
+}
+
+export interface ServiceContext extends ServiceContextOptions {
   request(request: Request, caller: Caller, budget_ms?: number): Promise<Answered>;
   /** Rejects with NoLeader if no leader is known, waiting only for a quick election. */
   checkLeader(timeout_ms: number): Promise<void>;
@@ -34,16 +42,6 @@ export interface ServiceContext {
   header(header: Header, revision?: number): Message;
 }
 
-export interface ServiceContextOptions extends Pick<
-  ServiceContext,
-  'cluster' | 'clock' | 'message_bytes_max' | 'version'
-> {
-  /** The member that this server runs in; null for a standalone gateway. */
-  readonly member: string | null;
-  /** Resolves when that member serves. */
-  readonly started?: Promise<void> | undefined;
-}
-
 const LEADER_CHECK_MS = 1_000;
 
 /** Before the first answer. */
@@ -56,7 +54,7 @@ const NONE: Header = {
 };
 
 export function createServiceContext(options: ServiceContextOptions): ServiceContext {
-  const { cluster, member, started, clock, ...rest } = options;
+  const { cluster, member, started, clock } = options;
   let own: bigint | null = null;
   const name = member ?? undefined;
   const latest = { header: NONE };
@@ -84,7 +82,7 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
       return waits ? await hasLeaderSoon(timeout_ms) : (await statusOf(timeout_ms)).leader !== 0n;
     } catch (error) {
       // A gateway's request reaches only members that have a leader.
-      if (!(error instanceof QuorateError) || error.message !== errors.NoLeader.message) throw error;
+      if (!isError(error, 'NoLeader')) throw error;
       return (await cluster.hasLostLeader()) ? false : null;
     }
   };
@@ -103,9 +101,7 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
   // Until this member serves, the one that it replaces may answer under the same name.
   void learnMember().then(() => started?.then(learnMember));
   return {
-    ...rest,
-    cluster,
-    clock,
+    ...options,
     latest,
     checkLeader,
     knowsLeader,
@@ -147,12 +143,10 @@ function sharedCheck(check: ServiceContext['checkLeader']): ServiceContext['chec
   };
 }
 
-type ResultOf<Op extends Result['op']> = Extract<Result, { readonly op: Op }>['body'];
-
 /** Throws if the result is no longer kept: all that is known then is that the request was applied. */
-export function resultOf<Op extends Result['op']>(answered: Answered, op: Op): ResultOf<Op> {
+export function resultOf<Op extends Result['op']>(answered: Answered, op: Op): ResultBody<Op> {
   if ('truncated' in answered) throw truncatedError(answered.header.revision);
-  if (answered.result.op === op) return answered.result.body as ResultOf<Op>;
+  if (answered.result.op === op) return answered.result.body as ResultBody<Op>;
   throw new QuorateError('Internal', `quorate: expected a response to ${op}, got ${answered.result.op}`);
 }
 
@@ -164,7 +158,3 @@ export const withoutDetails = (context: ServiceContext): ServiceContext => ({
       throw error instanceof QuorateError ? withoutDetail(error) : error;
     }),
 });
-
-/** A method that answers Unimplemented. */
-export const unbuilt = (what: string) => (): Promise<never> =>
-  Promise.reject(new QuorateError('Unimplemented', `quorate: ${what} is not implemented`));

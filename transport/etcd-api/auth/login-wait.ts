@@ -1,6 +1,6 @@
 /** Lets a login wait for its turn and for a leader, because etcd's clients do not repeat one that has failed. */
 import { isError, QuorateError } from '../../../common/api/errors.js';
-import type { Clock } from '../../../common/base/clock.js';
+import { type Clock, sleep } from '../../../common/base/clock.js';
 import type { ServiceContext } from '../service-context.js';
 import type { UnaryMethod } from '../service-types.js';
 
@@ -23,7 +23,7 @@ export const waitingLogin =
       } catch (error) {
         if (!isTransient(error) || (caller.requireLeader && isError(error, 'NoLeader'))) throw error;
         if (await context.knowsLeader(LEADER_CHECK_MS).catch(() => false)) leader_seen_ms = clock.now_ms();
-        await new Promise<void>((resolve) => clock.setTimeout(resolve, RETRY_MS));
+        await sleep(clock, RETRY_MS);
         if (caller.signal.aborted || clock.now_ms() >= deadline_ms) throw error;
         // Go's client drops the code of an error whose whole text it knows, and then ends its watches for good.
         if (deadline_ms === Infinity && clock.now_ms() - leader_seen_ms >= LEADERLESS_MS)

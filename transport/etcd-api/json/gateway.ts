@@ -133,9 +133,10 @@ function sendJson(response: HttpResponse, code: number, body: unknown): void {
   response.writeHead(code, { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) }).end(text);
 }
 
-function sendError(response: HttpResponse, { code, message }: QuorateError): void {
+/** On a streaming route `error` is an object. The fields beside it are for clients that read every refusal alike. */
+function sendError(response: HttpResponse, { code, message }: QuorateError, error: string | object = message): void {
   if (response.destroyed) return;
-  sendJson(response, httpStatus[code], { error: message, message, code: Status[code] });
+  sendJson(response, httpStatus[code], { error, message, code: Status[code] });
 }
 
 /* ---- streams --------------------------------------------------------------------------------------------------- */
@@ -164,7 +165,7 @@ function openStream(
     resume: () => void request.resume(),
     end: (error) => {
       if (over) return;
-      if (error !== undefined && !response.headersSent) refuseStream(response, error);
+      if (error !== undefined && !response.headersSent) sendError(response, error, errorLine(error));
       else lines.end(error && { error: errorLine(error) });
       close();
     },
@@ -193,13 +194,6 @@ function openStream(
   );
   response.on('drain', () => listener.drained());
   response.on('close', close);
-}
-
-/** On a streaming route `error` is an object. The fields beside it are for clients that read every refusal alike. */
-function refuseStream(response: HttpResponse, error: QuorateError): void {
-  if (response.destroyed) return;
-  const { code, message } = error;
-  sendJson(response, httpStatus[code], { error: errorLine(error), message, code: Status[code] });
 }
 
 /** The first two fields are those of etcd 3.6, the others those of 3.4. */

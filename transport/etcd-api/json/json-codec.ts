@@ -16,9 +16,7 @@ type Field = protobuf.Field;
 /* ---- reading --------------------------------------------------------------------------------------------------- */
 
 /** Names are taken as etcd writes them and in camelCase; unknown fields are ignored, as in etcd. */
-export function fromJson(name: string, json: unknown): Message {
-  return readMessage(messageType(name), json, '', 0);
-}
+export const fromJson = (name: string, json: unknown): Message => readMessage(messageType(name), json, '', 0);
 
 function readMessage(type: protobuf.Type, json: unknown, path: string, depth: number): Message {
   // Two messages for each transaction. The node refuses one that is nested too deeply in the same words.

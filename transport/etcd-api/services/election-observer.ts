@@ -48,7 +48,7 @@ export function observe(context: ServiceContext, streaming: Streaming): StreamLi
     if (looking) return;
     looking = true;
     try {
-      for (; again && !over;) {
+      while (again && !over) {
         again = false;
         await look(name);
       }

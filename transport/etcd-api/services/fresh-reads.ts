@@ -1,6 +1,6 @@
 /** Sends ranges and transactions, and repeats serializable ones that a member answered from too old a state. */
 import type { TxnOperation } from '../../../common/api/store-types.js';
-import { errors, QuorateError } from '../../../common/api/errors.js';
+import { isError } from '../../../common/api/errors.js';
 import { isSerializable } from '../../../common/api/transactions.js';
 import type { Request } from '../../ports/client-api.js';
 import type { Answered } from '../cluster-port.js';
@@ -33,7 +33,7 @@ async function readSerializably(context: ServiceContext, request: Read, caller: 
     // A replica has no log index, and keeps this promise by revisions.
     if (answered.header.age_ms !== undefined || answered.header.raft_index >= seen_index) return answered;
   } catch (error) {
-    if (!(error instanceof QuorateError) || error.message !== errors.FutureRev.message) throw error;
+    if (!isError(error, 'FutureRev')) throw error;
   }
   return context.request(linearizable(request), caller);
 }

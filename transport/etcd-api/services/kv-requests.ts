@@ -17,56 +17,24 @@ import {
 } from '../../../common/fields/kv-request-codec.js';
 import { type FieldBytes, type Int64, toBytes, toCount, toId } from '../int64.js';
 
-export interface RangeMessage {
-  readonly key: FieldBytes;
-  readonly range_end: FieldBytes;
-  readonly limit: Int64;
-  readonly revision: Int64;
-  readonly sort_order: number;
-  readonly sort_target: number;
-  readonly serializable: boolean;
-  readonly keys_only: boolean;
-  readonly count_only: boolean;
-  readonly min_mod_revision: Int64;
-  readonly max_mod_revision: Int64;
-  readonly min_create_revision: Int64;
-  readonly max_create_revision: Int64;
-}
+/** A request as protobufjs has read it. etcd's messages have the fields of ours, and number the words of an enum. */
+type MessageOf<Request> = { readonly [Name in keyof Request]: FieldOf<Request[Name]> };
 
-export interface PutMessage {
-  readonly key: FieldBytes;
-  readonly value: FieldBytes;
-  readonly lease: Int64;
-  readonly prev_kv: boolean;
-  readonly ignore_value: boolean;
-  readonly ignore_lease: boolean;
-}
+type FieldOf<Value> = Value extends Uint8Array
+  ? FieldBytes
+  : Value extends number | bigint
+    ? Int64
+    : Value extends string
+      ? number
+      : Value;
 
-export interface DeleteMessage {
-  readonly key: FieldBytes;
-  readonly range_end: FieldBytes;
-  readonly prev_kv: boolean;
-}
-
-export interface CompactMessage {
-  readonly revision: Int64;
-  readonly physical: boolean;
-}
-
-interface CompareMessage {
-  readonly result: number;
-  readonly target: number;
-  readonly key: FieldBytes;
-  readonly range_end: FieldBytes;
-  readonly version: Int64;
-  readonly create_revision: Int64;
-  readonly mod_revision: Int64;
-  readonly value: FieldBytes;
-  readonly lease: Int64;
-}
+export type RangeMessage = MessageOf<RangeRequest>;
+export type PutMessage = MessageOf<Omit<PutRequest, 'ttl_ms'>>;
+export type DeleteMessage = MessageOf<DeleteRequest>;
+export type CompactMessage = MessageOf<RequestBody<'kv.compact'>>;
 
 export interface TxnMessage {
-  readonly compare: readonly CompareMessage[];
+  readonly compare: readonly MessageOf<Compare>[];
   readonly success: readonly OperationMessage[];
   readonly failure: readonly OperationMessage[];
 }
@@ -129,7 +97,7 @@ export const readTxn = (message: TxnMessage): TxnRequest => ({
 });
 
 /** If the operand does not match the target, the target's field is unset, and counts as 0 or empty. */
-function readCompare(message: CompareMessage): Compare {
+function readCompare(message: MessageOf<Compare>): Compare {
   const result = COMPARE_RESULTS[message.result];
   const target = COMPARE_TARGETS[message.target];
   if (result === undefined) throw unknown('result', message.result, COMPARE_RESULTS);

@@ -53,11 +53,8 @@ export const kvService = (context: ServiceContext, turn: TakeTurn, transactions:
     },
     Compact: async (message: CompactMessage, caller) => {
       const body = readCompact(message);
-      const answered = await context.request(
-        { op: 'kv.compact', body },
-        caller,
-        body.physical ? PHYSICAL_MS : undefined,
-      );
+      const budget_ms = body.physical ? PHYSICAL_MS : undefined;
+      const answered = await context.request({ op: 'kv.compact', body }, caller, budget_ms);
       return { header: context.header(answered.header) };
     },
     ...declaredMethods(context, 'KV'),

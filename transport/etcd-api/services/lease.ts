@@ -9,7 +9,7 @@ import { type Service, type Streaming, type StreamListener, noopListener } from 
 import { type ServiceContext, resultOf } from '../service-context.js';
 import { fromId, type Int64, toCount, toId } from '../int64.js';
 import { asQuorateError } from '../status-codes.js';
-import { createTurns } from './ordered-responses.js';
+import { Turn } from './ordered-responses.js';
 import type { Message } from '../schema.js';
 import { declaredMethods } from './declared-methods.js';
 
@@ -75,7 +75,7 @@ function readTtl(seconds: Int64): number {
 
 /** Renewals run concurrently, so those of one turn share a message, but they are answered in order. */
 function keepAlive(context: ServiceContext, streaming: Streaming): StreamListener {
-  const turns = createTurns();
+  const turns: Turn[] = [];
   let open = 0;
   let finished = false;
   let full = false;
@@ -97,7 +97,7 @@ function keepAlive(context: ServiceContext, streaming: Streaming): StreamListene
     received: (message: LeaseMessage) => {
       open++;
       regulate();
-      const turn = turns.take();
+      const turn = new Turn(turns);
       const answer = (respond: () => void): void => {
         turn.run(() => {
           open--;

@@ -3,10 +3,10 @@ import { badRequest, QuorateError } from '../../../common/api/errors.js';
 import { hasNoSpace, isCorrupt } from '../../../common/operations/status.js';
 import type { CallerChecks } from '../auth/caller-checks.js';
 import type { Service } from '../service-types.js';
-import { type ServiceContext, resultOf, unbuilt } from '../service-context.js';
+import { type ServiceContext, resultOf } from '../service-context.js';
 import { fromId, type Int64, toId } from '../int64.js';
 import { declaredMethods } from './declared-methods.js';
-import { snapshotMethod, type SnapshotOptions } from './snapshot.js';
+import { snapshotMethod } from './snapshot.js';
 
 interface AlarmMessage {
   readonly action: number;
@@ -27,7 +27,7 @@ const DEFRAGMENT_MS_MAX = 600_000;
 export const maintenanceService = (
   context: ServiceContext,
   checks: CallerChecks,
-  snapshots: SnapshotOptions,
+  isLearner: () => boolean,
 ): Service => ({
   name: 'etcdserverpb.Maintenance',
   unary: {
@@ -80,8 +80,8 @@ export const maintenanceService = (
       await context.request({ op: 'maintenance.defragment', body: {} }, caller, DEFRAGMENT_MS_MAX);
       return {};
     },
-    Downgrade: unbuilt('a downgrade'),
+    Downgrade: () => Promise.reject(new QuorateError('Unimplemented', 'quorate: a downgrade is not implemented')),
     ...declaredMethods(context, 'Maintenance'),
   },
-  streams: { Snapshot: snapshotMethod(context, snapshots) },
+  streams: { Snapshot: snapshotMethod(context, isLearner) },
 });

@@ -37,12 +37,3 @@ export class Turn {
     }
   }
 }
-
-export interface Turns {
-  take(): Turn;
-}
-
-export function createTurns(): Turns {
-  const queue: Turn[] = [];
-  return { take: () => new Turn(queue) };
-}

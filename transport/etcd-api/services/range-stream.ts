@@ -1,6 +1,6 @@
 /** etcd 3.7's KV.RangeStream: a range that is read page by page at one revision, no faster than the client takes it. */
 import { PAGE_SIZES, pagesFrom } from '../../../common/api/pages.js';
-import { pairBytes } from '../../../common/api/sizes.js';
+import { grouped, pairBytes } from '../../../common/api/sizes.js';
 import type { Header, KeyValue, RangeRequest, RangeResult } from '../../../common/api/store-types.js';
 import { errorOf, QuorateError } from '../../../common/api/errors.js';
 import type { TakeTurn } from '../../../common/base/time-slices.js';
@@ -97,16 +97,5 @@ async function read(context: ServiceContext, body: RangeRequest, caller: Caller)
   return { ...resultOf(answered, 'kv.range'), header: answered.header };
 }
 
-function inMessages(kvs: readonly KeyValue[]): readonly unknown[] {
-  const messages: KeyValue[][] = [];
-  let space = 0;
-  for (const kv of kvs) {
-    if (pairBytes(kv) > space) {
-      messages.push([]);
-      space = MESSAGE_BYTES_MAX;
-    }
-    messages.at(-1)?.push(kv);
-    space -= pairBytes(kv);
-  }
-  return messages.map(writePairs);
-}
+const inMessages = (kvs: readonly KeyValue[]): readonly unknown[] =>
+  grouped(kvs, pairBytes, MESSAGE_BYTES_MAX).map(writePairs);

@@ -1,5 +1,4 @@
 /** etcd's Maintenance.Snapshot: streams the file that a member writes, no faster than the client reads. */
-import type { Clock } from '../../../common/base/clock.js';
 import { errorOf, QuorateError } from '../../../common/api/errors.js';
 import { limits } from '../../../common/limits.js';
 import type { ResultBody } from '../../../common/operations/registry.js';
@@ -19,16 +18,10 @@ import { asQuorateError } from '../status-codes.js';
 
 const HASH_BYTES = 32;
 
-export interface SnapshotOptions {
-  readonly clock: Clock;
-  /** The member that this server runs in; null for a standalone gateway. */
-  readonly member: string | null;
-  readonly isLearner: () => boolean;
-}
-
 export const snapshotMethod =
-  (context: ServiceContext, { clock, member, isLearner }: SnapshotOptions): StreamMethod =>
+  (context: ServiceContext, isLearner: () => boolean): StreamMethod =>
   (streaming) => {
+    const { clock, member } = context;
     const closed = new AbortController();
     let started = false;
     let resume = (): void => undefined;
@@ -42,11 +35,8 @@ export const snapshotMethod =
       if (started) return;
       started = true;
       // As in etcd, a learner gives its own state. It serves no linearizable reads.
-      openDownload(senderOf(context, streaming, closed.signal), {
-        clock,
-        member: member ?? undefined,
-        serializable: isLearner(),
-      })
+      const source = { clock, member: member ?? undefined, serializable: isLearner() };
+      openDownload(senderOf(context, streaming, closed.signal), source)
         .then((download) => sendFile(download, streaming, drained), explainUnavailable)
         .then(
           () => streaming.end(),

@@ -3,10 +3,11 @@ import type { Header } from '../../../common/api/store-types.js';
 import type { Streaming } from '../service-types.js';
 import type { ClusterWatch } from '../cluster-port.js';
 import type { ServiceContext } from '../service-context.js';
-import { createTurns, type Turn, type Turns } from './ordered-responses.js';
+import type { Turn } from './ordered-responses.js';
 import type { Hold, WatchMemory } from './watch-memory.js';
 import { Resumption } from '../watch-resumption.js';
 import { WatchSender, type WatchServer } from './watch-sender.js';
+import type { Message } from '../schema.js';
 
 export interface WatcherRecord {
   readonly id: number;
@@ -29,54 +30,41 @@ export const NO_WATCH: ClusterWatch = {
   cancel: () => undefined,
 };
 
-export interface Stream {
-  readonly context: ServiceContext;
-  readonly streaming: Streaming;
-  readonly watchers: Map<number, WatcherRecord>;
+export class Stream {
+  readonly watchers = new Map<number, WatcherRecord>();
   /** Cancelled before the cluster accepted them. Their ids are free, and both responses are still to be sent. */
-  readonly leaving: Set<WatcherRecord>;
-  readonly turns: Turns;
+  readonly leaving = new Set<WatcherRecord>();
+  readonly turns: Turn[] = [];
   readonly resumption: Resumption;
-  nextId: number;
+  nextId = 0;
   /** The highest revision sent. Responses that this server makes itself must not show a lower one. */
-  sent_revision: number;
+  sent_revision = 0;
   readonly sender: WatchSender;
   readonly memory: WatchMemory;
   /** The large revisions that are arriving, or being sent. */
-  readonly holds: Set<Hold>;
-  readonly paused: Set<WatcherRecord>;
-  progress: Progress | null;
+  readonly holds = new Set<Hold>();
+  readonly paused = new Set<WatcherRecord>();
+  progress: Progress | null = null;
   /** Progress requests on a stream without watchers, which wait for the store's revision. */
-  revisionsAwaited: number;
+  revisionsAwaited = 0;
   /** The client has closed its sending side. */
-  finished: boolean;
+  finished = false;
+
+  constructor(
+    readonly context: ServiceContext,
+    server: WatchServer,
+    readonly streaming: Streaming,
+  ) {
+    this.resumption = new Resumption(server.clock, streaming);
+    this.sender = new WatchSender(server, streaming, () => relieved(this));
+    this.memory = server.memory;
+  }
 }
 
 /** A progress request: the watchers that have not reported yet, and the lowest revision reported. */
 export interface Progress {
   readonly awaited: Set<WatcherRecord>;
   revision: number;
-}
-
-export function newStream(context: ServiceContext, server: WatchServer, streaming: Streaming): Stream {
-  const stream: Stream = {
-    context,
-    streaming,
-    watchers: new Map(),
-    leaving: new Set(),
-    turns: createTurns(),
-    resumption: new Resumption(server.clock, streaming),
-    nextId: 0,
-    sent_revision: 0,
-    sender: new WatchSender(server, streaming, () => relieved(stream)),
-    memory: server.memory,
-    holds: new Set(),
-    paused: new Set(),
-    progress: null,
-    revisionsAwaited: 0,
-    finished: false,
-  };
-  return stream;
 }
 
 /** The sender has space again. */
@@ -86,15 +74,13 @@ function relieved(stream: Stream): void {
   endIfDone(stream);
 }
 
-type ResponseFields = Readonly<Record<string, unknown>>;
-
 /** Sends a response that this server makes itself, with the latest header that it knows. */
-export function sendLatest(stream: Stream, fields: ResponseFields): void {
+export function sendLatest(stream: Stream, fields: Message): void {
   const { header } = stream.context.latest;
   sendResponse(stream, header, Math.max(header.revision, stream.sent_revision), fields);
 }
 
-export function sendResponse(stream: Stream, header: Header, revision: number, fields: ResponseFields): void {
+export function sendResponse(stream: Stream, header: Header, revision: number, fields: Message): void {
   const { context, sender } = stream;
   stream.sent_revision = Math.max(stream.sent_revision, revision);
   sender.send({ header: context.header(header, revision), ...fields });

@@ -5,6 +5,7 @@ import type { Header } from '../../../common/api/store-types.js';
 import {
   errors,
   eventsNotEncoded,
+  isError,
   isNoMemoryForWatcher,
   needsLogin,
   NO_MEMORY_FOR_WATCHER,
@@ -23,16 +24,8 @@ import { addFragment, dropFragments, release, sendEvents } from './watch-events.
 import { WatchMemory } from './watch-memory.js';
 import { awaitProgress, noteProgress, requestProgress } from './watch-progress.js';
 import { type CreateMessage, readCreate } from './watch-requests.js';
-import type { Turn } from './ordered-responses.js';
-import {
-  endIfDone,
-  newStream,
-  NO_WATCH,
-  type WatcherRecord,
-  sendLatest,
-  sendResponse,
-  type Stream,
-} from './watch-state.js';
+import { Turn } from './ordered-responses.js';
+import { endIfDone, NO_WATCH, sendLatest, sendResponse, Stream, type WatcherRecord } from './watch-state.js';
 
 interface WatchMessage {
   readonly create_request: CreateMessage | null;
@@ -42,7 +35,7 @@ interface WatchMessage {
 
 export function watchService(context: ServiceContext, clock: Clock, turn: TakeTurn): Service {
   const server = { clock, turn, memory: new WatchMemory(context.message_bytes_max) };
-  const Watch = (streaming: Streaming): StreamListener => listenTo(newStream(context, server, streaming));
+  const Watch = (streaming: Streaming): StreamListener => listenTo(new Stream(context, server, streaming));
   return { name: 'etcdserverpb.Watch', unary: {}, streams: { Watch } };
 }
 
@@ -97,7 +90,7 @@ function create(stream: Stream, message: CreateMessage): void {
   }
   // Assigned after the checks, so that a rejected watcher does not use up an id.
   const id = assignId(stream, given);
-  const turn = stream.turns.take();
+  const turn = new Turn(stream.turns);
   resumption.noteRequest(request.start_revision, {
     id,
     retry: () => create(stream, message),
@@ -114,11 +107,8 @@ function create(stream: Stream, message: CreateMessage): void {
   };
   watchers.set(id, watcher);
   const { principal, connection } = stream.streaming;
-  watcher.watch = context.cluster.watch(
-    { ...request, origin: connection.origin },
-    principal,
-    new Listener(stream, watcher),
-  );
+  const listener = new Listener(stream, watcher);
+  watcher.watch = context.cluster.watch({ ...request, origin: connection.origin }, principal, listener);
   // [safety] A progress response covers all watchers, so it must wait for this one too.
   if (stream.progress !== null && watchers.get(id) === watcher) awaitProgress(stream, stream.progress, watcher);
 }
@@ -127,7 +117,7 @@ function cancel(stream: Stream, id: number): void {
   if (stream.resumption.mayResume(id)) stream.resumption.giveUp();
   const watcher = stream.watchers.get(id);
   if (watcher === undefined) return;
-  const turn = stream.turns.take();
+  const turn = new Turn(stream.turns);
   // A watcher that is not accepted yet gets its `created` response first.
   if (watcher.begun) return endCancelled(stream, watcher, turn);
   watcher.cancelled = turn;
@@ -154,12 +144,17 @@ class Listener implements WatchListener {
   ) {}
 
   created(header: Header, revision: number): void {
-    begin(this.stream, this.watcher, header, revision);
+    const { stream, watcher } = this;
+    watcher.begun = true;
+    stream.resumption.noteActivity();
+    if (header.age_ms !== undefined) stream.streaming.reportAge?.(header.age_ms);
+    watcher.turn.run(() => sendResponse(stream, header, revision, { watch_id: watcher.id, created: true }));
+    watcher.turn.end();
+    if (watcher.cancelled !== null) endCancelled(stream, watcher, watcher.cancelled);
   }
 
   fragment(revision: number, events: readonly WatchEvent[]): void {
-    const { stream, watcher } = this;
-    orCancel(stream, watcher, () => addFragment(stream, watcher, revision, events));
+    this.#orCancel(() => addFragment(this.stream, this.watcher, revision, events));
   }
 
   dropFragments(): void {
@@ -167,8 +162,7 @@ class Listener implements WatchListener {
   }
 
   events(header: Header, revision: number, events: readonly WatchEvent[]): void {
-    const { stream, watcher } = this;
-    orCancel(stream, watcher, () => sendEvents(stream, watcher, header, revision, events));
+    this.#orCancel(() => sendEvents(this.stream, this.watcher, header, revision, events));
   }
 
   progress(header: Header, revision: number, requested: boolean): void {
@@ -178,51 +172,36 @@ class Listener implements WatchListener {
   }
 
   ended(end: WatchEnd): void {
-    ended(this.stream, this.watcher, end);
+    const { stream, watcher } = this;
+    // Only a new stream can bring a new token. Clients resume after a lost stream, but not after a cancelled watcher.
+    if (watcher.begun && needsLogin(end.error))
+      return stream.streaming.end(new QuorateError('Unavailable', `${end.error.message}; log in and watch again`));
+    drop(stream, watcher);
+    const isAwaited = !watcher.begun && watcher.cancelled === null;
+    if (isAwaited && stream.resumption.mayResume(watcher.id) && isNoMemoryForWatcher(end.error.message)) {
+      // The retry takes a new turn, so that other responses do not wait for it.
+      watcher.turn.end();
+      return stream.resumption.hold();
+    }
+    stream.leaving.delete(watcher);
+    // The cluster was replaced by a new one, whose revisions start again.
+    if (isError(end.error, 'ClusterIDMismatch')) stream.sent_revision = 0;
+    sendEnd(stream, watcher, end);
+    // If it was also cancelled, that needs no second response.
+    watcher.cancelled?.end();
+    endIfDone(stream);
   }
-}
 
-function begin(stream: Stream, watcher: WatcherRecord, header: Header, revision: number): void {
-  watcher.begun = true;
-  stream.resumption.noteActivity();
-  if (header.age_ms !== undefined) stream.streaming.reportAge?.(header.age_ms);
-  watcher.turn.run(() => sendResponse(stream, header, revision, { watch_id: watcher.id, created: true }));
-  watcher.turn.end();
-  if (watcher.cancelled !== null) endCancelled(stream, watcher, watcher.cancelled);
-}
-
-/** Events that are too large or cannot be encoded end only their own watcher. */
-function orCancel(stream: Stream, watcher: WatcherRecord, work: () => void): void {
-  try {
-    work();
-  } catch (error) {
-    watcher.watch.cancel();
-    dropFragments(stream, watcher);
-    ended(stream, watcher, {
-      compact_revision: 0,
-      error: error instanceof QuorateError ? error : eventsNotEncoded(error),
-    });
+  /** Events that are too large or cannot be encoded end only their own watcher. */
+  #orCancel(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.watcher.watch.cancel();
+      this.dropFragments();
+      this.ended({ compact_revision: 0, error: error instanceof QuorateError ? error : eventsNotEncoded(error) });
+    }
   }
-}
-
-function ended(stream: Stream, watcher: WatcherRecord, end: WatchEnd): void {
-  // Only a new stream can bring a new token. Clients resume after a lost stream, but not after a cancelled watcher.
-  if (watcher.begun && needsLogin(end.error))
-    return stream.streaming.end(new QuorateError('Unavailable', `${end.error.message}; log in and watch again`));
-  drop(stream, watcher);
-  const isAwaited = !watcher.begun && watcher.cancelled === null;
-  if (isAwaited && stream.resumption.mayResume(watcher.id) && isNoMemoryForWatcher(end.error.message)) {
-    // The retry takes a new turn, so that other responses do not wait for it.
-    watcher.turn.end();
-    return stream.resumption.hold();
-  }
-  stream.leaving.delete(watcher);
-  // The cluster was replaced by a new one, whose revisions start again.
-  if (end.error.message === errors.ClusterIDMismatch.message) stream.sent_revision = 0;
-  sendEnd(stream, watcher, end);
-  // If it was also cancelled, that needs no second response.
-  watcher.cancelled?.end();
-  endIfDone(stream);
 }
 
 function sendEnd(stream: Stream, watcher: WatcherRecord, { compact_revision, error }: WatchEnd): void {
@@ -242,7 +221,7 @@ function sendEnd(stream: Stream, watcher: WatcherRecord, { compact_revision, err
   });
 }
 
-function refuse(stream: Stream, cancel_reason: string, turn = stream.turns.take()): void {
+function refuse(stream: Stream, cancel_reason: string, turn = new Turn(stream.turns)): void {
   turn.run(() => sendLatest(stream, { watch_id: NO_WATCH_ID, created: true, canceled: true, cancel_reason }));
   turn.end();
 }
