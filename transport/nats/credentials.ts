@@ -2,7 +2,7 @@
  * Validates NATS credentials and TLS files before dialling, and converts them to nats.js options. Errors name files and
  * options, never their secrets.
  */
-import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Authenticator, ConnectionOptions as NatsOptions } from 'nats';
 import { isNatsUserName } from '../subjects.js';
@@ -117,70 +117,56 @@ function severalMethods(options: ConnectionOptions, names: AccessNames): readonl
   return given.length > 1 ? [`${given.join(' and ')} cannot be used together; choose one way to log in`] : [];
 }
 
-/** Whether the authenticator yields a user's nkey. It throws on input that it cannot parse. */
-function namesUser(authenticator: Authenticator): boolean {
-  try {
-    const auth = authenticator('') as { readonly nkey?: string } | undefined;
-    return auth?.nkey?.startsWith('U') === true;
-  } catch {
-    return false;
-  }
-}
-
 const seedAuthenticator = (seed: string): Authenticator => nkeyAuthenticator(seedIn(seed));
 
-const wrongSeed = (seed: string | undefined, name: string): readonly string[] =>
-  seed === undefined || namesUser(seedAuthenticator(seed))
-    ? []
-    : [`${name}: not a user nkey seed; it must begin with SU (create one with "nk -gen user")`];
-
-function wrongCredentialsFile(file: string | undefined, name: string): readonly string[] {
-  if (file === undefined) return [];
-  const content = contentOf(file, name);
-  if ('wrong' in content) return [content.wrong];
-  if (namesUser(credsAuthenticator(() => credentialsOf(content.bytes)))) return [];
-  return [`${name}: ${shownSource(file)} is not a NATS credentials file; it must contain a user's JWT and seed`];
+function wrongSeed(seed: string | undefined, name: string): readonly string[] {
+  try {
+    if (seed !== undefined) seedAuthenticator(seed)('');
+    return [];
+  } catch {
+    return [`${name}: not a user nkey seed; it must begin with SU (create one with "nk -gen user")`];
+  }
 }
 
-function contentOf(file: string, name: string): { readonly bytes: Uint8Array } | { readonly wrong: string } {
+/** The content of a file as `parse` returns it, or why there is none. `takes` says what the file must be. */
+function readAs<T>(
+  file: string | undefined,
+  name: string,
+  takes: string,
+  parse: (bytes: Uint8Array) => T,
+): { readonly content?: T; readonly wrong: readonly string[] } {
+  if (file === undefined) return { wrong: [] };
+  let bytes: Uint8Array;
   try {
-    return { bytes: readPathOrContent(file) };
+    bytes = readPathOrContent(file);
   } catch (error) {
-    return { wrong: `${name}: ${whyUnreadable(file, error, PATH_OR_CONTENT)}` };
+    return { wrong: [`${name}: ${whyUnreadable(file, error, PATH_OR_CONTENT)}`] };
   }
+  try {
+    return { content: parse(bytes), wrong: [] };
+  } catch {
+    return { wrong: [`${name}: ${shownSource(file)} is not ${takes}`] };
+  }
+}
+
+function wrongCredentialsFile(file: string | undefined, name: string): readonly string[] {
+  const takes = "a NATS credentials file; it must contain a user's JWT and seed";
+  return readAs(file, name, takes, (bytes) => credsAuthenticator(() => credentialsOf(bytes))('')).wrong;
 }
 
 const certificateIn = (pem: string): X509Certificate => new X509Certificate(pem);
 
 function wrongTls({ ca_file, cert_file, key_file }: TlsFiles, names: AccessNames): readonly string[] {
-  const wrong: string[] = [];
-  const read = <T>(file: string | undefined, name: string, takes: string, make: (pem: string) => T) => {
-    if (file === undefined) return undefined;
-    const content = contentOf(file, name);
-    if ('wrong' in content) {
-      wrong.push(content.wrong);
-      return undefined;
-    }
-    try {
-      return make(pemOf(content.bytes));
-    } catch {
-      wrong.push(`${name}: ${shownSource(file)} is not ${takes}`);
-      return undefined;
-    }
-  };
-  read(ca_file, names.ca_file, 'a certificate in PEM form', certificateIn);
-  const own = read(cert_file, names.cert_file, 'a certificate in PEM form', certificateIn);
-  const key = read<KeyObject>(
-    key_file,
-    names.key_file,
-    'a private key in PEM form without a passphrase',
-    createPrivateKey,
-  );
-  if (own && key && !own.checkPrivateKey(key)) {
-    const shownCertificate = isContent(cert_file) ? names.cert_file : `${names.cert_file} "${cert_file}"`;
-    wrong.push(`${names.key_file}: ${shownSource(key_file ?? '')} is not the private key of ${shownCertificate}`);
-  }
-  return wrong;
+  const readCertificate = (file: string | undefined, name: string) =>
+    readAs(file, name, 'a certificate in PEM form', (bytes) => certificateIn(pemOf(bytes)));
+  const authority = readCertificate(ca_file, names.ca_file);
+  const own = readCertificate(cert_file, names.cert_file);
+  const takes = 'a private key in PEM form without a passphrase';
+  const key = readAs(key_file, names.key_file, takes, (bytes) => createPrivateKey(pemOf(bytes)));
+  const wrong = [...authority.wrong, ...own.wrong, ...key.wrong];
+  if (!own.content || !key.content || own.content.checkPrivateKey(key.content)) return wrong;
+  const shownCertificate = isContent(cert_file) ? names.cert_file : `${names.cert_file} "${cert_file}"`;
+  return [...wrong, `${names.key_file}: ${shownSource(key_file ?? '')} is not the private key of ${shownCertificate}`];
 }
 
 /* ---- conversion to nats.js options ------------------------------------------------------------------------------ */

@@ -81,11 +81,8 @@ export function classifyDialError(error: unknown, options: ConnectionOptions, ow
 /** A server at its limit of connections refuses too, although a later dial may succeed. */
 export function reportFailedDial(error: unknown, report: Refused): void {
   const text = messageOf(error);
-  if (
-    (error instanceof LinkError && error.reason === 'refused') ||
-    /maximum .*exceeded|too many connections/i.test(text)
-  )
-    report('dial', text);
+  const isRefused = error instanceof LinkError && error.reason === 'refused';
+  if (isRefused || /maximum .*exceeded|too many connections/i.test(text)) report('dial', text);
   else report('dial', text, 'unreachable');
 }
 

@@ -48,8 +48,8 @@ export interface PoolUser {
 /** A server that does not greet is probably down. */
 export const GREETING_TIMEOUT_MS = 2_000;
 const RANDOM_RANKS = 2 ** 30;
-/** Announced addresses come and go. The ranks of more than this many are forgotten, the oldest first. */
-const RANKS_MAX = 1024;
+/** Announced addresses come and go. The ranks and certificates of so many are kept. */
+const REMEMBERED_MAX = 1024;
 const ANNOUNCED_MAX = 32;
 /** A name that takes longer to resolve is left out of the first dial's race. */
 const RACE_LOOKUP_MS = 50;
@@ -213,7 +213,7 @@ export class ServerPool {
     const identities: Target['identities'] = isNameless ? [this.#hostname, named] : [named];
     const target = { ...hostAndPort(server.address), identities, tls: tls ?? undefined, roundTrip: this.roundTrip };
     const socket = opened ?? (await open(target, signal));
-    const shown = (expiry: Expiry): void => this.#noteCertificate(server, expiry);
+    const shown = (expiry: Expiry): void => setNewest(this.#certificates, server.address, expiry);
     const measured = await handshake(socket, { ...target, shown }, signal, guessFailed);
     if (isIP(identities[0]) === 0) this.#hostname = identities[0];
     const { greeting, round_trip_ms, wasBusy } = measured;
@@ -282,13 +282,13 @@ export class ServerPool {
   prefer({ name, address }: Server): void {
     this.#preferred = name;
     this.#reorderings++;
-    for (const key of [name, address]) this.#setRank(key, -this.#reorderings);
+    for (const key of [name, address]) setNewest(this.#ranks, key, -this.#reorderings);
   }
 
   tryLast({ name, address }: Server): void {
     if (this.#preferred === name) this.#preferred = undefined;
     this.#reorderings++;
-    for (const key of [name, address]) this.#setRank(key, this.#reorderings);
+    for (const key of [name, address]) setNewest(this.#ranks, key, this.#reorderings);
   }
 
   /** [safety] Seen from here, an announced address may lead to another NATS system. Its greeting often shows that. */
@@ -302,13 +302,6 @@ export class ServerPool {
       return reached;
     hangUp(reached.socket);
     throw new AggregateError([]);
-  }
-
-  #noteCertificate({ address }: Server, expiry: Expiry): void {
-    this.#certificates.delete(address);
-    this.#certificates.set(address, expiry);
-    const [oldest = ''] = this.#certificates.keys();
-    if (this.#certificates.size > RANKS_MAX) this.#certificates.delete(oldest);
   }
 
   #noteGreeting({ address }: Server, greeting?: Greeting): void {
@@ -358,16 +351,17 @@ export class ServerPool {
 
   /** What has no rank yet gets a random one, which spreads nodes and clients over the servers. */
   #sorted(keys: readonly string[]): readonly string[] {
-    for (const key of keys) if (!this.#ranks.has(key)) this.#setRank(key, randomInt(RANDOM_RANKS));
+    for (const key of keys) if (!this.#ranks.has(key)) setNewest(this.#ranks, key, randomInt(RANDOM_RANKS));
     return [...new Set(keys)].sort((a, b) => (this.#ranks.get(a) ?? 0) - (this.#ranks.get(b) ?? 0));
   }
+}
 
-  #setRank(key: string, rank: number): void {
-    this.#ranks.delete(key);
-    this.#ranks.set(key, rank);
-    const [oldest = ''] = this.#ranks.keys();
-    if (this.#ranks.size > RANKS_MAX) this.#ranks.delete(oldest);
-  }
+/** Makes this the map's newest entry, and forgets the oldest of too many. */
+function setNewest<Value>(map: Map<string, Value>, key: string, value: Value): void {
+  map.delete(key);
+  map.set(key, value);
+  const [oldest = ''] = map.keys();
+  if (map.size > REMEMBERED_MAX) map.delete(oldest);
 }
 
 const firstToSucceed = (attempts: readonly Attempt[], signal: AbortSignal): Promise<Reached> =>
