@@ -7,13 +7,13 @@ import { isLarge, rowsOf, weightOf } from '../ports/message-size.js';
 import { type Outbound, SMALL_BYTES, whyHeldBack, withoutResult } from './responses.js';
 import type { RequestMessage } from './types.js';
 import { answerTooLarge, type LargeAnswer, wholeBytes } from './large-responses.js';
+import { failure } from './failure.js';
 import { takesPieces } from './headers.js';
 import type { Operation } from '../ports/client-api.js';
 import { type BatchAnswer, encodeBatchAnswers, encodeNotice, lateBatchAnswer } from '../wire/batch.js';
-import { type Encoding, headerNames, shortened } from '../wire/codec.js';
+import { type Encoding, headerNames, NO_HEADERS, shortened } from '../wire/codec.js';
 import { BULK_BYTES_MIN, PIECE_BYTES_MIN } from '../wire/piece-headers.js';
 
-const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 /** At this many answers or bytes, a message is sent early, so that the client can start decoding. */
 const ANSWERS_PER_MESSAGE = 256;
 const BYTES_PER_MESSAGE = 96 * 1024;
@@ -171,7 +171,7 @@ export class BatchAnswers {
           this.encode([each], done);
           return each;
         } catch (error) {
-          return this.shorten(each, this.outbound.failure(error));
+          return this.shorten(each, failure(this.outbound.handlers, error));
         }
       });
       return this.encodeReady(sound, done);

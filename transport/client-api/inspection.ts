@@ -9,12 +9,11 @@ import { replyError } from './responses.js';
 import { openSession, type Sessions } from './sessions.js';
 import type { InspectionStream } from '../ports/client-api.js';
 import { createFrameWriter, decodeDrill, decodeInspection } from '../wire/inspection.js';
-import { encodingOf, messageBytes } from '../wire/codec.js';
+import { encodingOf, messageBytes, NO_HEADERS } from '../wire/codec.js';
 import { print } from '../wire/values.js';
 
 /** Space for a message's head beside the events in it. */
 const HEAD_BYTES = 4096;
-const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 
 /** Handles `inspect.start`. Throws if the request is invalid. */
 export function openInspection(options: RequestHandlerOptions, sessions: Sessions, message: RequestMessage): void {

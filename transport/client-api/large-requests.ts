@@ -5,13 +5,12 @@
  */
 import { fromText } from '../../common/base/bytes.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
-import { headerNames, parseCount } from '../wire/codec.js';
+import { headerNames, NO_HEADERS, parseCount } from '../wire/codec.js';
 import { pieceOf } from '../wire/piece-headers.js';
 import { addPiece, type Assembly } from '../wire/pieces.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 
 const MiB = 1024 * 1024;
-const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 /** Not empty, because an empty answer ends the answers through an import. */
 const GO_ON = fromText('{}');
 

@@ -14,7 +14,8 @@ import type { HeldMessages, MessageSize } from '../wire/held-messages.js';
 import { Readers, SendWindow } from './flow-control.js';
 import { type Encoded, encodeInSlices, type LateFields } from '../wire/sliced-encoding.js';
 import { decodeWatchRequest } from '../wire/watch-requests.js';
-import { type Encoding, headerNames, MESSAGE_BYTES_MAX, messageBytes } from '../wire/codec.js';
+import { type Encoding, headerNames, MESSAGE_BYTES_MAX, messageBytes, NO_HEADERS } from '../wire/codec.js';
+import type { OpenRequests } from './open-requests.js';
 
 /** Space for the headers beside a body: an error's text, a piece's number. */
 const HEADER_BYTES = 2048;
@@ -22,7 +23,6 @@ const HEADER_BYTES = 2048;
 const MESSAGE_BYTES_MIN = 2 * HEADER_BYTES;
 /** About what an encoded pair takes besides its key and value. */
 const PAIR_BYTES = 64;
-const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 
 export interface LargeAnswer {
   readonly message: RequestMessage;
@@ -41,16 +41,6 @@ export interface LargeAnswer {
   ended(): void;
 }
 
-export interface LargeAnswers {
-  /**
-   * Calls back asynchronously, unless it refuses because too much is queued. Answers to one message are sent in
-   * sequence, because interleaved pieces would corrupt both. So are the largest answers over one connection.
-   */
-  send(answer: LargeAnswer): void;
-  /** Counts answers that are not large against the link. False: they must go through `send`, which will take them. */
-  readonly admitUnpaced: (message: RequestMessage, size: MessageSize) => boolean;
-}
-
 /** The largest piece for this client. */
 export function pieceBytes(message: RequestMessage, max_payload: number): number {
   const its_own = Math.max(MESSAGE_BYTES_MIN, Number(message.header(headerNames.maxPayload)) || Infinity);
@@ -67,74 +57,120 @@ export function answerTooLarge(message: RequestMessage, max_payload: number): Qu
   return new QuorateError(errors.AnswerTooLarge.code, errors.AnswerTooLarge.message, false, { cause });
 }
 
-export function createLargeAnswers(
-  options: RequestHandlerOptions,
-  sessions: Sessions,
-  queue: RequestQueue,
-  held: HeldMessages,
-): LargeAnswers {
-  const turn = makeTurns(options.clock);
-  const encodings = new EncodingTurns(queue, options.clock);
-  const readers = new Readers(options.clock);
+export class LargeAnswers {
+  readonly #turn: TakeTurn;
+  readonly #encodings: EncodingTurns;
+  readonly #readers: Readers;
   /** The tail of each send queue: one per request message, and two per connection. */
-  const last = new Map<RequestMessage | string, Promise<void>>();
+  readonly #last = new Map<RequestMessage | string, Promise<void>>();
 
-  const send = async (answer: LargeAnswer, deadline_ms: number): Promise<void> => {
+  constructor(
+    private readonly options: RequestHandlerOptions,
+    private readonly sessions: Sessions,
+    private readonly open: OpenRequests,
+    private readonly held: HeldMessages,
+    queue: RequestQueue,
+  ) {
+    this.#turn = makeTurns(options.clock);
+    this.#encodings = new EncodingTurns(queue, options.clock);
+    this.#readers = new Readers(options.clock);
+  }
+
+  /** Counts answers that are not large against the link. False: they must go through `send`, which will take them. */
+  admitUnpaced(message: RequestMessage, size: MessageSize): boolean {
+    const { held, options } = this;
+    if (size.bytes < BULK_BYTES_MIN || message.inbox === undefined || message.mayGetOneResponse) return true;
+    if (!acknowledges(message) || !takesPieces(message) || !held.fits(size, options.unsentBytes())) return true;
+    return this.#readers.get(message.inbox, true).admitUnpaced(size.bytes);
+  }
+
+  /**
+   * Calls back asynchronously, unless it refuses because too much is queued. Answers to one message are sent in
+   * sequence, because interleaved pieces would corrupt both. So are the largest answers over one connection.
+   */
+  send(answer: LargeAnswer): void {
+    const { held, options, open } = this;
+    const size = { pairs: answer.pairs, bytes: answer.weight };
+    open.begin();
+    if (!held.fits(size, options.unsentBytes()) && !(answer.body instanceof Uint8Array)) {
+      answer.refuse(errorOf('RequestTooManyRequests'));
+      answer.ended();
+      return open.end();
+    }
+    const release = held.hold(size);
+    const queues = queuesOf(answer);
+    const before = Promise.all(queues.map((key) => this.#last.get(key) ?? Promise.resolve()));
+    const deadline_ms = options.clock.now_ms() + timeout(answer.message);
+    const sent = before
+      .then(() => this.#sendPieces(answer, deadline_ms))
+      .catch((error: unknown) => answer.refuse(failure(options.handlers, error)))
+      .finally(() => {
+        release();
+        for (const key of queues) if (this.#last.get(key) === sent) this.#last.delete(key);
+        answer.ended();
+        open.end();
+      });
+    for (const key of queues) this.#last.set(key, sent);
+  }
+
+  async #sendPieces(answer: LargeAnswer, deadline_ms: number): Promise<void> {
+    const { options } = this;
     const { message } = answer;
     // Not connected: the client will retry.
     if (options.maxPayload() <= HEADER_BYTES) return;
     // The client has given up while this waited for the link.
     if (acknowledges(message) && options.clock.now_ms() > deadline_ms) return;
-    const yieldTurn = makeSlices(options.clock, turn);
-    const encoded = await encode(answer, options.maxPayload(), encodings, yieldTurn).catch((error: unknown) => {
+    const yieldTurn = makeSlices(options.clock, this.#turn);
+    const encoded = await this.#encode(answer, options.maxPayload(), yieldTurn).catch((error: unknown) => {
       // The JSON of one value would exceed the maximum string length.
       if (error instanceof RangeError) return null;
       throw error;
     });
     if (encoded === null) return answer.refuse(answerTooLarge(message, options.maxPayload()));
-    const reader = readers.get(message.inbox, acknowledges(message));
+    const reader = this.#readers.get(message.inbox, acknowledges(message));
     const uncut = takesPieces(message) || encoded.parts.length === 1 ? encoded.parts : [concatBytes(encoded.parts)];
     const parts = takesPieces(message) && message.mayGetOneResponse !== true ? reader.cut(uncut) : uncut;
     const window = new SendWindow(reader);
-    const acks = trackAcknowledgements(options, sessions, message, parts.length, window);
+    const acks = acknowledges(message) ? this.#trackAcknowledgements(message, parts.length, window) : undefined;
     for (const [index, bytes] of parts.entries()) {
       await yieldTurn();
       const maySend = await window.reserve(bytes.length);
       if (!maySend) return;
       const headers = parts.length === 1 ? NO_HEADERS : pieceHeaders(index + 1, parts.length, bytes);
-      if (!message.reply(bytes, headers, acks.session)) return acks.end();
+      if (!message.reply(bytes, headers, acks?.session)) return (acks ?? window).end();
     }
-    acks.sent();
-  };
+    if (acks === undefined) window.end();
+  }
 
-  return {
-    admitUnpaced: (message, size) => {
-      if (size.bytes < BULK_BYTES_MIN || message.inbox === undefined || message.mayGetOneResponse) return true;
-      if (!acknowledges(message) || !takesPieces(message) || !held.fits(size, options.unsentBytes())) return true;
-      return readers.get(message.inbox, true).admitUnpaced(size.bytes);
-    },
-    send: (answer) => {
-      const { weight, pairs, body } = answer;
-      const size = { pairs, bytes: weight };
-      if (!held.fits(size, options.unsentBytes()) && !(body instanceof Uint8Array)) {
-        answer.refuse(errorOf('RequestTooManyRequests'));
-        return answer.ended();
-      }
-      const release = held.hold(size);
-      const queues = queuesOf(answer);
-      const before = Promise.all(queues.map((key) => last.get(key) ?? Promise.resolve()));
-      const deadline_ms = options.clock.now_ms() + timeout(answer.message);
-      const sent = before
-        .then(() => send(answer, deadline_ms))
-        .catch((error: unknown) => answer.refuse(failure(options.handlers, error)))
-        .finally(() => {
-          release();
-          for (const key of queues) if (last.get(key) === sent) last.delete(key);
-          answer.ended();
-        });
-      for (const key of queues) last.set(key, sent);
-    },
-  };
+  async #encode(answer: LargeAnswer, max_payload: number, yieldTurn: TakeTurn): Promise<Encoded | null> {
+    const { message, encoding, body } = answer;
+    const piece_bytes = pieceBytes(message, max_payload);
+    if (body instanceof Uint8Array) return { parts: partsOf(body, piece_bytes), bytes: body.length };
+    const bytes_max = takesPieces(message) ? limits.answer_bytes_max : wholeBytes(message, max_payload);
+    const encode = () => runInTurns(encodeInSlices(body, encoding, piece_bytes, bytes_max), yieldTurn);
+    return this.#encodings.run(message, encode);
+  }
+
+  /** Feeds the acknowledgements that the client sends to `session` to the window, until the request's timeout. */
+  #trackAcknowledgements(message: RequestMessage, pieces: number, window: SendWindow) {
+    const { options, sessions } = this;
+    const session = openSession(options, sessions, message);
+    const end = (): void => {
+      options.clock.clearTimeout(timer);
+      session.end();
+      window.end();
+    };
+    const timer = options.clock.setTimeout(end, timeout(message));
+    session.begin({
+      receive: (body) => {
+        const number = acknowledgedNumber(body);
+        window.acknowledge(number);
+        if (number >= pieces) end();
+      },
+      gone: end,
+    });
+    return { session: session.name, end };
+  }
 }
 
 /**
@@ -148,54 +184,6 @@ function queuesOf({ message, isTruncated, weight, pairs }: LargeAnswer): readonl
   if (isTruncated === true) return [message, largest, smaller];
   if (weight + pairs * PAIR_BYTES > MESSAGE_BYTES_MAX) return [message, largest];
   return acknowledges(message) ? [message, smaller] : [message];
-}
-
-async function encode(
-  answer: LargeAnswer,
-  max_payload: number,
-  encodings: EncodingTurns,
-  yieldTurn: TakeTurn,
-): Promise<Encoded | null> {
-  const { message, encoding, body } = answer;
-  const piece_bytes = pieceBytes(message, max_payload);
-  if (body instanceof Uint8Array) return { parts: partsOf(body, piece_bytes), bytes: body.length };
-  const bytes_max = takesPieces(message) ? limits.answer_bytes_max : wholeBytes(message, max_payload);
-  return encodings.run(message, () => runInTurns(encodeInSlices(body, encoding, piece_bytes, bytes_max), yieldTurn));
-}
-
-interface Acknowledgements {
-  /** Where the reader acknowledges; undefined: it does not. */
-  readonly session: string | undefined;
-  /** All pieces were sent. */
-  sent(): void;
-  end(): void;
-}
-
-/** Feeds the client's acknowledgements to the window, until the request's timeout. */
-function trackAcknowledgements(
-  options: RequestHandlerOptions,
-  sessions: Sessions,
-  message: RequestMessage,
-  pieces: number,
-  window: SendWindow,
-): Acknowledgements {
-  if (!acknowledges(message)) return { session: undefined, sent: () => window.end(), end: () => window.end() };
-  const session = openSession(options, sessions, message);
-  const end = (): void => {
-    options.clock.clearTimeout(timer);
-    session.end();
-    window.end();
-  };
-  const timer = options.clock.setTimeout(end, timeout(message));
-  session.begin({
-    receive: (body) => {
-      const number = acknowledgedNumber(body);
-      window.acknowledge(number);
-      if (number >= pieces) end();
-    },
-    gone: end,
-  });
-  return { session: session.name, sent: () => undefined, end };
 }
 
 /** 0 if the message is not an acknowledgement: any client can publish to the subject. */

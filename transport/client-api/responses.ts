@@ -2,8 +2,7 @@
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import { OVERLOADED } from '../../common/overload/job.js';
-import type { Clock } from '../../common/base/clock.js';
-import type { RequestMessage, SessionMessage } from './types.js';
+import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 import { isLarge, rowsOf, weightOf } from '../ports/message-size.js';
 import { answerTooLarge, type LargeAnswers, pieceBytes, wholeBytes } from './large-responses.js';
 import { takesPieces } from './headers.js';
@@ -15,14 +14,9 @@ import { writeAnswer } from '../wire/responses.js';
 import { encodeAnswer, encodeError, type Encoding, shortened } from '../wire/codec.js';
 
 /** The sending side of the client API. */
-export interface Outbound {
-  readonly clock: Clock;
+export interface Outbound extends Pick<RequestHandlerOptions, 'clock' | 'handlers' | 'maxPayload' | 'unsentBytes'> {
   readonly large: LargeAnswers;
   readonly notices: ProgressNotices;
-  maxPayload(): number;
-  unsentBytes(): number;
-  /** The error for a client whose answer could not be encoded. */
-  failure(error: unknown): QuorateError;
 }
 
 /** The answer to a message that holds one request. */
@@ -94,7 +88,7 @@ export function replyError(message: Pick<SessionMessage, 'reply'>, error: Quorat
 export function sendBody(
   message: RequestMessage,
   body: Uint8Array,
-  headers: ReplyHeaders,
+  headers: ReadonlyMap<string, string>,
   max_payload: number,
   session?: string,
 ): boolean {
@@ -107,5 +101,3 @@ export function sendBody(
     message.reply(part, new Map([...headers, ...pieceHeaders(index + 1, parts.length, part)]), session),
   );
 }
-
-type ReplyHeaders = ReadonlyMap<string, string>;

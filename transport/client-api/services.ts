@@ -20,6 +20,9 @@ import {
 } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
 
+export const ENDPOINTS: readonly Endpoint[] = [...OPERATIONS, 'batch', 'batch.read', 'watch.create', 'inspect.start'];
+export const DRILL_ENDPOINTS = DRILLS.map((drill) => `drill.${drill}` as const);
+
 /** As `ClientApiHandlers.stats` gives it; empty while the node is in no cluster. */
 export type MemberStatus = Readonly<Record<string, unknown>>;
 
@@ -71,14 +74,7 @@ function needsOtherMember(endpoint: Endpoint, { role }: MemberStatus): boolean {
 export const memberService = (self: Self, drills: boolean): Plan => ({
   service: 'quorate',
   describe: (status) => describeRole(self, status),
-  endpoints: [
-    ...OPERATIONS,
-    'batch',
-    'batch.read',
-    'watch.create',
-    'inspect.start',
-    ...(drills ? DRILLS.map((drill) => `drill.${drill}` as const) : []),
-  ],
+  endpoints: drills ? [...ENDPOINTS, ...DRILL_ENDPOINTS] : ENDPOINTS,
   // The subscription also receives the messages to sessions, and NATS sends "no responders" to no queue group.
   queue: '',
   term: null,

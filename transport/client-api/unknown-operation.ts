@@ -1,15 +1,13 @@
 /** The error for a subject that names no operation. It says which subject was probably meant. */
 import { QuorateError } from '../../common/api/errors.js';
 import { listed, nearest } from '../../common/base/suggestions.js';
-import { DRILLS } from '../../common/api/inspection.js';
-import { type Endpoint, OPERATIONS } from '../subjects.js';
+import type { Endpoint } from '../subjects.js';
+import { DRILL_ENDPOINTS, ENDPOINTS } from './services.js';
 
 const SHOWN_CHARACTERS_MAX = 64;
 
-const ENDPOINTS: readonly string[] = [...OPERATIONS, 'batch', 'batch.read', 'watch.create', 'inspect.start'];
-
 /** Clients learn something from "no responders" on these, or a member may serve them later. */
-const RESERVED = new Set([...ENDPOINTS, ...DRILLS.map((drill) => `drill.${drill}`), 'leaderless']);
+const RESERVED = new Set<string>([...ENDPOINTS, ...DRILL_ENDPOINTS, 'leaderless']);
 
 /** The names that other stores use. They are no aliases, because NATS grants permissions by subject. */
 const GUESSES: readonly (readonly [meant: Endpoint, guessed: RegExp, advice?: string])[] = [

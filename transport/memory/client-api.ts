@@ -6,7 +6,7 @@ import { RequestQueue } from '../../common/overload/request-queue.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { BaseClientApi, type OpenedApi } from '../client-api/base-client-api.js';
 import { createFeed } from '../client-api/event-feed.js';
-import { createRequestHandler } from '../client-api/request-handler.js';
+import { RequestHandler } from '../client-api/request-handler.js';
 import type { SessionMessage } from '../client-api/types.js';
 import { MemoryEchoes } from './echoes.js';
 import type { MemoryNetwork, MemoryRequest } from './network.js';
@@ -14,13 +14,11 @@ import { memberService, nameInUse, type Plan, planKey } from '../client-api/serv
 import type { ClientApi, ClientApiHandlers, ClientApiMeters, ServingMember } from '../ports/client-api.js';
 import type { Self } from '../ports/peers.js';
 import { probeSubject, splitUserSubject, watchSubject } from '../subjects.js';
-import { formatClusterId } from '../wire/codec.js';
+import { formatClusterId, NO_HEADERS } from '../wire/codec.js';
 
 interface Opened extends OpenedApi {
   readonly echoes: MemoryEchoes;
 }
-
-const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 
 export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi {
   readonly queue: RequestQueue;
@@ -39,7 +37,7 @@ export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi 
   async open(self: Self, handlers: ClientApiHandlers): Promise<void> {
     const { network, clock } = this;
     const { request_bytes_max, max_payload } = network;
-    const handler = createRequestHandler({
+    const handler = new RequestHandler({
       handlers,
       clock,
       queue: this.queue,

@@ -6,7 +6,7 @@ import type { MemoryMessage, MemoryNetwork } from './network.js';
 export class MemoryEchoes {
   private returned_ms: number;
   private silent = false;
-  private readonly stop: () => void;
+  readonly close: () => void;
 
   constructor(
     private readonly network: MemoryNetwork,
@@ -17,7 +17,7 @@ export class MemoryEchoes {
     private readonly state: (state: 'silent' | 'heard') => void,
   ) {
     this.returned_ms = clock.now_ms();
-    this.stop = network.listen(address, name, () => this.receive());
+    this.close = network.listen(address, name, () => this.receive());
   }
 
   sendEchoes(): void {
@@ -25,10 +25,6 @@ export class MemoryEchoes {
     if (this.silent || this.clock.now_ms() - this.returned_ms <= this.network.silence_ms) return;
     this.silent = true;
     this.state('silent');
-  }
-
-  close(): void {
-    this.stop();
   }
 
   private receive(): void {

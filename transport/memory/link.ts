@@ -5,8 +5,7 @@ import { BaseLink } from '../wire/base-link.js';
 import { LinkError, type LinkMessage } from '../ports/link.js';
 import { acknowledgement } from '../wire/piece-headers.js';
 import type { MemoryNetwork, MemoryRequest } from './network.js';
-
-const NO_HEADERS: ReadonlyMap<string, string> = new Map();
+import { NO_HEADERS } from '../wire/codec.js';
 
 export class MemoryLink extends BaseLink {
   private closed = false;

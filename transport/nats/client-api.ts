@@ -14,7 +14,6 @@
  *
  * They are separate because each starts and stops at its own time. Each also serves NATS users, below their `userRoot`.
  */
-import { randomBytes } from 'node:crypto';
 import { nuid } from 'nats';
 import { limits } from '../../common/limits.js';
 import { type Clock, orTimeout } from '../../common/base/clock.js';
@@ -22,16 +21,15 @@ import { RequestQueue } from '../../common/overload/request-queue.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { BaseClientApi, type OpenedApi } from '../client-api/base-client-api.js';
 import { createFeed } from '../client-api/event-feed.js';
-import { createRequestHandler } from '../client-api/request-handler.js';
 import { ANSWERS_WITHIN_MS, FAR_ANSWERS_WITHIN_MS, findForeignCluster, reachesOnlyOthers } from './discovery.js';
 import { NodeConnection } from './connection/node-connection.js';
 import { ControlLine } from './control-line.js';
 import { CredentialsCheck } from './credentials-check.js';
-import type { Receiver } from './inbound.js';
+import { type Receiver, withHandler } from './inbound.js';
 import { withLink } from './link/nats-link.js';
 import { leaving } from './leaving.js';
 import { RunningServices } from './running-services.js';
-import { type NatsSettings } from './peers.js';
+import type { NatsSettings } from './peers.js';
 import { LinkError } from '../ports/link.js';
 import type { ClientApi, ClientApiHandlers, ClientApiMeters, ServingMember } from '../ports/client-api.js';
 import type { Self, Waiting } from '../ports/peers.js';
@@ -70,15 +68,16 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
   async open(self: Self, handlers: ClientApiHandlers, waiting?: Waiting): Promise<void> {
     const cluster_name = checkName('cluster name', self.cluster_name);
     const name = checkName('member name', self.member.name);
+    const { clock, settings, queue } = this;
     const link = new NodeConnection({
-      options: this.settings.connection,
+      options: settings.connection,
       id: 'nats.clients',
       patience: waiting === undefined ? 'none' : 'untilRefused',
       waiting,
       name: `${cluster_name} ${name} door`,
       echo_subject: probeSubject(cluster_name, self.member.id, 'door', nuid.next()),
-      silence_ms: this.settings.silence_ms,
-      clock: this.clock,
+      silence_ms: settings.silence_ms,
+      clock,
       attach: (nats) => {
         running.attach(nats);
         line.measure();
@@ -90,39 +89,17 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
       },
       refused: handlers.refused,
     });
-    const handler = createRequestHandler({
-      handlers,
-      clock: this.clock,
-      queue: this.queue,
-      request_bytes_max: this.settings.request_bytes_max,
-      budgets: this.settings.budgets,
-      isMemoryScarce: this.settings.isMemoryScarce,
-      // Cryptographically random: knowing the name is enough to control the session.
-      sessionName: () => randomBytes(12).toString('hex'),
-      maxPayload: () => link.max_payload,
-      unsentBytes: () => link.unsent_bytes,
-    });
-    const { clock, settings } = this;
     const prefix = `${probeSubject(cluster_name, self.member.id, 'control', nuid.next())}.`;
     const line: ControlLine = new ControlLine(link.connection, `${cluster_name} ${name} line test`, prefix, clock);
     const feedLink = settings.event_feed ? this.feedConnection(self, handlers) : null;
     const feed = createFeed(cluster_name, feedLink ?? link, (subject) => line.fits(subject));
     const credentials = new CredentialsCheck(link, settings.connection, `${cluster_name} ${name} credentials test`);
     const sessionSubject = (root: string, session: string): string => watchSubject(root, name, session);
-    const receiver: Receiver = {
-      self,
-      sessionSubject,
-      handlers,
-      handler,
-      link,
-      line,
-      credentials,
-      clock,
-      queue: this.queue,
-      misdirected: 0,
-    };
+    const parts = { self, sessionSubject, handlers, link, line, credentials, clock, queue };
+    const { request_bytes_max, budgets, isMemoryScarce } = settings;
+    const receiver: Receiver = withHandler(parts, { request_bytes_max, budgets, isMemoryScarce });
     const running: RunningServices = new RunningServices(receiver, settings.version);
-    this.opened = { self, handlers, handler, feed, receiver, running, feedLink };
+    this.opened = { self, handlers, handler: receiver.handler, feed, receiver, running, feedLink };
     await link.open();
     await Promise.all([line.measured, feedLink?.connection.openOrWait()]);
   }

@@ -1,4 +1,5 @@
 /** Passes on the NATS messages of clients: requests, messages to sessions, and questions of service discovery. */
+import { randomBytes } from 'node:crypto';
 import { headers as natsHeaders, type Msg, type NatsConnection, nuid } from 'nats';
 import { EMPTY, plainBytes } from '../../common/base/bytes.js';
 import type { Clock } from '../../common/base/clock.js';
@@ -6,10 +7,10 @@ import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS, type Principal, userBy } from '../../common/api/principal.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
 import { failure } from '../client-api/failure.js';
-import type { RequestHandler } from '../client-api/request-handler.js';
+import { RequestHandler } from '../client-api/request-handler.js';
 import { replyError } from '../client-api/responses.js';
 import { discoveryAnswer, type Service } from '../client-api/service-discovery.js';
-import type { SessionMessage } from '../client-api/types.js';
+import type { RequestHandlerOptions, SessionMessage } from '../client-api/types.js';
 import { unknownOperation } from '../client-api/unknown-operation.js';
 import type { ClientApiHandlers } from '../ports/client-api.js';
 import type { Self } from '../ports/peers.js';
@@ -69,6 +70,25 @@ interface Target {
   /** The prefix of its session subjects. */
   readonly root: string;
   readonly sender?: Principal;
+}
+
+/** Completes the parts of a member or a replica with the request handler that answers over their link. */
+export function withHandler<Parts extends Omit<NatsResponder, 'handler' | 'misdirected'>>(
+  parts: Parts,
+  bounds: Pick<RequestHandlerOptions, 'request_bytes_max' | 'budgets' | 'isMemoryScarce'>,
+): Parts & NatsResponder {
+  const { handlers, clock, queue, link } = parts;
+  const handler = new RequestHandler({
+    ...bounds,
+    handlers,
+    clock,
+    queue,
+    // Cryptographically random: knowing the name is enough to control the session.
+    sessionName: () => randomBytes(SESSION_NAME.length / 2).toString('hex'),
+    maxPayload: () => link.max_payload,
+    unsentBytes: () => link.unsent_bytes,
+  });
+  return { ...parts, handler, misdirected: 0 };
 }
 
 /** Handles a message for `service`. One that arrives through a wildcard may match none of its endpoints. */

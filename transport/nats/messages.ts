@@ -5,10 +5,9 @@ import { messageOf } from '../../common/base/realms.js';
 import { headersOf, toNatsHeaders } from './headers.js';
 import { LinkError, type LinkMessage } from '../ports/link.js';
 import type { NatsConnectionLike } from '../ports/nats-connection.js';
-import { headerNames, MESSAGE_BYTES_MAX } from '../wire/codec.js';
+import { headerNames, MESSAGE_BYTES_MAX, NO_HEADERS } from '../wire/codec.js';
 
 export const NO_RESPONDERS = 503;
-const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 /** What headers can add to a body, at most. */
 const HEADER_BYTES = 2048;
 

@@ -6,7 +6,6 @@
  * claim with its rank to the name's status subject, again and again. A replica that serves answers only the claims of
  * higher ranks, and one whose claim is answered gives the name up.
  */
-import { randomBytes } from 'node:crypto';
 import { type Msg, type NatsConnection, nuid, type Subscription } from 'nats';
 import { type Clock, orTimeout } from '../../common/base/clock.js';
 import { fromText, toText } from '../../common/base/bytes.js';
@@ -14,14 +13,13 @@ import { limits } from '../../common/limits.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { newTally } from '../client-api/metrics.js';
-import { createRequestHandler } from '../client-api/request-handler.js';
 import type { ClientApiHandlers } from '../ports/client-api.js';
 import { clusterSubject, LEADER_ENDPOINTS, MEMBER_ENDPOINTS, replicaRoot, replicasSubject } from '../subjects.js';
 import { NodeConnection } from './connection/node-connection.js';
 import { ControlLine } from './control-line.js';
 import type { ConnectionOptions } from './credentials.js';
 import { readStatus } from '../wire/replica-status.js';
-import { admitReply, receiveAtReplica, type NatsResponder } from './inbound.js';
+import { admitReply, type NatsResponder, receiveAtReplica, withHandler } from './inbound.js';
 import { flushed, guarded } from './messages.js';
 import { leaving, stopTakingWrites } from './leaving.js';
 
@@ -85,28 +83,10 @@ export class NatsReplicaApi {
       state: (state) => handlers.link(state),
       refused: handlers.refused,
     });
-    const handler = createRequestHandler({
-      handlers,
-      clock,
-      queue,
-      request_bytes_max,
-      sessionName: () => randomBytes(12).toString('hex'),
-      maxPayload: () => link.max_payload,
-      unsentBytes: () => link.unsent_bytes,
-    });
     const line = new ControlLine(link.connection, `${name} line test`, `${echo_subject}.`, clock);
     const sessionSubject = (_root: string, session: string): string => `${root}.watch.${session}`;
-    this.responder = {
-      self: { cluster_name },
-      sessionSubject,
-      handlers,
-      handler,
-      link,
-      line,
-      clock,
-      queue,
-      misdirected: 0,
-    };
+    const parts = { self: { cluster_name }, sessionSubject, handlers, link, line, clock, queue };
+    this.responder = withHandler(parts, { request_bytes_max });
   }
 
   /** Resolves after the first attempt to connect. If that fails, it keeps trying. */

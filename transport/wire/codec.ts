@@ -75,7 +75,7 @@ export const headerNames = {
 } as const;
 
 type Headers = ReadonlyMap<string, string>;
-const NO_HEADERS: Headers = new Map();
+export const NO_HEADERS: Headers = new Map();
 
 /** NATS's default `max_payload`. A server that allows more may pass a message on to one that does not. */
 export const MESSAGE_BYTES_MAX = 1024 * 1024;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createClient, openConnection } from '../../../client/client.js';
 import type { ServerOptions } from '../../../client/connection/server-options.js';
 import { term } from '../../../common/raft-types.js';
-import { createRequestHandler } from '../../../transport/client-api/request-handler.js';
+import { RequestHandler } from '../../../transport/client-api/request-handler.js';
 import type { SessionMessage } from '../../../transport/client-api/types.js';
 import type { Answer, PendingRequest, Request } from '../../../transport/ports/client-api.js';
 import { LinkError, type LinkMessage } from '../../../transport/ports/link.js';
@@ -70,7 +70,7 @@ class SlowLink extends BaseLink {
     super(clock);
     this.up = new Direction(clock, path);
     this.down = new Direction(clock, path);
-    this.#handler = createRequestHandler({
+    this.#handler = new RequestHandler({
       handlers: { ...collectingInto([]), received: (all) => all.forEach((each) => this.#serve(each)) },
       clock: { ...clock, soon: (run) => void clock.setTimeout(run, 0) },
       sessionName: () => `session.${++this.#lastSession}`,

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { fromText, toText } from '../../../common/base/bytes.js';
 import { term } from '../../../common/raft-types.js';
 import { largeRequestBounds } from '../../../transport/client-api/large-requests.js';
-import { createRequestHandler } from '../../../transport/client-api/request-handler.js';
+import { RequestHandler } from '../../../transport/client-api/request-handler.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import { headerNames } from '../../../transport/wire/codec.js';
 import { partsOf, pieceHeaders } from '../../../transport/wire/piece-headers.js';
@@ -18,7 +18,7 @@ function openHandler() {
   const pending: PendingRequest[] = [];
   const clock = manualClock();
   let sessions = 0;
-  const handler = createRequestHandler({
+  const handler = new RequestHandler({
     queue: idleQueue(),
     handlers: collectingInto(pending),
     clock,

@@ -5,7 +5,7 @@ import { realClock } from '../../../server/process/clock.js';
 import type { KeyValue, OperationResult } from '../../../common/api/store-types.js';
 import { defaultPut, defaultRange } from '../../../common/api/default-requests.js';
 import { type ClusterId, memberId, revision } from '../../../common/raft-types.js';
-import { createRequestHandler } from '../../../transport/client-api/request-handler.js';
+import { RequestHandler } from '../../../transport/client-api/request-handler.js';
 import { writeLater } from '../../../transport/wire/long-lists.js';
 import { acknowledgement, wholeOf } from '../../../transport/wire/piece-headers.js';
 import type { Assembly } from '../../../transport/wire/pieces.js';
@@ -96,7 +96,7 @@ function openHandler(max_payload = MiB) {
   const pending: PendingRequest[] = [];
   let receive: (() => void) | undefined;
   // Time stands still, so only acknowledgements open the window.
-  const handler = createRequestHandler({
+  const handler = new RequestHandler({
     queue: idleQueue(),
     handlers: collectingInto(pending),
     clock: { ...realClock, now_ms: () => 0, setTimeout: () => undefined },

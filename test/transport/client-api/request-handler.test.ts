@@ -5,8 +5,8 @@ import { EMPTY } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
 import { type ClusterId, memberId, revision } from '../../../common/raft-types.js';
 import { realClock } from '../../../server/process/clock.js';
-import { createRequestHandler } from '../../../transport/client-api/request-handler.js';
 import { timeLimitOf } from '../../../transport/client-api/headers.js';
+import { RequestHandler } from '../../../transport/client-api/request-handler.js';
 import type { Answer, PendingRequest, Request } from '../../../transport/ports/client-api.js';
 import { type Endpoint, LEADER_ENDPOINTS, MEMBER_ENDPOINTS } from '../../../transport/subjects.js';
 import { type BatchAnswer, decodeBatchAnswers, encodeBatch } from '../../../transport/wire/batch.js';
@@ -23,7 +23,7 @@ const header = { cluster_id: 1n as ClusterId, member_id: memberId(2n), revision:
 function openHandler(unsent = 0, budgets = createMessageBudgets(8 * MiB)) {
   const pending: PendingRequest[] = [];
   const queue = idleQueue();
-  const handler = createRequestHandler({
+  const handler = new RequestHandler({
     queue,
     handlers: collectingInto(pending),
     clock: realClock,

@@ -6,7 +6,7 @@ import type { Value } from '../../../common/decoding/msgpack-decode.js';
 import { limits } from '../../../common/limits.js';
 import type { KeyRange } from '../../../common/api/watch-types.js';
 import { realClock } from '../../../server/process/clock.js';
-import { createRequestHandler } from '../../../transport/client-api/request-handler.js';
+import { RequestHandler } from '../../../transport/client-api/request-handler.js';
 import type { PendingRequest, WatchOpening } from '../../../transport/ports/client-api.js';
 import type { Endpoint } from '../../../transport/subjects.js';
 import { decodeDrill } from '../../../transport/wire/inspection.js';
@@ -22,7 +22,7 @@ function send(endpoint: Endpoint, fields: object, encoding: Encoding = 'json', h
     opening = given;
     return { received: () => undefined, gone: () => undefined };
   };
-  const handler = createRequestHandler({
+  const handler = new RequestHandler({
     queue: idleQueue(),
     handlers: { ...collectingInto(pending), watching },
     clock: realClock,
