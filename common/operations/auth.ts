@@ -3,15 +3,15 @@ import { PERMISSION_TYPES } from '../auth/accounts.js';
 import { checkNewName, hashIn } from '../auth/passwords.js';
 import { checked, field } from '../fields/field.js';
 import { keyRange } from '../fields/key-range.js';
-import { operation } from './operation.js';
+import { linearizableRead, loggedWrite, operation } from './operation.js';
 
 const { text, texts, bytes, headerRevision: revision } = field;
 const newName = checked(text, checkNewName);
 const permission = { type: field.oneOf(PERMISSION_TYPES), key: bytes, range_end: bytes };
 
 const grpc = (method: string) => ({ service: 'Auth', method, names: { permType: 'type' } }) as const;
-const read = { servedBy: 'leader', route: 'readIndex', effect: 'read', needs: 'root', batched: true } as const;
-const change = { ...read, route: 'propose', effect: 'write', needs: 'command', response: { revision } } as const;
+const read = { ...linearizableRead, needs: 'root' } as const;
+const change = { ...loggedWrite, response: { revision } } as const;
 
 /** The leader replaces a password by its hash before it makes the command. */
 const secret = { password: text, hashed_password: text };

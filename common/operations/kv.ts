@@ -11,7 +11,7 @@ import { command, tupleOf } from './command.js';
 import { field } from '../fields/field.js';
 import { deleteRequest, putRequest, rangeRequest, txnRequest } from '../fields/kv-request-codec.js';
 import { deleteResponse, putResponse, rangeResponse, txnResponse } from '../fields/kv-response-codec.js';
-import { operation } from './operation.js';
+import { linearizableRead, loggedWrite, operation } from './operation.js';
 import { keyChange } from '../fields/watch-fields.js';
 import { mayDelete, mayPut, mayRead, mayTransact, single } from '../auth/key-rules.js';
 
@@ -30,11 +30,7 @@ export const kvOperations = [
   operation('kv.put', {
     request: putRequest,
     response: putResponse,
-    servedBy: 'leader',
-    route: 'propose',
-    effect: 'write',
-    needs: 'command',
-    batched: true,
+    ...loggedWrite,
     validate: validatePut,
     toCommand: (put, leader) => ({ type: 'put', put: withNewLease(put, leader) }),
     quotaCost: putCost,
@@ -43,11 +39,7 @@ export const kvOperations = [
   operation('kv.delete', {
     request: deleteRequest,
     response: deleteResponse,
-    servedBy: 'leader',
-    route: 'propose',
-    effect: 'write',
-    needs: 'command',
-    batched: true,
+    ...loggedWrite,
     validate: validateKey,
     toCommand: (request) => ({ type: 'delete', delete: request }),
     metric: 'DeleteRange',
@@ -75,11 +67,7 @@ export const kvOperations = [
       physical: field.flag,
     },
     response: { revision: field.headerRevision },
-    servedBy: 'leader',
-    route: 'propose',
-    effect: 'write',
-    needs: 'command',
-    batched: true,
+    ...loggedWrite,
     toCommand: ({ revision }) => ({ type: 'compact', revision }),
     metric: 'Compaction',
   }),
@@ -103,21 +91,15 @@ export const kvOperations = [
       /** The member that answered has an archive. */
       archived: field.flag,
     },
-    servedBy: 'leader',
-    route: 'readIndex',
-    effect: 'read',
+    ...linearizableRead,
     needs: ({ key }, rights) => mayRead(single(key), rights),
-    batched: true,
     validate: validateKey,
   }),
   operation('kv.revision', {
     request: { time_ms: field.integer },
     response: { revision: field.headerRevision, revision_then: field.integer },
-    servedBy: 'leader',
-    route: 'readIndex',
-    effect: 'read',
+    ...linearizableRead,
     needs: 'user',
-    batched: true,
   }),
 ] as const;
 

@@ -14,7 +14,7 @@ import {
   timeToLiveResponse,
 } from '../fields/lease-fields.js';
 import { message } from '../fields/message.js';
-import { operation } from './operation.js';
+import { loggedWrite, operation } from './operation.js';
 import { mayWriteLeases } from '../auth/key-rules.js';
 
 const LEASE_COST_BYTES = 64;
@@ -27,11 +27,7 @@ export const leaseOperations = [
       ttl_ms: requestedTtl,
     },
     response: message('lease', { revision: field.headerRevision, id: field.leaseId, ttl_ms: grantedTtl }),
-    servedBy: 'leader',
-    route: 'propose',
-    effect: 'write',
-    needs: 'command',
-    batched: true,
+    ...loggedWrite,
     validate: validateTtl,
     toCommand: ({ id, ttl_ms }, leader) => ({ type: 'lease.grant', ...newLease(id, ttl_ms, leader) }),
     quotaCost: () => LEASE_COST_BYTES,
@@ -40,11 +36,7 @@ export const leaseOperations = [
   operation('lease.revoke', {
     request: { id: always(field.leaseId) },
     response: { revision: field.headerRevision },
-    servedBy: 'leader',
-    route: 'propose',
-    effect: 'write',
-    needs: 'command',
-    batched: true,
+    ...loggedWrite,
     toCommand: ({ id }) => ({ type: 'lease.revoke', id, expired: false }),
     metric: 'LeaseRevoke',
     grpc: { service: 'Lease', method: 'LeaseRevoke' },

@@ -8,7 +8,7 @@ import { requestedTtl } from '../fields/lease-fields.js';
 import { operation } from './operation.js';
 import { message, propertiesOf } from '../fields/message.js';
 import type { Rights } from '../auth/rights.js';
-import { concatBytes, fromText, prefixEnd } from '../base/bytes.js';
+import { contenders } from './lock-queue.js';
 import { lockList } from '../fields/lock-fields.js';
 
 const key = always(
@@ -48,8 +48,7 @@ function mayQueue(contender: { readonly name: Uint8Array; readonly lease: bigint
 }
 
 function mayReadQueue({ name }: { readonly name: Uint8Array }, { has }: Rights): boolean {
-  const prefix = concatBytes([name, fromText('/')]);
-  return has('read', { key: prefix, range_end: prefixEnd(prefix) });
+  return has('read', contenders(name));
 }
 
 export const lockOperations = [

@@ -93,6 +93,9 @@ const status = message('status', {
   queue,
 });
 
+/** The member that a request names answers from what it knows itself. */
+const aboutMember = { request: {}, servedBy: 'named', route: 'local', effect: 'read' } as const;
+
 export const maintenanceOperations = [
   operation('maintenance.status', {
     request: {},
@@ -103,24 +106,8 @@ export const maintenanceOperations = [
     urgent: true,
     needs: 'nothing',
   }),
-  operation('maintenance.report', {
-    request: {},
-    response: report,
-    servedBy: 'named',
-    route: 'local',
-    effect: 'read',
-    urgent: true,
-    needs: 'root',
-  }),
-  operation('maintenance.traffic', {
-    request: {},
-    response: traffic,
-    servedBy: 'named',
-    route: 'local',
-    effect: 'read',
-    urgent: true,
-    needs: 'user',
-  }),
+  operation('maintenance.report', { ...aboutMember, response: report, urgent: true, needs: 'root' }),
+  operation('maintenance.traffic', { ...aboutMember, response: traffic, urgent: true, needs: 'user' }),
   operation('maintenance.hashkv', {
     request: {
       /** 0: the latest. */
@@ -139,14 +126,7 @@ export const maintenanceOperations = [
     needs: 'root',
     grpc: { service: 'Maintenance', method: 'HashKV' },
   }),
-  operation('maintenance.usage', {
-    request: {},
-    response: usage,
-    servedBy: 'named',
-    route: 'local',
-    effect: 'read',
-    needs: 'user',
-  }),
+  operation('maintenance.usage', { ...aboutMember, response: usage, needs: 'user' }),
   operation('maintenance.defragment', {
     request: {},
     response: {},

@@ -88,6 +88,18 @@ type Fields<S> = S extends Shape ? (keyof S extends never ? Record<string, never
 type RequestType<Given> = Given extends RequestCodec<infer T> ? T : Fields<Given>;
 type ResponseType<Given> = Given extends ResponseCodec<infer T> ? T : Fields<Given>;
 
+/** What most writes declare: the leader logs a command for the request, and the command's rule is checked. */
+export const loggedWrite = {
+  servedBy: 'leader',
+  route: 'propose',
+  effect: 'write',
+  needs: 'command',
+  batched: true,
+} as const;
+
+/** What most reads declare. */
+export const linearizableRead = { servedBy: 'leader', route: 'readIndex', effect: 'read', batched: true } as const;
+
 /** `put` of `kv.put`: the beginning of error texts about a request. */
 export const shortName = (name: string): string => name.slice(name.indexOf('.') + 1);
 

@@ -9,15 +9,15 @@ const byteCount = (name: string) =>
   });
 
 /** None is a `read`: a copy takes disk space and time, which a client that may only read must not claim. */
+const step = { servedBy: 'member', effect: 'idempotent', needs: 'root' } as const;
+
 export const snapshotOperations = [
+  // Nothing is copied before the first read, so a repeated request only leaves an id that expires.
   operation('snapshot.begin', {
     request: { serializable: field.flag },
     response: { id: field.text, member: field.text, is_leader: field.flag },
-    servedBy: 'member',
+    ...step,
     route: ({ serializable }) => (serializable ? 'local' : 'readIndex'),
-    // Nothing is copied before the first read, so a repeated request only leaves an id that expires.
-    effect: 'idempotent',
-    needs: 'root',
   }),
   operation('snapshot.read', {
     request: { id: field.text, offset: byteCount('offset'), limit: byteCount('limit') },
@@ -36,17 +36,8 @@ export const snapshotOperations = [
       }),
       data: field.bytes,
     },
-    servedBy: 'member',
+    ...step,
     route: 'local',
-    effect: 'idempotent',
-    needs: 'root',
   }),
-  operation('snapshot.end', {
-    request: { id: field.text },
-    response: {},
-    servedBy: 'member',
-    route: 'local',
-    effect: 'idempotent',
-    needs: 'root',
-  }),
+  operation('snapshot.end', { request: { id: field.text }, response: {}, ...step, route: 'local' }),
 ] as const;

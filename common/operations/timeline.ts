@@ -5,7 +5,7 @@
 import { count } from '../decoding/decode-checks.js';
 import { field } from '../fields/field.js';
 import { command, tupleOf } from './command.js';
-import { operation } from './operation.js';
+import { linearizableRead, operation } from './operation.js';
 
 export const TIMELINE_FORMAT = 4;
 
@@ -23,12 +23,9 @@ export const timelineOperations = [
   operation('kv.timeline', {
     request: { timeline: field.integer, revision: field.integer },
     response: { revision: field.headerRevision, verdict: field.oneOf(VERDICTS) },
-    servedBy: 'leader',
     // [safety] A member that lags would take a position that it has not reached for lost.
-    route: 'readIndex',
-    effect: 'read',
+    ...linearizableRead,
     needs: 'nothing',
-    batched: true,
   }),
 ] as const;
 
