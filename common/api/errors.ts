@@ -77,24 +77,15 @@ export const errors = {
   AuthNotEnabled: { code: 'FailedPrecondition', message: 'etcdserver: authentication is not enabled' },
   InvalidAuthToken: { code: 'Unauthenticated', message: 'etcdserver: invalid auth token' },
   InvalidAuthMgmt: { code: 'InvalidArgument', message: 'etcdserver: invalid auth management' },
-  AuthOldRevision: { code: 'InvalidArgument', message: 'etcdserver: revision of auth store is old' },
   NoLeader: { code: 'Unavailable', message: 'etcdserver: no leader' },
   NotLeader: { code: 'FailedPrecondition', message: 'etcdserver: not leader' },
   LeaderChanged: { code: 'Unavailable', message: 'etcdserver: leader changed' },
   NotCapable: { code: 'FailedPrecondition', message: 'etcdserver: not capable' },
   Stopped: { code: 'Unavailable', message: 'etcdserver: server stopped' },
   Timeout: { code: 'Unavailable', message: 'etcdserver: request timed out' },
-  TimeoutDueToLeaderFail: {
-    code: 'Unavailable',
-    message: 'etcdserver: request timed out, possibly due to previous leader failure',
-  },
   TimeoutDueToConnectionLost: {
     code: 'Unavailable',
     message: 'etcdserver: request timed out, possibly due to connection lost',
-  },
-  TimeoutWaitAppliedIndex: {
-    code: 'Unavailable',
-    message: 'etcdserver: request timed out, waiting for the applied index took too long',
   },
   Unhealthy: { code: 'Unavailable', message: 'etcdserver: unhealthy cluster' },
   Corrupt: { code: 'DataLoss', message: 'etcdserver: corrupt cluster' },
@@ -104,17 +95,6 @@ export const errors = {
     message: 'etcdserver: request timed out, leader transfer took too long',
   },
   BadLeaderTransferee: { code: 'FailedPrecondition', message: 'etcdserver: bad leader transferee' },
-  WrongDowngradeVersionFormat: {
-    code: 'InvalidArgument',
-    message: 'etcdserver: wrong downgrade target version format',
-  },
-  InvalidDowngradeTargetVersion: { code: 'InvalidArgument', message: 'etcdserver: invalid downgrade target version' },
-  ClusterVersionUnavailable: {
-    code: 'FailedPrecondition',
-    message: 'etcdserver: cluster version not found during downgrade',
-  },
-  DowngradeInProcess: { code: 'FailedPrecondition', message: 'etcdserver: cluster has a downgrade job in progress' },
-  NoInflightDowngrade: { code: 'FailedPrecondition', message: 'etcdserver: no inflight downgrade job' },
   Canceled: { code: 'Canceled', message: 'etcdserver: request canceled' },
   DeadlineExceeded: { code: 'DeadlineExceeded', message: 'etcdserver: context deadline exceeded' },
   /* Of locks and elections. */

@@ -8,10 +8,7 @@ export interface Lease {
 }
 
 /** A lease's remaining time, which the leader logs for its successor. */
-export interface LeaseCheckpoint {
-  readonly id: bigint;
-  readonly remaining_ms: number;
-}
+export type LeaseCheckpoint = Pick<Lease, 'id' | 'remaining_ms'>;
 
 export interface LeaseTimeToLiveResult {
   readonly id: bigint;

@@ -1,7 +1,7 @@
 /** The one check of rights: a principal against the rule that an operation or a command declares. */
 import type { ErrorName } from '../api/errors.js';
 import type { Principal } from '../api/principal.js';
-import { type Span, spanOf } from '../api/ranges.js';
+import { compareNames, type Span, spanOf } from '../api/ranges.js';
 import type { KeyRange } from '../api/watch-types.js';
 import { type Accounts, NATS_ROLE, type Role, ROOT, type User } from './accounts.js';
 
@@ -100,7 +100,7 @@ function grantsOf({ generation, roles: all }: Accounts, user: User): Grants {
 function spansOf(roles: readonly (Role | undefined)[], access: Access): readonly Span[] {
   const granted = roles.flatMap((role) => role?.permissions.filter(({ type }) => type.includes(access)) ?? []);
   const spans: Span[] = [];
-  for (const span of granted.map(spanOf).sort((a, b) => (a.from < b.from ? -1 : Number(a.from > b.from)))) {
+  for (const span of granted.map(spanOf).sort((a, b) => compareNames(a.from, b.from))) {
     const last = spans.at(-1);
     if (last === undefined || span.from > last.to) spans.push(span);
     else if (span.to > last.to) spans[spans.length - 1] = { from: last.from, to: span.to };

@@ -15,13 +15,7 @@ export const noLoad = (): Load => ({
 });
 
 export function addLoad(sum: Load, load: Load, factor = 1): Load {
-  sum.reads += factor * load.reads;
-  sum.writes += factor * load.writes;
-  sum.bytes_in += factor * load.bytes_in;
-  sum.bytes_out += factor * load.bytes_out;
-  sum.bytes_scanned += factor * load.bytes_scanned;
-  sum.watchers += factor * load.watchers;
-  sum.refusals += factor * load.refusals;
+  for (const figure of FIGURES) sum[figure] += factor * load[figure];
   return sum;
 }
 
