@@ -11,18 +11,19 @@ import type { RaftInput } from '../../machines/raft/context.js';
 import type { LogState } from '../../store/ports.js';
 import type { Self } from '../../transport/ports/peers.js';
 import type { System } from '../shared/messages/dispatch.js';
-import type { NodePorts } from '../shared/ports.js';
+import type { NodePorts, Owner } from '../shared/ports.js';
 import { awaitBootstrap } from './bootstrap.js';
+import { clientHandlers } from './client-handlers.js';
 import type { JoinInput } from './join-input.js';
 import type { Acceptance } from './join.js';
-import type { NodeActorsInput } from './node-actors.js';
+import type { NodeActorsInput, NodeParts } from './node-actors.js';
+import { peerHandlers } from './peer-handlers.js';
 import type { Recovered } from './recovery.js';
 import { clusterToReplace, forceNewCluster } from './succession/force.js';
 import { serveUnderName } from './succession/name-search.js';
 import { foundOnRestored } from './succession/restored.js';
-import { openTransports } from './transports.js';
 
-type Node = Pick<NodeActorsInput, 'ports' | 'services' | 'settings' | 'owner'> & { readonly system: System };
+type Node = NodeParts & { readonly owner: Owner; readonly system: System };
 
 export async function enterCluster(node: Node, recovered: Recovered, signal: AbortSignal): Promise<NodeActorsInput> {
   const { ports, services, settings, owner, system } = node;
@@ -44,6 +45,22 @@ export async function enterCluster(node: Node, recovered: Recovered, signal: Abo
   const configuration = joined.configurations.at(-1)?.configuration ?? { voters: [], learners: [] };
   services.tokens.join(cluster);
   return { ports, services, owner, settings, self, cluster, configuration, raft: raftInputOf(node, joined, applied) };
+}
+
+/** Connects the transports to their handlers, and waits for NATS if it is not up yet. */
+async function openTransports(input: JoinInput, signal: AbortSignal): Promise<void> {
+  const { ports, settings, services, self, system, inbox } = input;
+  const fromPeers = peerHandlers(system, ports, settings, services, (event) => inbox.receive?.(event));
+  const fromClients = clientHandlers(system, ports, services);
+  let hasWaited = false;
+  const waiting = ({ message: reason }: Error): void => {
+    if (!hasWaited) ports.logger.warn('waiting for a NATS server', { code: 'waiting-for-nats', reason });
+    hasWaited = true;
+  };
+  await ports.peers.open(self, fromPeers, waiting);
+  signal.throwIfAborted();
+  await ports.clientApi.open(self, fromClients, waiting);
+  if (hasWaited) ports.logger.info('connected to NATS');
 }
 
 /** The log's state, and the identity under which the node is a member. */

@@ -25,21 +25,22 @@ import { watchHubActor } from '../watch-hub/watch-hub.js';
 import { membersActor } from '../members/members.js';
 import type { changeMachine } from '../../machines/members/change.machine.js';
 
-export interface NodeActorsInput {
+/** What a node is made of. */
+export interface NodeParts {
   readonly ports: NodePorts;
   readonly services: NodeServices;
-  readonly owner: Owner;
   readonly settings: NodeSettings;
+}
+
+export interface NodeActorsInput extends NodeParts {
+  readonly owner: Owner;
   readonly self: Self;
   readonly cluster: ClusterId;
   readonly configuration: Configuration;
   readonly raft: RaftInput;
 }
 
-type Raft = typeof raftActor;
-type Change = typeof changeMachine;
-
-export function nodeActorsMachine(ports: NodePorts, raft: Raft, change: Change) {
+export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, change: typeof changeMachine) {
   return setup({
     types: { context: {} as NodeActorsInput, input: {} as NodeActorsInput },
     actors: {
@@ -89,11 +90,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: Raft, change: Change) 
       { src: 'hashCheck', systemId: 'hashCheck', input: ({ context }) => context },
       { src: 'coordination', systemId: 'coordination', input: ({ context }) => context },
       { src: 'leaseTicker', systemId: 'leaseTicker', input: ({ context }) => context },
-      {
-        src: 'snapshot',
-        systemId: 'snapshot',
-        input: ({ context }) => ({ ...context, cluster_name: context.settings.cluster_name }),
-      },
+      { src: 'snapshot', systemId: 'snapshot', input: ({ context }) => context },
       { src: 'members', systemId: 'members', input: ({ context }) => context },
       { src: 'peers', systemId: 'peers', input: ({ context }) => context },
       { src: 'raft', systemId: 'raft', input: ({ context }) => context.raft },

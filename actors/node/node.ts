@@ -5,20 +5,18 @@ import { invariant, LostDataError } from '../../common/base/invariant.js';
 import { lifecycleMachine, type Ending } from '../../machines/node-lifecycle.machine.js';
 import { withDirectSteps } from '../../machines/direct-steps.js';
 import { CLOSE_MS_MAX, StuckDiskError } from '../../store/errors.js';
-import type { PendingRequest } from '../../transport/ports/client-api.js';
+import { type ClientApiHandlers, kindOf, type PendingRequest } from '../../transport/ports/client-api.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
-import { ownNodeOf } from './own-node.js';
 import { type NodeStats, statusNow } from '../shared/views/status.js';
 import { clientHandlers } from './client-handlers.js';
-import type { NodeServices } from '../shared/services/services.js';
 import { enterCluster } from './enter-cluster.js';
 import { post, type System } from '../shared/messages/dispatch.js';
 import { SupersededError } from '../shared/errors.js';
-import type { NodePorts, NodeSettings, Owner } from '../shared/ports.js';
+import type { NodePorts, Owner } from '../shared/ports.js';
 import { raftActor } from '../raft/raft.js';
 import { recover, type Recovered } from './recovery.js';
 import { endUnlessSnapshotComes, Reopening } from './reopening.js';
-import { nodeActorsMachine, type NodeActorsInput } from './node-actors.js';
+import { nodeActorsMachine, type NodeActorsInput, type NodeParts } from './node-actors.js';
 import type { ClusterTime } from '../shared/services/cluster-time.js';
 import { changeMachine } from '../../machines/members/change.machine.js';
 
@@ -44,13 +42,6 @@ export interface RunningNode {
 }
 
 type LastWork = Parameters<Owner['atClose']>[0];
-
-/** What a node is made of. */
-export interface NodeParts {
-  readonly ports: NodePorts;
-  readonly services: NodeServices;
-  readonly settings: NodeSettings;
-}
 
 /** Starts a node. Only tests replace the charts: `raft`, with its effects wired, and that of a membership `change`. */
 export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, change = changeMachine): RunningNode {
@@ -119,7 +110,7 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
     time: services.time,
     request: (requests) => fromClients.received(requests),
     own: {
-      ...ownNodeOf(system, ports, services),
+      ...ownNodeOf(system, parts, fromClients),
       onStepDown: (listener) => {
         steppedDown = listener;
       },
@@ -128,6 +119,30 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
       actor.send({ type: 'stop' });
       return closed;
     },
+  };
+}
+
+/** Passes the calls and watch streams of the node's etcd API to its actors, and counts them like those over NATS. */
+function ownNodeOf(system: System, parts: NodeParts, handlers: ClientApiHandlers): Omit<OwnNode, 'onStepDown'> {
+  const { clientApi, clock } = parts.ports;
+  const { tokens } = parts.services;
+  return {
+    status: () => statusNow(system)?.routing() ?? null,
+    queue: () => clientApi.queue,
+    request: (pending) => {
+      const began_ms = clock.now_ms();
+      const answer: typeof pending.answer = (given) => {
+        clientApi.counter.answered(kindOf(pending.request), clock.now_ms() - began_ms, given.ok);
+        pending.answer(given);
+      };
+      handlers.received([{ ...pending, answer }]);
+    },
+    watch: (...opening) => {
+      clientApi.counter.streamOpened();
+      return handlers.watching(...opening);
+    },
+    vouchFor: tokens.vouchFor,
+    identify: tokens.identify,
   };
 }
 

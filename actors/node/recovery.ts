@@ -23,7 +23,7 @@ export interface Recovered {
   readonly self: Self;
   readonly state: LogState;
   readonly applied: Index;
-  /** The state that `quorate restore` has left, until a cluster is founded on it. */
+  /** The state that `quorate restore` has left, until a cluster is founded on it. Its members replace the flags'. */
   readonly restored?: RestoredState | undefined;
   /** Why the state could not be read, if the member now waits for a snapshot in its place. */
   readonly unreadable?: Error | undefined;

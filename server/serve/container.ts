@@ -5,7 +5,7 @@
  */
 import 'reflect-metadata';
 import { container, instanceCachingFactory } from 'tsyringe';
-import type { NodeParts } from '../../actors/node/node.js';
+import type { NodeParts } from '../../actors/node/node-actors.js';
 import type { ArchiveDisk, Faults, Jwt, Logger, NodePorts, NodeSettings } from '../../actors/shared/ports.js';
 import { createServices } from '../../actors/shared/services/services.js';
 import { FileBackupDirectory } from '../../store/backup/backup-directory.js';

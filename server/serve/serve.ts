@@ -1,5 +1,6 @@
 /** `quorate serve`: one node in this process, until it is told to stop or cannot go on. */
-import { type NodeParts, type RunningNode, startNode } from '../../actors/node/node.js';
+import type { NodeParts } from '../../actors/node/node-actors.js';
+import { type RunningNode, startNode } from '../../actors/node/node.js';
 import type { HostFacts, Logger, NodePorts } from '../../actors/shared/ports.js';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
 import { collectTexts, resolveOptions } from '../config/config.js';

@@ -3,14 +3,14 @@
  * it counts only a random sample, and multiplies each sampled request by a *weight*: the number of requests that it
  * stands for. It has no timer: a period ends when the counter is next used.
  */
-import { type Origin, readOrigin } from '../../../common/api/origin.js';
-import type { Principal } from '../../../common/api/principal.js';
+import { readOrigin } from '../../../common/api/origin.js';
 import { fromName } from '../../../common/api/ranges.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { limits } from '../../../common/limits.js';
 import { addLoad, type Load } from '../../../common/traffic/load.js';
 import { prefixOf } from '../../../common/traffic/prefixes.js';
 import type { MemberTraffic } from '../../../common/traffic/top.js';
+import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import { FlowTable, type Source } from './flow-table.js';
 
 /** Rates are those of the current period and the one before. */
@@ -22,13 +22,8 @@ const EXACT_MAX = 1_000;
 /** A request's chance to be sampled grows with each multiple of this size, so a huge response is never missed. */
 const LARGE_BYTES = 8 * 1024;
 
-interface Client {
-  readonly origin?: Origin | undefined;
-  readonly principal: Principal;
-}
-
 export const sourceOf = (
-  { origin = '', principal }: Client,
+  { origin = '', principal }: Pick<PendingRequest, 'origin' | 'principal'>,
   range: Parameters<typeof prefixOf>[0] | undefined,
 ): Source => ({
   origin,

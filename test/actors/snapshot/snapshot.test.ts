@@ -30,7 +30,11 @@ function installWith(
     const actors = setup({ actors: { raft, snapshot: snapshotActor } }).createMachine({
       invoke: [
         { src: 'raft', systemId: 'raft' },
-        { src: 'snapshot', systemId: 'snapshot', input: { ports, cluster: 9n as ClusterId, cluster_name: 'c' } },
+        {
+          src: 'snapshot',
+          systemId: 'snapshot',
+          input: { ports, cluster: 9n as ClusterId, settings: { cluster_name: 'c' } },
+        },
       ],
     });
     const actor = createActor(actors);
