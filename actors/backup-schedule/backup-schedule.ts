@@ -14,7 +14,7 @@ import type { Schedule } from '../../machines/backup/schedule.js';
 import type { BackupScheduleMessage } from '../shared/messages/backup-schedule.js';
 import type { NodePorts, NodeSettings, Owner } from '../shared/ports.js';
 import { catchUp, writeBackup } from '../shared/calls/backup.js';
-import type { ArchiveReader, BackupScheduleView, BackupState } from '../shared/views/backup-schedule.js';
+import type { BackupScheduleView, BackupState } from '../shared/views/backup-schedule.js';
 import { withView } from '../shared/views/with-view.js';
 import { ScheduleRunner } from './runner.js';
 import { offerSummary } from '../shared/views/summaries.js';
@@ -34,7 +34,7 @@ export interface BackupScheduleInput {
 
 export const backupScheduleActor = withView({
   open: (input: BackupScheduleInput, system) => new BackupSchedule(input, system),
-  view: (schedule): BackupScheduleView => ({ backup: () => schedule.backup, archive: () => schedule.archive }),
+  view: (schedule) => schedule.view,
   start: (schedule) => schedule.start(),
   handle: (schedule, message: BackupScheduleMessage) => schedule.handle(message),
   close: (schedule) => schedule.stop(),
@@ -51,19 +51,12 @@ class BackupSchedule {
   #role: Schedule['role'] = 'unfit';
   #isCorrupt = false;
   #others: readonly MemberId[] = [];
+  readonly view: BackupScheduleView = { backup: () => this.#backup, archive: () => this.#archive?.archiver };
 
   constructor(
     private readonly input: BackupScheduleInput,
     private readonly system: System,
   ) {}
-
-  get backup(): BackupState | null {
-    return this.#backup;
-  }
-
-  get archive(): ArchiveReader | undefined {
-    return this.#archive?.archiver;
-  }
 
   start(): void {
     offerSummary(this.system, 'backupSchedule', () => this.#summary());

@@ -1,10 +1,9 @@
 /** The backup actor: writes the state as etcd snapshot files, for clients to download and for the schedule. */
 import { unreachable } from '../../common/base/invariant.js';
-import type { RequestBody, ResultBody } from '../../common/operations/registry.js';
 import { flushNow } from '../shared/calls/flush-now.js';
 import type { BackupMessage, Reply, WrittenBackup } from '../shared/messages/backup.js';
 import type { System } from '../shared/messages/dispatch.js';
-import type { BackupView } from '../shared/views/backup.js';
+import type { BackupView } from '../shared/views/backup-schedule.js';
 import { withView } from '../shared/views/with-view.js';
 import { CopyQueue } from './copy-queue.js';
 import { asCopyError, type CopyPorts, copyState } from './copy.js';
@@ -12,76 +11,53 @@ import { Downloads } from './downloads.js';
 import { offerSummary } from '../shared/views/summaries.js';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
 
+interface Backups {
+  readonly ports: CopyPorts;
+  readonly system: System;
+  readonly queue: CopyQueue;
+  readonly downloads: Downloads;
+}
+
 export const backupActor = withView({
-  open: ({ ports }: { readonly ports: CopyPorts }, system) => new Backups(ports, system),
-  view: (backups): BackupView => ({ lastDownload_ms: () => backups.lastDownload_ms }),
-  handle: (backups, message: BackupMessage) => backups.handle(message),
-  close: (backups) => backups.stop(),
+  open: ({ ports }: { readonly ports: CopyPorts }, system): Backups => {
+    const queue = new CopyQueue(ports.clock);
+    const downloads = new Downloads(ports, queue);
+    offerSummary(system, 'backup', () => summaryOf(queue.size, downloads.size));
+    return { ports, system, queue, downloads };
+  },
+  view: ({ downloads }): BackupView => ({ lastDownload_ms: () => downloads.lastFinished_ms }),
+  handle,
+  close: ({ queue, downloads }) => {
+    queue.stop();
+    downloads.endAll();
+  },
 });
 
-class Backups {
-  readonly #queue: CopyQueue;
-  readonly #downloads: Downloads;
-  #lastDownload_ms = -Infinity;
+function summaryOf(copies: number, downloads: number): BriefSummary {
+  const serving = downloads > 0 ? 'serving' : 'idle';
+  return {
+    state: copies > 0 ? 'copying' : serving,
+    queued: copies,
+    facts: { 'copies under way': copies, 'open downloads': downloads },
+  };
+}
 
-  constructor(
-    private readonly ports: CopyPorts,
-    private readonly system: System,
-  ) {
-    this.#queue = new CopyQueue(ports.clock);
-    this.#downloads = new Downloads(ports, this.#queue);
-    offerSummary(system, 'backup', () => this.#summary());
-  }
-
-  get lastDownload_ms(): number {
-    return this.#lastDownload_ms;
-  }
-
-  #summary(): BriefSummary {
-    const copies = this.#queue.size;
-    const serving = this.#downloads.size > 0 ? 'serving' : 'idle';
-    return {
-      state: copies > 0 ? 'copying' : serving,
-      queued: copies,
-      facts: { 'copies under way': copies, 'open downloads': this.#downloads.size },
-    };
-  }
-
-  handle(message: BackupMessage): void {
-    switch (message.type) {
-      case 'begin':
-        return replyWith(message.reply, () => this.#beginDownload());
-      case 'read':
-        return replyWith(message.reply, () => this.#readDownload(message.request));
-      case 'end':
-        return replyWith(message.reply, () => this.#downloads.end(message.id));
-      case 'write':
-        return replyWith(message.reply, () => this.#write(message.path));
-      default:
-        return unreachable(message);
+function handle({ ports, system, queue, downloads }: Backups, message: BackupMessage): void {
+  // [safety] A copy contains only what is flushed, so each begins with a flush.
+  const afterFlush = <T>(work: () => T | Promise<T>): Promise<T> => flushNow(system, ports.kv).then(work);
+  switch (message.type) {
+    case 'begin':
+      return replyWith(message.reply, () => afterFlush(() => downloads.begin()));
+    case 'read':
+      return replyWith(message.reply, () => downloads.read(message.request));
+    case 'end':
+      return replyWith(message.reply, () => downloads.end(message.id));
+    case 'write': {
+      const write = (): Promise<WrittenBackup> => queue.run((signal) => writeFile(ports, message.path, signal));
+      return replyWith(message.reply, () => afterFlush(write));
     }
-  }
-
-  stop(): void {
-    this.#queue.stop();
-    this.#downloads.endAll();
-  }
-
-  /** [safety] A copy contains only what is flushed, so each begins with a flush. */
-  async #beginDownload(): Promise<string> {
-    await flushNow(this.system, this.ports.kv);
-    return this.#downloads.begin();
-  }
-
-  async #readDownload(request: RequestBody<'snapshot.read'>): Promise<ResultBody<'snapshot.read'>> {
-    const chunk = await this.#downloads.read(request);
-    if (chunk.done_bytes === chunk.file?.size_bytes) this.#lastDownload_ms = this.ports.clock.now_ms();
-    return chunk;
-  }
-
-  async #write(path: string): Promise<WrittenBackup> {
-    await flushNow(this.system, this.ports.kv);
-    return this.#queue.run((signal) => writeFile(this.ports, path, signal));
+    default:
+      return unreachable(message);
   }
 }
 

@@ -22,6 +22,7 @@ export class Downloads {
   readonly #byId = new Map<string, Download>();
   /** The reads that are under way. */
   #reads = 0;
+  #lastFinished_ms = -Infinity;
 
   constructor(
     private readonly ports: CopyPorts,
@@ -30,6 +31,10 @@ export class Downloads {
 
   get size(): number {
     return this.#byId.size;
+  }
+
+  get lastFinished_ms(): number {
+    return this.#lastFinished_ms;
   }
 
   /** Returns the id of a new download. Its file will hold at least what is flushed now. */
@@ -52,6 +57,7 @@ export class Downloads {
       const length = Math.min(limit || DEFAULT_READ_BYTES, limits.backup_read_bytes_max);
       const part = await download.copy.read(offset, length);
       await download.pace(part.data.length);
+      if (part.done_bytes === part.file?.size_bytes) this.#lastFinished_ms = this.ports.clock.now_ms();
       return part;
     } finally {
       this.#reads--;

@@ -51,14 +51,6 @@ interface Job {
   callers: readonly Caller[];
 }
 
-interface Parts {
-  /** The members actor, which is the parent of each change. */
-  readonly parent: AnyActorRef;
-  readonly machine: typeof changeMachine;
-  readonly committed: CommittedMembers;
-  readonly learners: Learners;
-}
-
 export class Changes {
   readonly #machine: typeof changeMachine;
   #term: Term | null = null;
@@ -70,10 +62,14 @@ export class Changes {
 
   constructor(
     private readonly context: MembersContext,
-    private readonly parts: Parts,
+    machine: typeof changeMachine,
+    /** The members actor, which is the parent of each change. */
+    private readonly parent: AnyActorRef,
+    private readonly committed: CommittedMembers,
+    private readonly learners: Learners,
   ) {
     const { system } = context;
-    this.#machine = parts.machine.provide({
+    this.#machine = machine.provide({
       actions: {
         propose: (_, proposal) => {
           if (proposal === null || this.#term === null) return;
@@ -144,7 +140,7 @@ export class Changes {
     const [job] = this.#jobs;
     if (this.#running !== null || job === undefined) return;
     const input = { intent: job.intent, wait_ticks: WAIT_HEARTBEATS * this.context.settings.heartbeat_ticks };
-    const chart = createActor(this.#machine, { id: 'change', parent: this.parts.parent, input });
+    const chart = createActor(this.#machine, { id: 'change', parent: this.parent, input });
     this.#running = { chart: chart.start(), since: { round: raft.round, commit: raft.hardState.commitIndex } };
   }
 
@@ -176,7 +172,7 @@ export class Changes {
 
   /** This member is removed. Responds to the callers that requested it. */
   confirmLeft(): void {
-    const { configuration } = this.parts.committed;
+    const { configuration } = this.committed;
     const { id } = this.context.self.member;
     const callers = this.#leaving;
     this.#leaving = [];
@@ -212,7 +208,7 @@ export class Changes {
       if (isRejected) this.#reportRejection(intent, result.error.message, result.final ?? false);
       return;
     }
-    const { configuration } = this.parts.committed;
+    const { configuration } = this.committed;
     if (configuration !== null) this.#succeed(callers, configuration, result.member);
     if (intent.type !== 'join') return;
     const { cluster, ports } = this.context;
@@ -237,7 +233,7 @@ export class Changes {
     if (hardState === undefined) return fail(callers, errorOf('Stopped', true));
     const { currentTerm, commitIndex } = hardState;
     const header = headerOf(cluster, self.member.id, ports.kv.status.revision, currentTerm, commitIndex, ports.kv);
-    const gossip = { reports: reportsNow(system), catchUp: this.parts.learners.progress };
+    const gossip = { reports: reportsNow(system), catchUp: this.learners.progress };
     const members = listMembers(settings.cluster_name, configuration, gossip);
     const member = members.find(({ id }) => id === changed);
     for (const { pending } of callers) {

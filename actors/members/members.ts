@@ -52,12 +52,7 @@ class Members {
     this.#context = { ...input, system, warnings: createLogThrottle(clock, (line) => logger.warn(...line), throttle) };
     this.#committed = new CommittedMembers(input);
     this.#learners = new Learners(input, this.#committed);
-    this.#changes = new Changes(this.#context, {
-      parent,
-      machine,
-      committed: this.#committed,
-      learners: this.#learners,
-    });
+    this.#changes = new Changes(this.#context, machine, parent, this.#committed, this.#learners);
     this.#nameGuard = new NameGuard(input.ports, input.settings.election_ticks, input.cluster);
     offerSummary(system, 'members', () => this.#summary());
   }

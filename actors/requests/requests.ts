@@ -174,7 +174,7 @@ function tick(parts: Parts, now_ms: number): void {
   handOverIfDue(parts);
   parts.writes.expire(now_ms);
   parts.reads.expire(now_ms);
-  parts.reader.reportProgress();
+  parts.reader.running.reportProgress();
   parts.transfers.tick(now_ms);
   if (status.draining) parts.drain.tick(parts.admission.waiting + ports.clientApi.queue.size);
 }

@@ -9,6 +9,7 @@
  * [safety] No write of a client waits for the archive, and no error of the archive reaches the node.
  */
 import { orTimeout } from '../../../common/base/clock.js';
+import { messageOf } from '../../../common/base/realms.js';
 import type { Entry } from '../../../common/raft-types.js';
 import type { ArchiveWindow } from '../../../machines/backup/retention.js';
 import { Archive } from '../../../store/archive/archive.js';
@@ -209,9 +210,8 @@ export class Archiver implements ArchiveReader {
   /** Runs a job and notes its error. Does nothing while that job is still running. */
   async #run(job: Job, work: () => Promise<void>): Promise<void> {
     if (this.#running.has(job)) return;
-    const failure = (error: unknown): string => (error instanceof Error ? error.message : String(error));
     const running = work()
-      .then(() => '', failure)
+      .then(() => '', messageOf)
       .then((error) => {
         this.#errors[job] = error;
         this.#running.delete(job);

@@ -5,9 +5,8 @@
  * (store/archive/accounts.ts). A command is archived as the rows that it changed from one step to the next. If a step
  * was missed, a full copy of the table is archived instead.
  */
-import type { Accounts } from '../../../common/auth/accounts.js';
+import { type Accounts, FIRST_STEP, stepOf } from '../../../common/auth/accounts.js';
 import type { CommandBody } from '../../../common/operations/commands.js';
-import { FIRST_STEP, stepOf } from '../../../common/auth/accounts.js';
 import { changedRows, type Rows, rowsOf } from '../../../store/archive/accounts.js';
 import { type AuthChange, COPY_INDEX, type Stamp } from '../../../store/archive/types.js';
 import type { NodePorts } from '../../shared/ports.js';

@@ -59,7 +59,7 @@ export class PendingReads {
 
   /** The number of reads without a response, including those whose handlers are running. */
   get size(): number {
-    let count = this.#gathered.length + this.#awaitingState.length + this.reader.running;
+    let count = this.#gathered.length + this.#awaitingState.length + this.reader.running.size;
     if (this.hasRoundInFlight) for (const round of this.#awaitingIndex.values()) count += round.length;
     return count;
   }

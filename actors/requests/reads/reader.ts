@@ -14,7 +14,7 @@ import { handleRead, type ReadContext, withoutState } from './handlers.js';
 import { RunningReads } from './running-reads.js';
 
 export class Reader {
-  readonly #running = new RunningReads();
+  readonly running = new RunningReads();
   #stateHasMember = false;
   #lastHeader: Header | null = null;
 
@@ -22,11 +22,6 @@ export class Reader {
     private readonly context: ReadContext,
     private readonly responder: Responder,
   ) {}
-
-  /** The number of reads whose handlers are running. */
-  get running(): number {
-    return this.#running.size;
-  }
 
   /**
    * Whether the state has reached the entry that added this member.
@@ -46,10 +41,6 @@ export class Reader {
       this.responder.fail(pending, error);
     }
     return true;
-  }
-
-  reportProgress(): void {
-    this.#running.reportProgress();
   }
 
   /** Consecutive responses from the same state share one header object. */
@@ -73,7 +64,7 @@ export class Reader {
     const { tally = newTally() } = pending;
     const result = this.#resultOf(pending, applied, tally);
     if (!(result instanceof Promise)) return respond(result);
-    this.#running
+    this.running
       .track(pending, tally, lane?.meter(result, sizeOfResult) ?? result)
       .then(respond)
       .catch((error: unknown) => this.responder.fail(pending, error));

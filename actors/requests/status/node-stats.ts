@@ -4,22 +4,11 @@ import { statusOf } from './status.js';
 import type { Context } from '../context.js';
 import { archiveNow, scheduledBackupNow } from '../../shared/views/backup-schedule.js';
 import { isFetchingState, raftNow } from '../../shared/views/raft.js';
-import { viewOf } from '../../shared/views/with-view.js';
 import type { MemberStatus } from '../member-status.js';
-import type { WatchStats } from '../../shared/views/watch-hub.js';
+import { watchStatsNow } from '../../shared/views/watch-hub.js';
 import type { UsageRow } from '../../../common/fields/usage.js';
 import { usageRows, type UsageSources } from './usage.js';
 import type { NodeStats } from '../../shared/views/status.js';
-
-const noWatchers: WatchStats = {
-  watch_streams: 0,
-  watchers: 0,
-  watchers_behind: 0,
-  events_pending: 0,
-  events_sent: 0,
-  watcher_memory_in_use: 0,
-  watcher_memory_limit: 0,
-};
 
 export function nodeStatsOf(node: Context & UsageSources, applied: Index, proposals_pending: number): NodeStats {
   const { ports, system, status, self } = node;
@@ -44,7 +33,7 @@ export function nodeStatsOf(node: Context & UsageSources, applied: Index, propos
     backup: scheduledBackupNow(system),
     archive: archiveNow(system)?.state(),
     limits: ports.limits && { error: ports.limits.error, rows: rowsOnce },
-    ...(viewOf<() => WatchStats>(system, 'watchHub')?.() ?? noWatchers),
+    ...watchStatsNow(system),
   };
 }
 

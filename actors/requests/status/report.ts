@@ -4,18 +4,21 @@
  */
 import { type PrefixSize, rulesOf } from '../../../common/api/limit-rules.js';
 import { fromName } from '../../../common/api/ranges.js';
-import type { Clock } from '../../../common/base/clock.js';
+import { orTimeout } from '../../../common/base/clock.js';
 import type { MemberObservations, MemberReport } from '../../../common/operations/status.js';
-import { lastDownload_ms } from '../../shared/views/backup.js';
-import { archiveNow, type ArchiveState, scheduledBackupNow } from '../../shared/views/backup-schedule.js';
+import {
+  archiveNow,
+  type ArchiveState,
+  lastDownload_ms,
+  scheduledBackupNow,
+} from '../../shared/views/backup-schedule.js';
 import type { NodeSettings, NodePorts } from '../../shared/ports.js';
 import type { Context } from '../context.js';
 import { postIfOpen, type System } from '../../shared/messages/dispatch.js';
 import { flushNow } from '../../shared/calls/flush-now.js';
 import { awaitedLocks } from './list-locks.js';
 import { quotaUsed } from '../../shared/limits/quota.js';
-import type { WatchStats } from '../../shared/views/watch-hub.js';
-import { viewOf } from '../../shared/views/with-view.js';
+import { watchStatsNow } from '../../shared/views/watch-hub.js';
 
 /** A member whose disk stands still must report too, so what needs the disk is left out after this long. */
 const DISK_WAIT_MS = 700;
@@ -31,19 +34,20 @@ export async function reportOf(node: Node): Promise<MemberReport> {
   const { clock, kv, host } = ports;
   // Below a quarter of the quota, neither history nor any prefix is worth a finding.
   const isLarge = settings.quota_bytes > 0 && quotaUsed(ports) >= settings.quota_bytes / 4;
+  const unlessSlow = <T>(work: Promise<T> | undefined) => work && orTimeout(clock, DISK_WAIT_MS, work);
   const [usage, space, certificates, etcd_api_trouble = '', awaited_locks = [], limited_prefixes = []] =
     await Promise.all([
-      unlessSlow(clock, isLarge ? flushNow(system, kv).then(() => kv.estimateUsage()) : undefined),
-      unlessSlow(clock, host?.diskSpace()),
-      unlessSlow(clock, host?.certificates()),
-      unlessSlow(clock, host?.etcdApiTrouble?.()),
-      unlessSlow(clock, awaitedLocks(node)),
-      unlessSlow(clock, status.role === 'leader' ? limitedPrefixes(system, ports) : undefined),
+      unlessSlow(isLarge ? flushNow(system, kv).then(() => kv.estimateUsage()) : undefined),
+      unlessSlow(host?.diskSpace()),
+      unlessSlow(host?.certificates()),
+      unlessSlow(host?.etcdApiTrouble?.()),
+      unlessSlow(awaitedLocks(node)),
+      unlessSlow(status.role === 'leader' ? limitedPrefixes(system, ports) : undefined),
     ]);
   const observed = await new Promise<MemberObservations>((answer) =>
     postIfOpen(system, 'peers', { type: 'report', answer }),
   );
-  const watchers = viewOf<() => WatchStats>(node.system, 'watchHub')?.();
+  const { watcher_memory_in_use, watcher_memory_limit } = watchStatsNow(system);
   const now_ms = clock.now_ms();
   const backup_age_ms = Math.min(scheduledBackupNow(system)?.age_ms ?? Infinity, now_ms - lastDownload_ms(system));
   const archive = archiveNow(system);
@@ -61,8 +65,8 @@ export async function reportOf(node: Node): Promise<MemberReport> {
     ...(usage ?? { history_bytes: 0, prefixes: [] }),
     leases: kv.leases.size,
     lease_bytes: rulesOf(ports).limitsBytes ? 0 : kv.leases.bytes,
-    watcher_memory_in_use: watchers?.watcher_memory_in_use ?? 0,
-    watcher_memory_limit: watchers?.watcher_memory_limit ?? 0,
+    watcher_memory_in_use,
+    watcher_memory_limit,
     limited_prefixes,
     awaited_locks,
     disk_free_bytes: space?.free_bytes ?? 0,
@@ -102,15 +106,6 @@ const archiveReport = ({ error, revision, survey }: ArchiveState): MemberReport[
   damaged: [...new Set(survey?.damaged.map(({ path }) => path))].slice(-ARCHIVE_ITEMS_MAX),
   abandoned: survey?.abandoned.slice(-ARCHIVE_ITEMS_MAX) ?? [],
 });
-
-/** Resolves with undefined if there is no work, or if it takes longer than `DISK_WAIT_MS`. */
-function unlessSlow<T>(clock: Clock, work: Promise<T> | undefined): Promise<T | undefined> {
-  if (work === undefined) return Promise.resolve(undefined);
-  return new Promise((resolve, reject) => {
-    const timer = clock.setTimeout(() => resolve(undefined), DISK_WAIT_MS);
-    work.finally(() => clock.clearTimeout(timer)).then(resolve, reject);
-  });
-}
 
 /** The flags by which the cluster would behave differently under another leader, or at another member. */
 const sharedSettings = (settings: NodeSettings): Record<string, string | number | boolean> => ({

@@ -41,5 +41,5 @@ export const advertisedUrls = (reports: readonly ClientAddresses[]): ReadonlyMap
   new Map(reports.flatMap(({ member, peer_urls }) => (peer_urls === undefined ? [] : [[member, peer_urls]])));
 
 /** The member's name, or its id if it has none or is unknown. */
-export const nameOf = (member: MemberId, { voters, learners }: Configuration): string =>
-  [...voters, ...learners].find(({ id }) => id === member)?.name || hex16(member);
+export const nameOf = (member: MemberId, configuration: Configuration): string =>
+  findMember(configuration, member)?.name || hex16(member);

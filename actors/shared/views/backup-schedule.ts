@@ -1,8 +1,16 @@
-/** The read-only view of the backup schedule and its archive. */
+/** The read-only views of the backup actor, and of the backup schedule with its archive. */
 import type { ArchiveMoment } from '../../../store/archive/moment.js';
 import type { ArchiveSurvey, Stamp } from '../../../store/archive/types.js';
 import type { System } from '../messages/dispatch.js';
 import { viewOf } from './with-view.js';
+
+export interface BackupView {
+  /** When a client last downloaded a snapshot of this member to its end; -Infinity if none has. */
+  lastDownload_ms(): number;
+}
+
+export const lastDownload_ms = (system: System): number =>
+  viewOf<BackupView>(system, 'backup')?.lastDownload_ms() ?? -Infinity;
 
 export interface BackupState {
   /** Why this member's last scheduled backup failed; empty if it did not. */

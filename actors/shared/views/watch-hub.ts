@@ -1,4 +1,6 @@
 /** What other actors may read of the watch hub. */
+import type { System } from '../messages/dispatch.js';
+import { viewOf } from './with-view.js';
 
 export interface WatcherMemoryUse {
   readonly watcher_memory_in_use: number;
@@ -16,3 +18,16 @@ export interface WatchStats extends WatcherMemoryUse {
   readonly events_pending: number;
   readonly events_sent: number;
 }
+
+const noWatchers: WatchStats = {
+  watch_streams: 0,
+  watchers: 0,
+  watchers_behind: 0,
+  events_pending: 0,
+  events_sent: 0,
+  watcher_memory_in_use: 0,
+  watcher_memory_limit: 0,
+};
+
+export const watchStatsNow = (system: System): WatchStats =>
+  viewOf<() => WatchStats>(system, 'watchHub')?.() ?? noWatchers;
