@@ -92,9 +92,11 @@ function note(state: ApplyState, message: ApplyNotice): void {
       state.ownTerms = [...state.ownTerms.filter((term) => term >= state.lastTerm), message.term];
       return;
     case 'subscribe':
-      return void state.subscribers.add(message.subscriber);
+      state.subscribers.add(message.subscriber);
+      return;
     case 'unsubscribe':
-      return void state.subscribers.delete(message.subscriber);
+      state.subscribers.delete(message.subscriber);
+      return;
     case 'inspected':
       return state.summarizer.inspected(message.isOn);
     default:

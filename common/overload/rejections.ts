@@ -47,7 +47,10 @@ export class Rejections {
     const bytes = OVERHEAD_BYTES + job.bytes;
     const rejection = { reject: job.reject, error, bytes };
     this.#size++;
-    if (this.#delayed_bytes + bytes > BYTES_MAX) return void this.#due.push(rejection);
+    if (this.#delayed_bytes + bytes > BYTES_MAX) {
+      this.#due.push(rejection);
+      return;
+    }
     const period = Math.floor(due_ms / PERIOD_MS);
     const others = this.#delayed.get(period);
     if (others === undefined) this.#delayed.set(period, [rejection]);
