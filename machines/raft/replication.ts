@@ -161,7 +161,10 @@ function needsAppend(c: RaftContext, progress: Progress): boolean {
 function appendFrom(c: RaftContext, from: Index): AppendEntries | undefined {
   const previous = index(from - 1);
   const term = termAt(c, previous);
-  return term === undefined ? undefined : appendAfter(c, { index: previous, term }, sliceForAppend(c, from));
+  if (term === undefined) return undefined;
+  const entries = sliceForAppend(c, from);
+  invariant(entries.length > 0 || from > lastIndex(c), 'the log has each entry up to its last', from);
+  return appendAfter(c, { index: previous, term }, entries);
 }
 
 const appendAfter = (c: RaftContext, prevLog: LogPosition, entries: readonly Entry[]): AppendEntries => ({

@@ -78,8 +78,10 @@ function* writeValue(given: LateFields[string] | LongList, encoder: Encoder): Ge
   else encoder.write(value);
 }
 
+const isPresent = <T>(field: [string, T | undefined]): field is [string, T] => field[1] !== undefined;
+
 function* writeMap(map: LateFields, encoder: Encoder): Generator<undefined> {
-  const fields = Object.entries(map);
+  const fields = Object.entries<LateFields[string] | undefined>(map).filter(isPresent);
   encoder.beginMap(fields.length);
   for (const [position, [name, value]] of fields.entries()) {
     encoder.beginField(position, name);

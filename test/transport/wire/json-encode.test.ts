@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bytesAsJson } from '../../../common/base/bytes.js';
 import type { Value } from '../../../common/decoding/msgpack-decode.js';
+import { encodeInSlices } from '../../../transport/wire/sliced-encoding.js';
 import { print } from '../../../transport/wire/values.js';
 import { makeRandom } from '../../store/random-operations.js';
 
@@ -51,4 +52,9 @@ test('a Buffer is written as its bytes', () => {
     Buffer.from(print([Buffer.from('a"'), Buffer.of(0xff)], 'json')).toString(),
     '["a\\"",{"base64":"/w=="}]',
   );
+});
+
+test('an absent field is left out of an answer that is encoded in slices', () => {
+  const { value } = encodeInSlices({ header: { absent: undefined as never, revision: 1 } }, 'json', 64, 64).next();
+  assert.equal(Buffer.concat(value?.parts ?? []).toString(), '{"header":{"revision":1}}');
 });

@@ -1,6 +1,6 @@
 /**
  * The JSON encoder. Bytes are text where they are UTF-8, and `{"base64":"…"}` where not. 64-bit ids are decimal
- * strings. All else is as from `JSON.stringify`, which would need each key and value as a string first.
+ * strings. Any other `Value` is as from `JSON.stringify`, which would need each key and value as a string first.
  */
 import { bytesAsJson, fromText, toText } from '../../../common/base/bytes.js';
 import { isBytes } from '../../../common/base/realms.js';
