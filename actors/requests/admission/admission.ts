@@ -156,9 +156,10 @@ export class Admission {
     reads.addLocal({ ...barrier, after_index: permissions.currentFrom(pending) }, now_ms);
   }
 
+  /** On a busy machine hashing can outlast the deadline, so the write then gets its whole timeout. */
   #hashPassword(pending: PendingRequest, withPassword: WithPassword): void {
     withHash(this.context.ports.secrets, withPassword).then(
-      (request) => this.#admitAgain({ ...pending, request }),
+      (request) => this.#admitAgain({ ...pending, request, deadline_ms: undefined }),
       (error: unknown) => this.parts.responder.fail(pending, error),
     );
   }

@@ -1,7 +1,7 @@
 /** The gate on log formats and the check of permissions, at the actors that have to call them. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { createActor } from 'xstate';
+import { createActor, fromCallback } from 'xstate';
 import { requestsActor } from '../../../actors/requests/requests.js';
 import { statusNow } from '../../../actors/shared/views/status.js';
 import { commandOf } from '../../../common/operations/commands.js';
@@ -71,6 +71,25 @@ test('writes that wait for permissions count against the window, so the others s
   const pending = { request, principal: OWNER, id: null, timeout_ms: 60_000, term: null, answer: ignore };
   actor.send({ type: 'arrived', requests: Array<typeof pending>(20).fill(pending) });
   assert.equal(ports.clientApi.queue.size, 12);
+});
+
+test('a new password is proposed even if hashing it has outlasted the deadline', async (t) => {
+  const { actor, ports, report } = await startLeader(t);
+  report({ format: 4 }, { format: 4 }, { format: 4 });
+  const proposed = new Promise<string>((resolve) => {
+    const raft = fromCallback(({ receive }) => receive(({ type }) => resolve(type)));
+    createActor(raft, { systemId: 'raft', parent: actor }).start();
+  });
+  const body = { name: 'a', password: 'secret', hashed_password: '', options: null };
+  const request: Request = { op: 'auth.useradd', body };
+  const answers: Answer[] = [];
+  const limit = { deadline_ms: ports.clock.now_ms(), timeout_ms: 1_000 };
+  const pending = { request, principal: ANONYMOUS, id: null, term: null, ...limit };
+  actor.send({ type: 'admit', requests: [{ ...pending, answer: (given) => void answers.push(given) }] });
+  await new Promise(setImmediate);
+  actor.send({ type: 'startRound' });
+  assert.equal(await proposed, 'propose');
+  assert.deepEqual(answers, []);
 });
 
 test('[safety] a command of a newer format is rejected until every member has reported that format', async (t) => {
