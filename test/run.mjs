@@ -125,7 +125,8 @@ async function runFile(path, isBackground) {
     });
   }
   let failure;
-  const max_ms = isBackground ? 3 * file_max_ms : file_max_ms;
+  // A file in the background may get little CPU time until all the others have ended.
+  const max_ms = isBackground ? 4 * file_max_ms : file_max_ms;
   const timer = setTimeout(() => {
     failure = `did not end within ${seconds(max_ms)}`;
     stop(child);
