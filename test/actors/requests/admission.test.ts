@@ -74,8 +74,9 @@ test('writes that wait for permissions count against the window, so the others s
 });
 
 test('a new password is proposed even if hashing it has outlasted the deadline', async (t) => {
-  const { actor, ports, report } = await startLeader(t);
-  report({ format: 4 }, { format: 4 }, { format: 4 });
+  const leader = await startLeader(t);
+  const { actor, ports } = leader;
+  leader.report({ format: 4 }, { format: 4 }, { format: 4 });
   const proposed = new Promise<string>((resolve) => {
     const raft = fromCallback(({ receive }) => receive(({ type }) => resolve(type)));
     createActor(raft, { systemId: 'raft', parent: actor }).start();
