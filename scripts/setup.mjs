@@ -1,6 +1,9 @@
 /**
  * Brings a fresh clone to where `quorate` runs: packages, the NATS server, the build. Each step looks first and does
  * nothing when there is nothing to do. Plain JavaScript on Node's own modules, because nothing else is there yet.
+ *
+ * The whole build checks the types and writes their declarations, which takes most of its time. `--programs` builds
+ * only the programs, and does neither. `--tests` adds the tests to that.
  */
 import { spawnSync } from 'node:child_process';
 import {
@@ -24,6 +27,7 @@ import { hasCurrentCopy, makeCopy } from '../deploy/nats-package/into-clone.mjs'
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const installedStamp = join(root, 'node_modules', '.package-lock.json');
 const builtStamp = join(root, 'dist', '.built');
+const programsStamp = join(root, 'dist', '.programs-built');
 const packageStamp = join(root, 'dist', '.package-built');
 const pageFolder = join(root, 'inspector', 'page');
 const pageStamp = join(root, 'dist', '.page-built');
@@ -50,7 +54,7 @@ async function main() {
     return writeFileSync(builtStamp, '');
   }
   await installNatsServer();
-  build();
+  if (!isBuilt(builtStamp)) build();
   buildPage();
 }
 
@@ -66,10 +70,8 @@ function preparePackage() {
   // npm asks twice when it installs from a git URL.
   if (!isBuilt(builtStamp) && !isBuilt(packageStamp)) {
     report('building the package (tsc)');
-    for (const args of [[compiler, '-p', inRoot('scripts/package.tsconfig.json')], [inRoot('scripts/bundle.mjs')]]) {
-      const { status } = spawnSync(process.execPath, args, { cwd: root, stdio: toStderr });
-      if (status !== 0) fail('the package could not be built.');
-    }
+    node([compiler, '-p', inRoot('scripts/package.tsconfig.json')], 'the package');
+    node([inRoot('scripts/bundle.mjs')], 'the package');
     writeFileSync(packageStamp, '');
   }
   buildPage();
@@ -184,12 +186,23 @@ function isBuilt(stamp) {
 }
 
 function build() {
-  if (isBuilt(builtStamp)) return;
+  if (process.argv.includes('--programs')) return buildPrograms();
+  if (process.argv.includes('--tests')) {
+    buildPrograms();
+    return node([inRoot('scripts/transpile.mjs')], 'the tests');
+  }
   report('building (tsc)');
   npm(['run', '--silent', 'build']);
 }
 
-/** The inspector's page, whose parts take a bundler longer than all the rest takes the compiler. */
+function buildPrograms() {
+  if (isBuilt(programsStamp)) return;
+  report('building');
+  node([inRoot('scripts/transpile.mjs'), '--without-tests'], 'the programs');
+  node([inRoot('scripts/bundle.mjs')], 'the programs');
+  writeFileSync(programsStamp, '');
+}
+
 function buildPage() {
   const sources = [pageFolder, inRoot('machines'), inRoot('common')];
   const newest = Math.max(
@@ -198,8 +211,7 @@ function buildPage() {
   );
   if (existsSync(pageStamp) && modified(pageStamp) >= newest) return;
   report("building the inspector's page (vite)");
-  const done = spawnSync(process.execPath, [inRoot('scripts/build-page.mjs')], { cwd: root, stdio: toStderr });
-  if (done.status !== 0) fail("the inspector's page could not be built.");
+  node([inRoot('scripts/build-page.mjs')], "the inspector's page");
   writeFileSync(pageStamp, '');
 }
 
@@ -222,6 +234,11 @@ function newestSource(folders, endings) {
 }
 
 const toStderr = ['ignore', 2, 2];
+
+function node(args, what) {
+  const { status } = spawnSync(process.execPath, args, { cwd: root, stdio: toStderr });
+  if (status !== 0) fail(`${what} could not be built.`);
+}
 
 function npm(args) {
   const [program, ...before] = process.env.npm_execpath ? [process.execPath, process.env.npm_execpath] : ['npm'];

@@ -1,29 +1,47 @@
-/** Compiles each source that is newer than its output, alone: no types are checked and no declarations written. */
+/**
+ * Compiles each source that is newer than its output, alone: no types are checked and no declarations written.
+ * `--without-tests` leaves out test/. Oxc does it, which takes a tenth of the time that TypeScript would.
+ */
 import { statSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { stripVTControlCharacters } from 'node:util';
+import { transformWithOxc } from 'vite';
 
 // An import would first scan the whole compiler for its exports.
 const ts = createRequire(import.meta.url)('typescript');
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const configFile = join(root, 'tsconfig.json');
 const { config } = ts.readConfigFile(configFile, ts.sys.readFile);
-const { fileNames, options } = ts.parseJsonConfigFileContent(config, ts.sys, root);
+// Tests import modules of the pages, which tsconfig.json excludes.
+const { fileNames, options } = ts.parseJsonConfigFileContent({ ...config, exclude: ['**/*.tsx'] }, ts.sys, root);
 // Alone, a file is not known to belong to a package of ES modules.
 const compilerOptions = { ...options, module: 'ESNext', moduleResolution: 'Bundler' };
-const host = ts.createCompilerHost(options);
+const target = config.compilerOptions.target.toLowerCase();
 
 const modified = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 
-for (const fileName of fileNames.filter((name) => !name.endsWith('.d.ts'))) {
+const isLeftOut = (name) => process.argv.includes('--without-tests') && name.startsWith(join(root, 'test/'));
+
+async function compile(fileName, output) {
+  const source = ts.sys.readFile(fileName);
+  const { code, map } = await transformWithOxc(source, fileName, { target, sourcemap: true });
+  // For `using`, Oxc imports its helpers from a package. TypeScript writes them into the file.
+  if (code.includes('@oxc-project/runtime')) return ts.transpileModule(source, { fileName, compilerOptions });
+  return {
+    outputText: `${code}//# sourceMappingURL=${basename(output)}.map\n`,
+    sourceMapText: JSON.stringify(map),
+  };
+}
+
+for (const fileName of fileNames.filter((name) => !name.endsWith('.d.ts') && !isLeftOut(name))) {
   const output = join(options.outDir, relative(root, fileName)).replace(/ts$/, 'js');
   if (modified(output) > Math.max(modified(fileName), modified(configFile))) continue;
-  const result = ts.transpileModule(ts.sys.readFile(fileName), { fileName, compilerOptions, reportDiagnostics: true });
-  if (result.diagnostics.length > 0) {
-    process.stderr.write(ts.formatDiagnostics(result.diagnostics, host));
+  const { outputText, sourceMapText } = await compile(fileName, output).catch((error) => {
+    process.stderr.write(`${stripVTControlCharacters(error.message)}\n`);
     process.exit(1);
-  }
-  ts.sys.writeFile(`${output}.map`, result.sourceMapText);
-  ts.sys.writeFile(output, result.outputText);
+  });
+  ts.sys.writeFile(`${output}.map`, sourceMapText);
+  ts.sys.writeFile(output, outputText);
 }

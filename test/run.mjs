@@ -1,9 +1,9 @@
 /**
  * Runs test files, each in a process of its own. `selection.mjs` chooses them by the words and flags that are given.
- * `--times` lists the slowest files, and Node's own flags go to Node.
+ * `--set-up` first installs and builds, `--times` lists the slowest files, and Node's own flags go to Node.
  * `node --test` is not used, since it sorts the files by name and gives all the same priority.
  */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
@@ -19,7 +19,7 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const words = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
 /** A word may be the path of a source, as the report prints it. */
 const wanted = words.map((word) => word.replace(/^(\.\/)?(dist\/)?test\//, '').replace(/\.ts$/, '.js'));
-const givenFlags = process.argv.slice(2).filter((argument) => argument.startsWith('-'));
+const givenFlags = process.argv.slice(2).filter((argument) => argument.startsWith('-') && argument !== '--set-up');
 const suite = givenFlags.findLast((flag) => suites.includes(flag));
 const flags = givenFlags.filter((flag) => !suites.includes(flag) && flag !== '--times');
 const cores = Math.min(4, availableParallelism());
@@ -56,6 +56,9 @@ const longestFirst = [
 ];
 const rankOf = (path) => longestFirst.findIndex((folder) => path.startsWith(folder));
 
+const isStandardRun = words.length === 0 && suite === undefined;
+if (process.argv.includes('--set-up')) setUp();
+
 /** A built file whose source is gone is no test any more. */
 const files = readdirSync(join(root, 'dist', 'test'), { recursive: true })
   .filter((path) => path.endsWith('.test.js'))
@@ -91,6 +94,13 @@ const print = (text) => process.stdout.write(`${withSourceLines(text)}\n`);
 const seconds = (duration_ms) => `${(duration_ms / 1_000).toFixed(1)} s`;
 const sourceOf = (path) => `test/${path.replace(/\.js$/, '.ts')}`;
 
+/** Only the standard selection can do without the declarations of the types. */
+function setUp() {
+  const args = [join(root, 'scripts', 'setup.mjs'), ...(isStandardRun ? ['--tests'] : [])];
+  const { status } = spawnSync(process.execPath, args, { stdio: 'inherit' });
+  if (status !== 0) process.exit(1);
+}
+
 function refuse(reason) {
   process.stderr.write(`${reason}\n`);
   process.exit(1);
@@ -111,7 +121,9 @@ function interrupt() {
   running.forEach(stop);
 }
 
-async function runFile(path, isBackground) {
+/** A file in the background may get little CPU time until `foreground` has ended, so its time counts from then. */
+async function runFile(path, foreground) {
+  const isBackground = foreground !== undefined;
   const started_ms = performance.now();
   const args = ['--test-reporter=spec', ...flags, join('dist', 'test', path)];
   const child = spawn(process.execPath, args, { cwd: root, env, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -125,13 +137,13 @@ async function runFile(path, isBackground) {
     });
   }
   let failure;
-  // A file in the background may get little CPU time until all the others have ended.
-  const max_ms = isBackground ? 4 * file_max_ms : file_max_ms;
+  const closed = once(child, 'close');
+  await Promise.race([closed, foreground]);
   const timer = setTimeout(() => {
-    failure = `did not end within ${seconds(max_ms)}`;
+    failure = `did not end within ${seconds(file_max_ms)}`;
     stop(child);
-  }, max_ms);
-  const [code, signal] = await once(child, 'close');
+  }, file_max_ms);
+  const [code, signal] = await closed;
   clearTimeout(timer);
   running.delete(child);
 
@@ -150,9 +162,9 @@ async function runFile(path, isBackground) {
   if (wanted.length > 0) print(report);
 }
 
-async function runQueue(queue, atOnce, isBackground) {
+async function runQueue(queue, atOnce, foreground) {
   const work = async () => {
-    while (queue.length > 0 && !isInterrupted) await runFile(queue.shift(), isBackground);
+    while (queue.length > 0 && !isInterrupted) await runFile(queue.shift(), foreground);
   };
   await Promise.all(Array.from({ length: atOnce }, work));
 }
@@ -183,7 +195,7 @@ function printSummary(failed) {
   print(`files: ${results.length - failed.length} of ${files.length} passed in ${seconds(performance.now())}`);
   if (isInterrupted) print('The run was interrupted.');
   else if (failed.length > 0) print(`To repeat one file: npm test -- ${sourceOf(failed[0].path)}`);
-  else if (process.argv.length === 2) {
+  else if (isStandardRun) {
     print('All passed. npm run test:all adds the long tests, and those that need etcd, Go, Python or a browser.');
   }
 }
@@ -207,9 +219,10 @@ process.stdout.on('error', interrupt);
 
 const background = wanted.length === 0 && suite !== '--quick' ? files.filter((path) => computesOnly.test(path)) : [];
 const alone = files.filter((path) => runsAlone.test(path));
-const foreground = files.filter((path) => !background.includes(path) && !alone.includes(path));
-await Promise.all([runQueue(foreground, concurrency, false), runQueue(background, Math.min(cores, concurrency), true)]);
-await runQueue(alone, 1, false);
+const others = files.filter((path) => !background.includes(path) && !alone.includes(path));
+const foreground = runQueue(others, concurrency);
+await Promise.all([foreground, runQueue(background, Math.min(cores, concurrency), foreground)]);
+await runQueue(alone, 1);
 
 if (givenFlags.includes('--times')) {
   printTimes('slowest files:', (path) => path, 10);

@@ -96,6 +96,26 @@ test('a newer source builds', () => {
   assert.deepEqual(setUp().asked, ['run --silent build']);
 });
 
+test('the programs are built once and without tsc, and the tests only when they are wanted', () => {
+  write('machines/source.ts', '', -30);
+  write('dist/.built', '', -60);
+  write('scripts/transpile.mjs', "console.error(['compiles', ...process.argv.slice(2)].join(' '))");
+  write('scripts/bundle.mjs', "console.error('bundles')");
+  const stderr = 'quorate: building\ncompiles --without-tests\nbundles\n';
+  assert.deepEqual(setUp('--programs'), { status: 0, stderr, asked: [] });
+  assert.deepEqual(setUp('--programs'), { status: 0, stderr: '', asked: [] });
+  // A cluster may be running from the bundle.
+  assert.deepEqual(setUp('--tests'), { status: 0, stderr: 'compiles\n', asked: [] });
+  assert.deepEqual(setUp().asked, ['run --silent build']);
+});
+
+test('a source that does not compile fails the set-up each time', () => {
+  write('machines/source.ts', '', -30);
+  write('dist/.built', '', -60);
+  write('scripts/transpile.mjs', 'process.exit(1)');
+  for (const flag of ['--programs', '--programs', '--tests']) assert.equal(setUp(flag).status, 1);
+});
+
 test('the quick tests get no NATS server and no checked build', () => {
   write('machines/source.ts', '', 60);
   rmSync(join(root, 'bin'), { recursive: true });
