@@ -1,4 +1,4 @@
-/** A part of `npm run model-check`, and tests of the checker itself. All are bounded by states, and deterministic. */
+/** Tests of the model checker itself. All are bounded by states, and deterministic. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { index } from '../../common/raft-types.js';
@@ -26,19 +26,6 @@ import type { State } from './states.js';
 import { type Command, Steps } from './steps.js';
 
 const named = (name: string): Configuration => configurations.find((each) => each.name === name) ?? assert.fail(name);
-
-describe('the chart has no violation near the start, and the player can repeat the farthest trace', () => {
-  const states_max = 800;
-  for (const configuration of configurations) {
-    test(configuration.name, () => {
-      const result = search(configuration, raftChart, { states_max });
-      const scenario = scenarioOf(configuration, raftChart, result);
-      assert.equal(result.violation, null, scenario);
-      assert.ok(result.trace.length >= 4, `so little happens that the start must be wrong:\n${scenario}`);
-      assert.equal(result.isComplete, result.states < states_max);
-    });
-  }
-});
 
 const withGuard = (name: string, guard: (c: RaftContext) => boolean): RaftMachine =>
   raftChart.provide({ guards: { [name]: ({ context }: { context: RaftContext }) => guard(context) } });

@@ -19,8 +19,3 @@ test('clusters are linearizable under faults, their states agree, and they make 
     assert.ok((total[what] ?? 0) >= least, `${what}: ${total[what]}, of at least ${least}`);
   }
 });
-
-test('a seed is a whole history: run twice, everything happens the same way', async () => {
-  const [first, second] = [await runCluster(1, { faulty_ms: 3_000 }), await runCluster(1, { faulty_ms: 3_000 })];
-  assert.deepEqual(second, first);
-});

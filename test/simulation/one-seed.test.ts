@@ -1,0 +1,11 @@
+/** One short simulation of a whole cluster. random.test.ts runs more seeds, and for longer. */
+import './engine/small-limits.js';
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runCluster } from './engine/cluster-run.js';
+
+test('a cluster under faults is linearizable, and its seed gives the same history again', async () => {
+  const first = await runCluster(1, { faulty_ms: 3_000 });
+  assert.equal(first.failure, null, first.failure?.message);
+  assert.deepEqual(await runCluster(1, { faulty_ms: 3_000 }), first);
+});
