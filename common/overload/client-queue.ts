@@ -10,8 +10,8 @@ import { Chain, type ChainLink } from '../base/chain.js';
 import { limits } from '../limits.js';
 import { type Caller, EXPIRED, type Job, OVERLOADED, patienceOf } from './job.js';
 
-/** A client whose queue empties this often without rejections gets its share, and loses nothing to an overload. */
-export const STANDING_MS = 1_000;
+/** A client whose queue is empty this often gets its share, and loses nothing to an overload. */
+const STANDING_MS = 1_000;
 /** A client that has had this many jobs waiting, and has added none for this long, has sent a burst and now waits. */
 const BURST = { jobs: 32, quiet_ms: 500 };
 /** Under overload, a job should wait for at most this share of its timeout, or for SHORT_WAIT_MS if that is longer. */
@@ -54,11 +54,9 @@ export class ClientQueue {
   /** Its position among the clients that take turns. */
   turn: ChainLink<ClientQueue> | null = null;
 
-  /** `wasRejected`: the client's previous queue has just emptied, but only because it took too few of its jobs. */
   constructor(
     readonly name: string,
     private readonly since_ms: number,
-    private readonly wasRejected: boolean,
   ) {}
 
   get size(): number {
@@ -97,7 +95,6 @@ export class ClientQueue {
 
   /** A queue whose burst has ended only shrinks, so an overload sheds nothing of it. */
   #isStanding({ now_ms, isOverloaded }: Situation): boolean {
-    const hasLasted = this.wasRejected || now_ms - this.since_ms >= STANDING_MS;
-    return isOverloaded && hasLasted && now_ms - this.#long_ms < BURST.quiet_ms;
+    return isOverloaded && now_ms - this.since_ms >= STANDING_MS && now_ms - this.#long_ms < BURST.quiet_ms;
   }
 }

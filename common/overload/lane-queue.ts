@@ -13,7 +13,7 @@ import type { QuorateError } from '../api/errors.js';
 import { ANY_SENDER, type Origin } from '../api/origin.js';
 import { Chain } from '../base/chain.js';
 import { limits } from '../limits.js';
-import { ClientQueue, type Entry, type Situation, STANDING_MS } from './client-queue.js';
+import { ClientQueue, type Entry, type Situation } from './client-queue.js';
 import { type Caller, type Job, patienceOf } from './job.js';
 
 type Shed = (job: Job, queued_ms: number, error: QuorateError) => void;
@@ -25,14 +25,17 @@ export class LaneQueue {
   readonly #byAge = new Chain<Entry>();
   readonly #byClient = new Map<string, ClientQueue>();
   readonly #turns = new Chain<ClientQueue>();
-  /** When a job of each client was last rejected on arrival. */
-  readonly #rejected_ms = new Map<string, number>();
   #arrivals = 0;
   #prefersOldest = false;
   #isBlocked = false;
-  #moved_ms = 0;
+  #moved_ms: number;
 
-  constructor(private readonly shed: Shed) {}
+  constructor(
+    private readonly shed: Shed,
+    now_ms: number,
+  ) {
+    this.#moved_ms = now_ms;
+  }
 
   /** Undefined if the lane is empty. */
   get oldest(): Entry | undefined {
@@ -57,17 +60,8 @@ export class LaneQueue {
     return this.#byClient.values();
   }
 
-  /** Whether the caller's next job would wait too long. If so, it counts as rejected. */
-  rejects(caller: Caller, situation: Situation): boolean {
-    const queue = this.of(caller);
-    if (queue?.isTooLongFor(caller, situation) !== true) return false;
-    this.#rejected_ms.set(queue.name, situation.now_ms);
-    return true;
-  }
-
   /** Without a job, the entry is an open place. */
   add(caller: Caller, job: Job | null, queued_ms: number): Entry {
-    if (this.#byAge.size === 0) this.#moved_ms = queued_ms;
     const queue = this.of(caller) ?? this.#addClient(queueNameOf(caller), queued_ms);
     this.#arrivals++;
     const entry: Entry = { caller, job, queued_ms, number: this.#arrivals, queue, inClient: null, inLane: null };
@@ -107,9 +101,6 @@ export class LaneQueue {
   shedOldest(situation: Situation): void {
     const inLane = { ...situation, isStuck: situation.now_ms - this.#moved_ms >= limits.request_timeout_ms };
     for (const queue of this.#byClient.values()) this.#shedFrom(queue, inLane);
-    for (const name of this.#rejected_ms.keys()) {
-      if (!this.#wasRejected(name, situation.now_ms)) this.#rejected_ms.delete(name);
-    }
   }
 
   #choose({ isOverloaded }: Situation): Entry | undefined {
@@ -142,13 +133,9 @@ export class LaneQueue {
   }
 
   #addClient(name: string, now_ms: number): ClientQueue {
-    const queue = new ClientQueue(name, now_ms, this.#wasRejected(name, now_ms));
+    const queue = new ClientQueue(name, now_ms);
     this.#byClient.set(name, queue);
     return queue;
-  }
-
-  #wasRejected(name: string, now_ms: number): boolean {
-    return now_ms - (this.#rejected_ms.get(name) ?? -Infinity) < STANDING_MS;
   }
 
   /** A client takes turns while its oldest entry is a job. */

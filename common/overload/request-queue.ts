@@ -43,8 +43,6 @@ const isOpen = ({ job, inLane }: Entry): boolean => job === null && inLane !== n
 export class RequestQueue {
   /** Only the lanes that have jobs, in the order of their turns. */
   readonly #lanes = new Map<Lane, LaneQueue>();
-  /** The empty ones too, because they remember whom they have rejected. */
-  readonly #allLanes = new WeakMap<Lane, LaneQueue>();
   readonly #rejections = new Rejections();
   readonly #detector = new OverloadDetector();
   /** For reading messages, for the steps that are taken at once, and for those that wait. */
@@ -125,7 +123,7 @@ export class RequestQueue {
     const situation = this.#situation();
     if (!situation.isOverloaded) return false;
     for (const [lane, queues] of this.#lanes) {
-      if (lane.kind === kind && queues.rejects(caller, situation)) return true;
+      if (lane.kind === kind && queues.of(caller)?.isTooLongFor(caller, situation)) return true;
     }
     return false;
   }
@@ -138,9 +136,9 @@ export class RequestQueue {
   add(lane: Lane, job: Job): void {
     const situation = this.#situation();
     const { now_ms } = situation;
-    const queues = this.#lanes.get(lane);
-    if (queues?.rejects(job, situation)) return this.#reject(job, now_ms, OVERLOADED);
-    if (!this.#hasSpace(job.bytes, queues?.of(job) !== undefined)) return this.#reject(job, now_ms, QUEUE_FULL);
+    const own = this.#lanes.get(lane)?.of(job);
+    if (own?.isTooLongFor(job, situation)) return this.#reject(job, now_ms, OVERLOADED);
+    if (!this.#hasSpace(job.bytes, own !== undefined)) return this.#reject(job, now_ms, QUEUE_FULL);
     this.#queuesOf(lane, now_ms).add(job, job, now_ms);
     this.#count(1, job.bytes);
     this.#slices.wake();
@@ -185,8 +183,7 @@ export class RequestQueue {
 
   #queuesOf(lane: Lane, now_ms: number): LaneQueue {
     if (this.#second === null) this.#beginSecond(now_ms, true);
-    const queues = this.#allLanes.get(lane) ?? new LaneQueue(this.#shedQueued);
-    this.#allLanes.set(lane, queues);
+    const queues = this.#lanes.get(lane) ?? new LaneQueue(this.#shedQueued, now_ms);
     this.#lanes.set(lane, queues);
     return queues;
   }

@@ -131,27 +131,6 @@ for (const [name, fleet] of Object.entries({
   });
 }
 
-test('a client whose queue has emptied during its flood has its next wave rejected on arrival, and not queued', () => {
-  const server = serverOf(1);
-  const seen = startFleet(server, { callers: 6_000, connections: 1, patience_ms: 3_000, client: 'flood' });
-  const takenOfWave = (client: string): number => {
-    const caller = { client, deadline_ms: undefined };
-    let queued = 0;
-    for (; queued < 1_000 && !server.queue.turnsAway(ORDINARY.kind, caller); queued++) {
-      server.send({ client }, () => {});
-      server.loop.spend(0.05);
-    }
-    return queued;
-  };
-  server.loop.run(18_000);
-  seen.isStopped = true;
-  server.loop.run(500);
-  assert.deepEqual([server.queue.oldestIn(ORDINARY), server.queue.isOverloaded], [Infinity, true]);
-
-  assert.ok(takenOfWave('flood 0') < 200);
-  assert.equal(takenOfWave('newcomer'), 1_000);
-});
-
 test('a flood neither delays nor sheds a modest client, and is named', () => {
   const server = serverOf(1);
   startFleet(server, { client: 'flood', callers: 6_000, connections: 20, patience_ms: 3_000 });
