@@ -170,7 +170,7 @@ test('a held lock stays held when a second attempt to acquire it fails or is aba
   assert.equal(after(contend, first, contend, giveUp, another).state, 'withdrawing', 'the old one had gone');
 });
 
-test('a withdrawing contender knows whether it put its key, found it or won with it', () => {
+test('a contender that withdraws records whether its key was new, already existed, or held the lock', () => {
   assert.equal(originAfter(contend, queued, giveUp), 'put');
   assert.equal(originAfter(contend, giveUp, found), 'found');
   assert.equal(originAfter(tryIt, found), 'found');

@@ -133,7 +133,7 @@ describe('checkpoints', () => {
     assert.deepEqual(notesOf(pass(timers, 6_510, 9_000)), [1_000]);
   });
 
-  test('a lease resumed from a checkpoint gets its next checkpoint only at the next eighth', () => {
+  test('a resumed lease is checkpointed again when its remaining time reaches the next eighth of its TTL', () => {
     const timers = startTimers([lease(1, 8_000, 2_500)], 0);
     assert.deepEqual(notesOf(pass(timers, 0, 3_000)), [2_000, 1_000]);
   });

@@ -63,7 +63,7 @@ test('peer URLs are parsed as in etcd, and stored in a normalised form', () => {
   assert.equal(textOf(command('cluster.add', { peer_urls: [' HTTP://a:1'] }, taken)), errors.PeerURLExist.message);
 });
 
-test('a lone member can add one, a joining node is not a learner, and a leader hands over to be removed', () => {
+test('one member can add another, a joining voter takes no learner’s place, and a removed leader hands over', () => {
   assert.equal(command('cluster.add', { peer_urls: ['http://127.0.0.1:1234'] }, of(1)).type, 'append');
   const joining = of(3, member(4, { auto_promote: true }));
   assert.equal(command('cluster.add', { name: 'x', is_learner: true }, joining).type, 'append');

@@ -144,7 +144,7 @@ test('the initial members are admitted only until the real membership is known',
   assert.deepEqual(admitted(), ['n3', 'd']);
 });
 
-test('a caller is dialled back only once it is added, and a foreign cluster’s address is avoided', () => {
+test('a node dials a peer that called only once it is a member, and skips another cluster’s address', () => {
   const routes = routesIn(file());
   const members = [self, member(2, 'n2', 'http://b:1')];
   routes.membersChanged(members, self.id);

@@ -40,7 +40,7 @@ test('a NATS outage is logged once for all connections and dials, and is not cou
   assert.deepEqual(lines, ['NATS is unreachable', 'NATS is reachable again']);
 });
 
-test('a NATS refusal is reported while it repeats, and a later silence is logged as an outage', () => {
+test('a refused NATS connection is logged as a refusal, and as an outage 10 s later', () => {
   const { lines, time, clock, logger } = recorder();
   const nats = new NatsProblems(clock, logger);
   nats.linkChanged('door', 'silent');

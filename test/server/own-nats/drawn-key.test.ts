@@ -33,7 +33,7 @@ test('the initial members agree on one key, and a wiped founder receives it agai
   for (const { output } of [n1, n2, n3]) assert.ok(!output.includes(key));
 });
 
-test('a lone founder gives its key only to an added node, and forms a separate cluster if wiped', async (t) => {
+test('a node gets the peer key only after member add, and a wiped founder starts a separate cluster', async (t) => {
   const nodes = new OwnNodes(t);
   const n1 = await nodes.add('n1', drawing);
   const n2 = await nodes.add('n2', { ...drawing, ...existing, 'initial-cluster': listOf(n1) });

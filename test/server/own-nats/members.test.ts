@@ -53,7 +53,7 @@ test('members join, move, are replaced and removed, and find each other without 
   });
 });
 
-test('a new cluster is forced only once the old one is gone, and a restore works beside DATA/nats', async (t) => {
+test('--force-new-cluster is refused while an old member runs, and a restore accepts the folder nats/', async (t) => {
   const nodes = new OwnNodes(t);
   const n1 = await nodes.add('n1');
   const n2 = await nodes.add('n2', { join: 'true', 'initial-cluster': listOf(n1) });
