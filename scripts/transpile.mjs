@@ -2,7 +2,7 @@
  * Compiles each source that is newer than its output, alone: no types are checked and no declarations written.
  * `--without-tests` leaves out test/. Oxc does it, which takes a tenth of the time that TypeScript would.
  */
-import { statSync } from 'node:fs';
+import { readdirSync, rmSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -20,7 +20,9 @@ const { fileNames, options } = ts.parseJsonConfigFileContent({ ...config, exclud
 const compilerOptions = { ...options, module: 'ESNext', moduleResolution: 'Bundler' };
 const target = config.compilerOptions.target.toLowerCase();
 
-const modified = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+const written = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+/** This also rises when an older copy takes a file's place. */
+const changed = (path) => statSync(path).ctimeMs;
 
 const isLeftOut = (name) => process.argv.includes('--without-tests') && name.startsWith(join(root, 'test/'));
 
@@ -35,9 +37,22 @@ async function compile(fileName, output) {
   };
 }
 
+/** Otherwise an import of a source that was deleted or renamed would still work. */
+function removeOrphans(folder) {
+  const built = join(options.outDir, folder);
+  if (!ts.sys.directoryExists(built)) return;
+  for (const map of readdirSync(built, { recursive: true }).filter((name) => name.endsWith('.js.map'))) {
+    const name = map.slice(0, -'.js.map'.length);
+    if (ts.sys.fileExists(join(root, folder, `${name}.ts`))) continue;
+    rmSync(join(built, `${name}.js`), { force: true });
+    rmSync(join(built, map));
+  }
+}
+
+config.include.forEach(removeOrphans);
 for (const fileName of fileNames.filter((name) => !name.endsWith('.d.ts') && !isLeftOut(name))) {
   const output = join(options.outDir, relative(root, fileName)).replace(/ts$/, 'js');
-  if (modified(output) > Math.max(modified(fileName), modified(configFile))) continue;
+  if (written(output) > Math.max(changed(fileName), changed(configFile))) continue;
   const { outputText, sourceMapText } = await compile(fileName, output).catch((error) => {
     process.stderr.write(`${stripVTControlCharacters(error.message)}\n`);
     process.exit(1);

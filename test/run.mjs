@@ -57,12 +57,11 @@ const longestFirst = [
 const rankOf = (path) => longestFirst.findIndex((folder) => path.startsWith(folder));
 
 const isStandardRun = words.length === 0 && suite === undefined;
-if (process.argv.includes('--set-up')) setUp();
 
-/** A built file whose source is gone is no test any more. */
-const files = readdirSync(join(root, 'dist', 'test'), { recursive: true })
-  .filter((path) => path.endsWith('.test.js'))
-  .filter((path) => existsSync(join(root, 'test', path.replace(/\.js$/, '.ts'))))
+/** Their paths below dist/test/, where they may not be built yet. */
+const files = readdirSync(join(root, 'test'), { recursive: true })
+  .filter((path) => path.endsWith('.test.ts'))
+  .map((path) => path.replace(/\.ts$/, '.js'))
   .filter((path) => isSelected(path, suite, wanted, process.env.TEST_SIZE))
   .sort((a, b) => rankOf(a) - rankOf(b) || a.localeCompare(b));
 
@@ -192,7 +191,9 @@ function printSummary(failed) {
   for (const { path } of failed) print(`failed: ${sourceOf(path)}`);
   const failures = countOf('fail') + countOf('cancelled');
   print(`tests: ${countOf('pass')} passed, ${failures} failed, ${skips.length} skipped`);
-  print(`files: ${results.length - failed.length} of ${files.length} passed in ${seconds(performance.now())}`);
+  print(
+    `files: ${results.length - failed.length} of ${files.length} passed in ${seconds(performance.now() - began_ms)}`,
+  );
   if (isInterrupted) print('The run was interrupted.');
   else if (failed.length > 0) print(`To repeat one file: npm test -- ${sourceOf(failed[0].path)}`);
   else if (isStandardRun) {
@@ -209,10 +210,13 @@ for (const word of wanted) {
   const isFound = files.some((path) => path.includes(word));
   if (!isFound) refuse(`no test file${suite === undefined ? '' : ` of ${suite}`} has ${word} in its path`);
 }
-if (files.length === 0) refuse('dist/test has no test files: run npm run build');
 if (!Number.isInteger(concurrency) || concurrency < 1) {
   refuse(`--test-concurrency is "${given}": give a whole number of files, 1 or more`);
 }
+if (process.argv.includes('--set-up')) setUp();
+const unbuilt = files.find((path) => !existsSync(join(root, 'dist', 'test', path)));
+if (unbuilt !== undefined) refuse(`${sourceOf(unbuilt)} is not built: run it with npm test`);
+const began_ms = performance.now();
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, interrupt);
 // The reader of a pipe has gone, as `head` does.
 process.stdout.on('error', interrupt);

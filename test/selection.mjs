@@ -42,15 +42,13 @@ const standard = [
 const needsAnotherProgram = ['store/engine/rocks-engine.'];
 /** The set-up may find NATS 2.9, whose routes have bugs. `.ci/run` runs these on the server that Quorate packages. */
 const opensRoutes = ['transport/nats/server-pool.', 'transport/nats/connection/nearest.'];
-/** Each of these files and folders takes several seconds of CPU time, or much more. */
-const long = [
+/** Each takes some seconds of CPU time, which add up to too much for a first run. */
+const slow = [
   'actors/bounds.',
   'actors/coordination/follow.',
   'actors/coordination/hold.',
   'actors/peers/stalls.',
-  'actors/report.',
   'actors/requests/limits/',
-  'actors/watch-hub/transfers.',
   'auth/every-way.',
   'auth/wrong-clocks.',
   'client/arguments/',
@@ -60,30 +58,17 @@ const long = [
   'client/recipes/locks/',
   'client/values/recipes.',
   'client/values/results-as-json.',
-  'client/values/view.',
   'common/codec.',
   'common/validation.',
-  'machines/raft/chart-coverage.',
   'machines/raft/direct-steps.',
-  'machines/released-raft.',
   'store/archive/',
   'store/bolt/',
   'store/etcd-file/',
-  'store/flipped-bits.',
-  'store/journal-replay.',
   'store/key-index.',
-  'store/large-commands.',
-  'store/large-ranges.',
   'store/memory/',
-  'store/mvcc-model.',
   'store/mvcc-recovery.',
-  'store/range-cache.',
   'store/read-budget.',
-  'store/replica/replica-model.',
-  'store/restore/import-state.',
   'store/salvage/',
-  'store/space.',
-  'store/usage/',
   'transport/client-api/large-responses.',
   'transport/client-api/request-handler.',
   'transport/client-api/watch-outlet.',
@@ -95,6 +80,32 @@ const long = [
   'transport/nats/bounds.',
   'transport/nats/connection/seeded.',
   'transport/nats/faults.',
+];
+/** `npm run test:quick` leaves these out too. */
+const long = [
+  'actors/report.',
+  'actors/watch-hub/transfers.',
+  'client/arguments/two-copies.',
+  'client/failover/cluster.',
+  'client/recipes/locks/disposal.',
+  'client/recipes/locks/exclusively.',
+  'client/recipes/locks/listing.',
+  'client/recipes/locks/lock-service.',
+  'client/recipes/locks/outages.',
+  'client/values/view.',
+  'machines/raft/chart-coverage.',
+  'machines/released-raft.',
+  'store/etcd-file/export.',
+  'store/flipped-bits.',
+  'store/journal-replay.',
+  'store/large-commands.',
+  'store/large-ranges.',
+  'store/mvcc-model.',
+  'store/range-cache.',
+  'store/replica/replica-model.',
+  'store/restore/import-state.',
+  'store/space.',
+  'store/usage/',
 ];
 
 /** `--rest` leaves these out at the small size (size.ts). They repeat at length, or mostly drive other programs. */
@@ -126,7 +137,7 @@ export function isSelected(path, suite, words, size) {
   const hasWords = words.length > 0;
   if (hasWords && !words.some((word) => path.includes(word))) return false;
 
-  const isStandard = isIn(standard) && !isIn(needsAnotherProgram) && !isIn(opensRoutes) && !isIn(long);
+  const isStandard = isIn(standard) && ![needsAnotherProgram, opensRoutes, slow, long].some(isIn);
   if (suite === '--all') return true;
   if (suite === '--rest') return !isStandard && !(size === 'small' && isIn(nightly));
   if (suite === '--quick') return isIn(quick) && !isIn(needsDeclarations) && (hasWords || !isIn(long));

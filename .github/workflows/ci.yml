@@ -68,4 +68,4 @@ jobs:
           go-version-file: deploy/nats-package/go.mod
           cache-dependency-path: deploy/nats-package/go.sum
       # A Mac's terminal has this limit on open files.
-      - run: ulimit -Sn 256 && npm test
+      - run: ulimit -Sn 256 && npm test && npm run test:quick

@@ -114,6 +114,5 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 24
-      - run: node scripts/setup.mjs --dependencies && node scripts/transpile.mjs
       # Each run takes the next million seeds. A seed that fails is printed with the command that repeats it.
       - run: npm run simulate -- --level ${{ matrix.level }} --minutes 20 --from $((GITHUB_RUN_NUMBER * 1000000))
