@@ -1,5 +1,5 @@
 # Three members of Quorate, with their own NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest a56e22617a01.
+# Rendered by `npm run manifests` from sources with the digest 27fbf097c5bb.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1
@@ -194,7 +194,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: quorate }
       containers:
         - name: quorate
-          image: "localhost/quorate:0.6.0"
+          image: "localhost/quorate:0.7.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

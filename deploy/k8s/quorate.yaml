@@ -1,5 +1,5 @@
 # Three members of Quorate, beside your NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest 815635d426c0.
+# Rendered by `npm run manifests` from sources with the digest d1fbb932cc3d.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1
@@ -167,7 +167,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: quorate }
       containers:
         - name: quorate
-          image: "localhost/quorate:0.6.0"
+          image: "localhost/quorate:0.7.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
