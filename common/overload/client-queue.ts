@@ -27,6 +27,8 @@ const wantedWaitOf = (caller: Caller, queued_ms: number): number =>
 export interface Situation {
   readonly now_ms: number;
   readonly isOverloaded: boolean;
+  /** When the last overload began. */
+  readonly overloaded_ms: number;
   /** The lane has started nothing for as long as a request's default timeout. That timeout then holds. */
   readonly isStuck?: boolean;
 }
@@ -93,8 +95,12 @@ export class ClientQueue {
     return this.#isStanding(situation) && waited_ms > TOLERANCE * wantedWaitOf(caller, queued_ms) ? OVERLOADED : null;
   }
 
-  /** A queue whose burst has ended only shrinks, so an overload sheds nothing of it. */
-  #isStanding({ now_ms, isOverloaded }: Situation): boolean {
-    return isOverloaded && now_ms - this.since_ms >= STANDING_MS && now_ms - this.#long_ms < BURST.quiet_ms;
+  /**
+   * A queue whose burst has ended only shrinks, so an overload sheds nothing of it. Before the overload, a short queue
+   * may only have waited in line behind others, so that time does not count against it.
+   */
+  #isStanding({ now_ms, isOverloaded, overloaded_ms }: Situation): boolean {
+    const since_ms = this.size < BURST.jobs ? Math.max(this.since_ms, overloaded_ms) : this.since_ms;
+    return isOverloaded && now_ms - since_ms >= STANDING_MS && now_ms - this.#long_ms < BURST.quiet_ms;
   }
 }

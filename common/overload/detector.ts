@@ -39,7 +39,13 @@ export class OverloadDetector {
   /** When the last bad second ended. */
   #bad_ms = -Infinity;
   #busy_ms = -Infinity;
+  #overloaded_ms = -Infinity;
   #overloaded_until_ms = -Infinity;
+
+  /** When the last overload began. */
+  get overloaded_ms(): number {
+    return this.#overloaded_ms;
+  }
 
   isOverloaded(now_ms: number): boolean {
     return now_ms < this.#overloaded_until_ms;
@@ -61,6 +67,7 @@ export class OverloadDetector {
     const isOneClient = !isLosing && (busiest?.jobs ?? 0) >= ONE_CLIENT.share * waiting;
     this.#countBadSecond(now_ms, isOneClient ? ONE_CLIENT.weight : 1);
     const begins = this.#badSeconds >= BAD_SECONDS_MAX && (isLate || isLosing);
+    if (begins && !this.isOverloaded(now_ms)) this.#overloaded_ms = now_ms;
     if (begins || this.isOverloaded(now_ms)) this.#overloaded_until_ms = now_ms + CALM_MS;
   }
 

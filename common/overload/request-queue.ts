@@ -229,7 +229,7 @@ export class RequestQueue {
 
   #situation(): Situation {
     const now_ms = this.clock.now_ms();
-    return { now_ms, isOverloaded: this.#detector.isOverloaded(now_ms) };
+    return { now_ms, isOverloaded: this.#detector.isOverloaded(now_ms), overloaded_ms: this.#detector.overloaded_ms };
   }
 
   readonly #shedQueued = (job: Job, queued_ms: number, error: QuorateError): void => {

@@ -141,6 +141,18 @@ test('a flood neither delays nor sheds a modest client, and is named', () => {
   assert.match(server.queue.status.busiest?.client ?? '', /^flood/);
 });
 
+test('a modest client whose writes have waited in the single line gets its turn when an overload begins', () => {
+  const server = serverOf(1);
+  for (let n = 0; n < 20; n++) {
+    startFleet(server, { sender: `flood ${n}`, callers: 300, connections: 1, patience_ms: 3_000 });
+  }
+  const modest = startFleet(server, { ...MODEST, callers: 5, sender: 'modest', timeout_ms: 12_000 });
+  const withoutTimeout = startFleet(server, { ...MODEST, callers: 5, sender: 'plain' });
+  server.loop.run(20_000);
+  assert.ok(server.queue.status.isOverloaded && modest.slowest_ms > 2_000);
+  assert.deepEqual([modest.errors, withoutTimeout.errors], [[], []]);
+});
+
 test('rejections do not bring callers back much sooner than their timeouts would', () => {
   const server = serverOf(1);
   const seen = startFleet(server, { callers: 6_000, connections: 20, patience_ms: 3_000 });
