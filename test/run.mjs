@@ -210,6 +210,7 @@ for (const word of wanted) {
   const isFound = files.some((path) => path.includes(word));
   if (!isFound) refuse(`no test file${suite === undefined ? '' : ` of ${suite}`} has ${word} in its path`);
 }
+if (files.length === 0) refuse('no test file is selected: check test/selection.mjs');
 if (!Number.isInteger(concurrency) || concurrency < 1) {
   refuse(`--test-concurrency is "${given}": give a whole number of files, 1 or more`);
 }
