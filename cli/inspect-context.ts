@@ -9,14 +9,13 @@ import { savedContexts } from './quoratectl/settings/context-files.js';
 import { readNatsContext } from './quoratectl/settings/nats-context.js';
 
 export const contextOptions = {
-  context: { help: 'Saved context of quoratectl to take the servers and the login from', kind: anyText },
+  context: { help: 'Saved context of quoratectl to use (QUORATE_CONTEXT is ignored)', kind: anyText },
 } satisfies Options;
 
-/** As in quoratectl, a flag that names a cluster overrides the variable's context. */
+/** QUORATE_CONTEXT does not count: users set it for quoratectl, and expect the inspector to stay where it was. */
 export function withContext(given: Given): Given {
   const { flags, environment } = given;
-  const namesCluster = ['servers', 'data-dir', 'config-file'].some((flag) => flags[flag] !== undefined);
-  const name = bare(flags['context'] ?? (namesCluster ? '' : (environment['QUORATE_CONTEXT'] ?? '')));
+  const name = bare(flags['context'] ?? '');
   if (name === '') return given;
   // [safety] The other variables may be those of a node, for another cluster. They only fill the context's gaps.
   const texts = collectTexts(inspectOptions, { flags, environment: {} });

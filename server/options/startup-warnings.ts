@@ -38,7 +38,7 @@ export function warnOfVariables(
   flags: readonly string[],
   logger: Logger,
 ): void {
-  // The context is for quoratectl and the inspector.
+  // The context is quoratectl's.
   const known = new Set(['context', ...flags].map(environmentName));
   const unknown = Object.keys(environment).filter((name) => name.startsWith('QUORATE_') && !known.has(name));
   if (unknown.length > 0) logger.warn('ignoring unknown environment variables', { variables: unknown });
