@@ -203,7 +203,9 @@ groups:
       - alert: QuorateCertificateExpiring
         expr: >-
           (quorate_certificate_expiry_timestamp_seconds{job="quorate"}
-          or quorate_certificate_expiry_timestamp_seconds{job="quorate-replica"}) - time() < 14 * 86400
+          or quorate_certificate_expiry_timestamp_seconds{job="quorate-replica"}) - time()
+          < clamp_max((quorate_certificate_lifetime_seconds{job="quorate"}
+          or quorate_certificate_lifetime_seconds{job="quorate-replica"}) / 4, 14 * 86400)
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -213,7 +215,9 @@ groups:
       - alert: QuorateCertificateAboutToExpire
         expr: >-
           (quorate_certificate_expiry_timestamp_seconds{job="quorate"}
-          or quorate_certificate_expiry_timestamp_seconds{job="quorate-replica"}) - time() < 2 * 86400
+          or quorate_certificate_expiry_timestamp_seconds{job="quorate-replica"}) - time()
+          < clamp_max((quorate_certificate_lifetime_seconds{job="quorate"}
+          or quorate_certificate_lifetime_seconds{job="quorate-replica"}) / 8, 2 * 86400)
         for: 5m
         labels: { severity: critical }
         annotations:

@@ -9,6 +9,8 @@ import { CertificateFiles, type CertificateFlags } from './certificate-files.js'
 
 /** As in `doctor` and the alert rules. */
 const WARNING_MS = 14 * DAY_MS;
+/** As in the alert rules. Issuers of short-lived certificates renew them when a third or more is left. */
+const WARNING_SHARE_OF_LIFETIME = 1 / 4;
 const CHECK_MS = 2_000;
 /** Between two handshakes with each NATS server. After a warning, the operator wants to see the renewal soon. */
 const HANDSHAKE_MS = { afterWarning: MINUTE_MS, otherwise: 10 * MINUTE_MS };
@@ -88,7 +90,8 @@ export class ExpiryWatch {
 
 const timeLeft_ms = ({ end_ms }: Expiry): number => end_ms - realClock.wall_ms();
 
-const endsSoon = (certificate: Expiry): boolean => timeLeft_ms(certificate) < WARNING_MS;
+export const endsSoon = (certificate: Expiry): boolean =>
+  timeLeft_ms(certificate) < Math.min(WARNING_MS, certificate.lifetime_ms * WARNING_SHARE_OF_LIFETIME);
 
 function logWarning(certificate: WatchedCertificate, logger: Logger): void {
   const { source, location, subject, end_ms } = certificate;

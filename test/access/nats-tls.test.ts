@@ -10,6 +10,7 @@ import { until } from '../transport/nats/connection/support.js';
 import { freePorts } from '../process/support/ports.js';
 import { realClock } from '../../server/process/clock.js';
 import { CertificateFiles } from '../../server/tls/certificate-files.js';
+import { endsSoon } from '../../server/tls/expiry-watch.js';
 import { withCluster } from '../process/support/with-cluster.js';
 import { handshake, open } from '../../transport/nats/dial/handshake.js';
 import type { DialledLink } from '../../transport/nats/dialled-link.js';
@@ -172,8 +173,9 @@ test('a node announces the expiry of its own certificate and of those of NATS, u
   const own = { cert: file(soon.certificate), key: file(soon.key) };
   const flags = { ...own, cacert: ca, 'listen-metrics-urls': `http://127.0.0.1:${port}` };
   const cluster = await withCluster({ nodes: 1, steadyLeader: true, servers: [used.url, spare.url], flags }, t);
+  const metrics = async (): Promise<string> => (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
   const daysLeft = async (): Promise<string> => {
-    const text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+    const text = await metrics();
     const samples = [...text.matchAll(/^quorate_certificate_expiry_timestamp_seconds.*source="([\w-]+)".* (\d+)$/gm)];
     const days = (seconds = ''): number => Math.ceil((Number(seconds) - Date.now() / 1_000) / 86_400);
     return samples.map(([, source, seconds]) => `${source} ${Math.min(99, days(seconds))}`).join();
@@ -181,6 +183,8 @@ test('a node announces the expiry of its own certificate and of those of NATS, u
   await cluster.logged('n1', /"certificate-expiring".*"source":"cert".*CN=soon.*expires in 5 days/);
   await cluster.logged('n1', /"certificate-expiring".*"source":"nats-server".*CN=soon/);
   assert.equal(await daysLeft(), 'cert 5,cacert 99,nats-server 5');
+  const lifetime = /^quorate_certificate_lifetime_seconds.*source="cert".* (\d+)$/m.exec(await metrics())?.[1];
+  assert.equal(Math.floor(Number(lifetime) / 86_400), 370);
 
   writeFileSync(own.cert, forAddress.certificate);
   writeFileSync(own.key, forAddress.key);
@@ -190,6 +194,13 @@ test('a node announces the expiry of its own certificate and of those of NATS, u
   process.kill(cluster.pid('n1'), 'SIGHUP');
   await cluster.logged('n1', /"certificate-expired".*CN=spare/);
   await until(async () => /^cert 99,cacert 99,(nats-server (99|-1),?){2}$/.test(await daysLeft()));
+});
+
+test('a short-lived certificate gets no warning until the last quarter of its lifetime', () => {
+  const warns = (left_hours: number, lifetime_hours: number): boolean =>
+    endsSoon({ subject: '', end_ms: Date.now() + left_hours * 3_600_000, lifetime_ms: lifetime_hours * 3_600_000 });
+  assert.deepEqual([warns(8, 24), warns(5, 24), warns(-1, 24)], [false, true, true]);
+  assert.deepEqual([warns(15 * 24, 90 * 24), warns(13 * 24, 90 * 24)], [false, true]);
 });
 
 test('of several authorities in a file, the one that has signed the own certificate counts', async () => {

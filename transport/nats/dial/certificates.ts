@@ -6,6 +6,7 @@ export interface Expiry {
   readonly subject: string;
   /** Since 1970. */
   readonly end_ms: number;
+  readonly lifetime_ms: number;
 }
 
 export const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
@@ -26,7 +27,9 @@ export const certificatesOf = (pem: string): readonly X509Certificate[] =>
 export function expiryOf(certificate: X509Certificate): Expiry {
   // A certificate may have only alternative names.
   const name = (certificate.subject as string | undefined) ?? certificate.subjectAltName ?? '';
-  return { subject: name.replaceAll('\n', ', ').slice(0, SUBJECT_LENGTH_MAX), end_ms: Date.parse(certificate.validTo) };
+  const subject = name.replaceAll('\n', ', ').slice(0, SUBJECT_LENGTH_MAX);
+  const end_ms = Date.parse(certificate.validTo);
+  return { subject, end_ms, lifetime_ms: end_ms - Date.parse(certificate.validFrom) };
 }
 
 /** A chain ends with its first certificate to expire. */
