@@ -226,7 +226,7 @@ function newestSource(folders, endings) {
     for (const found of readdirSync(folder, { withFileTypes: true })) {
       const path = join(folder, found.name);
       if (found.isDirectory()) walk(path);
-      else if (endings.some((ending) => found.name.endsWith(ending))) newest = Math.max(newest, modified(path));
+      else if (endings.some((ending) => found.name.endsWith(ending))) newest = Math.max(newest, changed(path));
     }
   };
   for (const folder of folders) walk(folder);
@@ -248,6 +248,12 @@ function npm(args) {
 
 function modified(path) {
   return statSync(path).mtimeMs;
+}
+
+/** This also rises when a file is renamed, or when an older copy takes its place. */
+function changed(path) {
+  const { mtimeMs, ctimeMs } = statSync(path);
+  return Math.max(mtimeMs, ctimeMs);
 }
 
 function report(what) {

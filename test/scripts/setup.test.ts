@@ -41,8 +41,8 @@ beforeEach(() => {
   write('node_modules/.package-lock.json', '');
   write('node_modules/rocksdb/package.json', '{"main":"index.js"}');
   write('node_modules/rocksdb/index.js', '');
-  write('dist/.built', '');
-  write('dist/.page-built', '');
+  write('dist/.built', '', 30);
+  write('dist/.page-built', '', 30);
   write('bin/nats-server', '#!/bin/sh\n');
   chmodSync(join(root, 'bin/nats-server'), 0o755);
   write(
@@ -93,6 +93,12 @@ test('a newer lockfile, or a package that npm left out, installs anew', () => {
 
 test('a newer source builds', () => {
   write('machines/source.ts', '', 60);
+  assert.deepEqual(setUp().asked, ['run --silent build']);
+});
+
+test('an older copy that takes the place of a source builds', () => {
+  write('dist/.built', '', -10);
+  write('machines/source.ts', '', -60);
   assert.deepEqual(setUp().asked, ['run --silent build']);
 });
 
