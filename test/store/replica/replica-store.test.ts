@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { KeyValue } from '../../../common/api/store-types.js';
 import { CheckedEngineFactory } from '../../../store/engine/checked-engine.js';
@@ -219,13 +219,26 @@ test('a directory of another kind, cluster or format is refused, and so is a dam
   }
 });
 
-test('the sample of format 1 opens, for one process at a time', async (t) => {
+/** Unpacks a sample, and returns a function that opens it. */
+async function unpackSample(t: TestContext, name: string): Promise<() => Promise<ReplicaStore>> {
   const path = await mkdtemp(join(tmpdir(), 'quorate-replica-'));
   t.after(() => rm(path, { recursive: true }));
-  const sample = fileURLToPath(new URL('../../../../test/formats/replica-1/data.tgz', import.meta.url));
+  const sample = fileURLToPath(new URL(`../../../../test/formats/replica-1/${name}`, import.meta.url));
   execFileSync('tar', ['-xzf', sample, '-C', path]);
   const parts = { disk: new FileDisk(path), engines: new CheckedEngineFactory(rocksIn(path)) };
-  const open = () => memoryDirectory().open({ ...parts, lock: new SocketLock(path) });
+  return () => memoryDirectory().open({ ...parts, lock: new SocketLock(path) });
+}
+
+test('the sample that records the revision of its copy opens with that revision', async (t) => {
+  const open = await unpackSample(t, 'reached.tgz');
+  const store = await open();
+  assert.equal(store.file.current.copy?.revision, 21);
+  assert.equal(await shown(store), '21 c1 c2 c3 c4');
+  await store.close();
+});
+
+test('the sample of format 1 opens, for one process at a time', async (t) => {
+  const open = await unpackSample(t, 'data.tgz');
   const store = await open();
   await assert.rejects(open(), /in use by another process/);
   await store.kv.verify();
