@@ -55,11 +55,6 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 24
-      # The set-up builds the NATS server with it.
-      - uses: actions/setup-go@v5
-        with:
-          go-version-file: deploy/nats-package/go.mod
-          cache-dependency-path: deploy/nats-package/go.sum
       - run: node scripts/setup.mjs
       - run: sudo apt-get update && sudo apt-get install -y xfsprogs btrfs-progs
       # Each run takes a new seed. A row that fails is printed with the command that repeats it.

@@ -30,6 +30,16 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: ${{ matrix.node }}
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: deploy/nats-package/go.mod
+          cache-dependency-path: deploy/nats-package/go.sum
+      # The set-up would take the system's NATS server, whose routes have bugs.
+      - name: Build the NATS server that a release ships
+        run: |
+          mkdir -p .cache
+          node --input-type=module --eval "import { buildNatsServer } from './deploy/nats-package/build.mjs';
+            buildNatsServer(process.cwd() + '/.cache/nats-server');"
       - run: node scripts/setup.mjs
       # Only root can mount the small disks that fill up. The checkout belongs to the runner's user.
       - run: sudo git config --system --add safe.directory "$GITHUB_WORKSPACE"
