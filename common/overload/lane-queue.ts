@@ -18,6 +18,9 @@ import { type Caller, type Job, patienceOf } from './job.js';
 
 type Shed = (job: Job, queued_ms: number, error: QuorateError) => void;
 
+/** An overload spares the clients with a single request, unless there are more of them: then they are its cause. */
+const SINGLES_SPARED_MAX = 32;
+
 /** The writes of one connection share a queue, whatever names they give. */
 const queueNameOf = ({ sender, client }: Caller): string => sender ?? (client || '|');
 
@@ -25,6 +28,8 @@ export class LaneQueue {
   readonly #byAge = new Chain<Entry>();
   readonly #byClient = new Map<string, ClientQueue>();
   readonly #turns = new Chain<ClientQueue>();
+  /** The queues that have never had a second entry. */
+  readonly #singles = new Set<ClientQueue>();
   #arrivals = 0;
   #prefersOldest = false;
   #isBlocked = false;
@@ -63,6 +68,8 @@ export class LaneQueue {
   /** Without a job, the entry is an open place. */
   add(caller: Caller, job: Job | null, queued_ms: number): Entry {
     const queue = this.of(caller) ?? this.#addClient(queueNameOf(caller), queued_ms);
+    if (queue.size === 0) this.#singles.add(queue);
+    else this.#singles.delete(queue);
     this.#arrivals++;
     const entry: Entry = { caller, job, queued_ms, number: this.#arrivals, queue, inClient: null, inLane: null };
     queue.add(entry);
@@ -82,6 +89,7 @@ export class LaneQueue {
     entry.inLane = null;
     queue.remove(entry, why);
     this.#noteChange(queue);
+    this.#singles.delete(queue);
     if (queue.size === 0) this.#byClient.delete(queue.name);
   }
 
@@ -150,8 +158,10 @@ export class LaneQueue {
   }
 
   #shedFrom(queue: ClientQueue, situation: Situation): void {
+    const isSpared = this.#singles.size <= SINGLES_SPARED_MAX && this.#singles.has(queue);
+    const ownSituation = isSpared ? { ...situation, isOverloaded: false } : situation;
     for (let entry = queue.oldest; entry?.job; entry = queue.oldest) {
-      const error = queue.reasonToShed(entry, situation);
+      const error = queue.reasonToShed(entry, ownSituation);
       if (error === null) return;
       this.remove(entry, 'shed');
       this.shed(entry.job, entry.queued_ms, error);

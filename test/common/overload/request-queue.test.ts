@@ -153,6 +153,23 @@ test('a modest client whose writes have waited in the single line gets its turn 
   assert.deepEqual([modest.errors, withoutTimeout.errors], [[], []]);
 });
 
+test('a client with one request keeps it under overload, while the lane takes jobs only every few seconds', () => {
+  const server = serverOf(1);
+  let closes_ms = 0;
+  const lane: Lane = { kind: 'write', hasCapacity: () => server.loop.now_ms() < closes_ms };
+  const open = (): void => {
+    closes_ms = server.loop.now_ms() + 300;
+    server.queue.resume();
+    server.loop.setTimeout(open, 3_000);
+  };
+  open();
+  startFleet(server, { lane, client: 'flood', callers: 4_000, connections: 20, patience_ms: 3_000, timeout_ms: 3_000 });
+  const modest = startFleet(server, { ...MODEST, lane, callers: 1, patience_ms: 5_000, timeout_ms: 5_000 });
+  server.loop.run(40_000);
+  assert.ok(server.queue.status.isOverloaded && modest.served > 5);
+  assert.deepEqual(modest.errors, []);
+});
+
 test('rejections do not bring callers back much sooner than their timeouts would', () => {
   const server = serverOf(1);
   const seen = startFleet(server, { callers: 6_000, connections: 20, patience_ms: 3_000 });
