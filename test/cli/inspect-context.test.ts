@@ -1,3 +1,4 @@
+/** Which settings of quoratectl reach `quorate inspect`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withContext } from '../../cli/inspect-context.js';
