@@ -15,14 +15,17 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// etcd drops a change, without an answer, if its leader has not yet applied the one before.
+// etcd drops a change if its leader has not yet applied the one before. It then does not answer, or, if the change is a
+// promotion, answers with a timeout.
 func repeatDroppedChange(ctx context.Context, method string, request, reply interface{}, connection *grpc.ClientConn,
 	invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
 	if strings.HasPrefix(method, "/etcdserverpb.Cluster/") {
 		limited, cancel := context.WithTimeout(ctx, 15*time.Second)
 		defer cancel()
 		deadline, _ := limited.Deadline()
-		if err := invoke(limited, method, request, reply, connection, options...); err == nil || time.Until(deadline) > time.Second {
+		err := invoke(limited, method, request, reply, connection, options...)
+		isUnanswered := err != nil && time.Until(deadline) <= time.Second
+		if !isUnanswered && rpctypes.Error(err) != rpctypes.ErrTimeout {
 			return err
 		}
 	}
