@@ -25,7 +25,7 @@ export const largeRequestBounds = {
 export interface LargeRequests {
   /** Answers an announcement. Throws if the request would be too large. */
   begin(announcement: RequestMessage): void;
-  /** The request, if this message is its last piece. Throws if it is a piece that follows no other. */
+  /** The request, if this message is its last piece. Throws if its earlier pieces are missing. */
   add(session: string, message: SessionMessage): RequestMessage | undefined;
 }
 
@@ -47,6 +47,8 @@ export function createLargeRequests(options: RequestHandlerOptions): LargeReques
   /** By session, in the order of their last pieces. */
   const incomplete = new Map<string, Incomplete>();
   let held_bytes = 0;
+  /** The sessions of the latest complete requests. Another subscriber may repeat their pieces. */
+  const complete = new Set<string>();
 
   const take = (session: string): Incomplete | undefined => {
     const request = incomplete.get(session);
@@ -65,6 +67,11 @@ export function createLargeRequests(options: RequestHandlerOptions): LargeReques
       drop(oldest);
     }
   };
+  const noteComplete = (session: string): void => {
+    complete.add(session);
+    const [oldest = ''] = complete;
+    if (complete.size > largeRequestBounds.count_max) complete.delete(oldest);
+  };
 
   return {
     begin: (announcement) => {
@@ -77,7 +84,8 @@ export function createLargeRequests(options: RequestHandlerOptions): LargeReques
     },
     add: (session, message) => {
       const piece = pieceOf(message.header, message.body);
-      if (piece === undefined) return undefined;
+      // [safety] An error for a repeated piece would overtake the request's answer, and claim that nothing was done.
+      if (piece === undefined || complete.has(session)) return undefined;
       const request = take(session);
       if (request === undefined) throw lost('its earlier pieces are no longer kept');
       const { announcement, announced_bytes } = request;
@@ -90,6 +98,7 @@ export function createLargeRequests(options: RequestHandlerOptions): LargeReques
       }
       announcement.unlisten?.(session);
       if (assembled.state === 'broken') throw lost(assembled.reason);
+      noteComplete(session);
       // [safety] It belongs to the endpoint and the term that took its announcement.
       return { ...announcement, ...message, body: assembled.bytes };
     },

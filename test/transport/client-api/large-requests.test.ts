@@ -56,11 +56,20 @@ test('[safety] a request is handled once, after its last piece, in the term of i
     assert.equal(pending.length, 0);
     assert.equal(send(index + 1, 3, piece), index < 2 ? '{}' : '');
   }
-  assert.match(send(3, 3, pieces[2]), /Unavailable.*no longer kept/);
   assert.deepEqual(
     pending.map(({ term: its, request }) => [its, request.op === 'kv.put' && toText(request.body.value)]),
     [[7, '0123456789']],
   );
+});
+
+test('[safety] a piece that is repeated after the last gets no answer, and the request is not handled again', () => {
+  const { pending, announce } = openHandler();
+  const { send } = announce(put.length);
+  const pieces = partsOf(put, 12);
+  const sendAll = () => pieces.map((piece, index) => send(index + 1, 3, piece));
+  sendAll();
+  assert.deepEqual(sendAll(), ['', '', '']);
+  assert.equal(pending.length, 1);
 });
 
 test('a lost piece, or more bytes than announced, fail the request at once', () => {
