@@ -67,7 +67,9 @@ export interface HostFacts {
   /** Of the file system with the data directory; undefined if that is not known. */
   diskSpace(): Promise<{ readonly free_bytes: number; readonly total_bytes: number } | undefined>;
   /** As the files are now. One that cannot be read is left out. */
-  certificates(): Promise<readonly { readonly flag: string; readonly file: string; readonly left_ms: number }[]>;
+  certificates(): Promise<
+    readonly { readonly flag: string; readonly file: string; readonly left_ms: number; readonly lifetime_ms: number }[]
+  >;
   /** Why the etcd API cannot use its connection to NATS; empty if it can. */
   readonly etcdApiTrouble?: (() => Promise<string>) | undefined;
   /** The latest warnings and errors of this process's log. */

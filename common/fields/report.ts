@@ -15,6 +15,15 @@ export const DEPARTURES = [
   'fell silent',
 ] as const;
 
+const certificate = field.map('certificate', {
+  flag: field.text,
+  file: field.text,
+  /** Below 0 for one that has ended. */
+  left_ms: field.number,
+  /** 0: not known. */
+  lifetime_ms: field.number,
+});
+
 /** Another member, or this one, as listed in this member's configuration. */
 const peer = field.map('peer', {
   id: field.memberId,
@@ -103,8 +112,8 @@ export const report = message('report', {
   backup_age_ms: field.number,
   /** Null without `--archive`. */
   archive,
-  /** The certificates that it presents or trusts, by flag. `left_ms` is below 0 for one that has ended. */
-  certificates: field.list(field.map('certificate', { flag: field.text, file: field.text, left_ms: field.number })),
+  /** The certificates that it presents or trusts, by flag. */
+  certificates: field.list(certificate),
   /** The flags that should be the same at all members, without their dashes. */
   settings: field.list(field.map('setting', { flag: field.text, value: field.text })),
   election_timeout_ms: field.number,

@@ -1,4 +1,5 @@
 /** Rules about the way to the cluster: NATS, the cluster's name, permissions, and who else could get in. */
+import { isWarningDue } from '../../common/auth/expiry.js';
 import { hex16 } from '../../common/base/bytes.js';
 import { listed } from '../../common/text/amounts.js';
 import { durationText } from '../../common/text/durations.js';
@@ -6,8 +7,6 @@ import { refusedByNats, refusedPeer } from './cause-rules.js';
 import { type ClusterView, down, isCallersTrouble, namesOf, type Rule, warning } from './cluster-view.js';
 import { DIAGNOSE_NODE, LONGER_TIMEOUTS, noConnection, OVERLOADED } from './connection-rules.js';
 import { stoppedNode, waitingNode } from './node-rules.js';
-
-const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
 
 /** For when no member has answered, and no other rule has anything to go by. It always finds something. */
 export const unreached: Rule = (view) => [...stoppedNode(view), ...whyUnreached(view), ...refusedPeer(view)];
@@ -188,7 +187,7 @@ const openToAll: Rule = ({ nats, reports, servers }) => {
 const certificates: Rule = ({ reports }) =>
   reports.flatMap(({ name, report }) =>
     report.certificates
-      .filter(({ left_ms }) => left_ms < CERTIFICATE_WARNING_MS)
+      .filter(({ left_ms, lifetime_ms }) => isWarningDue(left_ms, lifetime_ms || Infinity))
       .flatMap(({ flag, file, left_ms }) => {
         const when = left_ms < 0 ? `expired ${durationText(-left_ms)} ago` : `expires in ${durationText(left_ms)}`;
         return warning('certificate-ends', `A certificate of ${name} ${when}.`, {

@@ -1,9 +1,9 @@
 /** What a node's report says about its machine: the disk's space, its certificates, and its open listeners. */
 import { statfs } from 'node:fs/promises';
 import type { HostFacts } from '../../actors/shared/ports.js';
-import { realClock } from '../process/clock.js';
 import { type EtcdApiListener, openToOthers } from '../options/listeners.js';
 import { CertificateFiles, type CertificateFlags } from '../tls/certificate-files.js';
+import { timeLeft_ms } from '../tls/time-left.js';
 
 /** A node's own NATS server always asks for a password, so only the etcd API can be open. */
 export const hostFacts = (
@@ -19,6 +19,9 @@ export const hostFacts = (
     ),
   certificates: async () => {
     const found = await new CertificateFiles(files).read();
-    return found.map(({ flag, file, end_ms }) => ({ flag, file, left_ms: end_ms - realClock.wall_ms() }));
+    return found.map((each) => {
+      const { flag, file, lifetime_ms } = each;
+      return { flag, file, left_ms: timeLeft_ms(each), lifetime_ms };
+    });
   },
 });

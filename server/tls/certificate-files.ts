@@ -2,8 +2,9 @@
 import type { X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { pemOf, readPathOrContent } from '../../transport/nats/access-files.js';
-import { certificatesOf, type Expiry, expiryOf, firstToExpire } from '../../transport/nats/dial/certificates.js';
+import { certificatesOf, expiriesOf, type Expiry } from '../../transport/nats/dial/certificates.js';
 import { isContent } from '../../transport/nats/given-content.js';
+import { mostPressing } from './time-left.js';
 
 /** Each certificate that a process presents, with the file of the authorities that it trusts on that connection. */
 const FLAGS = [
@@ -32,7 +33,8 @@ export class CertificateFiles {
     for (const [ownFlag, caFlag] of FLAGS) {
       const chain = await this.#certificatesIn(ownFlag);
       const authorities = await this.#certificatesIn(caFlag);
-      found.push(...this.#named(ownFlag, firstToExpire(chain)), ...this.#named(caFlag, decisive(authorities, chain)));
+      found.push(...this.#named(ownFlag, mostPressing(expiriesOf(chain))));
+      found.push(...this.#named(caFlag, decisive(authorities, chain)));
     }
     return found;
   }
@@ -61,5 +63,5 @@ export class CertificateFiles {
 /** The authority that has signed `chain`. Otherwise the last to expire: a file may keep an old one beside the new. */
 function decisive(authorities: readonly X509Certificate[], chain: readonly X509Certificate[]): Expiry | undefined {
   const issuers = authorities.filter((authority) => chain.some((each) => each.checkIssued(authority)));
-  return (issuers.length > 0 ? issuers : authorities).map(expiryOf).toSorted((a, b) => b.end_ms - a.end_ms)[0];
+  return expiriesOf(issuers.length > 0 ? issuers : authorities).at(-1);
 }

@@ -6,11 +6,8 @@ import type { Expiry } from '../../transport/nats/dial/certificates.js';
 import { ShownCertificates } from '../../transport/nats/shown-certificates.js';
 import { every, realClock } from '../process/clock.js';
 import { CertificateFiles, type CertificateFlags } from './certificate-files.js';
+import { endsSoon, mostPressing, timeLeft_ms } from './time-left.js';
 
-/** As in `doctor` and the alert rules. */
-const WARNING_MS = 14 * DAY_MS;
-/** As in the alert rules. Issuers of short-lived certificates renew them when a third or more is left. */
-const WARNING_SHARE_OF_LIFETIME = 1 / 4;
 const CHECK_MS = 2_000;
 /** Between two handshakes with each NATS server. After a warning, the operator wants to see the renewal soon. */
 const HANDSHAKE_MS = { afterWarning: MINUTE_MS, otherwise: 10 * MINUTE_MS };
@@ -41,7 +38,10 @@ export class ExpiryWatch {
   }
 
   get certificates(): readonly WatchedCertificate[] {
-    const shown = [...this.#shown.current].map(([location, each]) => ({ source: 'nats-server', location, ...each }));
+    const shown = [...this.#shown.current].flatMap(([location, expiries]) => {
+      const expiry = mostPressing(expiries);
+      return expiry === undefined ? [] : [{ source: 'nats-server', location, ...expiry }];
+    });
     return [...this.#inFiles, ...shown];
   }
 
@@ -68,7 +68,7 @@ export class ExpiryWatch {
 
   /** Never while no server has used TLS. */
   #areHandshakesDue(): boolean {
-    const shown = [...this.#shown.current.values()];
+    const shown = [...this.#shown.current.values()].flat();
     const pause_ms = HANDSHAKE_MS[shown.some(endsSoon) ? 'afterWarning' : 'otherwise'];
     return shown.length > 0 && realClock.now_ms() - this.#handshakes_ms >= pause_ms;
   }
@@ -87,11 +87,6 @@ export class ExpiryWatch {
     this.#logged_ms = logged_ms;
   }
 }
-
-const timeLeft_ms = ({ end_ms }: Expiry): number => end_ms - realClock.wall_ms();
-
-export const endsSoon = (certificate: Expiry): boolean =>
-  timeLeft_ms(certificate) < Math.min(WARNING_MS, certificate.lifetime_ms * WARNING_SHARE_OF_LIFETIME);
 
 function logWarning(certificate: WatchedCertificate, logger: Logger): void {
   const { source, location, subject, end_ms } = certificate;

@@ -10,7 +10,7 @@ import { until } from '../transport/nats/connection/support.js';
 import { freePorts } from '../process/support/ports.js';
 import { realClock } from '../../server/process/clock.js';
 import { CertificateFiles } from '../../server/tls/certificate-files.js';
-import { endsSoon } from '../../server/tls/expiry-watch.js';
+import { endsSoon, mostPressing } from '../../server/tls/time-left.js';
 import { withCluster } from '../process/support/with-cluster.js';
 import { handshake, open } from '../../transport/nats/dial/handshake.js';
 import type { DialledLink } from '../../transport/nats/dialled-link.js';
@@ -196,9 +196,20 @@ test('a node announces the expiry of its own certificate and of those of NATS, u
   await until(async () => /^cert 99,cacert 99,(nats-server (99|-1),?){2}$/.test(await daysLeft()));
 });
 
+const expiry = (left_hours: number, lifetime_hours: number, subject = '') => ({
+  subject,
+  end_ms: Date.now() + left_hours * 3_600_000,
+  lifetime_ms: lifetime_hours * 3_600_000,
+});
+
+test('a short-lived certificate hides no issuer that ends soon, unless it ends soon itself', () => {
+  const chosen = (leaf_hours: number, issuer_hours: number) =>
+    mostPressing([expiry(leaf_hours, 24, 'leaf'), expiry(issuer_hours, 10_000, 'issuer')])?.subject;
+  assert.deepEqual([chosen(20, 1_000), chosen(20, 48), chosen(1, 48)], ['leaf', 'issuer', 'leaf']);
+});
+
 test('a short-lived certificate gets no warning until the last quarter of its lifetime', () => {
-  const warns = (left_hours: number, lifetime_hours: number): boolean =>
-    endsSoon({ subject: '', end_ms: Date.now() + left_hours * 3_600_000, lifetime_ms: lifetime_hours * 3_600_000 });
+  const warns = (left_hours: number, lifetime_hours: number): boolean => endsSoon(expiry(left_hours, lifetime_hours));
   assert.deepEqual([warns(8, 24), warns(5, 24), warns(-1, 24)], [false, true, true]);
   assert.deepEqual([warns(15 * 24, 90 * 24), warns(13 * 24, 90 * 24)], [false, true]);
 });

@@ -150,7 +150,7 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
   ['no-recent-backup', { reports: { n1: { uptime_ms: 8 * DAY_MS } } }, /No backup has been made in 8 days/],
   [
     'certificate-ends',
-    { reports: { n1: { certificates: [{ flag: 'cert-file', file: 'a.pem', left_ms: 3 * DAY_MS }] } } },
+    { reports: { n1: { certificates: [{ flag: 'cert-file', file: 'a.pem', left_ms: 3 * DAY_MS, lifetime_ms: 0 }] } } },
     /expires in 3 days.*a\.pem/,
   ],
   ['versions-differ', { statuses: { n3: { version: '0.2.0' } } }, /n1 and n2: 0\.1\.0.*n3: 0\.2\.0/],
@@ -358,6 +358,9 @@ const harmless: Readonly<Record<string, Changes>> = {
   'a rolling restart': {
     reports: { n1: { departures: departed('handed over', 2, 3, 4) } },
     peers: { n2: { restarts: 1 } },
+  },
+  'a fresh certificate that is valid for one day': {
+    reports: { n1: { certificates: [{ flag: 'cert-file', file: 'a.pem', left_ms: DAY_MS, lifetime_ms: DAY_MS }] } },
   },
   'a wrong clock at the caller': {
     answers: { n1: { clock_offset_ms: 9e4 }, n2: { clock_offset_ms: 9e4 }, n3: { clock_offset_ms: 9e4 } },

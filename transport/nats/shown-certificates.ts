@@ -16,7 +16,7 @@ export class ShownCertificates {
   }
 
   /** By the server's address, as of its last handshake. */
-  get current(): ReadonlyMap<string, Expiry> {
+  get current(): ReadonlyMap<string, readonly Expiry[]> {
     return this.#pool.certificates;
   }
 

@@ -24,7 +24,7 @@ export function parsedCertificate(pem: string): X509Certificate | undefined {
 export const certificatesOf = (pem: string): readonly X509Certificate[] =>
   (pem.match(CERTIFICATE) ?? []).flatMap((block) => parsedCertificate(block) ?? []);
 
-export function expiryOf(certificate: X509Certificate): Expiry {
+function expiryOf(certificate: X509Certificate): Expiry {
   // A certificate may have only alternative names.
   const name = (certificate.subject as string | undefined) ?? certificate.subjectAltName ?? '';
   const subject = name.replaceAll('\n', ', ').slice(0, SUBJECT_LENGTH_MAX);
@@ -32,9 +32,9 @@ export function expiryOf(certificate: X509Certificate): Expiry {
   return { subject, end_ms, lifetime_ms: end_ms - Date.parse(certificate.validFrom) };
 }
 
-/** A chain ends with its first certificate to expire. */
-export const firstToExpire = (chain: readonly X509Certificate[]): Expiry | undefined =>
-  chain.map(expiryOf).toSorted((a, b) => a.end_ms - b.end_ms)[0];
+/** The earliest first. That one ends the chain. */
+export const expiriesOf = (chain: readonly X509Certificate[]): readonly Expiry[] =>
+  chain.map(expiryOf).toSorted((a, b) => a.end_ms - b.end_ms);
 
 /** The peer's certificate and its issuers, up to the authority that is trusted here. */
 export function chainShownTo(socket: TLSSocket): readonly X509Certificate[] {

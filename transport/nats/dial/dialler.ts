@@ -8,7 +8,7 @@ import { accessOptions, type ConnectionOptions, optionNames, wrongAccess } from 
 import { classifyDialError, DialError, isLoginRejected, isTimeout, LoginEnded } from '../errors.js';
 import { withoutSecrets } from '../server-urls.js';
 import { childOf } from './attempts.js';
-import { certificatesOf, expiredText, firstToExpire } from './certificates.js';
+import { certificatesOf, expiredText, expiriesOf } from './certificates.js';
 import { CredentialChoice } from './credential-choice.js';
 import { type Login, logIn } from './login.js';
 import { type Dial, GREETING_TIMEOUT_MS, poolOf, type Reached, type ServerPool } from './server-pool.js';
@@ -181,7 +181,7 @@ export class Dialler {
 
   /** Says so if the client certificate has expired. */
   #ownExpiry(): string | undefined {
-    const expiry = firstToExpire(certificatesOf(this.#natsOptions?.tls?.cert ?? ''));
+    const [expiry] = expiriesOf(certificatesOf(this.#natsOptions?.tls?.cert ?? ''));
     const now_ms = this.clock?.wall_ms() ?? -Infinity;
     return expiry !== undefined && expiry.end_ms < now_ms ? expiredText(expiry) : undefined;
   }

@@ -6,7 +6,7 @@ import { checkServerIdentity, connect as connectTls, type PeerCertificate, type 
 import { ErrorCode, NatsError, type ServerInfo } from 'nats';
 import type { RoundTrip } from '../../../common/network/round-trip.js';
 import { isCertificateError } from '../errors.js';
-import { chainShownTo, expiredText, type Expiry, firstToExpire } from './certificates.js';
+import { chainShownTo, expiredText, expiriesOf, type Expiry } from './certificates.js';
 
 /**
  * A server that is silent for so long probably waits for TLS (`handshake_first`), for two seconds by default. A wrong
@@ -29,8 +29,8 @@ export interface Target {
   readonly tls: SecureContextOptions | undefined;
   /** Gets the time that connecting took. */
   readonly roundTrip?: RoundTrip;
-  /** Gets the end of the server's chain of certificates, if that is valid or has only expired. */
-  readonly shown?: (expiry: Expiry) => void;
+  /** Gets the expiries in the server's chain of certificates, if that is valid or has only expired. */
+  readonly shown?: (expiries: readonly Expiry[]) => void;
 }
 
 interface Greeted {
@@ -179,15 +179,16 @@ async function secure(plain: Socket, { identities, tls, shown }: Target): Promis
     checkServerIdentity: checkIdentity,
   }).on('error', () => undefined);
   plainSockets.set(socket, plain);
-  let expiry: Expiry | undefined;
+  let expiries: readonly Expiry[] = [];
   // Node.js closes a socket whose certificate it rejects before it reports that.
-  socket.prependOnceListener('secure', () => (expiry = firstToExpire(chainShownTo(socket))));
+  socket.prependOnceListener('secure', () => (expiries = expiriesOf(chainShownTo(socket))));
   await once(socket, 'secureConnect').catch((error: NodeJS.ErrnoException) => {
+    const [expiry] = expiries;
     if (error.code !== 'CERT_HAS_EXPIRED' || expiry === undefined) throw error;
-    shown?.(expiry);
+    shown?.(expiries);
     throw Object.assign(error, { message: `${error.message}: ${expiredText(expiry)}` });
   });
-  if (expiry !== undefined) shown?.(expiry);
+  if (expiries.length > 0) shown?.(expiries);
   return socket;
 }
 

@@ -88,7 +88,7 @@ export class ServerPool {
   /** The last greeting from each address, since the servers last changed. It is missing if none came. */
   readonly #greetings = new Map<string, { readonly at_ms: number; readonly greeting?: Greeting }>();
   /** By address, the oldest handshake first. */
-  readonly #certificates = new Map<string, Expiry>();
+  readonly #certificates = new Map<string, readonly Expiry[]>();
   /** Also if they are ignored, because they show when a given server is back. */
   #lastAnnounced: readonly string[] | undefined;
   #hasChanged = false;
@@ -120,7 +120,7 @@ export class ServerPool {
   }
 
   /** When the certificate that each address showed last expires. */
-  get certificates(): ReadonlyMap<string, Expiry> {
+  get certificates(): ReadonlyMap<string, readonly Expiry[]> {
     return this.#certificates;
   }
 
@@ -213,7 +213,7 @@ export class ServerPool {
     const identities: Target['identities'] = isNameless ? [this.#hostname, named] : [named];
     const target = { ...hostAndPort(server.address), identities, tls: tls ?? undefined, roundTrip: this.roundTrip };
     const socket = opened ?? (await open(target, signal));
-    const shown = (expiry: Expiry): void => setNewest(this.#certificates, server.address, expiry);
+    const shown = (expiries: readonly Expiry[]): void => setNewest(this.#certificates, server.address, expiries);
     const measured = await handshake(socket, { ...target, shown }, signal, guessFailed);
     if (isIP(identities[0]) === 0) this.#hostname = identities[0];
     const { greeting, round_trip_ms, wasBusy } = measured;

@@ -1,0 +1,9 @@
+/** When a certificate's expiry deserves a warning. The alert rules have the same thresholds. */
+import { DAY_MS } from '../text/durations.js';
+
+const WARNING_MS = 14 * DAY_MS;
+/** Issuers of short-lived certificates renew them when a third or more is left. */
+const WARNING_SHARE_OF_LIFETIME = 1 / 4;
+
+export const isWarningDue = (left_ms: number, lifetime_ms: number): boolean =>
+  left_ms < Math.min(WARNING_MS, lifetime_ms * WARNING_SHARE_OF_LIFETIME);
