@@ -26,6 +26,8 @@ const wantedWaitOf = (caller: Caller, queued_ms: number): number =>
 /** The moment of a decision. */
 export interface Situation {
   readonly now_ms: number;
+  /** The queue has been long for some seconds, or is overloaded. */
+  readonly isCrowded: boolean;
   readonly isOverloaded: boolean;
   /** When the last overload began. */
   readonly overloaded_ms: number;

@@ -23,6 +23,9 @@ const ONE_CLIENT = { share: 0.9, weight: 0.5 };
 /** Rejected callers take some seconds to come back, so an overload is over only this long after its last bad second. */
 const CALM_MS = 5_000;
 
+/** Clients take turns once the queue has been long for this many seconds: early enough for a timeout of 5 s. */
+const LONG_SECONDS_MAX = 3;
+
 /** As long as a member remembers the times of its syncs. */
 const BUSY_MEMORY_MS = 60_000;
 
@@ -36,6 +39,8 @@ interface Sample extends Backlog {
 export class OverloadDetector {
   #peak = 0;
   #badSeconds = 0;
+  /** For how many seconds in a row the queue has moved, and was more than a buffer. */
+  #longSeconds = 0;
   /** When the last bad second ended. */
   #bad_ms = -Infinity;
   #busy_ms = -Infinity;
@@ -51,6 +56,10 @@ export class OverloadDetector {
     return now_ms < this.#overloaded_until_ms;
   }
 
+  isCrowded(now_ms: number): boolean {
+    return this.#longSeconds >= LONG_SECONDS_MAX || this.isOverloaded(now_ms);
+  }
+
   wasBusy(now_ms: number): boolean {
     return now_ms < this.#busy_ms + BUSY_MEMORY_MS;
   }
@@ -61,6 +70,7 @@ export class OverloadDetector {
     const isLosing = lost >= LOST_SHARE * started;
     if (!isLosing && delay_ms < BUFFER_MS) return this.forgetBacklog();
     this.#busy_ms = now_ms;
+    this.#longSeconds++;
     const hasGrown = waiting > this.#peak + GROWTH_SHARE * started;
     if (hasGrown) this.#peak = waiting;
     if (!hasGrown && !isLosing) return;
@@ -74,6 +84,7 @@ export class OverloadDetector {
   /** The queue has been worked off. */
   forgetBacklog(): void {
     this.#peak = 0;
+    this.#longSeconds = 0;
     this.#bad_ms = -Infinity;
   }
 

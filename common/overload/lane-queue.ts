@@ -3,7 +3,7 @@
  *
  * [safety] The rule of order is `#mayStart`: no write starts before an earlier one that may be of the same connection.
  *
- * A message does not prove its connection, so writes over NATS form a single line unless the member is overloaded.
+ * A message does not prove its connection, so writes over NATS form a single line unless the queue stays long.
  *
  * Within these rules, the lane alternates between its oldest job and the job of the client whose turn it is. So a job
  * waits at most twice as long as in a single line, which suits a program that sends many at once. It also waits at most
@@ -111,14 +111,14 @@ export class LaneQueue {
     for (const queue of this.#byClient.values()) this.#shedFrom(queue, inLane);
   }
 
-  #choose({ isOverloaded }: Situation): Entry | undefined {
+  #choose({ isCrowded }: Situation): Entry | undefined {
     this.#prefersOldest = !this.#prefersOldest;
     const { oldest } = this;
     const readyOldest = oldest?.job ? oldest : undefined;
     if (this.#prefersOldest && readyOldest !== undefined) return readyOldest;
     for (let left = this.#turns.size; left > 0; left--) {
       const entry = this.#nextTurn();
-      const staysInLine = !isOverloaded && entry.caller.sender !== undefined && readyOldest !== undefined;
+      const staysInLine = !isCrowded && entry.caller.sender !== undefined && readyOldest !== undefined;
       if (!staysInLine && this.#mayStart(entry)) return entry;
       if (readyOldest !== undefined) return readyOldest;
     }

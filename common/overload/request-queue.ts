@@ -229,7 +229,13 @@ export class RequestQueue {
 
   #situation(): Situation {
     const now_ms = this.clock.now_ms();
-    return { now_ms, isOverloaded: this.#detector.isOverloaded(now_ms), overloaded_ms: this.#detector.overloaded_ms };
+    const detector = this.#detector;
+    return {
+      now_ms,
+      isCrowded: detector.isCrowded(now_ms),
+      isOverloaded: detector.isOverloaded(now_ms),
+      overloaded_ms: detector.overloaded_ms,
+    };
   }
 
   readonly #shedQueued = (job: Job, queued_ms: number, error: QuorateError): void => {

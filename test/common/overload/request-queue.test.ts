@@ -141,6 +141,16 @@ test('a flood neither delays nor sheds a modest client, and is named', () => {
   assert.match(server.queue.status.busiest?.client ?? '', /^flood/);
 });
 
+test('patient callers that keep the single line long cause no overload, and starve no modest client', () => {
+  const server = serverOf(1);
+  const patient = { callers: 8_000, connections: 1, patience_ms: 60_000, timeout_ms: 60_000 };
+  const flood = startFleet(server, { ...patient, sender: 'flood' });
+  const modest = startFleet(server, { ...MODEST, sender: 'modest', patience_ms: 5_000, timeout_ms: 5_000 });
+  server.loop.run(20_000);
+  assert.deepEqual([server.queue.status.isOverloaded, flood.errors, modest.errors], [false, [], []]);
+  assert.ok(modest.served > 100, `only ${modest.served} were served`);
+});
+
 test('a modest client whose writes have waited in the single line gets its turn when an overload begins', () => {
   const server = serverOf(1);
   for (let n = 0; n < 20; n++) {
@@ -148,6 +158,8 @@ test('a modest client whose writes have waited in the single line gets its turn 
   }
   const modest = startFleet(server, { ...MODEST, callers: 5, sender: 'modest', timeout_ms: 12_000 });
   const withoutTimeout = startFleet(server, { ...MODEST, callers: 5, sender: 'plain' });
+  // No write may pass a published one, so the line stays single until the overload shortens it.
+  startFleet(server, { ...MODEST, sender: ANY_SENDER, isPublisher: true, patience_ms: 100 });
   server.loop.run(20_000);
   assert.ok(server.queue.status.isOverloaded && modest.slowest_ms > 2_000);
   assert.deepEqual([modest.errors, withoutTimeout.errors], [[], []]);
@@ -349,7 +361,7 @@ test('no job starts before an earlier job or open place that may be of the same 
   assert.ok(passes > 100, `only ${passes} jobs passed others`);
 });
 
-test('without an overload, the jobs of senders form one line, and those of other clients take turns', () => {
+test('in a short burst, the jobs of senders form one line, and those of other clients take turns', () => {
   const { loop, send } = serverOf(1);
   const order: string[] = [];
   for (let n = 0; n < 1_000; n++) send({ sender: 'burst' }, () => order.push('burst'));
