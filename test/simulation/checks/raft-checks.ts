@@ -43,10 +43,16 @@ export interface RaftChecks {
   readonly terms: number;
 }
 
-/** `votersOf`: the voters whose quorum must hold the entry `at`, which a member is the first to apply. */
+const isQuorum = (ids: readonly MemberId[], voters: readonly MemberId[]): boolean =>
+  2 * voters.filter((id) => ids.includes(id)).length > voters.length;
+
+/**
+ * `votersOf`: the voters of each configuration that may have committed the entry `at`, which a member is the first to
+ * apply. A quorum of one of them must hold it.
+ */
 export function createRaftChecks(
   witnesses: () => readonly Witness[],
-  votersOf: (by: Witness, at: number) => readonly MemberId[],
+  votersOf: (by: Witness, at: number) => readonly (readonly MemberId[])[],
 ): RaftChecks {
   /** (index, term) → the entry, its predecessor's term: enough for log matching, by induction. */
   const matching = new Map<string, { before: number | undefined; digest: number }>();
@@ -144,10 +150,9 @@ export function createRaftChecks(
         must(holds(by, entry.index, entry.term), 'a state never runs ahead of its own log', facts);
         if (other !== undefined) must(other.digest === digest, 'state machine safety', facts);
         else {
-          const voters = votersOf(by, entry.index);
-          const keepers = witnesses().filter((one) => voters.includes(one.id) && holds(one, entry.index, entry.term));
-          const enough = 2 * keepers.length > voters.length;
-          must(enough, 'what is applied is durable on a quorum', { ...facts, keepers: keepers.map((one) => one.id) });
+          const keepers = witnesses().flatMap((one) => (holds(one, entry.index, entry.term) ? [one.id] : []));
+          const voters = votersOf(by, entry.index).find((each) => isQuorum(keepers, each)) ?? [];
+          must(voters.length > 0, 'what is applied is durable on a quorum', { ...facts, keepers });
           chosen.set(entry.index, { term: entry.term, digest });
           if (entry === entries.at(-1)) mustBeSafe(entry.index, entry.term, voters);
         }

@@ -29,7 +29,7 @@ import { SimulationFailure } from '../checks/failure.js';
 import { createIncarnation, type Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import { createNetwork, type Network } from '../faults/network.js';
-import { createRaftChecks, type RaftChecks } from '../checks/raft-checks.js';
+import { createRaftChecks, type RaftChecks, type Witness } from '../checks/raft-checks.js';
 import { createTruth, type Truth } from '../checks/committed-log.js';
 import { replace } from '../../model/replace.js';
 import { createWorld, type World } from '../../../test-kit/testing/simulated/world.js';
@@ -190,6 +190,13 @@ const emptyMember = (world: World, name: string, settings: Partial<NodeSettings>
   outdated: false,
 });
 
+/** A leader may commit an entry with the help of a new voter, before the member that applies it reports that voter. */
+function possibleCommitters(members: readonly ClusterMember[], by: Witness): readonly (readonly MemberId[])[] {
+  const own = members.find(({ witness }) => witness === by)?.voters ?? members.map(({ witness }) => witness.id);
+  const leaders = members.filter(({ role }) => role === 'leader');
+  return [own, ...leaders.map(({ voters }) => voters ?? [])];
+}
+
 export function createCluster(seed: number, size: number, options: ClusterOptions = {}): Cluster {
   const world = createWorld(seed);
   const network = createNetwork(world);
@@ -201,7 +208,7 @@ export function createCluster(seed: number, size: number, options: ClusterOption
   const trims = drawTrims(world);
   const checks = createRaftChecks(
     () => members.map((member) => member.witness),
-    (by) => members.find(({ witness }) => witness === by)?.voters ?? members.map(({ witness }) => witness.id),
+    (by) => possibleCommitters(members, by),
   );
   const fail = (error: unknown): void => {
     cluster.failure ??=

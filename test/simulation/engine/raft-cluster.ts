@@ -88,7 +88,7 @@ export function createRaftCluster(seed: number, size: number, twist: RaftTwist =
   const committers = [firstVoters, firstVoters];
   const checks = createRaftChecks(
     () => members.map((member) => member.disk),
-    (_by, at) => committers[at] ?? [],
+    (_by, at) => [committers[at] ?? []],
   );
   const counts = { proposed: 0, acknowledged: 0, reads: 0, answered: 0 };
   const asked = new Map<string, number>();
