@@ -2,7 +2,6 @@
 import type { EventObject } from 'xstate';
 import type { RequestsMessage } from '../../../actors/shared/messages/requests.js';
 import type { WatchHubMessage } from '../../../actors/shared/messages/watch-hub.js';
-import type { PeersView } from '../../../actors/shared/views/peers.js';
 import type { Author } from '../../../common/operations/commands.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { mayReadAll, single } from '../../../common/auth/key-rules.js';
@@ -80,12 +79,11 @@ const snapshotWithoutAuth: ClusterTwist = () => ({
   },
 });
 
-const withoutFormatGate: ClusterTwist = () => ({
-  rewriteView: (of, view) => {
-    if (of !== 'peers') return view;
-    return { reports: () => (view as PeersView).reports().map((report) => ({ ...report, format: 3 })) };
-  },
-});
+const withoutFormatGate = rewriting<RequestsMessage>('requests', (message) =>
+  message.type === 'membersReported'
+    ? { ...message, reports: message.reports.map((report) => ({ ...report, format: 3 })) }
+    : message,
+);
 
 type AuthVariant = Pick<ClusterVariant, 'name' | 'breaks' | 'twist' | 'play' | 'check'>;
 

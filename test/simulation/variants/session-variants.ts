@@ -146,7 +146,7 @@ export const sessionVariants: readonly ClusterVariant[] = [
           const { leases } = kv;
           const all = (): Iterable<never> =>
             Array.from(leases.all(), (lease) => ({ ...lease, remaining_ms: lease.ttl_ms / 4 })) as never;
-          return { ...leases, all };
+          return replace(leases, { all });
         },
       })),
     seeds: 12,
