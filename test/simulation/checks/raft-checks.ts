@@ -11,6 +11,7 @@ import {
   type Role,
   type Term,
 } from '../../../common/raft-types.js';
+import type { RaftContext } from '../../../machines/raft/context.js';
 import { must } from './failure.js';
 
 /** A node as the checks see it, dead or alive. */
@@ -29,6 +30,8 @@ export interface RaftChecks {
   started(by: Witness): void;
   /** How far a node believes its own log to be durable. */
   believes(by: Witness, durable: number, term: number | undefined): void;
+  /** A node's chart has taken a step. The first to reach a commit index is the leader that has committed it. */
+  stepped(context: Pick<RaftContext, 'hardState' | 'configurations'>): void;
   /** A node applies entries that are said to be committed. */
   applied(by: Witness, entries: readonly Entry[]): void;
   /** A log is about to forget what lies before `mark`; the state would come back at `state`. */
@@ -43,22 +46,14 @@ export interface RaftChecks {
   readonly terms: number;
 }
 
-const isQuorum = (ids: readonly MemberId[], voters: readonly MemberId[]): boolean =>
-  2 * voters.filter((id) => ids.includes(id)).length > voters.length;
-
-/**
- * `votersOf`: the voters of each configuration that may have committed the entry `at`, which a member is the first to
- * apply. A quorum of one of them must hold it.
- */
-export function createRaftChecks(
-  witnesses: () => readonly Witness[],
-  votersOf: (by: Witness, at: number) => readonly (readonly MemberId[])[],
-): RaftChecks {
+export function createRaftChecks(witnesses: () => readonly Witness[]): RaftChecks {
   /** (index, term) → the entry, its predecessor's term: enough for log matching, by induction. */
   const matching = new Map<string, { before: number | undefined; digest: number }>();
   const leaders = new Map<number, MemberId>();
   const votes = new Map<string, MemberId>();
   const chosen = new Map<number, { term: number; digest: number }>();
+  /** For each index, the voters of the leader that committed it. The member that applies it first may know others. */
+  const committers: (readonly MemberId[])[] = [];
   let committed = 0;
   let committedTerm = 0;
 
@@ -142,6 +137,11 @@ export function createRaftChecks(
       const held = durable <= by.log.last && (term === undefined || by.log.termAt(index(durable)) === term);
       must(held, 'what a node believes durable is on its disk', { by: by.id, durable, term, last: by.log.last });
     },
+    stepped({ hardState, configurations }) {
+      while (committers.length <= hardState.commitIndex) {
+        committers.push(configurations.at(-1)?.configuration.voters.map(({ id }) => id) ?? []);
+      }
+    },
     applied(by, entries) {
       for (const entry of entries) {
         const digest = digestOf(entry);
@@ -150,9 +150,10 @@ export function createRaftChecks(
         must(holds(by, entry.index, entry.term), 'a state never runs ahead of its own log', facts);
         if (other !== undefined) must(other.digest === digest, 'state machine safety', facts);
         else {
-          const keepers = witnesses().flatMap((one) => (holds(one, entry.index, entry.term) ? [one.id] : []));
-          const voters = votersOf(by, entry.index).find((each) => isQuorum(keepers, each)) ?? [];
-          must(voters.length > 0, 'what is applied is durable on a quorum', { ...facts, keepers });
+          const voters = committers[entry.index] ?? [];
+          const keepers = witnesses().filter((one) => voters.includes(one.id) && holds(one, entry.index, entry.term));
+          const enough = 2 * keepers.length > voters.length;
+          must(enough, 'what is applied is durable on a quorum', { ...facts, keepers: keepers.map((one) => one.id) });
           chosen.set(entry.index, { term: entry.term, digest });
           if (entry === entries.at(-1)) mustBeSafe(entry.index, entry.term, voters);
         }

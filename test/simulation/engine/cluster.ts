@@ -1,9 +1,11 @@
 /** A whole cluster in one process: real node, store and transport code over simulated disks, clocks and network. */
 import './small-limits.js';
 import type { AnyActorRef, EventObject } from 'xstate';
+import type { RaftContext } from '../../../machines/raft/context.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import type { ConfigurationAt, Effect, MemberId, Role } from '../../../common/raft-types.js';
 import { dispatch, type System } from '../../../actors/shared/messages/dispatch.js';
+import { raftNow } from '../../../actors/shared/views/raft.js';
 import { startNode, type RunningNode } from '../../../actors/node/node.js';
 import { createServices } from '../../../actors/shared/services/services.js';
 import type { NodePorts, NodeSettings } from '../../../actors/shared/ports.js';
@@ -29,7 +31,7 @@ import { SimulationFailure } from '../checks/failure.js';
 import { createIncarnation, type Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import { createNetwork, type Network } from '../faults/network.js';
-import { createRaftChecks, type RaftChecks, type Witness } from '../checks/raft-checks.js';
+import { createRaftChecks, type RaftChecks } from '../checks/raft-checks.js';
 import { createTruth, type Truth } from '../checks/committed-log.js';
 import { replace } from '../../model/replace.js';
 import { createWorld, type World } from '../../../test-kit/testing/simulated/world.js';
@@ -151,7 +153,7 @@ const settingsOf = (name: string, names: readonly string[], trims: Trims): NodeS
 });
 
 /** What becomes of the effects of raft in one node. */
-const carriers = new WeakMap<System, (effects: readonly Effect[]) => void>();
+const carriers = new WeakMap<System, (effects: readonly Effect[], context: RaftContext) => void>();
 const raftActors = new WeakMap<typeof raftChart, typeof raftChart>();
 
 /**
@@ -161,7 +163,7 @@ function raftOf(machine: typeof raftChart): typeof raftChart {
   const known = raftActors.get(machine);
   if (known !== undefined) return known;
   const actor = machine.provide({
-    actions: { ready: ({ system }, { effects }) => carriers.get(system as System)?.(effects) },
+    actions: { ready: ({ system, context }, { effects }) => carriers.get(system as System)?.(effects, context) },
   });
   raftActors.set(machine, actor);
   return actor;
@@ -190,13 +192,6 @@ const emptyMember = (world: World, name: string, settings: Partial<NodeSettings>
   outdated: false,
 });
 
-/** A leader may commit an entry with the help of a new voter, before the member that applies it reports that voter. */
-function possibleCommitters(members: readonly ClusterMember[], by: Witness): readonly (readonly MemberId[])[] {
-  const own = members.find(({ witness }) => witness === by)?.voters ?? members.map(({ witness }) => witness.id);
-  const leaders = members.filter(({ role }) => role === 'leader');
-  return [own, ...leaders.map(({ voters }) => voters ?? [])];
-}
-
 export function createCluster(seed: number, size: number, options: ClusterOptions = {}): Cluster {
   const world = createWorld(seed);
   const network = createNetwork(world);
@@ -206,10 +201,7 @@ export function createCluster(seed: number, size: number, options: ClusterOption
   const members = names.map((name) => emptyMember(world, name, {}));
   const switchboard = createSwitchboard(world, network, members);
   const trims = drawTrims(world);
-  const checks = createRaftChecks(
-    () => members.map((member) => member.witness),
-    (by) => possibleCommitters(members, by),
-  );
+  const checks = createRaftChecks(() => members.map((member) => member.witness));
   const fail = (error: unknown): void => {
     cluster.failure ??=
       error instanceof SimulationFailure
@@ -283,8 +275,11 @@ export function createCluster(seed: number, size: number, options: ClusterOption
       const node = startNode({ ports, services, settings }, raftOf(twist.machine ?? raftChart), twist.change);
       member.node = node;
       if (twist.rewriteMessage !== undefined || twist.rewriteView !== undefined) intercept(node.system, twist);
-      carriers.set(node.system, (effects) => {
+      carriers.set(node.system, (effects, context) => {
         if (incarnation.state === 'over') return;
+        // The step before this one may have committed without any effect.
+        checks.stepped(raftNow(node.system)?.context ?? context);
+        checks.stepped(context);
         for (const effect of effects) {
           for (const done of twist.effects?.(effect) ?? [effect]) {
             observe(member, done);

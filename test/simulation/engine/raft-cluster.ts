@@ -85,11 +85,7 @@ export function createRaftCluster(seed: number, size: number, twist: RaftTwist =
     node: null,
     epochsSeen: new Map(),
   }));
-  const committers = [firstVoters, firstVoters];
-  const checks = createRaftChecks(
-    () => members.map((member) => member.disk),
-    (_by, at) => [committers[at] ?? []],
-  );
+  const checks = createRaftChecks(() => members.map((member) => member.disk));
   const counts = { proposed: 0, acknowledged: 0, reads: 0, answered: 0 };
   const asked = new Map<string, number>();
   let lastProposal = 0;
@@ -130,7 +126,7 @@ export function createRaftCluster(seed: number, size: number, twist: RaftTwist =
   };
 
   const proposals = new Map<ProposalId, Uint8Array>();
-  const watch = watchOf({ counts, checks, asked, members, proposals, committers, twist });
+  const watch = watchOf({ counts, checks, asked, members, proposals, twist });
   const ports: RaftPorts = {
     world,
     checks,
@@ -224,20 +220,13 @@ interface Bookkeeping {
   readonly asked: Map<string, number>;
   readonly members: readonly RaftMember[];
   readonly proposals: ReadonlyMap<ProposalId, Uint8Array>;
-  /** For each index, the voters of the leader that committed it. */
-  readonly committers: (readonly MemberId[])[];
   readonly twist: RaftTwist;
 }
 
 /** Answers to clients, judged as they are given. */
-function watchOf({ counts, checks, asked, members, proposals, committers, twist }: Bookkeeping): RaftWatch {
+function watchOf({ counts, checks, asked, members, proposals, twist }: Bookkeeping): RaftWatch {
   const awaited = new Map<string, { readonly id: ProposalId; readonly term: number }>();
   return {
-    stepped({ hardState, configurations }) {
-      while (committers.length <= hardState.commitIndex) {
-        committers.push(configurations.at(-1)?.configuration.voters.map(({ id }) => id) ?? []);
-      }
-    },
     appended(id, { ids, first, term }) {
       for (const [i, proposal] of ids.entries()) {
         // No client waits for a change of members.

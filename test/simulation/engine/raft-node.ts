@@ -56,7 +56,7 @@ export function startRaftNode(disk: RaftDisk, ports: RaftPorts): RaftNode {
     if (incarnation.state !== 'running') return incarnation.reach(() => sendEvent(event));
     actor.send(event);
     const { context } = actor.getSnapshot();
-    ports.watch.stepped(context);
+    checks.stepped(context);
     if (event.type !== 'log.persisted' || incarnation.state !== 'running') return;
     checks.believes(disk, context.persistedIndex, termAt(context, context.persistedIndex));
   };

@@ -9,7 +9,7 @@ import type {
   ProposalId,
   SnapshotMark,
 } from '../../../common/raft-types.js';
-import type { RaftContext, RaftSettings } from '../../../machines/raft/context.js';
+import type { RaftSettings } from '../../../machines/raft/context.js';
 import type { RaftChecks } from '../checks/raft-checks.js';
 import type { TinyLog } from './raft-log.js';
 import type { World } from '../../../test-kit/testing/simulated/world.js';
@@ -41,8 +41,6 @@ export interface RaftPorts {
 
 /** The callbacks by which the cluster observes its nodes. */
 export interface RaftWatch {
-  /** A chart has handled an event. */
-  stepped(context: RaftContext): void;
   appended(id: MemberId, effect: EffectOf<'confirmAppended'>): void;
   refused(id: MemberId, ids: readonly ProposalId[]): void;
   applied(id: MemberId, entries: readonly Entry[]): void;
