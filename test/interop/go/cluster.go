@@ -16,10 +16,10 @@ import (
 )
 
 // etcd drops a change if its leader has not yet applied the one before. It then does not answer, or, if the change is a
-// promotion, answers with a timeout.
+// promotion, answers with a timeout. Quorate gets no second try.
 func repeatDroppedChange(ctx context.Context, method string, request, reply interface{}, connection *grpc.ClientConn,
 	invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
-	if strings.HasPrefix(method, "/etcdserverpb.Cluster/") {
+	if os.Getenv("INTEROP_SYSTEM") == "etcd" && strings.HasPrefix(method, "/etcdserverpb.Cluster/") {
 		limited, cancel := context.WithTimeout(ctx, 15*time.Second)
 		defer cancel()
 		deadline, _ := limited.Deadline()

@@ -17,6 +17,7 @@ const skip =
   missing('etcd', 'etcdctl', 'go') || (!hasGoClient() && "the sources of etcd's Go client are not installed here");
 
 interface Side {
+  readonly system: 'etcd' | 'quorate';
   /** The three first members. */
   readonly endpoints: readonly string[];
   /** Starts the fourth with the variables that `etcdctl member add` printed. */
@@ -45,7 +46,7 @@ async function etcdSide(t: TestContext): Promise<Side> {
       await pause(100);
     }
   };
-  return { endpoints: served.endpoints, start };
+  return { system: 'etcd', endpoints: served.endpoints, start };
 }
 
 async function quorateSide(t: TestContext): Promise<Side> {
@@ -65,7 +66,7 @@ async function quorateSide(t: TestContext): Promise<Side> {
     });
     return cluster.start('n4');
   };
-  return { endpoints, start };
+  return { system: 'quorate', endpoints, start };
 }
 
 const output = (program: string, ...words: readonly string[]): Promise<string> =>
@@ -73,6 +74,9 @@ const output = (program: string, ...words: readonly string[]): Promise<string> =
     ({ stdout }) => stdout,
     ({ stdout, stderr }: Record<string, string>) => `${stdout}FAILED\n${stderr}`,
   );
+
+const goOutput = ({ system }: Side, program: string, ...words: readonly string[]): Promise<string> =>
+  output('env', `INTEROP_SYSTEM=${system}`, program, ...words);
 
 /** Repeats a command while etcd finds its members too recently connected. */
 async function etcdctl(side: Side, ...words: readonly string[]): Promise<string> {
@@ -98,8 +102,8 @@ test("the Cluster service answers as etcd's does", { skip }, async (t) => {
     assert.doesNotMatch(theirs, /FAILED/);
     assert.equal(ours, expected(theirs));
   };
-  await compare(({ endpoints }) => output(program, 'cluster-refusals', endpoints.join()));
-  await compare(({ endpoints }) => output(program, 'cluster-changes', endpoints[0] ?? ''));
+  await compare((side) => goOutput(side, program, 'cluster-refusals', side.endpoints.join()));
+  await compare((side) => goOutput(side, program, 'cluster-changes', side.endpoints[0] ?? ''));
   await compare(
     (side) => fourthMember(side, program),
     // etcd 3.4 gives a learner's refusals another code than 3.6.
@@ -117,7 +121,7 @@ async function fourthMember(side: Side, program: string): Promise<string> {
   assert.equal(variables.length, 4, added);
   const endpoint = await freeAddress();
   await side.start(`http://${endpoint}`, Object.fromEntries(variables));
-  const promoted = await output(program, 'cluster-learner', side.endpoints[0] ?? '', endpoint);
+  const promoted = await goOutput(side, program, 'cluster-learner', side.endpoints[0] ?? '', endpoint);
   // After a linearizable read, this endpoint has applied the promotion.
   await etcdctl(side, 'get', 'a');
   const [row = '', id = ''] = /^(\w+), started, n4.*$/m.exec(await etcdctl(side, 'member', 'list')) ?? [];
