@@ -5,6 +5,7 @@
  */
 import { createHmac } from 'node:crypto';
 import type { Inspected, InspectionFrame } from '../common/api/inspection.js';
+import { setNewest } from '../common/base/set-newest.js';
 import { realRandom } from '../server/process/clock.js';
 
 /** The least recently used names are dropped first. */
@@ -34,10 +35,7 @@ export class ClientAliases {
 
   #aliasOf(name: string): string {
     const alias = `client ${createHmac('sha256', this.#secret).update(name).digest('hex').slice(0, 8)}`;
-    this.#names.delete(alias);
-    this.#names.set(alias, name);
-    const [oldest = ''] = this.#names.keys();
-    if (this.#names.size > NAMES_MAX) this.#names.delete(oldest);
+    setNewest(this.#names, alias, name, NAMES_MAX);
     return alias;
   }
 }

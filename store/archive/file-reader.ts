@@ -1,5 +1,6 @@
 /** Reads an archive file or a backup in pieces. Its member may append to the file or remove it meanwhile. */
 import { hex16 } from '../../common/base/bytes.js';
+import { setNewest } from '../../common/base/set-newest.js';
 import type { KnownChange, KnownState } from './divergence.js';
 import type { Disk } from '../engine/ports.js';
 import { findFrame, FRAME_HEAD, frameAt, payloadOf } from '../log/log-frames.js';
@@ -121,11 +122,7 @@ export async function readLastChanges(disk: ArchiveDisk, file: FoundFile, last: 
       previous = revision;
       for (const record of records) {
         const change = decodeRecord(record, revision);
-        const key = toLatin1(change.key);
-        // The map keeps the keys in the order of their changes, so its first key is the oldest.
-        newest.delete(key);
-        newest.set(key, change);
-        if (newest.size > END_KEYS) newest.delete(newest.keys().next().value as string);
+        setNewest(newest, toLatin1(change.key), change, END_KEYS);
       }
     }
   }

@@ -4,6 +4,7 @@
  * carries the request's headers and reply subject.
  */
 import { fromText } from '../../common/base/bytes.js';
+import { setNewest } from '../../common/base/set-newest.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { headerNames, NO_HEADERS, parseCount } from '../wire/codec.js';
 import { pieceOf } from '../wire/piece-headers.js';
@@ -48,7 +49,7 @@ export function createLargeRequests(options: RequestHandlerOptions): LargeReques
   const incomplete = new Map<string, Incomplete>();
   let held_bytes = 0;
   /** The sessions of the latest complete requests. Another subscriber may repeat their pieces. */
-  const complete = new Set<string>();
+  const complete = new Map<string, true>();
 
   const take = (session: string): Incomplete | undefined => {
     const request = incomplete.get(session);
@@ -66,11 +67,6 @@ export function createLargeRequests(options: RequestHandlerOptions): LargeReques
       if (incomplete.size <= largeRequestBounds.count_max && held_bytes <= largeRequestBounds.bytes_max) return;
       drop(oldest);
     }
-  };
-  const noteComplete = (session: string): void => {
-    complete.add(session);
-    const [oldest = ''] = complete;
-    if (complete.size > largeRequestBounds.count_max) complete.delete(oldest);
   };
 
   return {
@@ -98,7 +94,7 @@ export function createLargeRequests(options: RequestHandlerOptions): LargeReques
       }
       announcement.unlisten?.(session);
       if (assembled.state === 'broken') throw lost(assembled.reason);
-      noteComplete(session);
+      setNewest(complete, session, true, largeRequestBounds.count_max);
       // [safety] It belongs to the endpoint and the term that took its announcement.
       return { ...announcement, ...message, body: assembled.bytes };
     },

@@ -8,6 +8,7 @@ import { isIP, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ConnectionOptions as NatsOptions, ErrorCode, type ServerInfo } from 'nats';
 import { isAnyError } from '../../../common/base/realms.js';
+import { setNewest } from '../../../common/base/set-newest.js';
 import { RoundTrip } from '../../../common/network/round-trip.js';
 import type { ConnectionEvent, Server } from '../../../machines/nats/connection.machine.js';
 import { hostAndPort, isAddress, readAddress } from '../server-urls.js';
@@ -213,7 +214,8 @@ export class ServerPool {
     const identities: Target['identities'] = isNameless ? [this.#hostname, named] : [named];
     const target = { ...hostAndPort(server.address), identities, tls: tls ?? undefined, roundTrip: this.roundTrip };
     const socket = opened ?? (await open(target, signal));
-    const shown = (expiries: readonly Expiry[]): void => setNewest(this.#certificates, server.address, expiries);
+    const shown = (expiries: readonly Expiry[]): void =>
+      setNewest(this.#certificates, server.address, expiries, REMEMBERED_MAX);
     const measured = await handshake(socket, { ...target, shown }, signal, guessFailed);
     if (isIP(identities[0]) === 0) this.#hostname = identities[0];
     const { greeting, round_trip_ms, wasBusy } = measured;
@@ -282,13 +284,13 @@ export class ServerPool {
   prefer({ name, address }: Server): void {
     this.#preferred = name;
     this.#reorderings++;
-    for (const key of [name, address]) setNewest(this.#ranks, key, -this.#reorderings);
+    for (const key of [name, address]) setNewest(this.#ranks, key, -this.#reorderings, REMEMBERED_MAX);
   }
 
   tryLast({ name, address }: Server): void {
     if (this.#preferred === name) this.#preferred = undefined;
     this.#reorderings++;
-    for (const key of [name, address]) setNewest(this.#ranks, key, this.#reorderings);
+    for (const key of [name, address]) setNewest(this.#ranks, key, this.#reorderings, REMEMBERED_MAX);
   }
 
   /** [safety] Seen from here, an announced address may lead to another NATS system. Its greeting often shows that. */
@@ -351,17 +353,10 @@ export class ServerPool {
 
   /** What has no rank yet gets a random one, which spreads nodes and clients over the servers. */
   #sorted(keys: readonly string[]): readonly string[] {
-    for (const key of keys) if (!this.#ranks.has(key)) setNewest(this.#ranks, key, randomInt(RANDOM_RANKS));
+    for (const key of keys)
+      if (!this.#ranks.has(key)) setNewest(this.#ranks, key, randomInt(RANDOM_RANKS), REMEMBERED_MAX);
     return [...new Set(keys)].sort((a, b) => (this.#ranks.get(a) ?? 0) - (this.#ranks.get(b) ?? 0));
   }
-}
-
-/** Makes this the map's newest entry, and forgets the oldest of too many. */
-function setNewest<Value>(map: Map<string, Value>, key: string, value: Value): void {
-  map.delete(key);
-  map.set(key, value);
-  const [oldest = ''] = map.keys();
-  if (map.size > REMEMBERED_MAX) map.delete(oldest);
 }
 
 const firstToSucceed = (attempts: readonly Attempt[], signal: AbortSignal): Promise<Reached> =>
