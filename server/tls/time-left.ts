@@ -1,5 +1,5 @@
 /** How near certificates are to their expiry, by this machine's clock. */
-import { isWarningDue } from '../../common/auth/expiry.js';
+import { isCritical, isWarningDue } from '../../common/auth/expiry.js';
 import type { Expiry } from '../../transport/nats/dial/certificates.js';
 import { realClock } from '../process/clock.js';
 
@@ -8,5 +8,8 @@ export const timeLeft_ms = ({ end_ms }: Expiry): number => end_ms - realClock.wa
 export const endsSoon = (certificate: Expiry): boolean =>
   isWarningDue(timeLeft_ms(certificate), certificate.lifetime_ms);
 
-/** The first of a chain to expire, unless it is short-lived and would hide an issuer that ends soon. */
-export const mostPressing = (expiries: readonly Expiry[]): Expiry | undefined => expiries.find(endsSoon) ?? expiries[0];
+const isAboutToEnd = (certificate: Expiry): boolean => isCritical(timeLeft_ms(certificate), certificate.lifetime_ms);
+
+/** The first of a chain to expire, unless it is short-lived and would hide an issuer's more severe alert. */
+export const mostPressing = (expiries: readonly Expiry[]): Expiry | undefined =>
+  expiries.find(isAboutToEnd) ?? expiries.find(endsSoon) ?? expiries[0];
