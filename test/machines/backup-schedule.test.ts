@@ -114,7 +114,7 @@ test('a member that restarts learns of the newest backup before it writes one', 
   assert.equal(run(20), '');
 });
 
-test('the backup of a member counts while it is down, but not once it is removed', () => {
+test('the newest backup is written again if its member is removed, but not if that member is only down', () => {
   const { n2, all, run } = threeMembers();
   assert.equal(run(20), '2');
   n2.isSilent = true;

@@ -41,7 +41,7 @@ const notesOf = (seen: readonly Seen[]): readonly number[] =>
   seen.flatMap(({ due }) => due.notes.map(({ remaining_ms }) => remaining_ms));
 
 describe('lease expiry', () => {
-  test('[safety] a lease never expires before its TTL, and at most a wheel turn and a tick after it', () => {
+  test('[safety] a lease never expires before its TTL, and is late by no more than the timers’ resolution', () => {
     for (let ttl_ms = 1; ttl_ms < 700; ttl_ms += 7) {
       for (const begun_ms of [0, 3, 49.5, 50, 1_000.25]) {
         const timers = startTimers([lease(1, ttl_ms)], begun_ms);

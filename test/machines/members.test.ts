@@ -63,10 +63,16 @@ test('peer URLs are parsed as in etcd, and stored in a normalised form', () => {
   assert.equal(textOf(command('cluster.add', { peer_urls: [' HTTP://a:1'] }, taken)), errors.PeerURLExist.message);
 });
 
-test('one member can add another, a joining voter takes no learner’s place, and a removed leader hands over', () => {
+test('a cluster of one member accepts a second member', () => {
   assert.equal(command('cluster.add', { peer_urls: ['http://127.0.0.1:1234'] }, of(1)).type, 'append');
+});
+
+test('a learner can be added while a future voter is still catching up', () => {
   const joining = of(3, member(4, { auto_promote: true }));
   assert.equal(command('cluster.add', { name: 'x', is_learner: true }, joining).type, 'append');
+});
+
+test('a leader that is asked to remove itself transfers its leadership first', () => {
   assert.equal(command('cluster.remove', { id: 1 }).type, 'handOver');
 });
 
@@ -75,7 +81,7 @@ test('a learner that is being replaced is not promoted', () => {
   assert.match(textOf(command('cluster.promote', { id: 4 }, view)), /0005 is replacing n4/);
 });
 
-test('if two dead members never reported a format, the first removal is written in format 1', () => {
+test('a removal is logged in the old format while a member that stays may not read the new one', () => {
   const view = { ...of(5), answered: ids(1, 2, 3), capable: ids(1, 2, 3) };
   const proposal = { change: { type: 'remove', member: 5n }, base: 7 };
   assert.deepEqual(command('cluster.remove', { id: 5 }, view), { type: 'append', member: 5n, proposal });

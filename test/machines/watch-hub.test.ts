@@ -23,7 +23,7 @@ test('the latest status decides the mode of the hub, whatever the earlier status
   }
 });
 
-test('a drain in any mode ends the streams, and no later status makes the hub serve again', () => {
+test('a draining hub ends its streams, and keeps draining when Raft reports a new status', () => {
   for (const status of statuses) {
     let ends = 0;
     const hub = createActor(watchHubMachine.provide({ actions: { endStreams: () => void ends++ } })).start();
