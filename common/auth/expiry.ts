@@ -1,4 +1,4 @@
-/** When a certificate's expiry deserves a warning, and when it is critical. The alert rules have the same thresholds. */
+/** When the expiry of a certificate is due a warning, or is critical. The alert rules have the same thresholds. */
 import { DAY_MS } from '../text/durations.js';
 
 const WARNING_MS = 14 * DAY_MS;
