@@ -5,6 +5,8 @@ import { stripVTControlCharacters } from 'node:util';
 const listed = [
   // Debian 12 has etcd 3.4. Quorate itself runs every case.
   ['conformance/etcd.test', 'since 3.'],
+  // Debian 12 has NATS 2.9.10. The part rest runs it on the packaged server.
+  ['deploy/production.test', 'needs NATS 2.9.17'],
   // They are a later step of the same run.
   ['process/programs/', 'run by npm run test:install'],
   // Node 20 does not load it. That later step runs its compliance suites on the newest Node.

@@ -23,7 +23,6 @@ const ctl = (words: string): Promise<string> => shell(`quoratectl --context prod
 await prepareNetwork();
 const hosts = await Promise.all([1, 2, 3, 4].map(addHost));
 const natsHosts = hosts.slice(0, 3);
-after(() => hosts.forEach((host) => host.end()));
 
 function writePrograms(): void {
   const cases = (action: (host: (typeof hosts)[number]) => string): string =>
@@ -103,7 +102,7 @@ async function stopOrders(): Promise<void> {
   await stopping;
 }
 
-after(stopOrders);
+after(() => stopOrders().finally(() => hosts.forEach((host) => host.end())));
 
 async function put(options: ConnectOptions, key: string): Promise<void> {
   const client = await connect(options);

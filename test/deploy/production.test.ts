@@ -4,6 +4,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { findNatsServer } from '../../server/nats-server/program.js';
 import { page } from './production-page.js';
 
 const env = { ...process.env, PATH: `${process.env.PATH ?? ''}:/usr/sbin:/sbin`, NODE_TEST_CONTEXT: undefined };
@@ -32,6 +33,10 @@ async function runInNamespaces(file: string): Promise<void> {
 
 test('docs/running.md leads to production on three hosts', { skip }, () => runInNamespaces('production-hosts.js'));
 
-test('the tasks of docs/operating.md fail no call of a running application', { skip }, () =>
+/** If a reload of such a server disconnects a client, the other servers never learn that it has subscribed again. */
+const isOldNats = findNatsServer().version.localeCompare('2.9.17', 'en', { numeric: true }) < 0;
+const skipReloads = skip || (isOldNats && 'needs NATS 2.9.17');
+
+test('the tasks of docs/operating.md fail no call of a running application', { skip: skipReloads }, () =>
   runInNamespaces('operating-hosts.js'),
 );
