@@ -206,7 +206,7 @@ test('a short-lived certificate hides no issuer whose alert is more severe', () 
   const chosen = (leaf_hours: number, issuer_hours: number) =>
     mostPressing([expiry(leaf_hours, 24, 'leaf'), expiry(issuer_hours, 10_000, 'issuer')])?.subject;
   assert.deepEqual([chosen(20, 1_000), chosen(20, 48), chosen(1, 48)], ['leaf', 'issuer', 'leaf']);
-  assert.deepEqual([chosen(5, 100), chosen(5, 30)], ['leaf', 'issuer']);
+  assert.deepEqual([chosen(20, 100), chosen(5, 100), chosen(5, 30)], ['issuer', 'leaf', 'issuer']);
 });
 
 test('a short-lived certificate gets no warning until the last quarter of its lifetime', () => {
