@@ -25,7 +25,8 @@ let isListening = false;
 export function endWithThisProcess(child: ChildProcess): ChildProcess {
   if (!isListening) {
     isListening = true;
-    process.once('exit', () => children.forEach((each) => each.kill('SIGKILL')));
+    // Before the listener that removes their directories.
+    process.prependOnceListener('exit', () => children.forEach((each) => each.kill('SIGKILL')));
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1));
   }
   children.add(child);

@@ -1,0 +1,32 @@
+/** Temporary directories. They go when this process ends, so after every hook that stops a server or closes a store. */
+import { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+export const projectRoot = join(import.meta.dirname, '..', '..', '..');
+
+const magicOfMemory = new Set([0x01021994, 0x858458f6]); // tmpfs, ramfs
+const directories: string[] = [];
+
+process.once('exit', () => directories.forEach(removeDirectory));
+
+export function temporaryDirectory(parent = tmpdir()): string {
+  const directory = mkdtempSync(join(parent, 'quorate-test-'));
+  directories.push(directory);
+  return directory;
+}
+
+/** For tests of durability, about which a file system in memory proves nothing. */
+export function directoryOnDisk(): string {
+  const candidates = [tmpdir(), join(projectRoot, '.cache')];
+  for (const candidate of candidates) {
+    mkdirSync(candidate, { recursive: true });
+    if (!magicOfMemory.has(statfsSync(candidate).type)) return temporaryDirectory(candidate);
+  }
+  throw new Error(`no directory on a disk: ${candidates.join(' and ')} are in memory`);
+}
+
+/** Frees the space early. It tries again, since a process that was just killed may finish a write. */
+export function removeDirectory(directory: string): void {
+  rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+}
