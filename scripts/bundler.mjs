@@ -1,4 +1,5 @@
 /** Joins compiled modules into a few files, for Node.js. */
+import { existsSync, readFileSync } from 'node:fs';
 import { isAbsolute, relative } from 'node:path';
 import { build } from 'vite';
 
@@ -6,8 +7,20 @@ import { build } from 'vite';
 const keepModuleUrls = (outDir) => ({
   name: 'keep-module-urls',
   transform: (code, path) =>
-    code.replaceAll('import.meta.url', `new URL(${JSON.stringify(relative(outDir, path))}, import.meta.url).href`),
+    replaceInLines(code, 'import.meta.url', `new URL(${JSON.stringify(relative(outDir, path))}, import.meta.url).href`),
 });
+
+/** The result of a transform that moves no line, so that the module's map still holds. */
+export const replaceInLines = (code, text, replacement) => ({ code: code.replaceAll(text, replacement), map: null });
+
+/** Without the compiler's maps, those of the bundle would lead only to dist/. */
+const readMaps = {
+  name: 'read-maps',
+  load(path) {
+    if (path.includes('/node_modules/') || !existsSync(`${path}.map`)) return null;
+    return { code: readFileSync(path, 'utf8'), map: readFileSync(`${path}.map`, 'utf8') };
+  },
+};
 
 /** nats.js, with the modules of it that are imported by their paths, and its own packages. */
 export const natsPackages = [
@@ -22,22 +35,23 @@ export const natsPackages = [
 const isPackage = (name) => !name.startsWith('.') && !isAbsolute(name);
 
 /** Of the packages, only those in `packages` are bundled. */
-export const bundle = (outDir, { input, output, packages = [], plugins = [] }) =>
+export const bundle = (outDir, { input, output, packages = [], plugins = [], sourcemap = false }) =>
   build({
     configFile: false,
     logLevel: 'warn',
-    plugins: [...plugins, keepModuleUrls(outDir)],
+    plugins: [...plugins, keepModuleUrls(outDir), sourcemap && readMaps],
     ssr: { noExternal: packages },
     build: {
       ssr: true,
       outDir,
       emptyOutDir: true,
+      sourcemap,
       target: 'node20',
       license: packages.length > 0 && { fileName: 'LICENSES.md' },
       rolldownOptions: {
         input,
         external: (name) => isPackage(name) && !packages.includes(name),
-        output,
+        output: { ...output, sourcemapExcludeSources: true },
       },
     },
   });

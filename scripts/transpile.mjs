@@ -1,62 +1,74 @@
 /**
- * Compiles each source that is newer than its output, alone: no types are checked and no declarations written.
+ * Compiles each source that has changed, alone: no types are checked and no declarations written.
  * `--without-tests` leaves out test/. Oxc does it, which takes a tenth of the time that TypeScript would.
  */
-import { readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { basename, dirname, join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { basename, dirname, relative } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { transformWithOxc } from 'vite';
+import {
+  inRoot,
+  listSources,
+  outputOf,
+  readJson,
+  readStamp,
+  remove,
+  removeOrphans,
+  settings,
+  stamps,
+  versionOf,
+  writeStamp,
+} from './setup/sources.mjs';
 
-// An import would first scan the whole compiler for its exports.
-const ts = createRequire(import.meta.url)('typescript');
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const configFile = join(root, 'tsconfig.json');
-const { config } = ts.readConfigFile(configFile, ts.sys.readFile);
-// Tests import modules of the pages, which tsconfig.json excludes.
-const { fileNames, options } = ts.parseJsonConfigFileContent({ ...config, exclude: ['**/*.tsx'] }, ts.sys, root);
-// Alone, a file is not known to belong to a package of ES modules.
-const compilerOptions = { ...options, module: 'ESNext', moduleResolution: 'Bundler' };
-const target = config.compilerOptions.target.toLowerCase();
+const { compilerOptions } = readJson('tsconfig.json');
+const target = compilerOptions.target.toLowerCase();
 
-const written = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-/** This also rises when an older copy takes a file's place. */
-const changed = (path) => statSync(path).ctimeMs;
+const isLeftOut = (path) =>
+  path.endsWith('.d.ts') || (process.argv.includes('--without-tests') && path.startsWith('test/'));
 
-const isLeftOut = (name) => process.argv.includes('--without-tests') && name.startsWith(join(root, 'test/'));
-
+/** Each compiler is loaded only when it is needed, because that takes longer than compiling a few files. */
 async function compile(fileName, output) {
-  const source = ts.sys.readFile(fileName);
+  const source = readFileSync(fileName, 'utf8');
+  const { transformWithOxc } = await import('vite');
   const { code, map } = await transformWithOxc(source, fileName, { target, sourcemap: true });
+  if (!code.includes('@oxc-project/runtime'))
+    return { code: `${code}//# sourceMappingURL=${basename(output)}.map\n`, map };
+
   // For `using`, Oxc imports its helpers from a package. TypeScript writes them into the file.
-  if (code.includes('@oxc-project/runtime')) return ts.transpileModule(source, { fileName, compilerOptions });
-  return {
-    outputText: `${code}//# sourceMappingURL=${basename(output)}.map\n`,
-    sourceMapText: JSON.stringify(map),
-  };
+  const ts = createRequire(import.meta.url)('typescript');
+  // Alone, a file is not known to belong to a package of ES modules.
+  const asModule = { ...compilerOptions, module: 'ESNext', moduleResolution: 'Bundler' };
+  const { outputText, sourceMapText } = ts.transpileModule(source, { fileName, compilerOptions: asModule });
+  return { code: outputText, map: JSON.parse(sourceMapText) };
 }
 
-/** Otherwise an import of a source that was deleted or renamed would still work. */
-function removeOrphans(folder) {
-  const built = join(options.outDir, folder);
-  if (!ts.sys.directoryExists(built)) return;
-  for (const map of readdirSync(built, { recursive: true }).filter((name) => name.endsWith('.js.map'))) {
-    const name = map.slice(0, -'.js.map'.length);
-    if (ts.sys.fileExists(join(root, folder, `${name}.ts`))) continue;
-    rmSync(join(built, `${name}.js`), { force: true });
-    rmSync(join(built, map));
-  }
-}
-
-config.include.forEach(removeOrphans);
-for (const fileName of fileNames.filter((name) => !name.endsWith('.d.ts') && !isLeftOut(name))) {
-  const output = join(options.outDir, relative(root, fileName)).replace(/ts$/, 'js');
-  if (written(output) > Math.max(changed(fileName), changed(configFile))) continue;
-  const { outputText, sourceMapText } = await compile(fileName, output).catch((error) => {
+async function build(source, output) {
+  const { code, map } = await compile(source, output).catch((error) => {
     process.stderr.write(`${stripVTControlCharacters(error.message)}\n`);
     process.exit(1);
   });
-  ts.sys.writeFile(`${output}.map`, sourceMapText);
-  ts.sys.writeFile(output, outputText);
+  mkdirSync(dirname(output), { recursive: true });
+  writeFileSync(`${output}.map`, JSON.stringify({ ...map, sources: [relative(dirname(output), source)] }));
+  writeFileSync(output, code);
 }
+
+const sources = listSources();
+const compiled = new Set(readStamp(stamps.compiled).split('\n'));
+const current = settings.map(versionOf);
+if (!current.every((version) => compiled.has(version))) compiled.clear();
+
+removeOrphans(sources);
+for (const source of sources) {
+  const version = versionOf(source);
+  const output = inRoot(outputOf(source));
+  if (!compiled.has(version)) {
+    if (isLeftOut(source)) continue;
+    // The output is no longer tsc's.
+    remove(stamps.checked, stamps.package);
+    await build(inRoot(source), output);
+  } else if (!isLeftOut(source) && !existsSync(output)) {
+    await build(inRoot(source), output);
+  }
+  current.push(version);
+}
+writeStamp(stamps.compiled, current.join('\n'));

@@ -2,7 +2,7 @@
  * Builds a package's entry points for the tools that cannot use its ES modules as they are. `exports` in package.json
  * leads each tool to its variant. Node.js itself takes the ES modules, also for `require`.
  */
-import { existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { bundle, natsPackages } from './bundler.mjs';
@@ -48,10 +48,15 @@ async function buildCommonJs(built, outDir, entries) {
       chunkFileNames: 'shared-[hash].js',
     },
   });
-  // This file makes CommonJS of the declarations too. The quick build has written none.
+  // This file makes CommonJS of the declarations too.
   writeFileSync(join(outDir, 'package.json'), '{ "type": "commonjs" }\n');
   const declarations = Object.values(entries).map((path) => `${path}.d.ts`);
-  if (declarations.every((path) => existsSync(join(built, path)))) copyImported(built, outDir, declarations);
+  try {
+    copyImported(built, outDir, declarations);
+  } catch (error) {
+    // The quick build writes no declarations, and those of an earlier or interrupted build may be incomplete.
+    if (error.code !== 'ENOENT') throw error;
+  }
 }
 
 /**

@@ -11,11 +11,11 @@ import { availableParallelism, constants, getPriority, setPriority } from 'node:
 import { delimiter, dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { clearTimeout, setTimeout } from 'node:timers';
-import { fileURLToPath } from 'node:url';
-import { isSelected, suites } from './selection.mjs';
+import { needsPrograms } from '../scripts/setup/needs-programs.mjs';
+import { root } from '../scripts/setup/sources.mjs';
+import { isSelected, needsDeclarations, suites } from './selection.mjs';
 import { skipsOf, unlistedSkips } from './skips.mjs';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const words = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
 /** A word may be the path of a source, as the report prints it. */
 const wanted = words.map((word) => word.replace(/^(\.\/)?(dist\/)?test\//, '').replace(/\.ts$/, '.js'));
@@ -27,8 +27,8 @@ const cores = Math.min(4, availableParallelism());
 /** Files with real processes spend much of their time waiting for timeouts and leases, so two share a core. */
 const given = flags.findLast((flag) => flag.startsWith('--test-concurrency='))?.split('=')[1];
 const concurrency = Number(given ?? 2 * cores);
-/** A file that hangs fails by name. */
-const file_max_ms = 15 * 60_000;
+/** A file that hangs fails by name. One in a debugger gets a day. */
+const file_max_ms = (flags.some((flag) => flag.startsWith('--inspect')) ? 24 * 60 : 15) * 60_000;
 const stop_max_ms = 10_000;
 
 /** These only compute. In a whole run they get a low priority: they use the idle time and delay no heartbeat. */
@@ -77,14 +77,14 @@ let isInterrupted = false;
 /** Points stack traces at the sources. With `--enable-source-maps`, every process would load every module's map. */
 function withSourceLines(text) {
   return text.replace(
-    /\bdist\/(?<!(?:\.cache|node_modules)\/\S*)([\w./-]+)\.js:(\d+):(\d+)/g,
+    /\bdist\/(?<!(?:\.cache|node_modules)\/\S*)([\w./-]+\.c?js):(\d+):(\d+)/g,
     (place, name, line, column) => {
-      const file = join(root, 'dist', `${name}.js.map`);
+      const file = join(root, 'dist', `${name}.map`);
       if (!existsSync(file)) return place;
       const entry = new SourceMap(JSON.parse(readFileSync(file, 'utf8'))).findEntry(line - 1, column - 1);
       return entry.originalLine === undefined
         ? place
-        : `${name}.ts:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
+        : `${join('dist', dirname(name), entry.originalSource)}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
     },
   );
 }
@@ -93,9 +93,10 @@ const print = (text) => process.stdout.write(`${withSourceLines(text)}\n`);
 const seconds = (duration_ms) => `${(duration_ms / 1_000).toFixed(1)} s`;
 const sourceOf = (path) => `test/${path.replace(/\.js$/, '.ts')}`;
 
-/** Only the standard selection can do without the declarations of the types. */
+/** Builds no more than the files need. */
 function setUp() {
-  const args = [join(root, 'scripts', 'setup.mjs'), ...(isStandardRun ? ['--tests'] : [])];
+  const withoutTypes = needsPrograms(files.map(sourceOf)) ? '--tests' : '--modules';
+  const args = [join(root, 'scripts', 'setup.mjs'), files.some(needsDeclarations) ? '--all' : withoutTypes];
   const { status } = spawnSync(process.execPath, args, { stdio: 'inherit' });
   if (status !== 0) process.exit(1);
 }

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { freePorts, reservePort } from './process/support/ports.js';
+import { temporaryDirectory } from './support/directories.js';
 
 const read = (path: string): string => readFileSync(path, 'utf8');
 const sources = readdirSync('test', { recursive: true, encoding: 'utf8' });
@@ -19,27 +19,24 @@ const { isSelected } = (await import(pathToFileURL('test/selection.mjs').href)) 
 
 /** Runs test files that each have a passing test and `source`. */
 function run(names: string | string[], source: string, TEST_SKIPS?: string, ...args: string[]) {
-  const root = mkdtempSync(join(tmpdir(), 'quorate-runner-'));
+  const root = temporaryDirectory();
   const write = (path: string, text: string): void => {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), text);
   };
-  try {
-    for (const name of [names].flat()) {
-      write(`test/${name}.test.ts`, '');
-      write(`dist/test/${name}.test.js`, `const { describe, test } = require('node:test'); test('runs'); ${source}`);
-      // Everything comes from the source's third line.
-      write(
-        `dist/test/${name}.test.js.map`,
-        JSON.stringify({ version: 3, sources: ['source'], mappings: 'AAEA,CAAA;' }),
-      );
-    }
-    for (const file of ['test/run.mjs', 'test/selection.mjs', 'test/skips.mjs']) cpSync(file, join(root, file));
-    const env = { ...process.env, NODE_TEST_CONTEXT: undefined, TEST_SKIPS };
-    return spawnSync(process.execPath, [join(root, 'test/run.mjs'), ...args], { env, encoding: 'utf8' });
-  } finally {
-    rmSync(root, { recursive: true });
+  for (const name of [names].flat()) {
+    write(`test/${name}.test.ts`, '');
+    write(`dist/test/${name}.test.js`, `const { describe, test } = require('node:test'); test('runs'); ${source}`);
+    // Everything comes from the source's third line.
+    write(
+      `dist/test/${name}.test.js.map`,
+      JSON.stringify({ version: 3, sources: [`../../../test/${name}.test.ts`], mappings: 'AAEA,CAAA;' }),
+    );
   }
+  for (const file of ['test/run.mjs', 'test/selection.mjs', 'test/skips.mjs', 'scripts/setup', 'tsconfig.json'])
+    cpSync(file, join(root, file), { recursive: true });
+  const env = { ...process.env, NODE_TEST_CONTEXT: undefined, TEST_SKIPS };
+  return spawnSync(process.execPath, [join(root, 'test/run.mjs'), ...args], { env, encoding: 'utf8' });
 }
 
 const skips = {

@@ -126,7 +126,18 @@ const nightly = [
 /** `npm run test:quick` runs these. They start no server. */
 const quick = ['actors/', 'client/', 'common/', 'machines/', 'scenarios/', 'store/', 'tidy.'];
 /** These read declaration files, which the quick build does not write. */
-const needsDeclarations = ['client/recipes/locks/disposal.', 'client/arguments/two-copies.'];
+const readsDeclarations = [
+  'client/arguments/two-copies.',
+  'client/recipes/locks/disposal.',
+  'deploy/applications/',
+  'examples/guide.',
+  'examples/released.',
+  'process/clients/browser.',
+  'process/programs/client-package.',
+  'process/programs/installed.',
+  'process/programs/package-tools.',
+];
+export const needsDeclarations = (path) => readsDeclarations.some((beginning) => path.startsWith(beginning));
 
 /** The flags that choose a suite. `--rest` is what `--all` adds to `npm test`. */
 export const suites = ['--all', '--rest', '--quick'];
@@ -140,6 +151,6 @@ export function isSelected(path, suite, words, size) {
   const isStandard = isIn(standard) && ![needsAnotherProgram, opensRoutes, slow, long].some(isIn);
   if (suite === '--all') return true;
   if (suite === '--rest') return !isStandard && !(size === 'small' && isIn(nightly));
-  if (suite === '--quick') return isIn(quick) && !isIn(needsDeclarations) && (hasWords || !isIn(long));
+  if (suite === '--quick') return isIn(quick) && !needsDeclarations(path) && (hasWords || !isIn(long));
   return hasWords || isStandard;
 }

@@ -8,10 +8,12 @@ import { buildNatsServer, pinFile } from './build.mjs';
 /** server/nats-server/program.ts looks for it here. */
 const copy = fileURLToPath(new URL('../../.cache/nats-server', import.meta.url));
 
-/** Removes a copy that is older than the pin: it would hide a newer server on PATH. */
+/** Removes a copy that is older than the pin, or made for another machine: it would hide a server on PATH. */
 export function hasCurrentCopy() {
-  if (existsSync(copy) && statSync(copy).mtimeMs < statSync(pinFile).mtimeMs) rmSync(copy);
-  return existsSync(copy);
+  if (!existsSync(copy)) return false;
+  const isCurrent = statSync(copy).mtimeMs >= statSync(pinFile).mtimeMs && spawnSync(copy, ['-v']).status === 0;
+  if (!isCurrent) rmSync(copy);
+  return isCurrent;
 }
 
 /** Unpacking takes seconds. Building takes a minute or more, and fills Go's caches in the home directory. */

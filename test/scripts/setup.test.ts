@@ -1,50 +1,42 @@
-/** scripts/setup.mjs in a project of its own, with an npm that only writes down what it is asked. */
+/** The set-up in a project of its own, with stand-ins for npm and the compilers. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  chmodSync,
-  cpSync,
-  existsSync,
-  lstatSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
+import { beforeEach, test } from 'node:test';
+import { projectRoot, temporaryDirectory } from '../support/directories.js';
+import { Program } from '../support/programs.js';
 
-const project = fileURLToPath(new URL('../../../', import.meta.url));
+const lockOf = (version: string) =>
+  JSON.stringify({ packages: { 'node_modules/vite': { version }, 'node_modules/typescript': { dev: true } } });
+/** Prints its name as a step, does `work`, and then runs the variable of that name as code. */
+const standIn = (name: string, work: string) => `const fs = process.getBuiltinModule('fs');
+  const put = (path) => fs.cpSync('tsconfig.json', path);
+  console.error('step: ' + ['${name}', ...process.argv.slice(2, 4)].join(' ')); ${work}; eval(process.env.${name});`;
+const ci = 'npm ci --ignore-scripts';
+const tsc = 'tsc -p tsconfig.json';
 let root = '';
 
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'quorate-setup-'));
-  for (const name of [
-    'scripts/setup.mjs',
-    'scripts/system-packages.mjs',
-    'scripts/bind-locally.mjs',
-    'deploy/nats-package',
-  ])
-    cpSync(join(project, name), join(root, name), { recursive: true });
-  for (const name of ['package.json', 'package-lock.json', 'machines/source.ts']) write(name, '{}', -60);
-  write('tsconfig.json', '{"include":["machines"]}', -60);
-  write('scripts/build-page.mjs', "console.error('the page is built')", -60);
-  write('scripts/bundle.mjs', '', -60);
-  write('inspector/page/main.tsx', '', -60);
-  // Everything is there and newer than what it comes from.
-  write('node_modules/.package-lock.json', '');
-  write('node_modules/rocksdb/package.json', '{"main":"index.js"}');
-  write('node_modules/rocksdb/index.js', '');
-  write('dist/.built', '', 30);
-  write('dist/.page-built', '', 30);
+  root = join(temporaryDirectory(), 'my clone');
+  for (const name of ['package.json', 'scripts', 'deploy/nats-package'])
+    fs.cpSync(join(projectRoot, name), join(root, name), { recursive: true });
+  write('tsconfig.json', '{"include":["store"]}');
+  write('package-lock.json', lockOf('1'));
+  write('store/source.ts', '');
+  for (const name of ['vite', 'lightningcss', '@node-rs/crc32', 'rocksdb', 'typescript']) {
+    write(`registry/${name}/package.json`, '{"main":"index.js","scripts":{"install":"compile"}}');
+    write(`registry/${name}/index.js`, '');
+  }
+  const install = `fs.cpSync('registry', 'node_modules', { recursive: true }); eval(process.env.halfway);
+    fs.cpSync('package-lock.json', 'node_modules/.package-lock.json')`;
+  write('npm.cjs', standIn('npm', install));
+  write('registry/typescript/bin/tsc', standIn('tsc', "put('dist/client/index.d.ts'); put('dist/store/source.js')"));
+  write('scripts/transpile.mjs', standIn('transpile', ''));
+  write('scripts/bundle.mjs', standIn('bundle', "put('dist/bundle/ctl/main.cjs')"));
+  write('scripts/build-page.mjs', standIn('page', "put('dist/inspector/page/index.html')"));
   write('bin/nats-server', '#!/bin/sh\n');
-  chmodSync(join(root, 'bin/nats-server'), 0o755);
   write(
     'hide-system.cjs',
     `const fs = require('node:fs');
@@ -52,126 +44,148 @@ beforeEach(() => {
     fs.accessSync = (path, mode) => accessSync(path.startsWith('/usr/') ? '' : path, mode);
     require('node:module').syncBuiltinESMExports();`,
   );
-  write(
-    'npm.cjs',
-    `require('fs').appendFileSync(${JSON.stringify(join(root, 'asked'))}, process.argv.slice(2).join(' ') + '\\n')`,
-  );
+  assert.deepEqual(setUp().steps, [ci, tsc, 'bundle', 'page']);
 });
-afterEach(() => rmSync(root, { recursive: true }));
 
-function write(name: string, content: string, age_s = 0): void {
-  const path = join(root, name);
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, content);
-  const time = Date.now() / 1_000 + age_s;
-  utimesSync(path, time, time);
+function write(name: string, content: string): void {
+  fs.mkdirSync(dirname(join(root, name)), { recursive: true });
+  fs.writeFileSync(join(root, name), content, { mode: 0o755 });
 }
 
-/** What npm was asked, and how it ended. */
-function setUp(...flags: readonly string[]) {
-  const path = join(root, 'bin');
-  write('asked', '');
-  const args = ['--require', join(root, 'hide-system.cjs'), join(root, 'scripts', 'setup.mjs'), ...flags];
-  const { status, stderr } = spawnSync(process.execPath, args, {
-    encoding: 'utf8',
-    env: { PATH: path, npm_execpath: join(root, 'npm.cjs') },
+const remove = (name: string) => fs.rmSync(join(root, name), { recursive: true });
+const optionsWith = (env = {}) => ({ cwd: root, env: { PATH: join(root, 'bin'), npm_execpath: 'npm.cjs', ...env } });
+
+function runNode(words: readonly string[], env = {}) {
+  const args = ['--require', './hide-system.cjs', ...words];
+  const { status, stderr } = spawnSync(process.execPath, args, { ...optionsWith(env), encoding: 'utf8' });
+  return { status, stderr, steps: stderr.match(/(?<=^step: ).*/gm) ?? [] };
+}
+
+const setUp = (goal = '--all', env = {}) => runNode(['scripts/setup.mjs', goal], env);
+
+function pretending(owner: string, name: string, value: string) {
+  write('pretend.cjs', `Object.defineProperty(${owner}, '${name}', { value: '${value}' })`);
+  return { NODE_OPTIONS: '-r ./pretend.cjs -r ./scripts/setup/check-system.cjs' };
+}
+
+test("with nothing to do it does nothing and says nothing, also after the user's own installation", () => {
+  assert.deepEqual(setUp(), { status: 0, stderr: '', steps: [] });
+  remove('node_modules/.installed');
+  assert.deepEqual(setUp(), { status: 0, stderr: '', steps: [] });
+});
+
+test('packages that are outdated, missing or made for another machine are installed again', () => {
+  write('package-lock.json', lockOf('2'));
+  assert.deepEqual(setUp('--dependencies').steps, [ci]);
+  for (const name of ['rocksdb', 'typescript', '.package-lock.json']) {
+    remove(`node_modules/${name}`);
+    assert.deepEqual(setUp('--dependencies').steps, [ci], name);
+  }
+  write('node_modules/vite/index.js', 'throw new Error("no binary")');
+  assert.deepEqual(setUp('--dependencies', pretending('process.versions', 'node', '99.0.0')).steps, [ci]);
+});
+
+for (const signal of ['SIGINT', 'SIGKILL'] as const) {
+  test(`after ${signal} during the installation, the next set-up installs, but never beside the first`, async () => {
+    remove('node_modules/vite');
+    const start = (env = {}) => new Program(process.execPath, ['scripts/setup.mjs'], optionsWith(env));
+    const hang = 'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 120_000)';
+    const first = start({ halfway: `console.error('pid', String(process.pid)); ${hang}` });
+    const [, npm] = await first.printed(/pid (\d+)\n/);
+    first.child.kill(signal);
+    await once(first.child, 'exit');
+    const second = start();
+    if (signal === 'SIGINT') assert.throws(() => process.kill(Number(npm), 0), /ESRCH/);
+    else await second.printed(/waiting for another set-up/).finally(() => process.kill(Number(npm)));
+    assert.equal((await second.ended).code, 0);
+    assert.match(second.output, /step: npm ci/);
   });
-  return { status, stderr, asked: readFileSync(join(root, 'asked'), 'utf8').trim().split('\n').filter(Boolean) };
 }
 
-test('with nothing to do it does nothing and says nothing', () => {
-  assert.deepEqual(setUp(), { status: 0, stderr: '', asked: [] });
+test('where it cannot install, it says in one line what to do', () => {
+  remove('node_modules');
+  const refuses = (env: object, advice: string) => {
+    const { status, stderr } = setUp('--programs', env);
+    assert.match(`${status} ${stderr}`, new RegExp(`^1 quorate: .*${advice}.*\n$`));
+  };
+  for (const node of ['20.18.0', '21.7.0', '22.11.0']) refuses(pretending('process.versions', 'node', node), '22.12');
+  for (const npm_execpath of ['/bin/pnpm.cjs', '/bin/yarn.js']) refuses({ npm_execpath }, 'use npm');
+  refuses(pretending('process', 'platform', 'win32'), 'WSL');
 });
 
-test('a newer lockfile, or a package that npm left out, installs anew', () => {
-  write('package-lock.json', '', 60);
-  assert.match(setUp().asked[0] ?? '', /^ci --include=dev --ignore-scripts/);
-  write('package-lock.json', '', -60);
-  rmSync(join(root, 'node_modules', 'rocksdb'), { recursive: true });
-  assert.match(setUp().asked[0] ?? '', /^ci /);
+test('npm start builds and passes its flags on, also with ignore-scripts', () => {
+  write('deploy/bin/quorate', "console.error(process.argv.slice(2).join('|'))");
+  const words = ['start', '--ignore-scripts', '--no-update-notifier', '--', '--data-dir', 'a b'];
+  const { stderr } = spawnSync('npm', words, { cwd: root, env: { ...process.env, QUORATE_SETUP_NATS: 'no' } });
+  assert.match(String(stderr), /step: transpile --without-tests\nup\|--data-dir\|a b\n/);
 });
 
-test('a newer source builds', () => {
-  write('machines/source.ts', '', 60);
-  assert.deepEqual(setUp().asked, ['run --silent build']);
+test('a source builds once if it is older, newer, deleted, or edited during the build', () => {
+  for (const change of [
+    () => fs.utimesSync(join(root, 'store/source.ts'), 0, 0),
+    () => fs.utimesSync(join(root, 'store/source.ts'), 4e9, 4e9),
+    () => setUp('--rebuild', { tsc: "put('store/source.ts')" }),
+    () => remove('store/source.ts'),
+  ]) {
+    change();
+    assert.deepEqual([setUp().steps, setUp().steps], [[tsc, 'bundle'], []]);
+  }
 });
 
-test('an older copy that takes the place of a source builds', () => {
-  write('dist/.built', '', -10);
-  write('machines/source.ts', '', -60);
-  assert.deepEqual(setUp().asked, ['run --silent build']);
+test('a step that fails is repeated', () => {
+  assert.equal(setUp('--tests', { transpile: 'process.exit(1)' }).status, 1);
+  remove('dist/bundle');
+  assert.equal(setUp('--all', { bundle: 'process.exit(1)' }).status, 1);
+  assert.deepEqual(setUp().steps, ['bundle']);
 });
 
-test('the programs are built once and without tsc, and the tests only when they are wanted', () => {
-  write('machines/source.ts', '', -30);
-  write('dist/.built', '', -60);
-  write('scripts/transpile.mjs', "console.error(['compiles', ...process.argv.slice(2)].join(' '))");
-  write('scripts/bundle.mjs', "console.error('bundles')");
-  const stderr = 'quorate: building\ncompiles --without-tests\nbundles\n';
-  assert.deepEqual(setUp('--programs'), { status: 0, stderr, asked: [] });
-  assert.deepEqual(setUp('--programs'), { status: 0, stderr: '', asked: [] });
-  // A cluster may be running from the bundle.
-  assert.deepEqual(setUp('--tests'), { status: 0, stderr: 'compiles\n', asked: [] });
-  assert.deepEqual(setUp().asked, ['run --silent build']);
+test('the runner bundles only for tests that start processes, and runs tsc only for declarations', () => {
+  for (const name of ['run', 'selection', 'skips']) fs.cpSync(`test/${name}.mjs`, join(root, `test/${name}.mjs`));
+  const stepsFor = (name: string, source: string, env = {}) => {
+    write(`test/${name}.test.ts`, source);
+    return runNode(['test/run.mjs', '--set-up', name], env).steps;
+  };
+  write('store/source.ts', "import { spawn } from 'node:child_process';");
+  write('dist/store/source.js', 'edited');
+  assert.deepEqual(stepsFor('unit', "import type { Node } from '../store/source.js';", { PATH: '' }), ['transpile']);
+  assert.deepEqual(stepsFor('nodes', "await import('../store/source.js');"), ['transpile', 'bundle']);
+  assert.deepEqual(stepsFor('nodes', "import '../store/source.js';"), ['transpile']);
+  assert.deepEqual(stepsFor('examples/guide', ''), [tsc, 'bundle']);
 });
 
-test('a source that does not compile fails the set-up each time', () => {
-  write('machines/source.ts', '', -30);
-  write('dist/.built', '', -60);
-  write('scripts/transpile.mjs', 'process.exit(1)');
-  for (const flag of ['--programs', '--programs', '--tests']) assert.equal(setUp(flag).status, 1);
-});
-
-test('the quick tests get no NATS server and no checked build', () => {
-  write('machines/source.ts', '', 60);
-  rmSync(join(root, 'bin'), { recursive: true });
-  assert.deepEqual(setUp('--dependencies'), { status: 0, stderr: '', asked: [] });
-});
-
-test('a newer part of the page builds the page alone', () => {
-  write('inspector/page/main.tsx', '', 60);
-  const { status, stderr, asked: requests } = setUp();
-  assert.deepEqual([status, requests], [0, []]);
-  assert.match(stderr, /the page is built/);
+test('a new part of the page builds the page alone', () => {
+  write('inspector/page/main.tsx', '');
+  assert.deepEqual(setUp().steps, ['page']);
 });
 
 test('a binding that aborts the process that loads it is seen, and said', () => {
-  write('node_modules/rocksdb/index.js', 'process.abort()');
-  const { status, stderr, asked: requests } = setUp();
-  assert.deepEqual(requests, ['rebuild rocksdb --foreground-scripts']);
+  write('registry/rocksdb/index.js', 'process.abort()');
+  remove('node_modules');
+  const { status, stderr, steps } = setUp();
+  assert.deepEqual([status, steps], [1, [ci, 'npm rebuild rocksdb']]);
   assert.match(stderr, /RocksDB could not be loaded\. Install a C\+\+ compiler, make and python3/);
-  assert.equal(status, 1);
 });
 
 test('a package is built once, needs no NATS server, and is no build for tests', () => {
-  write('machines/source.ts', '', -30);
-  write('dist/.built', '', -60);
-  write('node_modules/typescript/bin/tsc', "console.error('compiles', process.argv.slice(2).join(' '))");
-  write('node_modules/rocksdb/package.json', '{"main":"index.js","scripts":{"install":"compile"}}');
-  rmSync(join(root, 'bin'), { recursive: true });
-  const first = setUp('--package');
-  assert.doesNotMatch(readFileSync(join(root, 'node_modules/rocksdb/package.json'), 'utf8'), /compile/);
-  assert.match(first.stderr, /compiles -p .*scripts\/package\.tsconfig\.json/);
-  assert.deepEqual([first.status, first.asked], [0, []]);
-  assert.deepEqual(setUp('--package'), { status: 0, stderr: '', asked: [] });
-  write('bin/nats-server', '#!/bin/sh\n');
-  chmodSync(join(root, 'bin/nats-server'), 0o755);
-  assert.deepEqual(setUp().asked, ['run --silent build']);
+  write('store/source.ts', 'edited');
+  assert.deepEqual(setUp('--package', { PATH: '' }).steps, ['tsc -p scripts/package.tsconfig.json', 'bundle']);
+  assert.doesNotMatch(fs.readFileSync(join(root, 'node_modules/rocksdb/package.json'), 'utf8'), /compile/);
+  assert.deepEqual(setUp('--package'), { status: 0, stderr: '', steps: [] });
+  assert.deepEqual(setUp().steps, [tsc, 'bundle']);
+  remove('node_modules/typescript');
+  assert.match(setUp('--package', { npm_command: 'ci' }).stderr, /skipping the build/);
+  assert.deepEqual(setUp('--package', { npm_command: 'pack' }).steps, [ci]);
 });
 
 test("npm's global link to a temporary clone becomes a folder again, and the link of npm link stays", () => {
-  write('node_modules/typescript/bin/tsc', '');
   const folder = join(root, 'prefix/lib/node_modules/quorate');
-  mkdirSync(dirname(folder), { recursive: true });
-  symlinkSync(root, folder);
-  const prepare = (more: NodeJS.ProcessEnv) =>
-    execFileSync(process.execPath, [join(root, 'scripts/setup.mjs'), '--package'], {
-      env: { npm_config_global_prefix: join(root, 'prefix'), ...more },
-    });
+  fs.mkdirSync(dirname(folder), { recursive: true });
+  fs.symlinkSync(root, folder);
+  const prepare = (more: object) => setUp('--package', { npm_config_global_prefix: join(root, 'prefix'), ...more });
   prepare({});
-  assert.ok(lstatSync(folder).isSymbolicLink());
+  assert.ok(fs.lstatSync(folder).isSymbolicLink());
   prepare({ _PACOTE_NO_PREPARE_: 'git+file:///quorate' });
-  assert.ok(lstatSync(folder).isDirectory());
+  assert.ok(fs.lstatSync(folder).isDirectory());
 });
 
 test('npm install in a clone does not compile RocksDB on Linux with arm64', () => {
@@ -183,7 +197,7 @@ test('npm install in a clone does not compile RocksDB on Linux with arm64', () =
     );
     return execFileSync(
       process.execPath,
-      ['--require', './machine.cjs', join(project, 'scripts/node-gyp/rebuild.mjs')],
+      ['--require', './machine.cjs', join(projectRoot, 'scripts/node-gyp/rebuild.mjs')],
       {
         cwd: root,
         encoding: 'utf8',
@@ -203,11 +217,10 @@ interface Machine {
 }
 
 function setUpOn({ scripts, isRoot = false, typed }: Machine) {
-  rmSync(join(root, 'bin'), { recursive: true });
+  remove('bin');
   write('calls', '');
   for (const [name, script] of Object.entries(scripts)) {
-    write(`bin/${name}`, `#!/bin/sh\nPATH=/usr/bin:/bin\necho ${name} "$@" >>${root}/calls\n${script}\n`);
-    chmodSync(join(root, 'bin', name), 0o755);
+    write(`bin/${name}`, `#!/bin/sh\nPATH=/usr/bin:/bin\necho ${name} "$@" >>'${root}/calls'\n${script}\n`);
   }
   write(
     'machine.cjs',
@@ -225,8 +238,8 @@ function setUpOn({ scripts, isRoot = false, typed }: Machine) {
   return {
     status,
     stderr,
-    copy: existsSync(copy) ? execFileSync(copy, { encoding: 'utf8' }).trim() : undefined,
-    systemChanges: readFileSync(join(root, 'calls'), 'utf8').match(/^(sudo|systemctl|\S+ install).*/gm) ?? [],
+    copy: fs.existsSync(copy) ? execFileSync(copy, { encoding: 'utf8' }).trim() : undefined,
+    systemChanges: fs.readFileSync(join(root, 'calls'), 'utf8').match(/^(sudo|systemctl|\S+ install).*/gm) ?? [],
   };
 }
 
@@ -241,11 +254,13 @@ const debian = {
 };
 const fedora = { dnf: makeServer('bin/nats-server', 'installed'), sudo: makeServer('bin/nats-server', 'installed') };
 
-test('the NATS server is copied into the clone once, and again for a new pin', () => {
+test('the NATS server is copied into the clone once, and again for a new pin or another machine', () => {
   assert.equal(setUpOn({ scripts: { go } }).copy, 'built');
   assert.deepEqual(setUpOn({ scripts: debian }), { status: 0, stderr: '', copy: 'built', systemChanges: [] });
-  utimesSync(join(root, '.cache', 'nats-server'), 0, 0);
+  fs.utimesSync(join(root, '.cache', 'nats-server'), 0, 0);
   assert.equal(setUpOn({ scripts: debian }).copy, 'unpacked');
+  write('.cache/nats-server', 'a program for another machine');
+  assert.equal(setUpOn({ scripts: { go } }).copy, 'built');
 });
 
 for (const isRoot of [false, true]) {

@@ -1,15 +1,15 @@
-/** scripts/transpile.mjs in a project of its own. */
+/** scripts/transpile.mjs in a project of its own, and the maps of the bundle. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
+import { temporaryDirectory } from '../support/directories.js';
 
-function projectOf(t: TestContext) {
-  const root = fs.mkdtempSync(join(tmpdir(), 'quorate-transpile-'));
-  t.after(() => fs.rmSync(root, { recursive: true }));
-  for (const name of ['scripts/transpile.mjs', 'tsconfig.json']) fs.cpSync(name, join(root, name));
+function newProject() {
+  const root = temporaryDirectory();
+  for (const name of ['scripts/transpile.mjs', 'scripts/setup', 'tsconfig.json'])
+    fs.cpSync(name, join(root, name), { recursive: true });
   fs.symlinkSync(resolve('node_modules'), join(root, 'node_modules'));
   fs.writeFileSync(join(root, 'package.json'), '{ "type": "module" }');
   fs.mkdirSync(join(root, 'common'));
@@ -22,12 +22,14 @@ function projectOf(t: TestContext) {
   return { source, buildAndRun };
 }
 
-test('an older copy of a source is compiled, and a renamed source leaves no output to import', (t) => {
-  const { source, buildAndRun } = projectOf(t);
+test('an older copy of a source is compiled, and a renamed source leaves no output to import', () => {
+  const { source, buildAndRun } = newProject();
   fs.writeFileSync(source('main.ts'), "import './word.js';");
   fs.writeFileSync(source('word.ts'), "console.log('edited' as string);");
   assert.equal(buildAndRun().stdout, 'edited\n');
 
+  // As after a build while the clock was ahead.
+  fs.utimesSync(source('../dist/common/word.js'), 4e9, 4e9);
   fs.writeFileSync(source('word.ts'), "console.log('restored');");
   fs.utimesSync(source('word.ts'), 0, 0);
   assert.equal(buildAndRun().stdout, 'restored\n');
@@ -36,8 +38,8 @@ test('an older copy of a source is compiled, and a renamed source leaves no outp
   assert.match(buildAndRun().stderr, /ERR_MODULE_NOT_FOUND/);
 });
 
-test('a source with `using` runs without a package of helpers, and a syntax error names its line', (t) => {
-  const { source, buildAndRun } = projectOf(t);
+test('a source with `using` runs without a package of helpers, and a syntax error names its line', () => {
+  const { source, buildAndRun } = newProject();
   fs.writeFileSync(source('main.ts'), "{ using held = { [Symbol.dispose]: () => console.log('disposed') }; }");
   assert.equal(buildAndRun().stdout, 'disposed\n');
 
@@ -45,4 +47,8 @@ test('a source with `using` runs without a package of helpers, and a syntax erro
   const { status, stderr } = buildAndRun();
   assert.equal(status, 1);
   assert.match(stderr, /common\/main\.ts:2/);
+});
+
+test("the bundle's maps lead to the sources", () => {
+  assert.match(fs.readFileSync('dist/bundle/quorate.js.map', 'utf8'), /"\.\.\/\.\.\/cli\/main\.ts"/);
 });

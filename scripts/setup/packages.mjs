@@ -1,0 +1,121 @@
+/** Installs the npm packages, unless node_modules is complete and fits this machine. */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { basename } from 'node:path';
+import { bindPrebuilds } from '../bind-locally.mjs';
+import { fail, report, run } from './commands.mjs';
+import { inRoot, readJson, readStamp, remove, root, stamps, versionOf, writeStamp } from './sources.mjs';
+import { findManager, installByHand, installSystemPackages, which } from './system-packages.mjs';
+
+export const bindingFolder = inRoot('node_modules', 'rocksdb');
+/** npm writes its list of the installed packages last. */
+const npmList = 'node_modules/.package-lock.json';
+/** These need binaries. npm silently leaves out a binary that does not fit the machine or the Node.js that installs. */
+const nativePackages = ['vite', 'lightningcss', '@node-rs/crc32'];
+
+const compilers = {
+  'apt-get': ['build-essential', 'python3'],
+  dnf: ['gcc-c++', 'make', 'python3'],
+  apk: ['build-base', 'python3', 'linux-headers'],
+  pacman: ['base-devel', 'python'],
+  zypper: ['gcc-c++', 'make', 'python3'],
+  brew: ['python3'],
+};
+
+/**
+ * The stamp says that this installation has finished, and works on this machine. One without a stamp, such as that of
+ * the user's own `npm install`, is examined before it is replaced.
+ */
+export async function installPackages({ needsStorage }) {
+  const isComplete = hasLockedPackages() && existsSync(bindingFolder);
+  if (isComplete && readStamp(stamps.installed) === describeInstallation()) return;
+  const fits = isComplete && loads(...nativePackages) && (!needsStorage || storageLoads());
+  if (!fits) await install();
+  if (!needsStorage) return;
+  if (!fits && !storageLoads()) await compileStorage();
+  writeStamp(stamps.installed, describeInstallation());
+}
+
+export function hasLockedPackages({ withDev = true } = {}) {
+  const installed = listInstalled();
+  return Object.entries(readJson('package-lock.json').packages)
+    .filter(([path, { optional }]) => path !== '' && (!optional || path in installed))
+    .filter(([, { dev, devOptional }]) => withDev || !(dev || devOptional))
+    .every(([path, { version }]) => installed[path]?.version === version && existsSync(inRoot(path, 'package.json')));
+}
+
+function listInstalled() {
+  try {
+    return readJson(npmList).packages;
+  } catch {
+    return {}; // missing, or half written
+  }
+}
+
+function describeInstallation() {
+  const libc = process.report.getReport().header.glibcVersionRuntime ?? 'no glibc';
+  return [process.versions.node, process.platform, process.arch, libc, versionOf(npmList)].join('\n');
+}
+
+/** The versions for which Vite has a binary. */
+export function requireNodeThatBuilds() {
+  const [major, minor] = process.versions.node.split('.').map(Number);
+  if (major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19)) return;
+  fail(`Node.js ${process.versions.node} cannot build Quorate: install 20.19, or 22.12 or newer (https://nodejs.org).`);
+}
+
+async function install() {
+  requireNodeThatBuilds();
+  const [manager] = /^(pnpm|yarn|bun|deno)/.exec(basename(process.env.npm_execpath ?? '')) ?? [];
+  if (manager !== undefined) fail(`${manager} cannot install from package-lock.json: use npm, as in "npm start".`);
+  report('installing packages (npm ci)');
+  remove(stamps.installed, npmList);
+  // No install scripts: the packages with one bring their binaries along, and may compile needlessly.
+  const flags = ['--ignore-scripts'];
+  // Whatever the calling npm or the user's .npmrc says, this installs everything, here and for this machine.
+  flags.push('--include=dev', '--include=optional', '--include=peer', '--no-global', '--no-dry-run');
+  flags.push(`--os=${process.platform}`, `--cpu=${process.arch}`, '--no-engine-strict');
+  // npm would warn of packages that only a newer Node loads, and of outdated ones that only tests use.
+  flags.push('--no-audit', '--no-fund', '--loglevel=error');
+  await npm('ci', ...flags);
+  if (!existsSync(inRoot(npmList))) fail(`npm ci left no ${npmList}: is this really npm 7 or newer?`);
+  const broken = nativePackages.find((name) => !loads(name));
+  if (broken === undefined) return;
+  fail(`npm got no binary of ${broken} for ${process.platform}-${process.arch}. Check the network, and try again.`);
+}
+
+/** RocksDB's first package comes compiled for x64 and for macOS, its second one for arm64 on Linux too. */
+function storageLoads() {
+  // The ready-made binaries clash with newer Nodes' symbols; see bind-locally.mjs.
+  if (process.platform === 'linux') bindPrebuilds(bindingFolder);
+  return loads('rocksdb') || loads('@harperfast/rocksdb-js');
+}
+
+async function compileStorage() {
+  if (process.arch === 'arm64') {
+    fail(`RocksDB does not load on arm64 with Node.js ${process.versions.node}: install 22.18, or 24 or newer.`);
+  }
+  report('RocksDB has no prebuilt binary for this machine: compiling it, which takes a while');
+  const manager = findManager();
+  if (manager !== undefined && !['make', 'g++', 'python3'].every(which)) {
+    const packages = compilers[manager.program];
+    const areInstalled = await installSystemPackages(manager, packages);
+    if (!areInstalled) fail(installByHand(manager, packages));
+  }
+  await npm('rebuild', 'rocksdb', '--foreground-scripts', '--no-ignore-scripts');
+  if (!loads('rocksdb')) {
+    fail('RocksDB could not be loaded. Install a C++ compiler, make and python3, then run: npm rebuild rocksdb');
+  }
+}
+
+/** In a process of its own: a binary that does not fit may abort the one that loads it. */
+function loads(...names) {
+  const script = names.map((name) => `import('${name}');`).join('');
+  return spawnSync(process.execPath, ['-e', script], { cwd: root, stdio: 'ignore' }).status === 0;
+}
+
+async function npm(...args) {
+  const [program, ...before] = process.env.npm_execpath ? [process.execPath, process.env.npm_execpath] : ['npm'];
+  const hasSucceeded = await run(program, [...before, ...args]);
+  if (!hasSucceeded) fail(`npm ${args[0]} failed.`);
+}
