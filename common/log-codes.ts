@@ -23,6 +23,8 @@ export type LogCode =
   | 'certificate-expiring'
   | 'certificate-expired'
   | 'overloaded'
+  /** A bug in the request queue. The process goes on. */
+  | 'assertion-failed'
   | 'disk-slow'
   | 'quota-full'
   | 'memory-low'

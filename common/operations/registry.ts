@@ -49,6 +49,15 @@ export type Result<Op extends Operation = Operation> = {
 /** These operations manage the cluster as a whole. They change no key, have no cost and ignore namespaces. */
 export type Administration = Extract<Operation, `${'auth' | 'cluster' | 'maintenance' | 'snapshot'}.${string}`>;
 
+/** Code that lists the keys of each write checks the rest against this, so that no new operation escapes it. */
+export type ChangesNoKey =
+  | Administration
+  | `kv.${'range' | 'history' | 'compact' | 'revision' | 'timeline'}`
+  | `lease.${'grant' | 'keepalive' | 'timetolive' | 'list'}`
+  | `watch.${'history' | 'follow'}`
+  | `election.${'leader' | 'observe'}`
+  | 'lock.list';
+
 /** The operations that may take one of the routes `R`. */
 export type RoutedTo<R extends Route> = {
   [Op in Operation]: ReturnType<ByName[Op]['route']> & R extends never ? never : Op;

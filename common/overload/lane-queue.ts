@@ -13,6 +13,7 @@ import type { QuorateError } from '../api/errors.js';
 import { ANY_SENDER, type Origin } from '../api/origin.js';
 import { Chain } from '../base/chain.js';
 import { limits } from '../limits.js';
+import type { Assertions } from './assertions.js';
 import { ClientQueue, type Entry, type Situation } from './client-queue.js';
 import { type Caller, type Job, patienceOf } from './job.js';
 
@@ -31,12 +32,15 @@ export class LaneQueue {
   /** The queues that have never had a second entry. */
   readonly #singles = new Set<ClientQueue>();
   #arrivals = 0;
+  /** The highest numbers that have started: of the single line, and of `ANY_SENDER` in it. Only for assertions. */
+  readonly #started = { inLine: 0, ofAny: 0 };
   #prefersOldest = false;
   #isBlocked = false;
   #moved_ms: number;
 
   constructor(
     private readonly shed: Shed,
+    private readonly assertions: Assertions,
     now_ms: number,
   ) {
     this.#moved_ms = now_ms;
@@ -79,18 +83,23 @@ export class LaneQueue {
   }
 
   fill(place: Entry, job: Job): void {
+    this.assertions.check(job.sender === place.caller.sender, 'a place is filled by the sender that has kept it');
     place.job = job;
     this.#noteChange(place.queue);
   }
 
   remove(entry: Entry, why: 'served' | 'shed'): void {
     const { queue } = entry;
+    this.assertions.check(entry.inLane !== null && entry.inClient !== null, 'an entry leaves its lane once');
     if (entry.inLane !== null) this.#byAge.remove(entry.inLane);
     entry.inLane = null;
     queue.remove(entry, why);
     this.#noteChange(queue);
     this.#singles.delete(queue);
     if (queue.size === 0) this.#byClient.delete(queue.name);
+    if (this.#byAge.size > 0) return;
+    const left = this.#byClient.size + this.#turns.size + this.#singles.size;
+    this.assertions.check(left === 0, 'an empty lane has no clients');
   }
 
   /** Takes out the entry whose job starts next. Undefined if the lane is blocked, or if it has shed jobs instead. */
@@ -101,6 +110,7 @@ export class LaneQueue {
     this.#moved_ms = situation.now_ms;
     this.#shedFrom(entry.queue, situation);
     if (entry.inLane === null) return undefined;
+    this.#checkOrder(entry);
     this.remove(entry, 'served');
     return entry;
   }
@@ -131,6 +141,19 @@ export class LaneQueue {
     if (sender === undefined) return true;
     if (sender === ANY_SENDER) return entry === this.oldest;
     return entry.number < (this.#byClient.get(ANY_SENDER)?.oldest?.number ?? Infinity);
+  }
+
+  /** Checks the outcome of `#mayStart` from the other side: nothing has passed this entry that had to wait for it. */
+  #checkOrder(entry: Entry): void {
+    const { caller, number, queue } = entry;
+    this.assertions.check(entry === queue.oldest && entry.job !== null, "a client's jobs start in their order");
+    if (caller.sender === undefined) return;
+    const started = this.#started;
+    const isOfAny = caller.sender === ANY_SENDER;
+    const highest = isOfAny ? started.inLine : started.ofAny;
+    this.assertions.check(number > highest, 'no write passes one that may be of the same connection');
+    started.inLine = Math.max(started.inLine, number);
+    if (isOfAny) started.ofAny = number;
   }
 
   #nextTurn(): Entry {

@@ -11,7 +11,7 @@ import type { KeyRange } from '../../common/api/watch-types.js';
 import { EMPTY, NUL } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import { contenders } from '../../common/operations/lock-queue.js';
-import { type Administration, type Request, routeOf, validate } from '../../common/operations/registry.js';
+import { type ChangesNoKey, type Request, routeOf, validate } from '../../common/operations/registry.js';
 import type { Answered, ClusterPort, RequestOptions } from '../../transport/etcd-api/cluster-port.js';
 import { linearizable } from '../../transport/etcd-api/services/fresh-reads.js';
 import type { ClusterClient } from '../../server/cluster-client/cluster-client.js';
@@ -196,14 +196,6 @@ const unknownOutcome = (): Error => errorOf('TimeoutDueToConnectionLost', true);
 const isRangeOrTxn = (request: Request): request is Read => request.op === 'kv.range' || request.op === 'kv.txn';
 
 const single = (key: Uint8Array): KeyRange => ({ key, range_end: EMPTY });
-
-type ChangesNoKey =
-  | Administration
-  | `kv.${'range' | 'history' | 'compact' | 'revision' | 'timeline'}`
-  | `lease.${'grant' | 'keepalive' | 'timetolive' | 'list'}`
-  | `watch.${'history' | 'follow'}`
-  | `election.${'leader' | 'observe'}`
-  | 'lock.list';
 
 /** The keys that a request may change. A lock counts as a put at the start of its queue. */
 function changedBy({ op, body }: Request, replica: Replica): readonly KeyRange[] {

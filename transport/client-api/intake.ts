@@ -12,7 +12,7 @@ import { type Caller, type Lane, OVERLOADED, QUEUE_FULL, URGENT } from '../../co
 import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { ClientApiHandlers, UndecodedWrite } from '../ports/client-api.js';
 import { type Endpoint, isOperation } from '../subjects.js';
-import { type Encoding, encodingOf, operationIn } from '../wire/codec.js';
+import { type Encoding, encodingOf, headerNames, operationIn } from '../wire/codec.js';
 import { clientOf, senderIn, timeLimitOf } from './headers.js';
 import type { OpenRequests } from './open-requests.js';
 import type { RequestMessage } from './types.js';
@@ -82,7 +82,9 @@ export class Intake {
     }
     if (queue.turnsAway('write', caller)) return this.#turnAway(arrival);
     const isPlain = KEY_WRITES.has(endpoint) && body.length <= URGENT_BYTES_MAX;
-    if (isPlain && handlers.receivedUndecoded) handlers.receivedUndecoded(this.#hold(arrival, caller));
+    // The sender of a forwarded write is known only once it is decoded.
+    const mayWait = isPlain && message.header(headerNames.origins) === '';
+    if (mayWait && handlers.receivedUndecoded) handlers.receivedUndecoded(this.#hold(arrival, caller));
     else decode(arrival);
   }
 

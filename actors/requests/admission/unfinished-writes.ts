@@ -6,6 +6,7 @@ import type { KeyRange } from '../../../common/api/watch-types.js';
 import { compareBytes, EMPTY } from '../../../common/base/bytes.js';
 import { TransientMap } from '../../../common/base/transient-map.js';
 import { placeOf } from '../../../common/operations/lock-queue.js';
+import type { ChangesNoKey } from '../../../common/operations/registry.js';
 import type { EarlierWrites, PendingRequest, Request } from '../../../transport/ports/client-api.js';
 import type { NodePorts } from '../../shared/ports.js';
 
@@ -120,6 +121,8 @@ export class UnfinishedWrites {
         return key === undefined ? [body.id] : [body.id, key];
       }
       default:
+        // A lock with a lease gets a key that no request reads ahead.
+        op satisfies ChangesNoKey | 'lock.lock' | 'election.campaign';
         return [];
     }
   }

@@ -35,7 +35,7 @@ interface Parts {
 export class WriteLine {
   readonly #lane: Lane = { kind: 'write', hasCapacity: () => this.#hasCapacity() };
   readonly #unfinished: UnfinishedWrites;
-  readonly #undecoded = new UndecodedWrites();
+  readonly #undecoded: UndecodedWrites;
   readonly #places = new Set<Place>();
   /** The requests that have left the line, and wait for something else before they are proposed. */
   readonly #aside = { writes: 0, bytes: 0 };
@@ -46,6 +46,7 @@ export class WriteLine {
     private readonly parts: Parts,
   ) {
     this.#unfinished = new UnfinishedWrites(context.ports);
+    this.#undecoded = new UndecodedWrites(this.#queue.assertions);
   }
 
   /** When the oldest write that waits has arrived. Infinity if none does. */
@@ -99,6 +100,7 @@ export class WriteLine {
     return () => {
       this.#aside.writes--;
       this.#aside.bytes -= bytes;
+      this.#queue.assertions.check(this.#aside.writes >= 0, 'a request that was set aside returns once');
     };
   }
 
@@ -128,7 +130,7 @@ export class WriteLine {
   /** A request that waits for the undecoded writes of its sender waits until they are answered. */
   #stillCounted(write: PendingRequest): PendingRequest {
     const { sender = ANY_SENDER } = write;
-    this.#undecoded.begin(sender);
+    this.#undecoded.prolong(sender);
     return whenAnswered(write, () => this.#undecoded.end(sender));
   }
 

@@ -1,4 +1,4 @@
-/** Logs an overload of a member, a gateway or a replica when it begins and when it ends. */
+/** Logs an overload of a member, a gateway or a replica when it begins and ends, and its queue's failed assertions. */
 import { readOrigin } from '../../../common/api/origin.js';
 import type { RequestQueue } from '../../../common/overload/request-queue.js';
 import { printable } from '../../../common/text/escaping.js';
@@ -7,7 +7,7 @@ import type { Logger } from '../ports.js';
 import { ongoingWarning } from './ongoing-warning.js';
 
 /** Returns the function to call at intervals. */
-export function overloadWarning(logger: Logger, queue: Pick<RequestQueue, 'status'>): (now_ms: number) => void {
+export function overloadWarning(logger: Logger, queue: RequestQueue): (now_ms: number) => void {
   const warn = ongoingWarning(
     logger,
     'overloaded',
@@ -21,5 +21,8 @@ export function overloadWarning(logger: Logger, queue: Pick<RequestQueue, 'statu
       its_waiting: busiest.jobs,
     };
     warn(now_ms, isOverloaded, { waiting, shed, clients, ...cause });
+    for (const error of queue.assertions.takeFailures()) {
+      logger.error('bug in the request queue: please report this line', { code: 'assertion-failed', error });
+    }
   };
 }

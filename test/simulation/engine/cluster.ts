@@ -393,7 +393,7 @@ function attach(switchboard: MemoryNetwork, { name, host }: ClusterMember): Memo
 }
 
 function portsOf(
-  { world, clientNetwork, truth, counts }: Cluster,
+  { world, clientNetwork, truth, counts, fail }: Cluster,
   member: ClusterMember,
   incarnation: Incarnation,
   switchboard: MemoryNetwork,
@@ -413,8 +413,10 @@ function portsOf(
   member.peers = peers;
   const clientApi = new MemoryClientApi(switchboard, incarnation.clock);
   member.clientApi = clientApi;
-  const log = (level: string) => (what: string, facts?: Record<string, unknown>) =>
+  const log = (level: string) => (what: string, facts?: Record<string, unknown>) => {
     trace?.(`${name} ${level} ${what} ${factsOf(facts)}`);
+    if (facts?.['code'] === 'assertion-failed') fail(facts['error']);
+  };
   const ports: NodePorts = {
     identity: new FileIdentity(disk, noLock, () => twist.identity ?? (drawn as MemberId)),
     log: new RaftLog(disk, { segment_bytes: 32 * 1024, allocation_bytes: 8 * 1024 }),
