@@ -3,6 +3,7 @@ import { createLogThrottle } from '../actors/shared/logging/log-throttle.js';
 import { onAbort } from '../client/internal.js';
 import { timeLeft } from '../common/api/deadline.js';
 import { asQuorateError, errorOf } from '../common/api/errors.js';
+import { withSender } from '../common/api/origin.js';
 import type { ReplicaStatus } from '../common/api/replica-status.js';
 import { toName } from '../common/api/ranges.js';
 import type { Header } from '../common/api/store-types.js';
@@ -118,7 +119,8 @@ function requestsTo(router: NatsApiParts['router'], clock: Clock, stopped: Abort
     openWrites.set(client, all);
   };
   const run = async (pending: PendingRequest, after: Promise<unknown> | undefined): Promise<Answer> => {
-    const { request, principal, origin, sender, isPublisher, id } = pending;
+    const { request, principal, sender, isPublisher, id } = pending;
+    const origin = pending.origin && withSender(pending.origin, sender);
     if (after !== undefined) await after;
     const timeout_ms = timeLeft(pending, clock.now_ms());
     const answer = router.request(request, { principal, origin, sender, isPublisher, id: id ?? undefined, timeout_ms });

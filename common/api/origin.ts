@@ -7,7 +7,10 @@ const NAME_MAX = 40;
 /** An IPv6 address in brackets, and a port. */
 const ADDRESS_MAX = 47;
 const CONNECTION_MAX = 6;
-export const ORIGIN_MAX = CONNECTION_MAX + NAME_MAX + ADDRESS_MAX + 2;
+/** What a named sender begins with. */
+const NAMED = '|sender=';
+const SENDER_NAME_MAX = 22;
+export const ORIGIN_MAX = CONNECTION_MAX + NAME_MAX + ADDRESS_MAX + 2 + NAMED.length + SENDER_NAME_MAX;
 
 const inHeader = (text: string, length: number): string => text.slice(0, length).replace(/[^ -~]|[|,]/g, '_');
 
@@ -24,14 +27,36 @@ export function readOrigin(origin: Origin): { connection: string; name: string; 
   return { connection, name, address };
 }
 
-/** The NATS connection that has sent a write. The writes of one sender take effect in the order sent. */
+/**
+ * Who has sent a write over NATS. The writes of one sender take effect in the order sent. There are three kinds:
+ *
+ * - A *named* sender has said that its writes need no order with any others.
+ * - The end of an inbox stands for a connection, which may also publish writes, or have other inboxes.
+ * - `ANY_SENDER`: the message does not show its connection, so it may be any.
+ */
 export type Sender = string;
 
-/** The message does not show its connection, so it may be any. */
 export const ANY_SENDER: Sender = '';
+
+/** Names that end alike share their turns, but lose no order. */
+export const namedSender = (name: string): Sender => NAMED + inHeader(name.slice(-SENDER_NAME_MAX), SENDER_NAME_MAX);
+
+/** Whether its connection may also write as another sender. */
+export const isUnnamed = (sender: Sender | undefined): boolean => sender !== undefined && !sender.startsWith(NAMED);
+
+/** A replica passes a named sender on as a fourth part of the origin, which earlier versions ignore. */
+export function withSender(origin: Origin, sender: Sender | undefined): Origin {
+  if (sender === undefined || isUnnamed(sender)) return origin;
+  const { connection, name, address } = readOrigin(origin);
+  return `${inHeader(connection, CONNECTION_MAX)}|${clientLabel(name, address)}${sender}`;
+}
+
+export const hasNamedSender = (origin: Origin | undefined): boolean => origin?.includes(NAMED) === true;
 
 /** Undefined for a client of the etcd API, which has only an address. Its concurrent calls have no order. */
 export function senderOf(origin: Origin): Sender | undefined {
+  const named = origin.lastIndexOf(NAMED);
+  if (named > 0) return origin.slice(named);
   const end = origin.indexOf('|');
   if (end > 0) return origin.slice(0, end);
   return readOrigin(origin).address === '' ? ANY_SENDER : undefined;

@@ -1,16 +1,17 @@
 /**
  * The jobs of one lane, and the order in which they start.
  *
- * [safety] The rule of order is `#mayStart`: no write starts before an earlier one that may be of the same connection.
+ * [safety] The rule of order is `#mayStart`: no write starts before an earlier one that may be of the same sender.
  *
- * A message does not prove its connection, so writes over NATS form a single line unless the queue stays long.
+ * A message does not prove its connection, so the writes of unnamed senders form a single line unless the queue stays
+ * long. Named senders and the clients of the etcd API always take turns.
  *
  * Within these rules, the lane alternates between its oldest job and the job of the client whose turn it is. So a job
  * waits at most twice as long as in a single line, which suits a program that sends many at once. It also waits at most
  * twice as long as with turns alone, which suits a modest client beside a flood.
  */
 import type { QuorateError } from '../api/errors.js';
-import { ANY_SENDER, type Origin } from '../api/origin.js';
+import { ANY_SENDER, isUnnamed, type Origin } from '../api/origin.js';
 import { Chain } from '../base/chain.js';
 import { limits } from '../limits.js';
 import type { Assertions } from './assertions.js';
@@ -62,7 +63,8 @@ export class LaneQueue {
 
   mayHaveJobsOf({ sender }: Caller): boolean {
     if (sender === undefined) return false;
-    return sender === ANY_SENDER || this.#byClient.has(sender) || this.#byClient.has(ANY_SENDER);
+    if (sender === ANY_SENDER || this.#byClient.has(sender)) return true;
+    return isUnnamed(sender) && this.#byClient.has(ANY_SENDER);
   }
 
   clients(): Iterable<ClientQueue> {
@@ -128,7 +130,7 @@ export class LaneQueue {
     if (this.#prefersOldest && readyOldest !== undefined) return readyOldest;
     for (let left = this.#turns.size; left > 0; left--) {
       const entry = this.#nextTurn();
-      const staysInLine = !isCrowded && entry.caller.sender !== undefined && readyOldest !== undefined;
+      const staysInLine = !isCrowded && isUnnamed(entry.caller.sender) && readyOldest !== undefined;
       if (!staysInLine && this.#mayStart(entry)) return entry;
       if (readyOldest !== undefined) return readyOldest;
     }
@@ -138,7 +140,7 @@ export class LaneQueue {
   /** `entry` is the oldest of its client. */
   #mayStart(entry: Entry): boolean {
     const { sender } = entry.caller;
-    if (sender === undefined) return true;
+    if (!isUnnamed(sender)) return true;
     if (sender === ANY_SENDER) return entry === this.oldest;
     return entry.number < (this.#byClient.get(ANY_SENDER)?.oldest?.number ?? Infinity);
   }
@@ -147,7 +149,7 @@ export class LaneQueue {
   #checkOrder(entry: Entry): void {
     const { caller, number, queue } = entry;
     this.assertions.check(entry === queue.oldest && entry.job !== null, "a client's jobs start in their order");
-    if (caller.sender === undefined) return;
+    if (!isUnnamed(caller.sender)) return;
     const started = this.#started;
     const isOfAny = caller.sender === ANY_SENDER;
     const highest = isOfAny ? started.inLine : started.ofAny;

@@ -7,26 +7,14 @@ import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { RequestMessage, SessionMessage } from './types.js';
 import { encodingOf, formatClusterId, headerNames, parseCount, parseRequestId } from '../wire/codec.js';
-import { ANY_SENDER, type Origin, originOf, type Sender, senderOf } from '../../common/api/origin.js';
-import { isImported, isOperation } from '../subjects.js';
+import { type Origin, originOf } from '../../common/api/origin.js';
+import { isOperation } from '../subjects.js';
 import { readOrigins } from '../wire/origins.js';
 
 const TIMEOUT_MAX_MS = 3_600_000;
 
 export const clientOf = (message: SessionMessage): Origin =>
   originOf(message.header(headerNames.client), message.inbox);
-
-/** A NATS client has one inbox for all of its requests, whose last token is a NUID. */
-const NUID_LENGTH = 22;
-
-function isShared(inbox: string): boolean {
-  const start = inbox.lastIndexOf('.') + 1;
-  return (inbox.length - start === NUID_LENGTH && !inbox.includes('_', start)) || isImported(inbox);
-}
-
-/** A request with a reply subject of another form may come from any connection. */
-export const senderIn = ({ inbox }: SessionMessage, origin: Origin): Sender | undefined =>
-  inbox === undefined || isShared(inbox) ? senderOf(origin) : ANY_SENDER;
 
 /** How long the client says that it waits. */
 function givenTimeout(message: RequestMessage): number | undefined {

@@ -13,8 +13,9 @@ import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { ClientApiHandlers, UndecodedWrite } from '../ports/client-api.js';
 import { type Endpoint, isOperation } from '../subjects.js';
 import { type Encoding, encodingOf, headerNames, operationIn } from '../wire/codec.js';
-import { clientOf, senderIn, timeLimitOf } from './headers.js';
+import { clientOf, timeLimitOf } from './headers.js';
 import type { OpenRequests } from './open-requests.js';
+import type { Senders } from './senders.js';
 import type { RequestMessage } from './types.js';
 
 const READS: Lane = { kind: 'read' };
@@ -36,6 +37,7 @@ interface Parts {
   readonly clock: Clock;
   readonly queue: RequestQueue;
   readonly open: OpenRequests;
+  readonly senders: Senders;
   readonly handlers: Pick<ClientApiHandlers, 'receivedUndecoded'>;
   /** Never throws. */
   readonly decode: (arrival: Arrival, hasHadTurn?: boolean) => void;
@@ -69,12 +71,12 @@ export class Intake {
   }
 
   #receiveWrite(arrival: Arrival): void {
-    const { queue, handlers, decode } = this.parts;
+    const { queue, handlers, senders, decode } = this.parts;
     if (queue.size === 0 && queue.mayStart(URGENT_WRITES)) return decode(arrival);
     const { message, deadline_ms } = arrival;
     const { endpoint, body } = message;
     const client = clientOf(message);
-    const caller = { client, sender: senderIn(message, client), deadline_ms, isPublisher: message.isPublished };
+    const caller = { client, sender: senders.of(message, client), deadline_ms, isPublisher: message.isPublished };
     if (queue.mayHaveJobsOf(URGENT_WRITES, caller)) return this.#enqueue(URGENT_WRITES, arrival, caller);
     if (endpoint === 'batch') return decode(arrival);
     if (isUrgent(message)) {

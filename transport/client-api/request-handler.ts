@@ -11,7 +11,7 @@ import { RequestQueue } from '../../common/overload/request-queue.js';
 import { BatchAnswers } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
-import { acknowledges, checkCluster, mayBeOurClient, originsIn, principalIn, requestId, senderIn } from './headers.js';
+import { acknowledges, checkCluster, mayBeOurClient, originsIn, principalIn, requestId } from './headers.js';
 import { type Arrival, arrivalOf, Intake, type ReplyTarget } from './intake.js';
 import { createClientApiCounter, type EndpointTally, newTally } from './metrics.js';
 import { ProgressNotices } from './progress-notices.js';
@@ -28,6 +28,7 @@ import {
 import { LargeAnswers, wholeBytes } from './large-responses.js';
 import { openInspection, runDrill } from './inspection.js';
 import { Outlets } from './watch/lanes.js';
+import { Senders } from './senders.js';
 import type { Sessions } from './sessions.js';
 import { failure } from './failure.js';
 import { createLargeRequests, type LargeRequests } from './large-requests.js';
@@ -50,6 +51,7 @@ export class RequestHandler {
   readonly counter = createClientApiCounter();
   readonly leaderWaiters: LeaderWaiters;
   readonly #totals = new Map<Endpoint, EndpointTally>();
+  readonly #senders = new Senders();
   readonly #open: OpenRequests;
   readonly #intake: Intake;
   readonly #memory: RequestMemory;
@@ -67,6 +69,7 @@ export class RequestHandler {
       clock,
       queue,
       open: this.#open,
+      senders: this.#senders,
       handlers,
       decode: (arrival, hasHadTurn) => this.#decode(arrival, hasHadTurn),
       reject: (target, error, encoding) => this.#reject(target, error, encoding),
@@ -197,7 +200,7 @@ export class RequestHandler {
       replyOne(releasing ?? message, request.op, result, encoding, this.#outbound);
     });
     const { term, isPublished: isPublisher } = message;
-    const sender = senderIn(message, origin);
+    const sender = this.#senders.of(message, origin);
     options.handlers.received([
       { request, principal, origin, sender, isPublisher, hasHadTurn, id, deadline_ms, timeout_ms, term, answer },
     ]);
@@ -236,11 +239,13 @@ export class RequestHandler {
         continue;
       }
       operations.set(number, item.request.op);
+      const origin = originAt(at);
+      const previous = requests.at(-1);
       const pending: PendingRequest = {
         request: item.request,
         principal: principals[at] ?? shared,
-        origin: originAt(at),
-        sender: senderIn(message, originAt(at)),
+        origin,
+        sender: previous?.origin === origin ? previous.sender : this.#senders.of(message, origin),
         isPublisher: message.isPublished,
         id: client !== null && isWrite(item.request) ? { client, number, since: item.since } : null,
         batch,

@@ -1,11 +1,11 @@
 /** Converts NATS messages and publish errors to the types of the ports, and guards subscription callbacks. */
-import type { Msg, MsgHdrs } from 'nats';
+import type { Msg } from 'nats';
 import { plainBytes } from '../../common/base/bytes.js';
 import { messageOf } from '../../common/base/realms.js';
-import { headersOf, toNatsHeaders } from './headers.js';
+import { headersOf } from './headers.js';
 import { LinkError, type LinkMessage } from '../ports/link.js';
 import type { NatsConnectionLike } from '../ports/nats-connection.js';
-import { headerNames, MESSAGE_BYTES_MAX, NO_HEADERS } from '../wire/codec.js';
+import { headerNames, NO_HEADERS } from '../wire/codec.js';
 
 export const NO_RESPONDERS = 503;
 /** What headers can add to a body, at most. */
@@ -52,20 +52,6 @@ export function toLinkMessage(message: Msg, requested: string): LinkMessage {
   const session = map.get(headerNames.session);
   const [cluster] = requested.split('.', 1);
   return { body, headers: map, subject, reply: session === undefined ? reply : `${cluster}.${session}` };
-}
-
-/** Adds what a member must know of a connection to send it pieces, and to name it. */
-export function requestHeaders(
-  given: ReadonlyMap<string, string>,
-  connection: string,
-  label: string,
-  max_payload: number,
-): MsgHdrs {
-  const headers = toNatsHeaders(given);
-  if (given.has(headerNames.acknowledges)) headers.set(headerNames.connection, connection);
-  headers.set(headerNames.client, label);
-  if (max_payload < MESSAGE_BYTES_MAX) headers.set(headerNames.maxPayload, String(max_payload));
-  return headers;
 }
 
 export function unsent(subject: string, body: Uint8Array, max_payload: number, error: unknown): LinkError {

@@ -44,6 +44,8 @@ export const headerNames = {
   maxPayload: 'Quorate-Max-Payload',
   /** Names the client's connection, which the reply subject does not show through an import. */
   connection: 'Quorate-Connection',
+  /** A name. The write keeps its order only with writes that give the same, so it need not wait behind others. */
+  sender: 'Quorate-Sender',
   /** `<name>` or `<name>|<address>`: how `quoratectl top` shows the client. */
   client: 'Quorate-Client',
   /** The clients of an etcd API server whose requests the message carries. */

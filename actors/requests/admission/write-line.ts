@@ -74,7 +74,7 @@ export class WriteLine {
   }
 
   /** A write that has to wait does so undecoded, if its sender allows it. Any other is decoded, and arrives again. */
-  passUndecoded({ client, sender, deadline_ms, bytes, run, reject }: UndecodedWrite): void {
+  passUndecoded({ client, sender, deadline_ms, isPublisher, bytes, run, reject }: UndecodedWrite): void {
     const mayWait = sender !== undefined && this.#undecoded.allows(sender);
     if (!mayWait || this.#queue.mayStart(this.#lane)) return run();
     this.#undecoded.begin(sender);
@@ -82,7 +82,7 @@ export class WriteLine {
       client,
       sender,
       deadline_ms,
-      isPublisher: false,
+      isPublisher,
       bytes,
       run: () => {
         run(true);

@@ -6,6 +6,7 @@
  * response (open-calls.ts), and the uplink's window counts unacknowledged *bulk data*, that is, large messages
  * (uplink.ts).
  */
+import { hasNamedSender } from '../../../common/api/origin.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import { limits } from '../../../common/limits.js';
 import { declarationOf } from '../../../common/operations/registry.js';
@@ -163,8 +164,10 @@ class PassingLane {
 }
 
 /** A batch belongs to one client id, and holds each request number once. */
-function mayFollow(last: Call | undefined, { passedId }: Call): boolean {
+function mayFollow(last: Call | undefined, { passedId, origin }: Call): boolean {
   if (last === undefined) return true;
+  // [safety] Only one origin is sure to fit into the headers, and a write that lost its sender could be passed.
+  if (last.origin !== origin && (hasNamedSender(last.origin) || hasNamedSender(origin))) return false;
   if (last.passedId === undefined || passedId === undefined) return last.passedId === passedId;
   return last.passedId.client === passedId.client && last.passedId.number < passedId.number;
 }

@@ -37,6 +37,7 @@ const ofRequests: Record<RequestHeader, object> = {
   maxPayload: count('The size of the largest message that the client can receive.'),
   requestBytes: count('The size of a request that follows in pieces.'),
   client: text('How `quoratectl top` shows the client: `NAME` or `NAME|ADDRESS`.'),
+  sender: text('A random name. The write keeps its order only with writes of the same name, and may pass others.'),
   origins: text('Set by gateways: the clients whose requests the message carries.'),
   answersHeartbeats: yes('The client acknowledges each heartbeat of its watch stream.'),
   paused: yes('With a cancel on a watch stream: the client is not reading, and will create the watcher again.'),

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isOverload, isRetryable, type QuorateError } from '../../../common/api/errors.js';
-import { ANY_SENDER } from '../../../common/api/origin.js';
+import { ANY_SENDER, namedSender } from '../../../common/api/origin.js';
 import { limits } from '../../../common/limits.js';
 import { EXPIRED, type Lane, QUEUE_FULL, URGENT } from '../../../common/overload/job.js';
 import { RequestQueue } from '../../../common/overload/request-queue.js';
@@ -321,7 +321,8 @@ test('a published job is shed neither by an overload, nor by its timeout, nor in
 
 test('no job starts before an earlier job or open place that may be of the same sender', () => {
   const random = makeRandom(1);
-  const senders = ['a', 'b', 'c', 'a', 'b', 'c', undefined, ANY_SENDER];
+  const named = namedSender('a');
+  const senders = ['a', 'b', 'c', 'a', 'b', 'c', undefined, ANY_SENDER, named];
   const server = serverOf(1);
   const { loop, queue } = server;
   const flood = startFleet(server, { callers: 6_000, connections: 20, patience_ms: 3_000 });
@@ -333,7 +334,8 @@ test('no job starts before an earlier job or open place that may be of the same 
     const caller = { client: `label ${random(3)}`, sender, deadline_ms: undefined, isPublisher: true };
     const run = (): void => {
       const passed = [...waiting].filter(([number]) => number < n).map(([, other]) => other);
-      const mayBeSame = (other?: string) => other === sender || other === ANY_SENDER || sender === ANY_SENDER;
+      const mayBeSame = (other?: string) =>
+        other === sender || (![other, sender].includes(named) && [other, sender].includes(ANY_SENDER));
       if (sender !== undefined) assert.ok(!passed.some((other) => other !== undefined && mayBeSame(other)), `job ${n}`);
       if (passed.length > 0) passes++;
       waiting.delete(n);
@@ -357,19 +359,21 @@ test('no job starts before an earlier job or open place that may be of the same 
   assert.equal(queue.status.isOverloaded, true);
   flood.isStopped = true;
   loop.run(20_000);
-  assert.deepEqual([waiting.size, queue.size], [0, 0]);
+  assert.deepEqual([waiting.size, queue.size, queue.assertions.takeFailures()], [0, 0, []]);
   assert.ok(passes > 100, `only ${passes} jobs passed others`);
 });
 
-test('in a short burst, the jobs of senders form one line, and those of other clients take turns', () => {
+test('in a short burst, the jobs of unnamed senders form one line, and those of other clients take turns', () => {
   const { loop, send } = serverOf(1);
   const order: string[] = [];
   for (let n = 0; n < 1_000; n++) send({ sender: 'burst' }, () => order.push('burst'));
+  send({ sender: ANY_SENDER }, () => order.push('published'));
   send({ sender: 'later' }, () => order.push('later'));
+  send({ sender: namedSender('mine') }, () => order.push('named'));
   send({ client: 'etcd API' }, () => order.push('etcd API'));
   loop.run(2_000);
   assert.equal(order.at(-1), 'later');
-  assert.ok(order.indexOf('etcd API') < 100);
+  assert.ok(order.slice(0, 100).includes('etcd API') && order.slice(0, 100).includes('named'));
 });
 
 test('a turn that has read megabytes leaves less time for the requests that wait', () => {

@@ -36,3 +36,21 @@ test('requests, published writes and requests with an inbox of their own keep th
     keys,
   );
 });
+
+test('our client names its sender only on a connection of its own', async (t) => {
+  const cluster = await withCluster({ nodes: 1 }, t);
+  const nats = await connect({ servers: [...cluster.servers] });
+  cluster.beforeStop(() => nats.close());
+  const owning = await cluster.connect();
+  const borrowing = await cluster.connect({ servers: undefined, nats });
+  const batches = nats.subscribe(`${cluster.clusterName}.batch`);
+  await nats.flush();
+  await owning.kv.put('owning', '');
+  await borrowing.kv.put('borrowing', '');
+  await batches.drain();
+  const named = new Set<string | undefined>();
+  for await (const batch of batches) {
+    if (batch.headers?.has('Quorate-Sender')) named.add(/owning|borrowing/.exec(batch.string())?.[0]);
+  }
+  assert.deepEqual([named.has('owning'), named.has('borrowing')], [true, false]);
+});

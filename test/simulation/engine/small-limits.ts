@@ -15,3 +15,10 @@ export function withRealSnapshotChunks<T>(run: () => Promise<T>): Promise<T> {
   small.snapshot_chunk_bytes = chunk_bytes.real;
   return run().finally(() => (small.snapshot_chunk_bytes = chunk_bytes.small));
 }
+
+/** So that a few writes fill the request queue. No other run may go on meanwhile. */
+export function withWriteWindow<T>(writes: number, run: () => Promise<T>): Promise<T> {
+  const { writes_in_flight_min, writes_in_flight_max } = limits;
+  Object.assign(limits, { writes_in_flight_min: writes, writes_in_flight_max: writes });
+  return run().finally(() => Object.assign(limits, { writes_in_flight_min, writes_in_flight_max }));
+}

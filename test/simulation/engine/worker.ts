@@ -2,9 +2,10 @@
 import { type Pace, runCluster } from './cluster-run.js';
 import { type Report, runRaft } from './raft-run.js';
 import { runLoad } from '../links/load-run.js';
+import { runOrder } from '../links/order-run.js';
 
-/** `members` is `cluster` with membership changes, and `narrow` with narrow links. `load` has no faults. */
-export const levels = ['raft', 'cluster', 'members', 'narrow', 'load'] as const;
+/** `members` is `cluster` with membership changes, and `narrow` with narrow links. The last two have no faults. */
+export const levels = ['raft', 'cluster', 'members', 'narrow', 'load', 'order'] as const;
 export type Level = (typeof levels)[number];
 
 export interface Job {
@@ -35,6 +36,7 @@ export async function runJob({ seed, level, faulty_ms }: Job, trace?: (line: str
     members: () => runCluster(seed, { ...options, pace: 'moderate', membership: true }),
     narrow: () => runCluster(seed, { ...options, pace: 'moderate', narrow: true }),
     load: () => runLoad(seed, trace),
+    order: () => runOrder(seed, trace),
   };
   const { simulated_ms, steps, counts, faults, failure } = await runs[level]();
   return { seed, simulated_ms, steps, counts, faults, failure: failure === null ? null : failure.message };

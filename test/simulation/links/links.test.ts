@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { createWorld } from '../../../test-kit/testing/simulated/world.js';
 import { runCluster } from '../engine/cluster-run.js';
 import { inWords, loadOf, runLoad } from './load-run.js';
+import { runOrder } from './order-run.js';
 import { SiteLinks } from './site-links.js';
 import { bySize } from '../../size.js';
 
@@ -27,6 +28,14 @@ for (let seed = 1; seed <= bySize(5, 20); seed++) {
     assert.equal(failure, null, `seed ${seed}: ${failure?.message}`);
   });
 }
+
+test("a full request queue keeps each connection's order, and its assertions hold", async () => {
+  for (let seed = 1; seed <= bySize(4, 40); seed++) {
+    const { failure, counts } = await runOrder(seed);
+    assert.equal(failure, null, `seed ${seed}: ${failure?.message}`);
+    assert.notEqual(counts['passed'], 0, `seed ${seed}: no write had to wait`);
+  }
+});
 
 test('clusters with large values on narrow links are linearizable under faults, and recover', async () => {
   for (const seed of bySize([1], [1, 2, 3, 4, 5])) {

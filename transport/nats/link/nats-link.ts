@@ -1,14 +1,15 @@
 /** A client's link over a NATS connection, its own or the program's: requests and their answers, on one inbox. */
-import type { Msg, NatsConnection } from 'nats';
+import type { Msg, MsgHdrs, NatsConnection } from 'nats';
 import { EMPTY, toHex } from '../../../common/base/bytes.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { BaseLink } from '../../wire/base-link.js';
 import { type ClientLink, LinkError, type LinkMessage, WithdrawnError } from '../../ports/link.js';
 import type { NatsConnectionLike } from '../../ports/nats-connection.js';
+import { headerNames, MESSAGE_BYTES_MAX } from '../../wire/codec.js';
 import { acknowledgement } from '../../wire/piece-headers.js';
 import { notAllowed, type Refusal, refusalIn } from '../errors.js';
 import { toNatsHeaders } from '../headers.js';
-import { flushed, guarded, isNoResponders, requestHeaders, toLinkMessage, unsent } from '../messages.js';
+import { flushed, guarded, isNoResponders, toLinkMessage, unsent } from '../messages.js';
 import { INBOX, Withdrawals } from './withdrawals.js';
 import { clientLabel } from '../../../common/api/origin.js';
 
@@ -175,15 +176,24 @@ export class NatsLink extends BaseLink {
       if (this.isInboxRefused) this.listen(nats);
       const reply = `${this.inbox}.${token}`;
       if (headers.size === 0) nats.publish(subject, body, { reply });
-      else
-        nats.publish(subject, body, {
-          reply,
-          headers: requestHeaders(headers, this.name, this.label, this.max_payload),
-        });
+      else nats.publish(subject, body, { reply, headers: this.requestHeaders(headers) });
       return undefined;
     } catch (error) {
       return unsent(subject, body, this.max_payload, error);
     }
+  }
+
+  /** Adds what a member must know of this connection to send it pieces, to name it, and to give it its turns. */
+  private requestHeaders(given: ReadonlyMap<string, string>): MsgHdrs {
+    const { max_payload } = this;
+    const headers = toNatsHeaders(given);
+    if (given.has(headerNames.acknowledges)) headers.set(headerNames.connection, this.name);
+    // [safety] A program may write over its connection too, and forwarded writes have their own senders.
+    const isOnlySender = this.owns !== 'nothing' && !given.has(headerNames.unordered);
+    if (isOnlySender) headers.set(headerNames.sender, this.name);
+    headers.set(headerNames.client, this.label);
+    if (max_payload < MESSAGE_BYTES_MAX) headers.set(headerNames.maxPayload, String(max_payload));
+    return headers;
   }
 
   async close(): Promise<void> {
