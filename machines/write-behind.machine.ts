@@ -59,7 +59,6 @@ export function writeBehindMachine<Written>() {
     types: { context: {} as WriteBehindContext, events: {} as WriteBehindEvent<Written> },
     actors: { writer: writer<Written>(() => notProvided('writer')) },
     actions: {
-      started: () => undefined,
       countBatch: assign(({ context }) => ({ waiting: context.waiting + 1 })),
       rememberRequest: assign({ flushRequested: true }),
       takeBatches: assign(({ context }) => ({ writing: context.waiting, waiting: 0, flushRequested: false })),
@@ -79,7 +78,6 @@ export function writeBehindMachine<Written>() {
   }).createMachine({
     id: 'writeBehind',
     context: { waiting: 0, writing: 0, flushRequested: false },
-    entry: 'started',
     invoke: { src: 'writer', id: 'writer' },
     initial: 'flushed',
     states: {

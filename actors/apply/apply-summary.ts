@@ -3,9 +3,7 @@ import { type AppliedSummary, type ApplySummary, SUMMARY_ROWS_MAX } from '../../
 import type { Entry } from '../../common/raft-types.js';
 import type { AppliedEntry, KvStore } from '../../store/ports.js';
 import { entrySummary } from '../shared/entry-summary.js';
-import type { GroupQueue } from '../shared/queues/group-commit.js';
 import type { ApplyJob } from '../shared/messages/apply.js';
-import type { FlushTracker } from './flush-tracker.js';
 
 /** An entry with its outcome. It is decoded only if a summary shows it. */
 interface Noted extends Pick<AppliedSummary, 'revision' | 'events' | 'error'> {
@@ -15,12 +13,6 @@ interface Noted extends Pick<AppliedSummary, 'revision' | 'events' | 'error'> {
 export class ApplySummarizer {
   /** Null while nobody inspects. */
   #last: Noted[] | null = null;
-
-  constructor(
-    private readonly kv: KvStore,
-    private readonly queue: GroupQueue<ApplyJob>,
-    private readonly flushes: FlushTracker,
-  ) {}
 
   inspected(isOn: boolean): void {
     this.#last = isOn ? [] : null;
@@ -38,16 +30,14 @@ export class ApplySummarizer {
     last.splice(0, last.length - SUMMARY_ROWS_MAX);
   }
 
-  summary(): ApplySummary {
-    const { kv, queue, flushes } = this;
-    const jobs = [...queue.writing(), ...queue.waiting()];
-    const work = flushes.isAwaited ? 'waiting for a flush' : 'applying';
+  summary(kv: KvStore, jobs: readonly ApplyJob[], awaits_flush: boolean): ApplySummary {
+    const work = awaits_flush ? 'waiting for a flush' : 'applying';
     return {
       state: jobs.length > 0 ? work : 'idle',
       queued: jobs.reduce((sum, job) => sum + (job.type === 'apply' ? job.entries.length : 0), 0),
       flushed: kv.flushed.index,
       unflushed_bytes: kv.unflushed_bytes,
-      awaits_flush: flushes.isAwaited,
+      awaits_flush,
       commands: (this.#last ?? []).map(({ entry, ...outcome }) => ({ ...entrySummary(entry), ...outcome })),
     };
   }

@@ -1,14 +1,16 @@
-/** The actor that applies committed entries to the store and releases their answers. The state writer flushes them. */
+/** The actor that applies committed entries to the store in memory. The `state` actor flushes them later. */
+import type { AnyActorScope } from 'xstate';
+import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import type { Entry, SnapshotMark, Term } from '../../common/raft-types.js';
 import type { AppliedChanges, AppliedEntry } from '../../store/ports.js';
+import { type Actor, fromClass } from '../shared/actor.js';
 import { countApplied } from '../shared/services/metric-counters.js';
-import { groupCommitActor } from '../shared/queues/group-commit.js';
+import { GroupCommit, type Written } from '../shared/queues/group-commit.js';
 import { post, type System } from '../shared/messages/dispatch.js';
 import { FlushTracker } from './flush-tracker.js';
-import type { ApplyJob, ApplyNotice, Subscriber } from '../shared/messages/apply.js';
+import type { ApplyJob, ApplyMessage, Subscriber } from '../shared/messages/apply.js';
 import type { NodePorts } from '../shared/ports.js';
-import { offerSummary } from '../shared/views/summaries.js';
 import { ApplySummarizer } from './apply-summary.js';
 
 /** The result of one group of jobs. */
@@ -18,6 +20,125 @@ export interface Applied {
   /** Entries that are not applied yet: the store stopped early, so that large results can be sent first. */
   readonly left: readonly Entry[];
 }
+
+/** [safety] Entries arrive committed and durable in this node's own log, so the state never runs ahead of it. */
+class Apply implements Actor<ApplyMessage> {
+  readonly #queue: GroupCommit<ApplyJob>;
+  readonly #flushes: FlushTracker;
+  readonly #summarizer = new ApplySummarizer();
+  readonly #subscribers = new Set<Subscriber>();
+  /** The terms in which this member has led. Only their entries have a caller here who waits for the result. */
+  #ownTerms: readonly Term[] = [];
+  /** The term of the last applied entry. */
+  #lastTerm = 0;
+
+  constructor(
+    private readonly input: { readonly ports: Pick<NodePorts, 'kv' | 'snapshots' | 'vitals'> },
+    private readonly system: System,
+    { self }: AnyActorScope,
+  ) {
+    this.#queue = new GroupCommit(self, groupSize, (jobs) => this.#applyGroup(jobs));
+    this.#flushes = new FlushTracker(system);
+  }
+
+  /**
+   * Sends:
+   * - to `leaseTicker`, `watchHub`, the subscribers, `requests` and `state`, in this order: `applied`
+   * - to `raft`: `snapshot.installed`, after a `switch`
+   * - to `beat`: `unflushed`, so that `state` gets ticks only while it has work
+   */
+  handle(message: ApplyMessage | Written<Applied>): void {
+    switch (message.type) {
+      case 'apply': // from raft
+      case 'switch': // from log
+        return this.#queue.add(message);
+      case 'written': // from its own queue
+        return this.#finishGroup(message.outcome);
+      case 'flushStarted': // from state
+        return this.#flushes.flushStarted();
+      case 'flushed':
+        return this.#flushes.flushed(message.batches);
+      case 'startServing': // from raft
+        this.#ownTerms = [...this.#ownTerms.filter((term) => term >= this.#lastTerm), message.term];
+        return;
+      case 'subscribe': // from coordination and eventFeed
+        this.#subscribers.add(message.subscriber);
+        return;
+      case 'unsubscribe':
+        this.#subscribers.delete(message.subscriber);
+        return;
+      case 'inspected': // from inspector
+        return this.#summarizer.inspected(message.isOn);
+      default:
+        return unreachable(message);
+    }
+  }
+
+  summary() {
+    return this.#summarizer.summary(this.input.ports.kv, this.#queue.unfinished, this.#flushes.isAwaited);
+  }
+
+  async #applyGroup(jobs: readonly ApplyJob[]): Promise<Applied> {
+    const { kv, snapshots, vitals } = this.input.ports;
+    const [first] = jobs;
+    if (first?.type === 'switch') {
+      // [safety] A flush meant for the old state must not run on the new one: it would report the new index to Raft.
+      await this.#flushes.allFlushed();
+      await kv.switchTo(first.stateDirectory);
+      await snapshots.sweep(first.stateDirectory);
+      return { applied: [], switched: first.mark, left: [] };
+    }
+    const entries: Entry[] = [];
+    for (const job of jobs) if (job.type === 'apply') for (const entry of job.entries) entries.push(entry);
+    // A backlog waits for each flush. Otherwise it would hold the event loop, and heartbeats would go unanswered.
+    const isBacklog = entries.length >= limits.entries_per_apply_max;
+    const unflushed_max = isBacklog ? limits.unflushed_bytes_before_flush : limits.unflushed_bytes_max;
+    const isFlushBehind = (): boolean =>
+      kv.unflushed_bytes > unflushed_max || kv.applied.index - kv.flushed.index > limits.unflushed_entries_max;
+    while (isFlushBehind()) await this.#flushes.nextFlush();
+    const ended = vitals.begin('apply');
+    const applied = await kv.apply(entries, ({ term }) => this.#ownTerms.includes(term));
+    ended();
+    this.#summarizer.noteApplied(entries, applied);
+    return { applied, switched: null, left: entries.slice(applied.length) };
+  }
+
+  #finishGroup({ applied, switched, left }: Applied): void {
+    if (switched === null) this.#announceApplied(applied);
+    else this.#announceSwitch(switched);
+    this.#queue.next(left.length > 0 ? { type: 'apply', entries: left } : undefined);
+  }
+
+  #announceSwitch(mark: SnapshotMark): void {
+    post(this.system, 'raft', { type: 'snapshot.installed', lastIncluded: mark });
+    this.#publish({ index: mark.index, revision: this.input.ports.kv.applied.revision, events: [] });
+    post(this.system, 'requests', { type: 'applied', index: mark.index, entries: [] });
+  }
+
+  /** Responses and events do not wait for the flush. */
+  #announceApplied(applied: readonly AppliedEntry[]): void {
+    const { kv, vitals } = this.input.ports;
+    const last = applied.at(-1);
+    if (last === undefined) return;
+    countApplied(vitals.counts, applied);
+    // The lease ticker comes first, so that it knows a lease before its first renewal. A new term starts its timers.
+    const leases = applied.flatMap((entry) => entry.leases);
+    const isNewTerm = last.term !== this.#lastTerm;
+    this.#lastTerm = last.term;
+    if (leases.length > 0 || isNewTerm) post(this.system, 'leaseTicker', { type: 'applied', term: last.term, leases });
+    this.#publish(changesOf(applied, last));
+    post(this.system, 'requests', { type: 'applied', index: last.index, entries: applied });
+    this.#flushes.applied(kv.unflushed_bytes);
+  }
+
+  #publish(changes: AppliedChanges): void {
+    // A hub without watchers needs it too, because its next watcher begins after this revision.
+    post(this.system, 'watchHub', { type: 'applied', changes });
+    for (const subscriber of this.#subscribers) post(this.system, subscriber, { type: 'applied', changes });
+  }
+}
+
+export const applyActor = fromClass(Apply);
 
 /**
  * A member that catches up applies its backlog in parts: the bound on unflushed bytes is checked between groups. The
@@ -37,117 +158,3 @@ const changesOf = (entries: readonly AppliedEntry[], last: AppliedEntry): Applie
   revision: last.revision,
   events: entries.filter(({ events }) => events.length > 0).map(({ revision, events }) => ({ revision, events })),
 });
-
-function publish({ system, subscribers }: ApplyState, changes: AppliedChanges): void {
-  const message = { type: 'applied', changes } as const;
-  // A hub without watchers needs it too, because its next watcher begins after this revision.
-  post(system, 'watchHub', message);
-  for (const subscriber of subscribers) post(system, subscriber, message);
-}
-
-type ApplyPorts = Pick<NodePorts, 'kv' | 'snapshots' | 'vitals'>;
-
-interface ApplyState extends ApplyPorts {
-  readonly system: System;
-  readonly flushes: FlushTracker;
-  readonly summarizer: ApplySummarizer;
-  readonly subscribers: Set<Subscriber>;
-  /** The terms in which this member has led. Only their entries have a caller here who waits for the result. */
-  ownTerms: readonly Term[];
-  /** The term of the last applied entry. */
-  lastTerm: number;
-}
-
-/** [safety] Entries arrive committed and durable in this node's own log, so the state never runs ahead of it. */
-export const applyActor = ({ kv, snapshots, vitals }: ApplyPorts) =>
-  groupCommitActor<ApplyJob, Applied, ApplyNotice>((system, queue) => {
-    const flushes = new FlushTracker(system);
-    const summarizer = new ApplySummarizer(kv, queue, flushes);
-    const subscribers = new Set<Subscriber>();
-    const state: ApplyState = {
-      kv,
-      snapshots,
-      vitals,
-      system,
-      flushes,
-      summarizer,
-      subscribers,
-      ownTerms: [],
-      lastTerm: 0,
-    };
-    offerSummary(system, 'apply', () => summarizer.summary());
-    return {
-      groupSize,
-      write: (jobs) => applyGroup(state, jobs),
-      leftOver: ({ left }) => (left.length === 0 ? [] : [{ type: 'apply', entries: left }]),
-      written: (_jobs, { applied, switched }) =>
-        switched === null ? announceApplied(state, applied) : announceSwitch(state, switched),
-      other: (message) => note(state, message),
-    };
-  });
-
-function note(state: ApplyState, message: ApplyNotice): void {
-  switch (message.type) {
-    case 'startServing':
-      state.ownTerms = [...state.ownTerms.filter((term) => term >= state.lastTerm), message.term];
-      return;
-    case 'subscribe':
-      state.subscribers.add(message.subscriber);
-      return;
-    case 'unsubscribe':
-      state.subscribers.delete(message.subscriber);
-      return;
-    case 'inspected':
-      return state.summarizer.inspected(message.isOn);
-    default:
-      return state.flushes.receive(message);
-  }
-}
-
-async function applyGroup(state: ApplyState, jobs: readonly ApplyJob[]): Promise<Applied> {
-  const { kv, snapshots, vitals, flushes } = state;
-  const [first] = jobs;
-  if (first?.type === 'switch') {
-    // [safety] A flush meant for the old state must not run on the new one: it would report the new index to Raft.
-    await flushes.allFlushed();
-    await kv.switchTo(first.stateDirectory);
-    await snapshots.sweep(first.stateDirectory);
-    return { applied: [], switched: first.mark, left: [] };
-  }
-  const entries: Entry[] = [];
-  for (const job of jobs) if (job.type === 'apply') for (const entry of job.entries) entries.push(entry);
-  // A backlog waits for each flush. Otherwise it would hold the event loop, and heartbeats would go unanswered.
-  const isBacklog = entries.length >= limits.entries_per_apply_max;
-  const unflushed_max = isBacklog ? limits.unflushed_bytes_before_flush : limits.unflushed_bytes_max;
-  const isFlushBehind = (): boolean =>
-    kv.unflushed_bytes > unflushed_max || kv.applied.index - kv.flushed.index > limits.unflushed_entries_max;
-  while (isFlushBehind()) await flushes.nextFlush();
-  const ended = vitals.begin('apply');
-  const applied = await kv.apply(entries, ({ term }) => state.ownTerms.includes(term));
-  ended();
-  state.summarizer.noteApplied(entries, applied);
-  return { applied, switched: null, left: entries.slice(applied.length) };
-}
-
-function announceSwitch(state: ApplyState, mark: SnapshotMark): void {
-  const { kv, system } = state;
-  post(system, 'raft', { type: 'snapshot.installed', lastIncluded: mark });
-  publish(state, { index: mark.index, revision: kv.applied.revision, events: [] });
-  post(system, 'requests', { type: 'applied', index: mark.index, entries: [] });
-}
-
-/** Answers and events do not wait for the flush. */
-function announceApplied(state: ApplyState, applied: readonly AppliedEntry[]): void {
-  const { kv, vitals, system } = state;
-  const last = applied.at(-1);
-  if (last === undefined) return;
-  countApplied(vitals.counts, applied);
-  // The lease ticker comes first, so that it knows a lease before its first renewal. A new term starts its timers.
-  const leases = applied.flatMap((entry) => entry.leases);
-  const isNewTerm = last.term !== state.lastTerm;
-  state.lastTerm = last.term;
-  if (leases.length > 0 || isNewTerm) post(system, 'leaseTicker', { type: 'applied', term: last.term, leases });
-  publish(state, changesOf(applied, last));
-  post(system, 'requests', { type: 'applied', index: last.index, entries: applied });
-  state.flushes.applied(kv.unflushed_bytes);
-}

@@ -1,10 +1,9 @@
-/** Tracks flushes for the apply actor, which reports applied batches to the state writer and gets its progress. */
+/** Tracks flushes for the apply actor, which reports applied batches to the state actor and gets its progress. */
 import { limits } from '../../common/limits.js';
 import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
-import type { FlushProgress } from '../shared/messages/apply.js';
 
 export class FlushTracker {
-  /** Batches that were reported to the state writer, and are not flushed yet. */
+  /** Batches that were reported to the state actor, and are not flushed yet. */
   #unflushed = 0;
   /** A batch was reported since the last flush began, so another flush will follow. */
   #isScheduled = false;
@@ -18,7 +17,7 @@ export class FlushTracker {
   }
 
   /**
-   * Reports an applied batch to the state writer. One flush writes all that is applied, so further batches are not
+   * Reports an applied batch to the state actor. One flush writes all that is applied, so further batches are not
    * reported until that flush has begun, unless the unflushed bytes call for a flush at once.
    */
   applied(unflushed_bytes: number): void {
@@ -28,12 +27,12 @@ export class FlushTracker {
     post(this.system, 'state', { type: 'applied', unflushed_bytes });
   }
 
-  receive(message: FlushProgress): void {
-    if (message.type === 'flushStarted') {
-      this.#isScheduled = false;
-      return;
-    }
-    this.#addUnflushed(-message.batches);
+  flushStarted(): void {
+    this.#isScheduled = false;
+  }
+
+  flushed(batches: number): void {
+    this.#addUnflushed(-batches);
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
 

@@ -9,15 +9,14 @@ import type { Self } from '../../transport/ports/peers.js';
 import { Archiver } from './archive/archiver.js';
 import { Lateness } from './archive/lateness.js';
 import { SerialDisk } from './archive/serial-disk.js';
+import { type Actor, fromClass } from '../shared/actor.js';
 import { postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { Schedule } from '../../machines/backup/schedule.js';
 import type { BackupScheduleMessage } from '../shared/messages/backup-schedule.js';
 import type { NodePorts, NodeSettings, Owner } from '../shared/ports.js';
 import { catchUp, writeBackup } from '../shared/calls/backup.js';
 import type { BackupScheduleView, BackupState } from '../shared/views/backup-schedule.js';
-import { withView } from '../shared/views/with-view.js';
 import { ScheduleRunner } from './runner.js';
-import { offerSummary } from '../shared/views/summaries.js';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { durationText } from '../../common/text/durations.js';
 
@@ -32,15 +31,7 @@ export interface BackupScheduleInput {
   readonly cluster: ClusterId;
 }
 
-export const backupScheduleActor = withView({
-  open: (input: BackupScheduleInput, system) => new BackupSchedule(input, system),
-  view: (schedule) => schedule.view,
-  start: (schedule) => schedule.start(),
-  handle: (schedule, message: BackupScheduleMessage) => schedule.handle(message),
-  close: (schedule) => schedule.stop(),
-});
-
-class BackupSchedule {
+class BackupSchedule implements Actor<BackupScheduleMessage> {
   readonly #stopped = new AbortController();
   /** Null without `--backup-dir`. */
   #runner: ScheduleRunner | null = null;
@@ -59,7 +50,6 @@ class BackupSchedule {
   ) {}
 
   start(): void {
-    offerSummary(this.system, 'backupSchedule', () => this.#summary());
     const { ports, settings, self, cluster } = this.input;
     if (settings.backup_schedule === undefined || ports.backupDirectory === undefined) return;
     const { archive, ...schedule } = settings.backup_schedule;
@@ -103,12 +93,12 @@ class BackupSchedule {
     }
   }
 
-  stop(): void {
+  close(): void {
     this.#stopped.abort();
     this.#archive?.archiver.stop();
   }
 
-  #summary(): BriefSummary {
+  summary(): BriefSummary {
     const { error = '', age_ms = Infinity } = this.#backup ?? {};
     const running = error === '' ? 'scheduled' : 'failing';
     return {
@@ -128,6 +118,8 @@ class BackupSchedule {
     else this.#role = leader === self ? 'leader' : 'follower';
   }
 }
+
+export const backupScheduleActor = fromClass(BackupSchedule);
 
 function startArchive(
   { ports, settings, cluster, owner }: BackupScheduleInput,

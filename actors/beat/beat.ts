@@ -1,16 +1,15 @@
 /** The actor that sends a periodic tick to the actors that keep time. */
-import { fromCallback } from 'xstate';
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import type { Clock } from '../../common/base/clock.js';
 import { durationText } from '../../common/text/durations.js';
-import { post } from '../shared/messages/dispatch.js';
+import { type Actor, fromClass } from '../shared/actor.js';
+import { post, type System } from '../shared/messages/dispatch.js';
 import type { BeatMessage, Tick } from '../shared/messages/tick.js';
 import type { NodeSettings, RuntimeStats } from '../shared/ports.js';
-import { isDormant } from '../shared/views/dormant.js';
-import { offerSummary } from '../shared/views/summaries.js';
+import { actorNow } from '../shared/views/views.js';
 
 export interface BeatInput {
-  readonly clock: Clock;
-  readonly vitals: Pick<RuntimeStats, 'noteDelay'>;
+  readonly ports: { readonly clock: Clock; readonly vitals: Pick<RuntimeStats, 'noteDelay'> };
   readonly settings: Pick<NodeSettings, 'tick_ms' | 'event_feed' | 'backup_schedule'>;
 }
 
@@ -43,55 +42,65 @@ function receiversOf({ settings }: BeatInput, isSlowTick: boolean, isFlushDue: b
   ] as const;
 }
 
-export const beatActor = fromCallback<BeatMessage, BeatInput>(({ input, system, receive }) => {
-  const { clock, vitals, settings } = input;
-  const flush_ticks = Math.min(FLUSH_TICKS, FLUSH_MS_MAX / settings.tick_ms);
-  let timer: unknown;
-  let ticks = 0;
-  let lastFlushTick = -Infinity;
-  let hasUnflushed = false;
-  let stopped = false;
+class Beat implements Actor<BeatMessage> {
+  #timer: unknown;
+  #ticks = 0;
+  #lastFlushTick = -Infinity;
+  #hasUnflushed = false;
+  #isClosed = false;
+
+  constructor(
+    private readonly input: BeatInput,
+    private readonly system: System,
+  ) {}
+
+  start(): void {
+    this.#setTimer();
+  }
+
+  handle({ batches }: BeatMessage): void {
+    this.#hasUnflushed = batches > 0;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.input.ports.clock.clearTimeout(this.#timer);
+  }
+
+  summary(): BriefSummary {
+    const facts = { 'tick every': durationText(this.input.settings.tick_ms), 'ticks sent': this.#ticks };
+    return { state: 'ticking', queued: 0, facts };
+  }
 
   /** Ticks missed in a stall are not made up for. Messages that arrived during it are handled first. */
-  const arm = (): void => {
-    const due_ms = clock.now_ms() + settings.tick_ms;
-    timer = clock.setTimeout(() => {
+  #setTimer(): void {
+    const { clock, vitals } = this.input.ports;
+    const { tick_ms } = this.input.settings;
+    const due_ms = clock.now_ms() + tick_ms;
+    this.#timer = clock.setTimeout(() => {
       const late_ms = clock.now_ms() - due_ms;
       // Measured here because a timer of its own would wake an idle node more often than all its work does.
       vitals.noteDelay(late_ms);
-      if (late_ms > STALL_MS) clock.soon(sendTick);
-      else sendTick();
-    }, settings.tick_ms);
-  };
-  const sendTick = (): void => {
-    if (stopped) return;
-    arm();
-    const tick: Tick = { type: 'tick', now_ms: clock.now_ms() };
-    const isSlowTick = ticks % SLOW_TICKS === 0;
-    const isFlushDue = hasUnflushed && ticks - lastFlushTick >= flush_ticks;
-    if (isFlushDue) lastFlushTick = ticks;
-    ticks++;
-    for (const address of receiversOf(input, isSlowTick, isFlushDue)) {
-      if (address === false || stopped) continue;
-      if (isSlowTick || !isDormant(system, address)) post(system, address, tick);
-    }
-  };
+      if (late_ms > STALL_MS) clock.soon(() => this.#sendTick());
+      else this.#sendTick();
+    }, tick_ms);
+  }
 
-  // The apply actor reports how many batches wait for a flush.
-  receive(({ batches }) => {
-    hasUnflushed = batches > 0;
-  });
-  offerSummary(system, 'beat', () => ({
-    state: 'ticking',
-    queued: 0,
-    facts: {
-      'tick every': durationText(settings.tick_ms),
-      'ticks sent': ticks,
-    },
-  }));
-  arm();
-  return () => {
-    stopped = true;
-    clock.clearTimeout(timer);
-  };
-});
+  #sendTick(): void {
+    if (this.#isClosed) return;
+    this.#setTimer();
+    const { input, system } = this;
+    const tick: Tick = { type: 'tick', now_ms: input.ports.clock.now_ms() };
+    const flush_ticks = Math.min(FLUSH_TICKS, FLUSH_MS_MAX / input.settings.tick_ms);
+    const isSlowTick = this.#ticks % SLOW_TICKS === 0;
+    const isFlushDue = this.#hasUnflushed && this.#ticks - this.#lastFlushTick >= flush_ticks;
+    if (isFlushDue) this.#lastFlushTick = this.#ticks;
+    this.#ticks++;
+    for (const address of receiversOf(input, isSlowTick, isFlushDue)) {
+      if (address === false || this.#isClosed) continue;
+      if (isSlowTick || !actorNow(system, address)?.isDormant?.()) post(system, address, tick);
+    }
+  }
+}
+
+export const beatActor = fromClass(Beat);

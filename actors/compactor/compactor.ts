@@ -3,19 +3,19 @@
  * of every member: it tells the store whether the quota is reached, and logs storage problems and mistakes in
  * `--limits-file`.
  */
-import { fromCallback } from 'xstate';
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { type AutoCompaction, beginRetention, retain } from '../../machines/auto-compaction.js';
 import { errorOf, isError, type QuorateError } from '../../common/api/errors.js';
 import { fillsQuota } from '../../common/operations/status.js';
 import type { Term } from '../../common/raft-types.js';
-import { post } from '../shared/messages/dispatch.js';
+import { type Actor, fromClass } from '../shared/actor.js';
+import { post, type System } from '../shared/messages/dispatch.js';
 import { logStorageProblems } from './storage-problems.js';
 import type { ProposalResult } from '../shared/messages/proposals.js';
 import type { CompactorMessage } from '../shared/messages/compactor.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import { rulesOf } from '../../common/api/limit-rules.js';
 import { logIdleRules } from '../shared/limits/idle-rules.js';
-import { offerSummary } from '../shared/views/summaries.js';
 import { counted, percent } from '../../common/text/amounts.js';
 import { durationText } from '../../common/text/durations.js';
 
@@ -36,65 +36,79 @@ function errorIn(outcome: ProposalResult): QuorateError | null {
   return result?.type === 'error' ? errorOf(result.error) : null;
 }
 
-export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ receive, input, system }) => {
-  const { kv, clock, logger } = input.ports;
-  const { auto_compaction: mode, quota_bytes } = input.settings;
-  const logProblems = logStorageProblems(input.ports, input.settings);
-  const logRules = logIdleRules(input.ports);
+class Compactor implements Actor<CompactorMessage> {
+  readonly #logProblems: (now_ms: number) => void;
+  readonly #logRules: (now_ms: number) => void;
   /** The term in which this member leads, or null. */
-  let leaderTerm: Term | null = null;
-  let retention = beginRetention(mode, clock.now_ms(), kv.status.revision);
+  #leaderTerm: Term | null = null;
+  #retention: ReturnType<typeof beginRetention>;
   /** The revision to compact at. A follower keeps it: the leader may change before its own compaction is due. */
-  let due: number | null = null;
+  #due: number | null = null;
+
+  constructor(
+    private readonly input: CompactorInput,
+    private readonly system: System,
+  ) {
+    const { ports, settings } = input;
+    this.#logProblems = logStorageProblems(ports, settings);
+    this.#logRules = logIdleRules(ports);
+    this.#retention = beginRetention(settings.auto_compaction, ports.clock.now_ms(), ports.kv.status.revision);
+  }
+
+  handle(message: CompactorMessage): void {
+    if (message.type === 'tick') this.#tick(message.now_ms);
+    else this.#leaderTerm = message.role === 'leader' ? message.term : null;
+  }
+
+  summary(): BriefSummary {
+    const { kv } = this.input.ports;
+    const { auto_compaction: mode, quota_bytes } = this.input.settings;
+    const running = this.#leaderTerm === null ? 'standing by' : 'scheduled';
+    return {
+      state: mode.mode === 'off' ? 'off' : running,
+      queued: this.#due === null ? 0 : 1,
+      facts: {
+        'history kept': retentionText(mode),
+        'compacted up to': kv.status.compact_revision > 0 ? kv.status.compact_revision : 'never',
+        revision: kv.status.revision,
+        'quota used': percent(kv.status.db_size, quota_bytes),
+      },
+    };
+  }
+
+  #tick(now_ms: number): void {
+    const { kv } = this.input.ports;
+    const { auto_compaction: mode, quota_bytes } = this.input.settings;
+    kv.noteAtQuota(fillsQuota(kv.status.db_size, quota_bytes));
+    // This call makes the store count the prefixes' sizes. Followers do too, so that a new leader knows them at once.
+    kv.prefixSizes(rulesOf(this.input.ports));
+    this.#logProblems(now_ms);
+    // Rules that match no key are logged only by the leader, because a follower's state may be old.
+    if (this.#leaderTerm !== null) this.#logRules(now_ms);
+    const [next, revision] = retain(mode, this.#retention, now_ms, kv.status.revision);
+    this.#retention = next;
+    this.#due = revision ?? this.#due;
+    if (this.#leaderTerm === null || this.#due === null) return;
+    const target = this.#due;
+    this.#due = null;
+    this.#propose(target, this.#leaderTerm);
+  }
 
   /** [safety] The proposal names the term it was made in, and is rejected in any other. */
-  const propose = (revision: number, term: Term): void => {
+  #propose(revision: number, term: Term): void {
+    const { kv, logger } = this.input.ports;
+    const { mode } = this.input.settings.auto_compaction;
     if (revision <= kv.status.compact_revision) return;
     const done = (outcome: ProposalResult): void => {
       const error = errorIn(outcome);
       // A new leader rejects proposals until its first entry is committed.
-      if (isError(error, 'NotLeader')) due ??= revision;
+      if (isError(error, 'NotLeader')) this.#due ??= revision;
       else if (error !== null) logger.warn('automatic compaction failed', { revision, error: error.message });
-      else logger.info('automatic compaction finished', { revision, mode: mode.mode });
+      else logger.info('automatic compaction finished', { revision, mode });
     };
-    post(system, 'requests', {
-      type: 'propose',
-      proposals: [{ operation: { type: 'compact', revision }, term, done }],
-    });
-  };
+    const operation = { type: 'compact', revision } as const;
+    post(this.system, 'requests', { type: 'propose', proposals: [{ operation, term, done }] });
+  }
+}
 
-  const stateText = (): string => {
-    if (mode.mode === 'off') return 'off';
-    return leaderTerm === null ? 'standing by' : 'scheduled';
-  };
-  offerSummary(system, 'compactor', () => ({
-    state: stateText(),
-    queued: due === null ? 0 : 1,
-    facts: {
-      'history kept': retentionText(mode),
-      'compacted up to': kv.status.compact_revision > 0 ? kv.status.compact_revision : 'never',
-      revision: kv.status.revision,
-      'quota used': percent(kv.status.db_size, quota_bytes),
-    },
-  }));
-
-  receive((message) => {
-    if (message.type === 'reportStatus') {
-      leaderTerm = message.role === 'leader' ? message.term : null;
-      return;
-    }
-    kv.noteAtQuota(fillsQuota(kv.status.db_size, quota_bytes));
-    // This call makes the store count the prefixes' sizes. Followers do too, so that a new leader knows them at once.
-    kv.prefixSizes(rulesOf(input.ports));
-    logProblems(message.now_ms);
-    // Rules that match no key are logged only by the leader, because a follower's state may be old.
-    if (leaderTerm !== null) logRules(message.now_ms);
-    const [next, revision] = retain(mode, retention, message.now_ms, kv.status.revision);
-    retention = next;
-    due = revision ?? due;
-    if (leaderTerm === null || due === null) return;
-    const target = due;
-    due = null;
-    propose(target, leaderTerm);
-  });
-});
+export const compactorActor = fromClass(Compactor);

@@ -3,7 +3,6 @@
  * It holds nothing that must survive: keys and leases are in the store, so a contender that retries at the next leader
  * keeps its position.
  */
-import { fromCallback } from 'xstate';
 import { leave, proclaim } from '../../common/operations/lock-queue.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import type { CoordinationRequest } from '../../common/operations/lock-types.js';
@@ -15,65 +14,78 @@ import { Contenders, QueuedKeys } from './contenders.js';
 import type { LockContext, CoordinationInput } from './context.js';
 import { LocalClient, finalResponse, revisionOf } from './local-client.js';
 import { Waits } from './waits.js';
+import { type Actor, fromClass } from '../shared/actor.js';
 import type { CoordinationMessage } from '../shared/messages/coordination.js';
 import { leaderOf, observe } from './election-observer.js';
 import { hold, leaveQueue } from './hold.js';
 import { register } from './register.js';
 import { unlock } from './unlock.js';
-import { post, postIfOpen } from '../shared/messages/dispatch.js';
-import { dormantWhile } from '../shared/views/dormant.js';
-import { offerSummary } from '../shared/views/summaries.js';
+import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
 
 type Caller = PendingRequest<CoordinationRequest['op']>;
 
-export const coordinationActor = fromCallback<CoordinationMessage, CoordinationInput>(({ input, system, receive }) => {
-  const { ports, settings } = input;
-  const client = new LocalClient(system, ports);
-  const waits = new Waits(ports, client);
-  const context = { ports, settings, client, waits, contenders: new Contenders(), queuedKeys: new QueuedKeys() };
-  let serving = 0;
+class Coordination implements Actor<CoordinationMessage> {
+  readonly #context: LockContext;
+  /** The number of requests that are being served. */
+  #serving = 0;
+
+  constructor(
+    { ports, settings }: CoordinationInput,
+    private readonly system: System,
+  ) {
+    const client = new LocalClient(system, ports);
+    const waits = new Waits(ports, client);
+    this.#context = { ports, settings, client, waits, contenders: new Contenders(), queuedKeys: new QueuedKeys() };
+  }
+
+  handle(message: CoordinationMessage): void {
+    const { client, waits, queuedKeys } = this.#context;
+    switch (message.type) {
+      case 'coordinate':
+        void this.#serveSubscribed(message.pending);
+        return;
+      case 'startServing':
+        return client.startServing(message.term);
+      case 'stopServing':
+        client.stopServing();
+        return waits.endAll('deposed');
+      case 'applied':
+        return waits.applied(message.changes);
+      case 'waitingLeases':
+        return message.resolve(queuedKeys.leases());
+      case 'tick':
+        return tick(this.#context, message.now_ms);
+      default:
+        return unreachable(message);
+    }
+  }
+
+  isDormant(): boolean {
+    return this.#context.waits.isEmpty && this.#context.contenders.abandoned === 0;
+  }
+
+  summary(): BriefSummary {
+    const { contenders, waits } = this.#context;
+    const queued = contenders.active + waits.observers;
+    return {
+      state: queued > 0 ? 'serving' : 'idle',
+      queued,
+      facts: { 'waiting for a lock': contenders.active, 'election observers': waits.observers },
+    };
+  }
+
   /** Only a request that is being served can wait for a change. */
-  const serveSubscribed = async (caller: Caller): Promise<void> => {
-    serving++;
-    if (serving === 1) post(system, 'apply', { type: 'subscribe', subscriber: 'coordination' });
-    await serve(context, caller);
-    serving--;
-    if (serving === 0) postIfOpen(system, 'apply', { type: 'unsubscribe', subscriber: 'coordination' });
-  };
-  receive((message) =>
-    message.type === 'coordinate' ? void serveSubscribed(message.pending) : handle(context, message),
-  );
-  dormantWhile(system, 'coordination', () => waits.isEmpty && context.contenders.abandoned === 0);
-  offerSummary(system, 'coordination', () => summaryOf(context));
-});
-
-function summaryOf({ contenders, waits }: LockContext): BriefSummary {
-  const queued = contenders.active + waits.observers;
-  return {
-    state: queued > 0 ? 'serving' : 'idle',
-    queued,
-    facts: { 'waiting for a lock': contenders.active, 'election observers': waits.observers },
-  };
-}
-
-function handle(context: LockContext, message: Exclude<CoordinationMessage, { type: 'coordinate' }>): void {
-  switch (message.type) {
-    case 'startServing':
-      return context.client.startServing(message.term);
-    case 'stopServing':
-      context.client.stopServing();
-      return context.waits.endAll('deposed');
-    case 'applied':
-      return context.waits.applied(message.changes);
-    case 'waitingLeases':
-      return message.resolve(context.queuedKeys.leases());
-    case 'tick':
-      return tick(context, message.now_ms);
-    default:
-      return unreachable(message);
+  async #serveSubscribed(caller: Caller): Promise<void> {
+    this.#serving++;
+    if (this.#serving === 1) post(this.system, 'apply', { type: 'subscribe', subscriber: 'coordination' });
+    await serve(this.#context, caller);
+    this.#serving--;
+    if (this.#serving === 0) postIfOpen(this.system, 'apply', { type: 'unsubscribe', subscriber: 'coordination' });
   }
 }
+
+export const coordinationActor = fromClass(Coordination);
 
 /** Always responds, with a result or an error. */
 async function serve(context: LockContext, caller: Caller): Promise<void> {

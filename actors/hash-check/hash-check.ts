@@ -4,7 +4,6 @@
  * - `wrong`: this member differs from a majority that agrees. Its state is replaced.
  * - `split`: no majority agrees. The CORRUPT alarm is raised.
  */
-import { fromCallback } from 'xstate';
 import { type Comparison, findingOf, noComparison, receiveHash, type Finding } from '../../machines/hash-check.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
@@ -12,10 +11,10 @@ import type { StateHash } from '../../common/operations/status.js';
 import type { Configuration, MemberId } from '../../common/raft-types.js';
 import { DamagedStateError } from '../../store/errors.js';
 import type { Self } from '../../transport/ports/peers.js';
+import { type Actor, fromClass } from '../shared/actor.js';
 import { failIn, post, type System } from '../shared/messages/dispatch.js';
 import type { HashCheckMessage } from '../shared/messages/hash-check.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
-import { offerSummary } from '../shared/views/summaries.js';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { durationText } from '../../common/text/durations.js';
 
@@ -29,12 +28,7 @@ export interface HashCheckInput {
 /** Keys are compared at a revision, users and roles at a log index. */
 type Part = 'keys' | 'auth';
 
-export const hashCheckActor = fromCallback<HashCheckMessage, HashCheckInput>(({ input, system, receive }) => {
-  const check = new HashCheck(input, system);
-  receive((message) => check.handle(message));
-});
-
-class HashCheck {
+class HashCheck implements Actor<HashCheckMessage> {
   #voters: readonly MemberId[];
   #isLeader = false;
   readonly #comparisons: Record<Part, Comparison> = { keys: noComparison, auth: noComparison };
@@ -56,7 +50,6 @@ class HashCheck {
     this.#voters = idsOf(input.configuration);
     this.#begun_ms = { keys: now_ms, auth: now_ms };
     this.#compact_revision = input.ports.kv.flushed.compact_revision;
-    offerSummary(system, 'hashCheck', () => this.#summary());
   }
 
   get #isCorrupt(): boolean {
@@ -77,7 +70,7 @@ class HashCheck {
     }
   }
 
-  #summary(): BriefSummary {
+  summary(): BriefSummary {
     const { hash_check_ms } = this.input.settings;
     const usual = hash_check_ms === 0 ? 'off' : 'scheduled';
     return {
@@ -115,7 +108,7 @@ class HashCheck {
       const { hash, hash_revision, compact_revision } = await this.input.ports.kv.hashKv(revision);
       this.#broadcast({ revision: hash_revision, compact_revision, hash });
     } catch (error) {
-      if (!(error instanceof QuorateError)) failIn(this.system, 'requests')(error);
+      if (!(error instanceof QuorateError)) failIn(this.system, 'hashCheck')(error);
     }
   }
 
@@ -165,8 +158,10 @@ class HashCheck {
     post(this.system, 'backupSchedule', compared);
     if (finding !== 'wrong') return;
     const what = part === 'keys' ? `the keys at revision ${revision}` : `the users and roles at log entry ${revision}`;
-    failIn(this.system, 'requests')(new DamagedStateError(`store: ${what} differ from those of the majority`));
+    throw new DamagedStateError(`store: ${what} differ from those of the majority`);
   }
 }
+
+export const hashCheckActor = fromClass(HashCheck);
 
 const idsOf = ({ voters }: Configuration): readonly MemberId[] => voters.map(({ id }) => id);

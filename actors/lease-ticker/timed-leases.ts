@@ -5,15 +5,16 @@
  * A *checkpoint* logs a lease's remaining time, from which the next leader continues. A renewal makes it too short, so
  * the renewal is answered only after the checkpoint is *cleared*: logged again with 0.
  */
-import { SUMMARY_ROWS_MAX } from '../../common/api/actor-summaries.js';
+import { type LeaseTickerSummary, SUMMARY_ROWS_MAX } from '../../common/api/actor-summaries.js';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import type { LeaseCheckpoint } from '../../common/api/leases.js';
+import { fromName } from '../../common/api/ranges.js';
+import { hex16 } from '../../common/base/bytes.js';
 import type { ResultBody } from '../../common/operations/registry.js';
 import {
   addLease,
   confirmCleared,
   dropLease,
-  type Expiring,
   nextToExpire,
   remainingOf,
   renewLease,
@@ -23,6 +24,7 @@ import {
   turnWheel,
 } from '../../machines/lease-timers.js';
 import type { LeaseChange } from '../../store/ports.js';
+import { keySummary } from '../shared/entry-summary.js';
 import type { LeaseTimes, Reply } from '../shared/messages/lease-ticker.js';
 import type { InternalProposal, ProposalResult } from '../shared/messages/proposals.js';
 import type { NodePorts } from '../shared/ports.js';
@@ -33,6 +35,9 @@ export type Propose = (proposals: readonly Omit<InternalProposal, 'term'>[]) => 
 /** How a renewal's wait ends: its lease was revoked, its lease's checkpoint was cleared, or the proposal failed. */
 type WaitOutcome = 'gone' | 'cleared' | QuorateError;
 type Resume = (outcome: WaitOutcome) => void;
+
+/** More than a summary shows of a key. */
+const KEY_BYTES_MAX = 512;
 
 export class TimedLeases {
   /** Replaced by `start` and `discard`, so a proposal's callback can tell that its timers are void. */
@@ -73,8 +78,18 @@ export class TimedLeases {
     return { id, ttl_ms, granted_ttl_ms: ttlOf(this.#timers, id), keys: [] };
   }
 
-  expiring(): Expiring {
-    return nextToExpire(this.#timers, SUMMARY_ROWS_MAX);
+  /** For the inspector: the leases that expire next. */
+  summary(): Omit<LeaseTickerSummary, 'queued'> {
+    const { kv, clock, vitals } = this.ports;
+    const { timers, isSample } = nextToExpire(this.#timers, SUMMARY_ROWS_MAX);
+    const next = timers.map(({ id, ttl_ms, deadline_ms }) => ({
+      id: hex16(id),
+      ttl_ms,
+      remaining_ms: Math.max(0, Math.floor(deadline_ms - clock.now_ms())),
+      key: keySummary(fromName(kv.leases.keyFrom(id, '')?.slice(0, KEY_BYTES_MAX) ?? '')),
+    }));
+    const { leases_renewed, leases_expired } = vitals.counts;
+    return { leases: kv.leases.size, next, sampled: isSample, renewed: leases_renewed, expired: leases_expired };
   }
 
   times(): LeaseTimes {

@@ -1,9 +1,8 @@
-/** The log writer's summary for the inspection feed: the last entries, and how the last batches went. */
+/** The log actor's summary for the inspection feed: the last entries, and how the last batches went. */
 import { type BatchSummary, type LogSummary, SUMMARY_ROWS_MAX } from '../../common/api/actor-summaries.js';
 import { type Entry, index } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { entrySummary } from '../shared/entry-summary.js';
-import type { GroupQueue } from '../shared/queues/group-commit.js';
 import type { System } from '../shared/messages/dispatch.js';
 import type { LogJob } from '../shared/messages/log.js';
 import type { NodePorts } from '../shared/ports.js';
@@ -20,7 +19,6 @@ export class LogSummarizer {
   constructor(
     private readonly ports: Pick<NodePorts, 'clock' | 'vitals'>,
     private readonly system: System,
-    private readonly queue: GroupQueue<LogJob>,
   ) {}
 
   inspected(isOn: boolean): void {
@@ -40,11 +38,11 @@ export class LogSummarizer {
     this.#batches = [...this.#batches, batch].slice(-BATCHES_MAX);
   }
 
-  summary(): LogSummary {
+  summary(writing: readonly LogJob[]): LogSummary {
     const raft = raftNow(this.system)?.context;
     const { log_sync_p50_ms, log_sync_under_way_ms } = this.ports.vitals.read();
     return {
-      state: this.queue.writing().length > 0 ? 'syncing' : 'idle',
+      state: writing.length > 0 ? 'syncing' : 'idle',
       queued: raft?.unstable.entries.length ?? 0,
       entries: raft === undefined ? [] : lastEntries(raft).map(entrySummary),
       synced: raft === undefined ? 0 : raft.unstable.first - 1,

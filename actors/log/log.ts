@@ -1,64 +1,87 @@
 /** The actor that writes the Raft log by group commit, then sends the messages that waited for the write. */
-import type { EffectOf, Entry, Envelope } from '../../common/raft-types.js';
-import type { LogStore } from '../../store/ports.js';
-import { groupCommitActor } from '../shared/queues/group-commit.js';
+import type { AnyActorScope } from 'xstate';
+import { unreachable } from '../../common/base/invariant.js';
+import type { EffectOf, Entry } from '../../common/raft-types.js';
+import { type Actor, fromClass } from '../shared/actor.js';
+import { GroupCommit, type Written } from '../shared/queues/group-commit.js';
 import { deliver, post, type System } from '../shared/messages/dispatch.js';
-import type { Inspected } from '../shared/messages/inspector.js';
-import type { LogJob } from '../shared/messages/log.js';
+import type { LogJob, LogMessage } from '../shared/messages/log.js';
 import type { NodePorts } from '../shared/ports.js';
-import { offerSummary } from '../shared/views/summaries.js';
 import { LogSummarizer } from './log-summary.js';
 
 type Persist = EffectOf<'persist'>;
 
-export const logWriterActor = (ports: Pick<NodePorts, 'log' | 'clock' | 'vitals'>) =>
-  groupCommitActor<LogJob, void, Inspected>((system, queue) => {
-    const summarizer = new LogSummarizer(ports, system, queue);
-    offerSummary(system, 'log', () => summarizer.summary());
-    let endTiming = (): void => undefined;
-    return {
-      groupSize,
-      write: (jobs) => {
-        summarizer.noteWriting();
-        endTiming = ports.vitals.begin('log');
-        return run(ports.log, jobs);
-      },
-      written: (jobs) => {
-        endTiming();
-        summarizer.noteWritten(jobs);
-        sendWhatWaited(system, jobs);
-        switchIfInstalled(system, jobs[0]);
-      },
-      other: ({ isOn }) => summarizer.inspected(isOn),
-    };
-  });
+class Log implements Actor<LogMessage> {
+  readonly #queue: GroupCommit<LogJob>;
+  readonly #summarizer: LogSummarizer;
+  #endTiming = (): void => undefined;
 
-/** [safety] Messages that depend on the write are sent only here, after it is durable. */
-function sendWhatWaited(system: System, jobs: readonly LogJob[]): void {
-  const envelopes = jobs.flatMap((job): readonly Envelope[] => (job.type === 'persist' ? job.messages : []));
-  deliver(system, envelopes);
+  constructor(
+    private readonly input: { readonly ports: Pick<NodePorts, 'log' | 'clock' | 'vitals'> },
+    private readonly system: System,
+    { self }: AnyActorScope,
+  ) {
+    this.#queue = new GroupCommit(self, groupSize, (jobs) => this.#write(jobs));
+    this.#summarizer = new LogSummarizer(input.ports, system);
+  }
+
+  /**
+   * Sends, once a write is on disk:
+   * - to `peers`: `send`, with the votes and acknowledgements that waited for it
+   * - to `raft`: `log.persisted`, and this member's vote for itself
+   * - to `apply`: `switch`, after an `install`
+   * - to `state`: `flushRequested`, after an `install`
+   */
+  handle(message: LogMessage | Written<void>): void {
+    switch (message.type) {
+      case 'persist': // from raft
+      case 'trimLog': // from raft
+      case 'install': // from snapshot
+        return this.#queue.add(message);
+      case 'written': // from its own queue
+        this.#written(this.#queue.writing);
+        return this.#queue.next();
+      case 'inspected': // from inspector
+        return this.#summarizer.inspected(message.isOn);
+      default:
+        return unreachable(message);
+    }
+  }
+
+  summary() {
+    return this.#summarizer.summary(this.#queue.writing);
+  }
+
+  #write(jobs: readonly LogJob[]): Promise<void> {
+    const { log, vitals } = this.input.ports;
+    this.#summarizer.noteWriting();
+    this.#endTiming = vitals.begin('log');
+    const last = jobs.at(-1) as LogJob;
+    if (last.type === 'trimLog') return log.trim(last.lastIncluded);
+    if (last.type === 'install') return log.install(last.mark, last.stateDirectory, last.cluster);
+    return log.write({ hardState: last.hardState, entries: merged(jobs as readonly Persist[]) });
+  }
+
+  #written(jobs: readonly LogJob[]): void {
+    this.#endTiming();
+    this.#summarizer.noteWritten(jobs);
+    // [safety] Messages that depend on the write are sent only here, after it is durable.
+    const envelopes = jobs.flatMap((job) => (job.type === 'persist' ? job.messages : []));
+    deliver(this.system, envelopes);
+    const [first] = jobs;
+    if (first?.type !== 'install') return;
+    post(this.system, 'apply', { type: 'switch', mark: first.mark, stateDirectory: first.stateDirectory });
+    // The old state must be flushed before the switch.
+    post(this.system, 'state', { type: 'flushRequested' });
+  }
 }
 
-/** An `install` is a group of its own. */
-function switchIfInstalled(system: System, job: LogJob | undefined): void {
-  if (job?.type !== 'install') return;
-  const { mark, stateDirectory } = job;
-  post(system, 'apply', { type: 'add', items: [{ type: 'switch', mark, stateDirectory }] });
-  // The old state must be flushed before the switch.
-  post(system, 'state', { type: 'flushRequested' });
-}
+export const logActor = fromClass(Log);
 
 /** Neighbouring `persist` jobs are one group. Any other job is a group of its own. */
 function groupSize(waiting: readonly LogJob[]): number {
   const other = waiting.findIndex((job) => job.type !== 'persist');
   return other === -1 ? waiting.length : Math.max(1, other);
-}
-
-function run(log: LogStore, group: readonly LogJob[]): Promise<void> {
-  const last = group.at(-1) as LogJob;
-  if (last.type === 'trimLog') return log.trim(last.lastIncluded);
-  if (last.type === 'install') return log.install(last.mark, last.stateDirectory, last.cluster);
-  return log.write({ hardState: last.hardState, entries: merged(group as readonly Persist[]) });
 }
 
 /** Merges the entries of several writes. A later write replaces all earlier entries from its first index on. */

@@ -26,7 +26,7 @@ import { CHANGE_PROPOSAL, post } from '../shared/messages/dispatch.js';
 import { headerOf } from '../shared/responses/header.js';
 import { listMembers } from '../shared/responses/member-list.js';
 import { countFailedPromotion } from '../shared/services/metric-counters.js';
-import { reportsNow } from '../shared/views/peers.js';
+import { reportsNow } from '../shared/views/views.js';
 import { raftNow } from '../shared/views/raft.js';
 import type { CommittedMembers } from './committed-members.js';
 import type { MembersContext } from './context.js';
@@ -62,14 +62,13 @@ export class Changes {
 
   constructor(
     private readonly context: MembersContext,
-    machine: typeof changeMachine,
     /** The members actor, which is the parent of each change. */
     private readonly parent: AnyActorRef,
     private readonly committed: CommittedMembers,
     private readonly learners: Learners,
   ) {
     const { system } = context;
-    this.#machine = machine.provide({
+    this.#machine = context.change.provide({
       actions: {
         propose: (_, proposal) => {
           if (proposal === null || this.#term === null) return;

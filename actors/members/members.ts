@@ -2,23 +2,21 @@
  * The members actor. At the leader it changes the membership. At every member it responds to nodes that ask whether
  * they belong to the cluster, and ends this node once it is removed.
  */
-import type { AnyActorRef } from 'xstate';
+import type { AnyActorScope } from 'xstate';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import type { JoinRequest, MembershipMessage } from '../../common/api/members.js';
 import { hex16 } from '../../common/base/bytes.js';
 import { unreachable } from '../../common/base/invariant.js';
 import type { Member } from '../../common/raft-types.js';
-import type { changeMachine } from '../../machines/members/change.machine.js';
 import { memberForDirectory } from '../../machines/members/joins.js';
 import type { RaftContext } from '../../machines/raft/context.js';
+import { type Actor, fromClass } from '../shared/actor.js';
 import { createLogThrottle } from '../shared/logging/log-throttle.js';
 import { post, type System } from '../shared/messages/dispatch.js';
 import { joinRequest } from '../shared/messages/join-request.js';
 import type { MembersMessage } from '../shared/messages/members.js';
-import type { MembersView } from '../shared/views/members.js';
+import type { MembersView } from '../shared/views/views.js';
 import { committedConfiguration, raftNow } from '../shared/views/raft.js';
-import { offerSummary } from '../shared/views/summaries.js';
-import { withView } from '../shared/views/with-view.js';
 import { Changes } from './changes.js';
 import { CommittedMembers } from './committed-members.js';
 import type { MembersContext, MembersInput } from './context.js';
@@ -28,14 +26,8 @@ import { NameGuard } from './name-conflicts.js';
 /** Progress reports and other repeated messages are sent once in this many ticks. */
 const REPEAT_TICKS = 6;
 
-export const membersActor = (machine: typeof changeMachine) =>
-  withView({
-    open: (input: MembersInput, system, self) => new Members(input, system, self, machine),
-    view: (members) => members.view(),
-    handle: (members, message: MembersMessage) => members.handle(message),
-  });
-
-class Members {
+class Members implements Actor<MembersMessage> {
+  readonly view: MembersView;
   readonly #context: MembersContext;
   readonly #committed: CommittedMembers;
   readonly #learners: Learners;
@@ -46,19 +38,15 @@ class Members {
   /** A request to join had a bad signature, and has no response yet. */
   #isKeyRejectionDue = false;
 
-  constructor(input: MembersInput, system: System, parent: AnyActorRef, machine: typeof changeMachine) {
+  constructor(input: MembersInput, system: System, { self }: AnyActorScope) {
     const { clock, logger } = input.ports;
     const throttle = { quiet_ms: 60_000, kinds_max: 64 };
     this.#context = { ...input, system, warnings: createLogThrottle(clock, (line) => logger.warn(...line), throttle) };
     this.#committed = new CommittedMembers(input);
     this.#learners = new Learners(input, this.#committed);
-    this.#changes = new Changes(this.#context, machine, parent, this.#committed, this.#learners);
+    this.#changes = new Changes(this.#context, self, this.#committed, this.#learners);
     this.#nameGuard = new NameGuard(input.ports, input.settings.election_ticks, input.cluster);
-    offerSummary(system, 'members', () => this.#summary());
-  }
-
-  view(): MembersView {
-    return { isRemoved: (member) => this.#committed.removed.has(member), catchUp: () => this.#learners.progress };
+    this.view = { isRemoved: (member) => this.#committed.removed.has(member), catchUp: () => this.#learners.progress };
   }
 
   handle(message: MembersMessage): void {
@@ -96,7 +84,7 @@ class Members {
     return this.#changes.term !== null;
   }
 
-  #summary(): BriefSummary {
+  summary(): BriefSummary {
     const { configuration, removed } = this.#committed;
     return {
       state: this.#changes.isRunning ? 'changing' : 'idle',
@@ -197,3 +185,5 @@ class Members {
     post(this.#context.system, 'node', { type: 'removed' });
   }
 }
+
+export const membersActor = fromClass(Members);

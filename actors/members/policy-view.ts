@@ -7,7 +7,7 @@ import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
 import type { Progress } from '../../machines/raft/progress.js';
 import { advertisedUrls } from '../shared/responses/member-list.js';
-import { reportsNow } from '../shared/views/peers.js';
+import { reportsNow } from '../shared/views/views.js';
 import { isResponsive } from '../shared/views/raft.js';
 import { statusNow } from '../shared/views/status.js';
 import type { MembersContext } from './context.js';

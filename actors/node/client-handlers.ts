@@ -10,7 +10,7 @@ import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import { linkChanged } from './peer-handlers.js';
 import type { NodePorts } from '../shared/ports.js';
 import type { NodeServices } from '../shared/services/services.js';
-import { inspectionsNow } from '../shared/views/inspector.js';
+import { inspectionsNow } from '../shared/views/views.js';
 import { type NodeStats, statusNow } from '../shared/views/status.js';
 import { countRequest } from './count-request.js';
 import { followAtMember } from './follow.js';

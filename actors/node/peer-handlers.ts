@@ -7,7 +7,7 @@ import { reportsWatching } from '../peers/commit-notices.js';
 import type { PeerEvent } from '../shared/messages/peer-events.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import type { NodeServices } from '../shared/services/services.js';
-import { membersNow } from '../shared/views/members.js';
+import { membersNow } from '../shared/views/views.js';
 
 /** `whileJoining` gets the events for the peers actor until that actor runs. */
 export function peerHandlers(

@@ -6,12 +6,13 @@
  */
 import { unreachable } from '../../common/base/invariant.js';
 import type { ClusterId, Configuration, EffectOf, Member, MemberId } from '../../common/raft-types.js';
-import type { Outgoing, PeerMeters, Self } from '../../transport/ports/peers.js';
+import type { Outgoing, Self } from '../../transport/ports/peers.js';
 import { ClientUrls } from './client-urls.js';
+import { type Actor, fromClass } from '../shared/actor.js';
 import { newerFormatError, supersededError } from '../shared/errors.js';
 import { logDroppedFrames, logUnknownMembers } from '../shared/logging/peer-warnings.js';
 import type { NodeServices } from '../shared/services/services.js';
-import { failIn, post, type System } from '../shared/messages/dispatch.js';
+import { post, type System } from '../shared/messages/dispatch.js';
 import type { PeerEvent } from '../shared/messages/peer-events.js';
 import type { PeersMessage } from '../shared/messages/peers.js';
 import { LeaderProbe } from './leader-probe.js';
@@ -19,12 +20,10 @@ import { nameOf } from '../shared/responses/member-list.js';
 import { logRoleChanges, reasonOf } from './role-log.js';
 import { CommitNotices, reportsWatching, WaitingReports } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
-import type { PeersView } from '../shared/views/peers.js';
-import { withView } from '../shared/views/with-view.js';
+import type { PeersView } from '../shared/views/views.js';
 import { Observer } from './observer.js';
 import { ProgressReports } from './progress-reports.js';
 import { findMember } from '../../common/api/members.js';
-import { offerSummary } from '../shared/views/summaries.js';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { sizeText } from '../../common/text/amounts.js';
 
@@ -37,160 +36,161 @@ export interface PeersInput {
   readonly configuration: Configuration;
 }
 
-function openPeers(input: PeersInput, system: System) {
-  const { ports, services, settings, self } = input;
-  return {
-    ...input,
-    system,
-    ticks: 0,
-    hadLeader: false,
-    clientUrls: new ClientUrls({ ...input, time: services.time }),
-    observer: new Observer(input, system),
-    progress: new ProgressReports(input, system),
-    notices: new CommitNotices(ports.clock, (envelopes) => ports.peers.send(envelopes)),
-    waitingReports: new WaitingReports(self.member.id, ports.clock),
-    leaderProbe: new LeaderProbe(ports.clock, ports.peers, settings, (event) => post(system, 'raft', event)),
-    logLeader: logLeaderChanges(ports),
-    logRole: logRoleChanges(ports),
-    logDropped: logDroppedFrames(ports, self.member.name),
-    logUnknown: logUnknownMembers(ports),
-  };
-}
+class Peers implements Actor<PeersMessage> {
+  readonly view: PeersView = { reports: () => this.#clientUrls.reports() };
+  readonly #clientUrls: ClientUrls;
+  readonly #observer: Observer;
+  readonly #progress: ProgressReports;
+  readonly #notices: CommitNotices;
+  readonly #waitingReports: WaitingReports;
+  readonly #leaderProbe: LeaderProbe;
+  readonly #logLeader;
+  readonly #logRole;
+  readonly #logDropped;
+  readonly #logUnknown;
+  #configuration: Configuration;
+  #ticks = 0;
+  #hadLeader = false;
 
-type PeersState = ReturnType<typeof openPeers>;
+  constructor(
+    private readonly input: PeersInput,
+    private readonly system: System,
+  ) {
+    const { ports, services, settings, self } = input;
+    this.#configuration = input.configuration;
+    this.#clientUrls = new ClientUrls({ ...input, time: services.time });
+    this.#observer = new Observer(input, system);
+    this.#progress = new ProgressReports(input, system);
+    this.#notices = new CommitNotices(ports.clock, (envelopes) => ports.peers.send(envelopes));
+    this.#waitingReports = new WaitingReports(self.member.id, ports.clock);
+    this.#leaderProbe = new LeaderProbe(ports.clock, ports.peers, settings, (event) => post(system, 'raft', event));
+    this.#logLeader = logLeaderChanges(ports);
+    this.#logRole = logRoleChanges(ports);
+    this.#logDropped = logDroppedFrames(ports, self.member.name);
+    this.#logUnknown = logUnknownMembers(ports);
+  }
 
-export const peersActor = withView({
-  open: openPeers,
-  view: ({ clientUrls }): PeersView => ({ reports: () => clientUrls.reports() }),
-  start: ({ ports, cluster, configuration, system, clientUrls }) => {
-    post(system, 'requests', { type: 'membersReported', reports: clientUrls.reports() });
-    ports.peers.join(cluster, configuration);
-    offerSummary(system, 'peers', () => summaryOf(ports.peers.meters));
-  },
-  handle,
-  close: ({ notices, leaderProbe }) => {
-    notices.close();
-    leaderProbe.close();
-  },
-});
+  start(): void {
+    post(this.system, 'requests', { type: 'membersReported', reports: this.#clientUrls.reports() });
+    this.input.ports.peers.join(this.input.cluster, this.#configuration);
+  }
 
-/** Messages go to the transport at once, so none waits here. */
-function summaryOf({ members, heartbeats_unsent }: PeerMeters): BriefSummary {
-  const all = [...members.values()];
-  return {
-    state: 'sending',
-    queued: 0,
-    facts: {
-      sent: sizeText(all.reduce((sum, { sent_bytes }) => sum + sent_bytes, 0)),
-      received: sizeText(all.reduce((sum, { received_bytes }) => sum + received_bytes, 0)),
-      'unsent heartbeats': heartbeats_unsent,
-    },
-  };
-}
+  handle(message: PeersMessage): void {
+    switch (message.type) {
+      case 'send':
+        return this.#send(message.messages);
+      case 'waiting':
+        return this.#send(this.#waitingReports.take());
+      case 'reportStatus':
+        return this.#statusChanged(message);
+      case 'report':
+        return message.answer(this.#observer.report());
+      case 'tick':
+        return this.#tick(message.now_ms);
+      case 'heard':
+        this.#observer.received(message.message);
+        this.#leaderProbe.received(message.message);
+        this.#progress.received(message.message);
+        if (reportsWatching(message.message)) this.#notices.markWatching(message.message.from);
+        return;
+      case 'noResponders':
+        return this.#leaderProbe.noResponders(message.number);
+      case 'bootstrap':
+        if (message.message.type !== 'birth.asked') return;
+        this.#logUnknown(this.#configuration, message.from);
+        return answerBootstrap(this.input, message.from, message.message.round);
+      case 'membership':
+        return post(this.system, 'members', { type: 'received', from: message.from, message: message.message });
+      case 'wrongKey':
+        if (message.of === 'answer') return;
+        if (message.from !== undefined) this.#observer.wrongKey(message.from);
+        this.#logDropped('signature of a request to join', message.from);
+        return post(this.system, 'members', { type: 'wrongKey' });
+      case 'addresses':
+        return this.#addressesReceived(message);
+      case 'progress':
+        return this.#progress.receive(message.from, message.report);
+      case 'dropped':
+        return this.#frameDropped(message.reason, message.from);
+      default:
+        return unreachable(message);
+    }
+  }
 
-function handle(state: PeersState, message: PeersMessage): void {
-  switch (message.type) {
-    case 'send':
-      return send(state, message.messages);
-    case 'waiting':
-      return send(state, state.waitingReports.take());
-    case 'reportStatus':
-      return statusChanged(state, message);
-    case 'report':
-      return message.answer(state.observer.report());
-    case 'tick':
-      return tick(state, message.now_ms);
-    default:
-      return received(state, message);
+  close(): void {
+    this.#notices.close();
+    this.#leaderProbe.close();
+  }
+
+  /** Messages go to the transport at once, so none waits here. */
+  summary(): BriefSummary {
+    const { members, heartbeats_unsent } = this.input.ports.peers.meters;
+    const all = [...members.values()];
+    return {
+      state: 'sending',
+      queued: 0,
+      facts: {
+        sent: sizeText(all.reduce((sum, { sent_bytes }) => sum + sent_bytes, 0)),
+        received: sizeText(all.reduce((sum, { received_bytes }) => sum + received_bytes, 0)),
+        'unsent heartbeats': heartbeats_unsent,
+      },
+    };
+  }
+
+  #send(envelopes: readonly Outgoing[]): void {
+    const sendable = this.#notices.takeSendable(envelopes);
+    this.#observer.sent(sendable);
+    if (sendable.length > 0) this.input.ports.peers.send(sendable);
+  }
+
+  #statusChanged(status: EffectOf<'reportStatus'>): void {
+    const { configuration, leader } = status;
+    this.#waitingReports.statusChanged(status);
+    this.#leaderProbe.statusChanged(status);
+    this.#observer.statusChanged(status);
+    this.#progress.statusChanged(status);
+    if (configuration !== this.#configuration) this.input.ports.peers.join(this.input.cluster, configuration);
+    this.input.ports.peers.lead(status.role === 'leader' ? status.term : null);
+    this.#configuration = configuration;
+    this.#hadLeader ||= leader !== null;
+    this.#clientUrls.statusChanged(configuration, leader);
+    this.#logRole(status);
+    this.#logLeader(status);
+  }
+
+  #tick(now_ms: number): void {
+    this.#leaderProbe.tick(now_ms);
+    this.#progress.tick();
+    const isProbeDue = this.#ticks % this.input.settings.heartbeat_ticks === 0;
+    this.#ticks++;
+    if (!isProbeDue) return;
+    this.input.services.nats.tick();
+    this.#clientUrls.tick(now_ms);
+    this.input.ports.peers.sendEchoes();
+    this.#observer.tick();
+    // Until it has known a leader, a member looks for one at each heartbeat.
+    if (!this.#hadLeader) post(this.system, 'raft', { type: 'discoverLeader' });
+  }
+
+  #addressesReceived(event: Extract<PeerEvent, { type: 'addresses' }>): void {
+    const before = this.#clientUrls.reports();
+    this.#clientUrls.receive(event.from, event.reports, event.wall_ms);
+    const reports = this.#clientUrls.reports();
+    if (reports !== before) post(this.system, 'requests', { type: 'membersReported', reports });
+  }
+
+  #frameDropped(reason: string, from: string | undefined): void {
+    const { id, name } = this.input.self.member;
+    if (reason === 'superseded') throw supersededError(name);
+    // [safety] A member that cannot read the log must not go on answering heartbeats as if it could.
+    if (reason === 'newer format') throw newerFormatError();
+    if (reason === 'signature' && from !== undefined) this.#observer.wrongKey(from);
+    // A node that is still catching up does not know the members yet.
+    if (reason !== 'not a member' || findMember(this.#configuration, id)) this.#logDropped(reason, from);
   }
 }
 
-function send({ notices, observer, ports }: PeersState, envelopes: readonly Outgoing[]): void {
-  const sendable = notices.takeSendable(envelopes);
-  observer.sent(sendable);
-  if (sendable.length > 0) ports.peers.send(sendable);
-}
-
-function statusChanged(state: PeersState, status: EffectOf<'reportStatus'>): void {
-  const { configuration, leader } = status;
-  state.waitingReports.statusChanged(status);
-  state.leaderProbe.statusChanged(status);
-  state.observer.statusChanged(status);
-  state.progress.statusChanged(status);
-  if (configuration !== state.configuration) state.ports.peers.join(state.cluster, configuration);
-  state.ports.peers.lead(status.role === 'leader' ? status.term : null);
-  state.configuration = configuration;
-  state.hadLeader ||= leader !== null;
-  state.clientUrls.statusChanged(configuration, leader);
-  state.logRole(status);
-  state.logLeader(status);
-}
-
-function tick(state: PeersState, now_ms: number): void {
-  state.leaderProbe.tick(now_ms);
-  state.progress.tick();
-  const isProbeDue = state.ticks % state.settings.heartbeat_ticks === 0;
-  state.ticks++;
-  if (!isProbeDue) return;
-  state.services.nats.tick();
-  state.clientUrls.tick(now_ms);
-  state.ports.peers.sendEchoes();
-  state.observer.tick();
-  // Until it has known a leader, a member looks for one at each heartbeat.
-  if (!state.hadLeader) post(state.system, 'raft', { type: 'discoverLeader' });
-}
-
-function received(state: PeersState, event: PeerEvent): void {
-  const { system, observer, leaderProbe } = state;
-  switch (event.type) {
-    case 'heard':
-      observer.received(event.message);
-      leaderProbe.received(event.message);
-      state.progress.received(event.message);
-      if (reportsWatching(event.message)) state.notices.markWatching(event.message.from);
-      return;
-    case 'noResponders':
-      return leaderProbe.noResponders(event.number);
-    case 'bootstrap':
-      if (event.message.type !== 'birth.asked') return;
-      state.logUnknown(state.configuration, event.from);
-      return answerBootstrap(state, event.from, event.message.round);
-    case 'membership':
-      return post(system, 'members', { type: 'received', from: event.from, message: event.message });
-    case 'wrongKey':
-      if (event.of === 'answer') return;
-      if (event.from !== undefined) observer.wrongKey(event.from);
-      state.logDropped('signature of a request to join', event.from);
-      return post(system, 'members', { type: 'wrongKey' });
-    case 'addresses':
-      return addressesReceived(state, event);
-    case 'progress':
-      return state.progress.receive(event.from, event.report);
-    case 'dropped':
-      return frameDropped(state, event.reason, event.from);
-    default:
-      return unreachable(event);
-  }
-}
-
-function addressesReceived({ clientUrls, system }: PeersState, event: Extract<PeerEvent, { type: 'addresses' }>): void {
-  const before = clientUrls.reports();
-  clientUrls.receive(event.from, event.reports, event.wall_ms);
-  const reports = clientUrls.reports();
-  if (reports !== before) post(system, 'requests', { type: 'membersReported', reports });
-}
-
-function frameDropped(state: PeersState, reason: string, from: string | undefined): void {
-  const { id, name } = state.self.member;
-  // The failure of any actor ends the node.
-  const stopNode = failIn(state.system, 'requests');
-  if (reason === 'superseded') return stopNode(supersededError(name));
-  // [safety] A member that cannot read the log must not go on answering heartbeats as if it could.
-  if (reason === 'newer format') return stopNode(newerFormatError());
-  if (reason === 'signature' && from !== undefined) state.observer.wrongKey(from);
-  // A node that is still catching up does not know the members yet.
-  if (reason !== 'not a member' || findMember(state.configuration, id)) state.logDropped(reason, from);
-}
+export const peersActor = fromClass(Peers);
 
 /** A member that missed the bootstrap learns of it from any member that did not. */
 function answerBootstrap({ ports, settings, cluster }: PeersInput, from: Member, round: number): void {

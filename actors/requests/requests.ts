@@ -11,105 +11,127 @@
 import { errorOf } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import type { EffectOf, Term } from '../../common/raft-types.js';
+import { type Actor, fromClass } from '../shared/actor.js';
+import type { System } from '../shared/messages/dispatch.js';
 import type { RequestsMessage } from '../shared/messages/requests.js';
-import { withView } from '../shared/views/with-view.js';
+import type { StatusView } from '../shared/views/status.js';
+import type { RequestsInput } from './context.js';
 import { createParts, type Parts } from './parts.js';
 import { errorOfRejection } from './responses.js';
 import { statusViewOf } from './view.js';
-import { offerSummary } from '../shared/views/summaries.js';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
 
-export const requestsActor = withView({ open: createParts, view: statusViewOf, start, handle, close });
+class Requests implements Actor<RequestsMessage> {
+  readonly view: StatusView;
+  readonly #parts: Parts;
 
-function start(parts: Parts): void {
-  offerSummary(parts.context.system, 'requests', () => summaryOf(parts));
-}
+  constructor(input: RequestsInput, system: System) {
+    this.#parts = createParts(input, system);
+    this.view = statusViewOf(this.#parts);
+  }
 
-function summaryOf({ context, status, writes, reads, admission }: Parts): BriefSummary {
-  const { isOverloaded, waiting, shed } = context.ports.clientApi.queue.status;
-  const serving = status.serving === null ? 'serving reads' : 'serving';
-  const state = isOverloaded ? 'overloaded' : serving;
-  return {
-    state: status.draining ? 'draining' : state,
-    queued: admission.waiting + waiting,
-    facts: { 'pending writes': writes.size, 'pending reads': reads.size, 'in the queue': waiting, 'shed so far': shed },
-  };
-}
+  handle(message: RequestsMessage): void {
+    const parts = this.#parts;
+    const { admission, rounds, writes, reads, status } = parts;
+    switch (message.type) {
+      case 'arrived':
+        admission.admitWithinRates(message.requests);
+        return rounds.schedule();
+      case 'arrivedUndecoded':
+        return parts.writeLine.passUndecoded(message.write);
+      case 'admitInOrder':
+        admission.admitInOrder(message.requests);
+        return rounds.schedule();
+      case 'admit':
+        admission.admit(message.requests);
+        return rounds.schedule();
+      case 'dequeued':
+        admission.admit([message.pending], message.batch);
+        handOverIfDue(parts);
+        return rounds.schedule();
+      case 'checkRates':
+        admission.checkRates();
+        return rounds.schedule();
+      case 'propose':
+        parts.proposer.proposeInternal(message.proposals);
+        return rounds.schedule();
+      case 'startRound':
+        return rounds.startDue();
+      case 'confirmAppended':
+        status.appended(message.first + message.ids.length - 1);
+        rounds.writesAppended(message.first);
+        return writes.appended(message.ids, message.first);
+      case 'rejectProposals':
+        writes.rejected(message.ids, errorOfRejection(message.reason));
+        return rounds.schedule();
+      case 'applied':
+        rounds.writesApplied(message.index);
+        writes.applied(message.entries);
+        reads.advanceTo(message.index);
+        parts.context.ports.clientApi.queue.resume();
+        return rounds.schedule();
+      case 'answerRead':
+        rounds.readIndexReceived(message.id);
+        reads.receiveReadIndex(message.id, message.index);
+        return rounds.schedule();
+      case 'cancelReads':
+        reads.cancel(message.ids);
+        return rounds.schedule();
+      case 'startServing':
+        return startServing(parts, message);
+      case 'stopServing':
+        return stopServing(parts, message.term);
+      case 'reportStatus':
+        return statusChanged(parts, message);
+      case 'compared':
+        return status.compared(message.corrupt);
+      case 'membersReported':
+        return status.membersReported(message.reports);
+      case 'linkChanged':
+        return status.linkChanged(message.isSilent);
+      case 'lagChanged':
+        return lagChanged(parts, message.isBehind);
+      case 'tick':
+        return tick(parts, message.now_ms);
+      case 'handOver':
+        return parts.handover.request(message.target);
+      case 'drain':
+        parts.drain.request();
+        parts.handover.request(null);
+        return handOverIfDue(parts);
+      default:
+        return unreachable(message);
+    }
+  }
 
-function handle(parts: Parts, message: RequestsMessage): void {
-  const { admission, rounds, writes, reads, status } = parts;
-  switch (message.type) {
-    case 'arrived':
-      admission.admitWithinRates(message.requests);
-      return rounds.schedule();
-    case 'arrivedUndecoded':
-      return parts.writeLine.passUndecoded(message.write);
-    case 'admitInOrder':
-      admission.admitInOrder(message.requests);
-      return rounds.schedule();
-    case 'admit':
-      admission.admit(message.requests);
-      return rounds.schedule();
-    case 'dequeued':
-      admission.admit([message.pending], message.batch);
-      handOverIfDue(parts);
-      return rounds.schedule();
-    case 'checkRates':
-      admission.checkRates();
-      return rounds.schedule();
-    case 'propose':
-      parts.proposer.proposeInternal(message.proposals);
-      return rounds.schedule();
-    case 'startRound':
-      return rounds.startDue();
-    case 'confirmAppended':
-      status.appended(message.first + message.ids.length - 1);
-      rounds.writesAppended(message.first);
-      return writes.appended(message.ids, message.first);
-    case 'rejectProposals':
-      writes.rejected(message.ids, errorOfRejection(message.reason));
-      return rounds.schedule();
-    case 'applied':
-      rounds.writesApplied(message.index);
-      writes.applied(message.entries);
-      reads.advanceTo(message.index);
-      parts.context.ports.clientApi.queue.resume();
-      return rounds.schedule();
-    case 'answerRead':
-      rounds.readIndexReceived(message.id);
-      reads.receiveReadIndex(message.id, message.index);
-      return rounds.schedule();
-    case 'cancelReads':
-      reads.cancel(message.ids);
-      return rounds.schedule();
-    case 'startServing':
-      return startServing(parts, message);
-    case 'stopServing':
-      return stopServing(parts, message.term);
-    case 'reportStatus':
-      return statusChanged(parts, message);
-    case 'compared':
-      return status.compared(message.corrupt);
-    case 'membersReported':
-      return status.membersReported(message.reports);
-    case 'linkChanged':
-      return status.linkChanged(message.isSilent);
-    case 'lagChanged':
-      return lagChanged(parts, message.isBehind);
-    case 'tick':
-      return tick(parts, message.now_ms);
-    case 'handOver':
-      return parts.handover.request(message.target);
-    case 'drain':
-      parts.drain.request();
-      parts.handover.request(null);
-      return handOverIfDue(parts);
-    case 'failed':
-      throw message.error;
-    default:
-      return unreachable(message);
+  close(): void {
+    const { context, rounds, admission, reads, writeLine } = this.#parts;
+    rounds.cancelTimers();
+    writeLine.close();
+    reads.close();
+    admission.close();
+    context.owner.steppedDown();
+  }
+
+  summary(): BriefSummary {
+    const { context, status, writes, reads, admission } = this.#parts;
+    const { isOverloaded, waiting, shed } = context.ports.clientApi.queue.status;
+    const serving = status.serving === null ? 'serving reads' : 'serving';
+    const state = isOverloaded ? 'overloaded' : serving;
+    return {
+      state: status.draining ? 'draining' : state,
+      queued: admission.waiting + waiting,
+      facts: {
+        'pending writes': writes.size,
+        'pending reads': reads.size,
+        'in the queue': waiting,
+        'shed so far': shed,
+      },
+    };
   }
 }
+
+export const requestsActor = fromClass(Requests);
 
 function startServing(parts: Parts, { term, firstIndex }: EffectOf<'startServing'>): void {
   const { context, status, logFormat, transfers, timeline, rounds } = parts;
@@ -177,12 +199,4 @@ function tick(parts: Parts, now_ms: number): void {
   parts.reader.running.reportProgress();
   parts.transfers.tick(now_ms);
   if (status.draining) parts.drain.tick(parts.admission.waiting + ports.clientApi.queue.size);
-}
-
-function close({ context, rounds, admission, reads, writeLine }: Parts): void {
-  rounds.cancelTimers();
-  writeLine.close();
-  reads.close();
-  admission.close();
-  context.owner.steppedDown();
 }

@@ -1,5 +1,26 @@
-/** The errors with which a node ends because of what the other members report. */
+/** The errors with which a node's actors end. */
+import type { AnyActor, AnyActorScope } from 'xstate';
 import { DirectoryError } from '../../store/errors.js';
+
+/** Where an error ended an actor: its system id, and the type of the message that it was handling. */
+interface FailureOrigin {
+  readonly actor: string;
+  readonly message: string;
+}
+
+const ORIGIN = Symbol('origin');
+
+/** Marks the error instead of wrapping it, because its class decides on a repair and on the exit code. */
+export function withOrigin(error: unknown, { self }: AnyActorScope, message: string): unknown {
+  const origin: FailureOrigin = { actor: (self as AnyActor).systemId ?? self.id, message };
+  const isObject = typeof error === 'object' && error !== null;
+  if (isObject) Reflect.defineProperty(error, ORIGIN, { value: origin, configurable: true });
+  return error;
+}
+
+/** Undefined if the error has ended no actor. */
+export const originOfFailure = (error: unknown): FailureOrigin | undefined =>
+  (error as { readonly [ORIGIN]?: FailureOrigin } | null | undefined)?.[ORIGIN];
 
 /** The node must not be restarted automatically: it would then count as the newer process, and end the other. */
 export class SupersededError extends DirectoryError {}

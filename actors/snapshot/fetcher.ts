@@ -80,7 +80,7 @@ export class Fetcher {
       if (this.#current !== fetch) return;
       this.#current = null;
       this.ports.logger.info('snapshot received', { index: snapshot.index, size_bytes: snapshot.size_bytes });
-      post(this.system, 'log', { type: 'add', items: [{ type: 'install', ...received }] });
+      post(this.system, 'log', { type: 'install', ...received });
     } catch (error) {
       await sink.abort();
       throw error;

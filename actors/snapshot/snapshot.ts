@@ -1,11 +1,11 @@
-/** The actor that streams this member's state to followers, and fetches the leader's for the log writer to install. */
-import { fromCallback } from 'xstate';
+/** The actor that streams this member's state to followers, and fetches the leader's for the log actor to install. */
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { unreachable } from '../../common/base/invariant.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';
-import { failIn, post, postIfOpen } from '../shared/messages/dispatch.js';
+import { type Actor, fromClass } from '../shared/actor.js';
+import { failIn, post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { SnapshotMessage } from '../shared/messages/snapshot.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
-import { offerSummary } from '../shared/views/summaries.js';
 import { Fetcher } from './fetcher.js';
 import { Offers } from './offers.js';
 
@@ -15,62 +15,71 @@ export interface SnapshotInput {
   readonly settings: Pick<NodeSettings, 'cluster_name'>;
 }
 
-export const snapshotActor = fromCallback<SnapshotMessage, SnapshotInput>(({ receive, input, system }) => {
-  const { ports, cluster, settings } = input;
-  const offers = new Offers(ports, system);
-  const fetcher = new Fetcher(ports, system);
-  const fail = failIn(system, 'snapshot');
+class Snapshot implements Actor<SnapshotMessage> {
+  readonly #offers: Offers;
+  readonly #fetcher: Fetcher;
+  readonly #fail: (error: unknown) => void;
 
-  /** Takes a snapshot of the state, in place of any earlier one for that follower. */
-  const prepare = (to: MemberId): void => {
-    offers.drop(to);
-    ports.kv
-      .snapshot(cluster, settings.cluster_name)
-      .then((source) => postIfOpen(system, 'snapshot', { type: 'prepared', to, source }), fail);
-  };
+  constructor(
+    private readonly input: SnapshotInput,
+    private readonly system: System,
+  ) {
+    this.#offers = new Offers(input.ports, system);
+    this.#fetcher = new Fetcher(input.ports, system);
+    this.#fail = failIn(system, 'snapshot');
+  }
 
-  receive((message) => {
+  handle(message: SnapshotMessage): void {
     switch (message.type) {
       case 'prepareSnapshot':
-        return prepare(message.to);
+        return this.#prepare(message.to);
       case 'prepared':
-        return offers.add(message.to, message.source);
+        return this.#offers.add(message.to, message.source);
       case 'dropSnapshot':
-        return offers.drop(message.to);
+        return this.#offers.drop(message.to);
       case 'pieceRequested':
-        offers.chunk(message.from, message.id, message.number).then((chunk) => message.answer(chunk), fail);
+        this.#offers.chunk(message.from, message.id, message.number).then((chunk) => message.answer(chunk), this.#fail);
         return;
       case 'fetchSnapshot':
-        return fetcher.start(message);
+        return this.#fetcher.start(message);
       case 'abandonSnapshot':
-        return fetcher.abandon();
+        return this.#fetcher.abandon();
       case 'fetchFailed':
-        return post(system, 'raft', { type: 'snapshot.failed', index: message.index, reason: message.reason });
-      case 'failed':
-        throw message.error;
+        return post(this.system, 'raft', { type: 'snapshot.failed', index: message.index, reason: message.reason });
       case 'tick':
-        return offers.dropIdle(message.now_ms);
+        return this.#offers.dropIdle(message.now_ms);
       default:
         return unreachable(message);
     }
-  });
+  }
 
-  offerSummary(system, 'snapshot', () => {
-    const isFetching = fetcher.index !== null;
-    const sending = offers.size > 0 ? 'sending' : 'idle';
+  close(): void {
+    this.#fetcher.close();
+    this.#offers.close();
+  }
+
+  summary(): BriefSummary {
+    const isFetching = this.#fetcher.index !== null;
+    const sending = this.#offers.size > 0 ? 'sending' : 'idle';
     return {
       state: isFetching ? 'fetching' : sending,
-      queued: offers.size + (isFetching ? 1 : 0),
+      queued: this.#offers.size + (isFetching ? 1 : 0),
       facts: {
-        'offered to others': offers.size,
-        'fetching up to index': fetcher.index ?? 'none',
-        'log begins after index': ports.log.start.index,
+        'offered to others': this.#offers.size,
+        'fetching up to index': this.#fetcher.index ?? 'none',
+        'log begins after index': this.input.ports.log.start.index,
       },
     };
-  });
+  }
 
-  return () => {
-    fetcher.close();
-    offers.close();
-  };
-});
+  /** Takes a snapshot of the state, in place of any earlier one for that follower. */
+  #prepare(to: MemberId): void {
+    const { ports, cluster, settings } = this.input;
+    this.#offers.drop(to);
+    ports.kv
+      .snapshot(cluster, settings.cluster_name)
+      .then((source) => postIfOpen(this.system, 'snapshot', { type: 'prepared', to, source }), this.#fail);
+  }
+}
+
+export const snapshotActor = fromClass(Snapshot);

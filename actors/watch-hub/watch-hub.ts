@@ -32,31 +32,29 @@
  *   `next` = 51 is not beyond `settled` = 51, so the watcher reads again.
  * - That read ends at 51. Now `next` = 52, and the watcher is live.
  */
-import type { EventFromLogic, SnapshotFrom } from 'xstate';
+import type { AnyActorScope } from 'xstate';
 import { busyError, errorOf, type QuorateError } from '../../common/api/errors.js';
 import { isJoining } from '../../common/api/members.js';
 import type { Principal } from '../../common/api/principal.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
+import type { EffectOf } from '../../common/raft-types.js';
 import { watchHubMachine } from '../../machines/watch-hub.machine.js';
 import type { AppliedChanges } from '../../store/ports.js';
 import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
+import { type Actor, Chart, fromClass } from '../shared/actor.js';
 import { postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { Poll } from '../shared/messages/watch-hub.js';
 import { isFetchingState } from '../shared/views/raft.js';
-import type { WatchStats } from '../shared/views/watch-hub.js';
-import { type ChartedActor, withChart } from '../shared/views/with-chart.js';
-import { dormantWhile } from '../shared/views/dormant.js';
-import { offerSummary } from '../shared/views/summaries.js';
+import type { WatchStats } from '../shared/views/views.js';
 import { hubSummary } from './hub-summary.js';
 import type { WatchHubInput } from './input.js';
 import type { HubMessage } from './messages.js';
 import { buildParts, type HubParts } from './parts.js';
+import type { Session } from './session.js';
 
-type Chart = typeof watchHubMachine;
-
-class WatchHub implements ChartedActor<Chart, HubMessage, () => WatchStats> {
-  readonly chart: Chart;
+class WatchHub implements Actor<HubMessage> {
+  readonly chart: Chart<typeof watchHubMachine>;
   readonly view = (): WatchStats => statsOf(this.#parts);
   readonly #parts: HubParts;
   #ticked_ms: number;
@@ -64,42 +62,45 @@ class WatchHub implements ChartedActor<Chart, HubMessage, () => WatchStats> {
   constructor(
     private readonly input: WatchHubInput,
     private readonly system: System,
-    private readonly mode: () => SnapshotFrom<Chart>,
+    scope: AnyActorScope,
   ) {
     const actions = { endStreams: () => this.#endStreams(), sendAway: () => this.#sendAway() };
-    this.chart = watchHubMachine.provide({ actions });
-    this.#parts = buildParts(input, system, () => mode().hasTag('learner'));
+    this.chart = new Chart(watchHubMachine.provide({ actions }), scope);
+    this.#parts = buildParts(input, system, () => this.chart.snapshot.hasTag('learner'));
     this.#ticked_ms = input.ports.clock.now_ms();
-    dormantWhile(system, 'watchHub', () => !this.#hasClients);
-    offerSummary(system, 'watchHub', () => hubSummary(this.#parts));
   }
 
+  /** Sends to `peers`: `waiting`, while it has clients. Events go straight to the clients' streams. */
   handle(message: HubMessage): void {
     const { sessions, requests, polls, delivery, previousValues, catchUp, transfers, traffic } = this.#parts;
     sessions.cancelDenied();
     switch (message.type) {
-      case 'applied':
+      case 'applied': // from apply
         return this.#applied(message.changes);
+      case 'opened': // from a client, like the next three
+        return this.#openSession(message.stream, message.opening, message.principal);
+      case 'received':
+        return this.#ifOpen(message.stream, (session) => requests.receive(session, message.request, message.principal));
+      case 'gone':
+        return this.#ifOpen(message.stream, (session) => sessions.end(session));
+      case 'poll':
+        return this.#addPoll(message.poll);
+      case 'reportStatus': // from raft
+        return this.#statusChanged(message);
+      case 'lagChanged': // from peers
+      case 'drain': // from node
+        return this.chart.send(message);
+      case 'tick': // from beat
+        return this.#tick(message.now_ms);
+      case 'sample': // from requests
+        return message.answer([...traffic.sample([...sessions.all()], [...polls.all()])]);
+      // The rest come from the hub itself, when a pause, a read or a large response has ended.
       case 'continue':
         delivery.work();
         catchUp.startReads();
         return delivery.beginIfDue();
       case 'rested':
         return delivery.beginIfDue();
-      case 'opened':
-        return this.#openSession(message.stream, message.opening, message.principal);
-      case 'received': {
-        const session = sessions.get(message.stream);
-        if (session !== undefined) requests.receive(session, message.request, message.principal);
-        return;
-      }
-      case 'gone': {
-        const session = sessions.get(message.stream);
-        if (session !== undefined) sessions.end(session);
-        return;
-      }
-      case 'poll':
-        return this.#addPoll(message.poll);
       case 'continuePolls':
         return polls.work();
       case 'read':
@@ -114,30 +115,9 @@ class WatchHub implements ChartedActor<Chart, HubMessage, () => WatchStats> {
       case 'previous':
         previousValues.receive(message.round, message.writes);
         return catchUp.startReads();
-      case 'reportStatus':
-        return this.#parts.status.update(message);
-      case 'lagChanged':
-      case 'drain':
-        return;
-      case 'tick':
-        return this.#tick(message.now_ms);
-      case 'sample':
-        return message.answer([...traffic.sample([...sessions.all()], [...polls.all()])]);
-      case 'failed':
-        throw message.error;
       default:
         return unreachable(message);
     }
-  }
-
-  eventFor(message: HubMessage): EventFromLogic<Chart> | null {
-    if (message.type === 'lagChanged' || message.type === 'drain') return message;
-    if (message.type !== 'reportStatus') return null;
-    return {
-      type: 'reportStatus',
-      isJoining: isJoining(message, this.input.self.member.id),
-      isLearner: message.role === 'learner',
-    };
   }
 
   close(): void {
@@ -147,8 +127,23 @@ class WatchHub implements ChartedActor<Chart, HubMessage, () => WatchStats> {
     sessions.close();
   }
 
-  get #hasClients(): boolean {
-    return this.#parts.sessions.size + this.#parts.polls.size > 0;
+  isDormant(): boolean {
+    return this.#parts.sessions.size + this.#parts.polls.size === 0;
+  }
+
+  summary() {
+    return hubSummary(this.#parts);
+  }
+
+  #ifOpen(stream: WatchStream, use: (session: Session) => void): void {
+    const session = this.#parts.sessions.get(stream);
+    if (session !== undefined) use(session);
+  }
+
+  #statusChanged(status: EffectOf<'reportStatus'>): void {
+    const { id } = this.input.self.member;
+    this.#parts.status.update(status);
+    this.chart.send({ type: 'reportStatus', isJoining: isJoining(status, id), isLearner: status.role === 'learner' });
   }
 
   #applied(changes: AppliedChanges): void {
@@ -162,7 +157,7 @@ class WatchHub implements ChartedActor<Chart, HubMessage, () => WatchStats> {
 
   /** Why this member takes no new streams or polls, or null. */
   #rejection(): QuorateError | null {
-    const snapshot = this.mode();
+    const { snapshot } = this.chart;
     const { ports, self } = this.input;
     if (snapshot.matches('draining')) return errorOf('Stopped');
     if (snapshot.matches('behind')) return errorOf('MemberBehind');
@@ -199,7 +194,7 @@ class WatchHub implements ChartedActor<Chart, HubMessage, () => WatchStats> {
 
   #tick(now_ms: number): void {
     const { sessions, polls, status, queue, progress, delivery, memory, catchUp } = this.#parts;
-    if (this.#hasClients) this.#requestPromptCommits();
+    if (!this.isDormant()) this.#requestPromptCommits();
     delivery.beginIfDue();
     polls.tick(now_ms, status.hasLeader);
     const isReplayingLog = delivery.appliedIndex < this.input.raft.hardState.commitIndex;
@@ -238,6 +233,8 @@ class WatchHub implements ChartedActor<Chart, HubMessage, () => WatchStats> {
   }
 }
 
+export const watchHubActor = fromClass(WatchHub, watchHubMachine);
+
 function statsOf({ sessions, polls, previousValues, traffic, memory }: HubParts): WatchStats {
   let total = polls.size;
   let behind = 0;
@@ -256,8 +253,3 @@ function statsOf({ sessions, polls, previousValues, traffic, memory }: HubParts)
     ...memory.use,
   };
 }
-
-export const watchHubActor = withChart<Chart, WatchHubInput, HubMessage, () => WatchStats>(
-  watchHubMachine,
-  (input, system, mode) => new WatchHub(input, system, mode),
-);

@@ -9,7 +9,7 @@ import type { WatchCreate } from '../../common/api/watch-types.js';
 import { MEMORY_WARNING_SHARE } from '../../common/operations/status.js';
 import type { Logger, NodePorts } from '../shared/ports.js';
 import { ongoingWarning } from '../shared/logging/ongoing-warning.js';
-import type { WatcherMemoryUse } from '../shared/views/watch-hub.js';
+import type { WatcherMemoryUse } from '../shared/views/views.js';
 
 /** New watchers get the memory that data leaves free, within these bounds. */
 const NEW_SHARE_MIN = 0.25;

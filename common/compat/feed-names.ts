@@ -58,8 +58,12 @@ const releasedRequestsTypes = new Map([
   ['startRound', 'flush'],
 ]);
 
+/** The jobs of `log` and `apply`, which the feed wraps in `add`. */
+const jobTypes = new Set(['persist', 'trimLog', 'install', 'apply', 'switch']);
+
 /** A message to the actor with this system id, as the feed shows it. */
-export function withReleasedType<T extends { readonly type: string }>(actor: string | undefined, message: T): T {
+export function withReleasedType(actor: string | undefined, message: { readonly type: string }): Message {
+  if ((actor === 'log' || actor === 'apply') && jobTypes.has(message.type)) return { type: 'add', items: [message] };
   const type = actor === 'requests' ? releasedRequestsTypes.get(message.type) : undefined;
   return type === undefined ? message : { ...message, type };
 }

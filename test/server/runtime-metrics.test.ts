@@ -58,7 +58,7 @@ test('a blocked event loop shows up in the maximum delay', async () => {
   const system = { get: () => ({ send: () => ticked() }) };
   const settings = { tick_ms: 50, event_feed: false };
   const barrier = { hasUnflushed: () => false };
-  const input = { clock: realClock, vitals, settings, barrier };
+  const input = { ports: { clock: realClock, vitals }, settings, barrier };
   const ticker = createActor(beatActor, { input });
   Object.assign(ticker.system, system);
   ticker.start();

@@ -11,7 +11,7 @@ import { callBackup, stoppingError } from '../../shared/calls/backup.js';
 import { flushNow } from '../../shared/calls/flush-now.js';
 import { post, type System } from '../../shared/messages/dispatch.js';
 import { archiveNow } from '../../shared/views/backup-schedule.js';
-import { membersNow } from '../../shared/views/members.js';
+import { membersNow } from '../../shared/views/views.js';
 import { committedConfiguration, raftNow } from '../../shared/views/raft.js';
 import type { WriteLimits } from '../limits/write-limits.js';
 import { listMembers } from '../../shared/responses/member-list.js';

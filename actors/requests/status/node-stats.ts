@@ -5,7 +5,7 @@ import type { Context } from '../context.js';
 import { archiveNow, scheduledBackupNow } from '../../shared/views/backup-schedule.js';
 import { isFetchingState, raftNow } from '../../shared/views/raft.js';
 import type { MemberStatus } from '../member-status.js';
-import { watchStatsNow } from '../../shared/views/watch-hub.js';
+import { watchStatsNow } from '../../shared/views/views.js';
 import type { UsageRow } from '../../../common/fields/usage.js';
 import { usageRows, type UsageSources } from './usage.js';
 import type { NodeStats } from '../../shared/views/status.js';

@@ -18,7 +18,7 @@ import { postIfOpen, type System } from '../../shared/messages/dispatch.js';
 import { flushNow } from '../../shared/calls/flush-now.js';
 import { awaitedLocks } from './list-locks.js';
 import { quotaUsed } from '../../shared/limits/quota.js';
-import { watchStatsNow } from '../../shared/views/watch-hub.js';
+import { watchStatsNow } from '../../shared/views/views.js';
 
 /** A member whose disk stands still must report too, so what needs the disk is left out after this long. */
 const DISK_WAIT_MS = 700;

@@ -5,23 +5,23 @@ import type { BackupScheduleMessage } from './backup-schedule.js';
 import type { BackupMessage } from './backup.js';
 import type { CompactorMessage } from './compactor.js';
 import type { HashCheckMessage } from './hash-check.js';
-import type { Inspected, InspectorMessage } from './inspector.js';
+import type { InspectorMessage } from './inspector.js';
 import type { LeaseTickerMessage } from './lease-ticker.js';
 import type { CoordinationMessage } from './coordination.js';
-import type { LogJob } from './log.js';
+import type { LogMessage } from './log.js';
 import type { MembersMessage } from './members.js';
 import type { PeersMessage } from './peers.js';
 import type { SnapshotMessage } from './snapshot.js';
-import type { StateWriterMessage } from './state.js';
+import type { StateMessage } from './state.js';
 import type { RequestsMessage } from './requests.js';
 import type { BeatMessage } from './tick.js';
 import type { EventFeedMessage, WatchHubMessage } from './watch-hub.js';
 
 export interface MessagesByActor {
   readonly raft: RaftEvent;
-  readonly log: { readonly type: 'add'; readonly items: readonly LogJob[] } | Inspected;
+  readonly log: LogMessage;
   readonly apply: ApplyMessage;
-  readonly state: StateWriterMessage;
+  readonly state: StateMessage;
   readonly requests: RequestsMessage;
   readonly peers: PeersMessage;
   readonly members: MembersMessage;

@@ -8,17 +8,13 @@ export type ApplyJob =
   /** The log has made this snapshot current, so the store switches to it. */
   | { readonly type: 'switch'; readonly mark: SnapshotMark; readonly stateDirectory: string };
 
-/** From the state writer to the apply actor. */
-export type FlushProgress = { readonly type: 'flushStarted' } | { readonly type: 'flushed'; readonly batches: number };
-
 /** The actors that get the applied changes only while they ask for them. The watch hub always gets them. */
 export type Subscriber = 'coordination' | 'eventFeed';
 
-/** What the apply actor is told beside its work. */
-export type ApplyNotice =
-  | FlushProgress
+export type ApplyMessage =
+  | ApplyJob
+  | { readonly type: 'flushStarted' }
+  | { readonly type: 'flushed'; readonly batches: number }
   | EffectOf<'startServing'>
   | Inspected
   | { readonly type: 'subscribe' | 'unsubscribe'; readonly subscriber: Subscriber };
-
-export type ApplyMessage = { readonly type: 'add'; readonly items: readonly ApplyJob[] } | ApplyNotice;

@@ -4,9 +4,9 @@ import { invariant, unreachable } from '../../../common/base/invariant.js';
 import type { Effect, EffectOf, Envelope, ProposalId } from '../../../common/raft-types.js';
 import type { Address, MessagesByActor } from './addresses.js';
 
-/** The part of XState's actor system that is needed to send messages. */
+/** The part of XState's actor system that is needed to send messages and to read views. */
 export interface System {
-  get(address: string): { send(message: EventObject): void } | undefined;
+  get(address: string): { send(message: EventObject): void; getSnapshot?(): unknown } | undefined;
 }
 
 /** Sends a message. Throws if the actor is missing, where XState would silently deliver it to the sender. */
@@ -23,9 +23,9 @@ export function postIfOpen<A extends Address>(system: System, to: A, message: Me
 
 /** Turns an asynchronous failure into a message, so that the actor ends with that error. */
 export const failIn =
-  (system: System, actor: 'requests' | 'snapshot' | 'watchHub') =>
+  (system: System, actor: Exclude<Address, 'raft' | 'state' | 'node'>) =>
   (error: unknown): void =>
-    postIfOpen(system, actor, { type: 'failed', error });
+    system.get(actor)?.send({ type: 'failed', error } as EventObject);
 
 /** All membership changes share this proposal id, because only one is proposed at a time. No write uses it. */
 export const CHANGE_PROPOSAL = -1 as ProposalId;
@@ -48,11 +48,11 @@ export function dispatch(system: System, effect: Effect): void {
   switch (effect.type) {
     case 'persist':
     case 'trimLog':
-      return post(system, 'log', { type: 'add', items: [effect] });
+      return post(system, 'log', effect);
     case 'send':
       return deliver(system, effect.messages);
     case 'apply':
-      return post(system, 'apply', { type: 'add', items: [effect] });
+      return post(system, 'apply', effect);
     case 'confirmAppended':
       post(system, 'requests', effect);
       if (effect.ids[0] === CHANGE_PROPOSAL) post(system, 'members', effect);

@@ -1,7 +1,8 @@
-/** The messages that the log writer accepts. */
+/** The messages that the log actor accepts. */
 import type { ClusterId, EffectOf, SnapshotMark } from '../../../common/raft-types.js';
+import type { Inspected } from './inspector.js';
 
-/** Work for the log writer, done in order. Consecutive `persist` jobs share one write and one sync. */
+/** Work for the log actor, done in order. Consecutive `persist` jobs share one write and one sync. */
 export type LogJob =
   | EffectOf<'persist'>
   | EffectOf<'trimLog'>
@@ -12,3 +13,5 @@ export type LogJob =
       readonly stateDirectory: string;
       readonly cluster: ClusterId;
     };
+
+export type LogMessage = LogJob | Inspected;

@@ -46,8 +46,6 @@ export type RequestsMessage =
   | { readonly type: 'linkChanged'; readonly isSilent: boolean }
   /** This member has fallen behind the others, or is back. */
   | { readonly type: 'lagChanged'; readonly isBehind: boolean }
-  /** A read or a compaction failed through a fault of the node, which ends the node. */
-  | { readonly type: 'failed'; readonly error: unknown }
   | Tick
   | EffectOf<
       | 'confirmAppended'

@@ -15,5 +15,4 @@ export type SnapshotMessage =
   /** Results of the actor's own asynchronous work. */
   | { readonly type: 'prepared'; readonly to: MemberId; readonly source: SnapshotSource }
   | { readonly type: 'fetchFailed'; readonly index: Index; readonly reason: string }
-  | { readonly type: 'failed'; readonly error: unknown }
   | Tick;

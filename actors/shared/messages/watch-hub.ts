@@ -49,7 +49,6 @@ export type WatchHubMessage =
   | { readonly type: 'poll'; readonly poll: Poll }
   /** The stream's client has gone. */
   | { readonly type: 'gone'; readonly stream: WatchStream }
-  | { readonly type: 'failed'; readonly error: unknown }
   /** Asks for the open watchers, for `maintenance.traffic`. */
   | { readonly type: 'sample'; answer(watchers: WatcherSample): void }
   /** This member has fallen behind the others, or is back. */

@@ -2,7 +2,7 @@
 import type { ArchiveMoment } from '../../../store/archive/moment.js';
 import type { ArchiveSurvey, Stamp } from '../../../store/archive/types.js';
 import type { System } from '../messages/dispatch.js';
-import { viewOf } from './with-view.js';
+import { viewOf } from './views.js';
 
 export interface BackupView {
   /** When a client last downloaded a snapshot of this member to its end; -Infinity if none has. */

@@ -9,7 +9,7 @@ import type { System } from '../messages/dispatch.js';
 
 /** Read-only snapshot of Raft, for reports, drills and membership decisions. Undefined while it is not running. */
 export const raftNow = (system: System): SnapshotFrom<typeof raftChart> | undefined =>
-  (system.get('raft') as { getSnapshot?(): SnapshotFrom<typeof raftChart> } | undefined)?.getSnapshot?.();
+  system.get('raft')?.getSnapshot?.() as SnapshotFrom<typeof raftChart> | undefined;
 
 /** Whether the member waits for a snapshot: its own state is lost, or too old for the leader's log. */
 export function isFetchingState(system: System): boolean {

@@ -4,11 +4,10 @@ import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import type { MemberId } from '../../../common/raft-types.js';
 import type { NodeStatus } from '../../../transport/ports/own-node.js';
 import type { System } from '../messages/dispatch.js';
-import { viewOf } from './with-view.js';
+import { viewOf, type WatchStats } from './views.js';
 import type { UsageRow } from '../../../common/fields/usage.js';
 import type { StatusResult } from '../../../common/operations/status.js';
 import type { ArchiveState, BackupState } from './backup-schedule.js';
-import type { WatchStats } from './watch-hub.js';
 
 export interface NodeStats extends WatchStats {
   readonly status: StatusResult;

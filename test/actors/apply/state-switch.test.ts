@@ -1,4 +1,4 @@
-/** The apply actor and the state writer while a flush hangs, or a snapshot replaces the state. */
+/** The apply actor and the state actor while a flush hangs, or a snapshot replaces the state. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, fromCallback, setup } from 'xstate';
@@ -6,7 +6,7 @@ import { applyActor } from '../../../actors/apply/apply.js';
 import { post, type System } from '../../../actors/shared/messages/dispatch.js';
 import type { MessagesByActor } from '../../../actors/shared/messages/addresses.js';
 import type { ApplyJob } from '../../../actors/shared/messages/apply.js';
-import { stateWriterActor } from '../../../actors/state/state.js';
+import { stateActor } from '../../../actors/state/state.js';
 import { limits } from '../../../common/limits.js';
 import type { Index, SnapshotMark, Term } from '../../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
@@ -34,8 +34,8 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
   const listener = fromCallback<Received>(({ receive }) => receive(received));
   const actors = setup({
     actors: {
-      apply: applyActor({ kv, snapshots, vitals: stillVitals }),
-      state: stateWriterActor(kv, stillVitals),
+      apply: applyActor,
+      state: stateActor(kv, stillVitals),
       raft: listener,
       requests: listener,
       // These are notified too, for the watchers and the leases.
@@ -51,7 +51,7 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
       { src: 'bystander', systemId: 'eventFeed' },
       { src: 'bystander', systemId: 'beat' },
       { src: 'state', systemId: 'state' },
-      { src: 'apply', systemId: 'apply' },
+      { src: 'apply', systemId: 'apply', input: { ports: { kv, snapshots, vitals: stillVitals } } },
     ],
   });
   const actor = createActor(actors);
@@ -86,14 +86,14 @@ test('writes ordered for the old state are over before an installed snapshot tak
   const apply = async (index: number): Promise<void> => {
     const answered = new Promise<void>((resolve) => (applied = resolve));
     const job: ApplyJob = { type: 'apply', entries: [entryOf(index, put('b', String(index)))] };
-    post(system, 'apply', { type: 'add', items: [job] });
+    post(system, 'apply', job);
     await answered;
   };
   await apply(1);
   await apply(2);
   const configuration = { voters: [memberOf(1n, 'n1')], learners: [] };
   const mark: SnapshotMark = { index: 20 as Index, term: 1 as Term, configuration };
-  post(system, 'apply', { type: 'add', items: [{ type: 'switch', mark, stateDirectory: 'store/1' }] });
+  post(system, 'apply', { type: 'switch', mark, stateDirectory: 'store/1' });
   post(system, 'state', { type: 'flushRequested' });
   open();
   await switched;
@@ -115,7 +115,7 @@ test('applying waits for the flush of many entries, however few bytes they have'
       term: 1 as Term,
       kind: 'empty' as const,
     }));
-    post(system, 'apply', { type: 'add', items: [{ type: 'apply', entries }] });
+    post(system, 'apply', { type: 'apply', entries });
     return new Promise((resolve) => (applied = resolve));
   };
   const many = limits.unflushed_entries_max + 1;
@@ -140,7 +140,7 @@ test('a large result is kept only for entries of a term in which this member has
     new Promise((resolve) => {
       applied = resolve;
       const entries = [{ ...entryOf(index, operation), term: term as Term }];
-      post(system, 'apply', { type: 'add', items: [{ type: 'apply', entries }] });
+      post(system, 'apply', { type: 'apply', entries });
     });
   await apply(1, 1);
   // Its entries of term 2 are committed only in term 4.

@@ -3,31 +3,32 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
 import { beatActor } from '../../../actors/beat/beat.js';
-import { dormantWhile } from '../../../actors/shared/views/dormant.js';
+import { fromClass } from '../../../actors/shared/actor.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { manualClock } from '../../client/manual-clock.js';
 
 const TICK_MS = 50;
+const vitals = { noteDelay: () => undefined };
 
 /** Both have a character for each tick: `w` if a write is applied before it, and `f` if it flushes. */
 async function flushesFor(writes: string, tick_ms = TICK_MS): Promise<string> {
   const clock = manualClock();
   let flushes = '';
-  const input = { clock, vitals: { noteDelay: () => undefined }, settings: { tick_ms, event_feed: false } };
-  const ticker = createActor(beatActor, { input });
+  const input = { ports: { clock, vitals }, settings: { tick_ms, event_feed: false } };
+  const beat = createActor(beatActor, { input });
   const flush = (): void => {
     flushes += 'f';
-    ticker.send({ type: 'unflushed', batches: 0 });
+    beat.send({ type: 'unflushed', batches: 0 });
   };
-  Object.assign(ticker.system, { get: (address: string) => ({ send: () => address === 'state' && flush() }) });
-  ticker.start();
+  Object.assign(beat.system, { get: (address: string) => ({ send: () => address === 'state' && flush() }) });
+  beat.start();
   for (const write of writes) {
-    if (write === 'w') ticker.send({ type: 'unflushed', batches: 1 });
+    if (write === 'w') beat.send({ type: 'unflushed', batches: 1 });
     const ticks = flushes.length + 1;
     await clock.pass(tick_ms);
     flushes = flushes.padEnd(ticks, '.');
   }
-  ticker.stop();
+  beat.stop();
   return flushes;
 }
 
@@ -41,10 +42,16 @@ test('a long heartbeat interval does not delay the flushes', async () => {
 });
 
 /** A beat on this clock, which calls `onTick` with the address of each tick. */
-function startBeat(clock: Clock, onTick: (address: string) => void) {
-  const input = { clock, vitals: { noteDelay: () => undefined }, settings: { tick_ms: TICK_MS, event_feed: false } };
+function startBeat(clock: Clock, onTick: (address: string) => void, isHubDormant = () => false) {
+  const input = { ports: { clock, vitals }, settings: { tick_ms: TICK_MS, event_feed: false } };
   const beat = createActor(beatActor, { input });
-  Object.assign(beat.system, { get: (address: string) => ({ send: () => onTick(address) }) });
+  class Hub {
+    handle = () => onTick('watchHub');
+    isDormant = isHubDormant;
+  }
+  const hub = createActor(fromClass(Hub)).start();
+  const get = (address: string) => (address === 'watchHub' ? hub : { send: () => onTick(address) });
+  Object.assign(beat.system, { get });
   return beat.start();
 }
 
@@ -52,11 +59,11 @@ test('a dormant actor gets every fourth tick, and all of them once it has work',
   const clock = manualClock();
   let ticks = '';
   let isDormant = true;
-  const beat = startBeat(clock, (address) => {
+  const onTick = (address: string): void => {
     if (address === 'raft') ticks += '.';
     if (address === 'watchHub') ticks = `${ticks.slice(0, -1)}t`;
-  });
-  dormantWhile(beat.system, 'watchHub', () => isDormant);
+  };
+  const beat = startBeat(clock, onTick, () => isDormant);
   await clock.pass(6 * TICK_MS);
   isDormant = false;
   await clock.pass(3 * TICK_MS);

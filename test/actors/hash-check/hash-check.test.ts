@@ -31,7 +31,6 @@ async function compareWith(hashes: readonly number[]) {
   const input = { ports, settings: testSettings(), self: testSelf, configuration };
   const requests = fromCallback<MessagesByActor['requests']>(({ receive }) =>
     receive((message) => {
-      if (message.type === 'failed') failures.push(message.error);
       if (message.type === 'compared') isCorrupt = message.corrupt;
     }),
   );
@@ -43,7 +42,9 @@ async function compareWith(hashes: readonly number[]) {
       { src: 'hashCheck', systemId: 'hashCheck', input },
     ],
   });
-  const system = createActor(actors).start().system as System;
+  const parent = createActor(actors);
+  parent.subscribe({ error: (error) => failures.push(error) });
+  const system = parent.start().system as System;
   for (const [n, hash] of hashes.entries()) {
     post(system, 'hashCheck', { type: 'hashed', from: memberId(BigInt(n + 2)), report: reportOf(hash) });
   }

@@ -5,7 +5,8 @@ import { createInspector } from '@statelyai/inspect';
 import { type AnyActor, createActor, fromCallback, fromPromise, setup } from 'xstate';
 import type { InspectedActor } from '../../../actors/inspector/inspected-actor.js';
 import { type CreateInspector, Inspection } from '../../../actors/inspector/inspection.js';
-import { offerSummary, summariesNow } from '../../../actors/shared/views/summaries.js';
+import { summaryCollector } from '../../../actors/inspector/summaries.js';
+import { fromClass } from '../../../actors/shared/actor.js';
 import {
   INSPECTION_KINDS,
   type Inspected,
@@ -245,15 +246,21 @@ test('renamed messages to the requests actor appear in the feed under their rele
 });
 
 test('a summary that throws is logged once and left out, and the others are still reported', () => {
-  const idle = fromCallback(() => undefined);
-  const invoke = ['peers', 'beat'].map((systemId) => ({ src: 'idle' as const, systemId }));
-  const { system } = createActor(setup({ actors: { idle } }).createMachine({ invoke })).start();
   const summary = { queued: 0, facts: {} };
-  offerSummary(system, 'peers', () => assert.fail('broken'));
-  offerSummary(system, 'beat', () => summary);
+  class Intact {
+    handle = () => undefined;
+    summary = () => summary;
+  }
+  class Broken extends Intact {
+    override summary = () => assert.fail('broken');
+  }
+  const actors = { peers: fromClass(Broken), beat: fromClass(Intact) };
+  const invoke = (['peers', 'beat'] as const).map((src) => ({ src, systemId: src }));
+  const { system } = createActor(setup({ actors }).createMachine({ invoke })).start();
   const logged: string[] = [];
   const logger = { error: (message: string) => void logged.push(message) };
-  const summaries = () => summariesNow(system, logger, () => true);
+  const collect = summaryCollector(system, testPorts({ logger }));
+  const summaries = () => collect(() => true);
   assert.deepEqual([summaries(), summaries()], [{ beat: summary }, { beat: summary }]);
   assert.equal(logged.length, 1);
 });

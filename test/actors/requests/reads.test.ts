@@ -1,6 +1,7 @@
 /** What reads wait for, on a real store. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Failed } from '../../../actors/shared/actor.js';
 import type { RequestsMessage } from '../../../actors/shared/messages/requests.js';
 import type { RangeRequest } from '../../../common/api/store-types.js';
 import { index } from '../../../common/raft-types.js';
@@ -21,7 +22,7 @@ async function openMember() {
   const { kv } = ports;
   await kv.open('store/0');
   const driver = new Driver(kv);
-  const receive = (address: string, message: RequestsMessage): void => {
+  const receive = (address: string, message: RequestsMessage | Failed): void => {
     if (message.type === 'failed') failures.fatal.push(message.error);
     else if (address === 'state') counts.flushes++;
     else counts.reports++;

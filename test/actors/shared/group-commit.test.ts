@@ -1,21 +1,27 @@
 /** Group commit: which items share a write, and which failures end the actor. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { createActor } from 'xstate';
-import { groupCommitActor } from '../../../actors/shared/queues/group-commit.js';
+import { type AnyActorScope, createActor } from 'xstate';
+import { fromClass } from '../../../actors/shared/actor.js';
+import { GroupCommit, type Written } from '../../../actors/shared/queues/group-commit.js';
 
 /** An actor whose writes end when the test says so. */
 function gather(items_max = 10, group_max = Infinity) {
   const writes: { items: readonly string[]; done: (outcome: string) => void; fail: (error: Error) => void }[] = [];
   const written: { items: readonly string[]; outcome: string }[] = [];
-  const actor = createActor(
-    groupCommitActor<string, string>(() => ({
-      items_max,
-      groupSize: () => group_max,
-      write: (items) => new Promise((done, fail) => writes.push({ items, done, fail })),
-      written: (items, outcome) => void written.push({ items, outcome }),
-    })),
-  );
+  const write = (items: readonly string[]) => new Promise((done, fail) => writes.push({ items, done, fail }));
+  class Writer {
+    readonly #queue: GroupCommit<string>;
+    constructor(_input: unknown, _system: unknown, { self }: AnyActorScope) {
+      this.#queue = new GroupCommit(self, () => group_max, write, items_max);
+    }
+    handle(message: { type: 'add'; items: string[] } | Written<string>): void {
+      if (message.type === 'add') return message.items.forEach((item) => this.#queue.add(item));
+      written.push({ items: this.#queue.writing, outcome: message.outcome });
+      this.#queue.next();
+    }
+  }
+  const actor = createActor(fromClass(Writer));
   const errors: unknown[] = [];
   actor.subscribe({ error: (error) => errors.push(error) });
   actor.start();
@@ -48,15 +54,15 @@ test('items that arrive during a write all go into the next write, in order', as
 
 test('items that do not fit into a group wait ahead of later items', async () => {
   const { writes, add, turn } = gather(10, 2);
-  add('a', 'b', 'c');
-  add('d', 'e');
-  for (let number = 0; number < 3; number++) {
+  add('a', 'b', 'c', 'd');
+  add('e', 'f');
+  for (let number = 0; number < 4; number++) {
     await turn();
     writes[number]?.done('');
   }
   assert.deepEqual(
     writes.map((write) => write.items.join('')),
-    ['ab', 'cd', 'e'],
+    ['a', 'bc', 'de', 'f'],
   );
 });
 
@@ -82,9 +88,9 @@ test('a queue that exceeds its bound fails, rather than losing items', () => {
   assert.match(String(errors[0]), /more than 2 items/);
 });
 
-test('too many items at once exceed the bound, even if no write is under way', () => {
+test('too many items at once exceed the bound, even before the first write has begun', () => {
   const { actor, errors, add } = gather(2);
-  add('a', 'b', 'c');
+  add('a', 'b', 'c', 'd');
   assert.equal(actor.getSnapshot().status, 'error');
   assert.match(String(errors[0]), /more than 2 items/);
 });

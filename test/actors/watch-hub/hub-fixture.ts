@@ -5,9 +5,9 @@ import { toText } from '../../../common/base/bytes.js';
 import type { CommandBody } from '../../../common/operations/commands.js';
 import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../../common/api/watch-types.js';
 import { clientHandlers } from '../../../actors/node/client-handlers.js';
-import { post, type System } from '../../../actors/shared/messages/dispatch.js';
+import { failIn, post, type System } from '../../../actors/shared/messages/dispatch.js';
 import type { WatchHubMessage } from '../../../actors/shared/messages/watch-hub.js';
-import { summariesNow } from '../../../actors/shared/views/summaries.js';
+import { summaryCollector } from '../../../actors/inspector/summaries.js';
 import { watchHubActor } from '../../../actors/watch-hub/watch-hub.js';
 import { defaultWatch } from '../../../common/api/default-requests.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
@@ -125,11 +125,12 @@ export async function openHub(commit = 0) {
     write,
     deliver,
     open,
-    summary: () => summariesNow(system, ports.logger, () => true).watchHub ?? assert.fail('the hub offers no summary'),
+    summary: () =>
+      summaryCollector(actor.system, ports)(() => true).watchHub ?? assert.fail('the hub offers no summary'),
     /** Ends the node's actors, as a full disk does. */
     fail: () => {
       actor.subscribe({ error: () => undefined });
-      deliver({ type: 'failed', error: new Error('no space') });
+      failIn(system, 'watchHub')(new Error('no space'));
     },
     tick: (ms: number) => deliver({ type: 'tick', now_ms: (now_ms += ms) }),
     /** Lets what the store was asked for come back. */

@@ -1,6 +1,6 @@
 /** A broken variant for each safety rule of membership changes, with the check that has to catch it. */
 import '../engine/small-limits.js';
-import type { MembersView } from '../../../actors/shared/views/members.js';
+import type { MembersView } from '../../../actors/shared/views/views.js';
 import type { Epoch } from '../../../common/raft-types.js';
 import { changeMachine } from '../../../machines/members/change.machine.js';
 import { decide } from '../../../machines/members/policy.js';
