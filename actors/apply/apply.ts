@@ -5,13 +5,13 @@ import { limits } from '../../common/limits.js';
 import type { Entry, SnapshotMark, Term } from '../../common/raft-types.js';
 import type { AppliedChanges, AppliedEntry } from '../../store/ports.js';
 import { type Actor, fromClass } from '../shared/actor.js';
-import { countApplied } from '../shared/services/metric-counters.js';
-import { GroupCommit, type Written } from '../shared/queues/group-commit.js';
-import { post, type System } from '../shared/messages/dispatch.js';
-import { FlushTracker } from './flush-tracker.js';
 import type { ApplyJob, ApplyMessage, Subscriber } from '../shared/messages/apply.js';
+import { post, type System } from '../shared/messages/dispatch.js';
 import type { NodePorts } from '../shared/ports.js';
+import { GroupCommit, type Written } from '../shared/queues/group-commit.js';
+import { countApplied } from '../shared/services/metric-counters.js';
 import { ApplySummarizer } from './apply-summary.js';
+import { FlushTracker } from './flush-tracker.js';
 
 /** The result of one group of jobs. */
 export interface Applied {
@@ -37,7 +37,7 @@ class Apply implements Actor<ApplyMessage> {
     private readonly system: System,
     { self }: AnyActorScope,
   ) {
-    this.#queue = new GroupCommit(self, groupSize, (jobs) => this.#applyGroup(jobs));
+    this.#queue = new GroupCommit(self, groupSize, this.#applyGroup.bind(this));
     this.#flushes = new FlushTracker(system);
   }
 
@@ -126,7 +126,9 @@ class Apply implements Actor<ApplyMessage> {
     const isNewTerm = last.term !== this.#lastTerm;
     this.#lastTerm = last.term;
     if (leases.length > 0 || isNewTerm) post(this.system, 'leaseTicker', { type: 'applied', term: last.term, leases });
-    this.#publish(changesOf(applied, last));
+    const writes: Pick<AppliedEntry, 'revision' | 'events'>[] = [];
+    for (const { revision, events } of applied) if (events.length > 0) writes.push({ revision, events });
+    this.#publish({ index: last.index, revision: last.revision, events: writes });
     post(this.system, 'requests', { type: 'applied', index: last.index, entries: applied });
     this.#flushes.applied(kv.unflushed_bytes);
   }
@@ -152,9 +154,3 @@ function groupSize(waiting: readonly ApplyJob[]): number {
   }
   return waiting.length;
 }
-
-const changesOf = (entries: readonly AppliedEntry[], last: AppliedEntry): AppliedChanges => ({
-  index: last.index,
-  revision: last.revision,
-  events: entries.filter(({ events }) => events.length > 0).map(({ revision, events }) => ({ revision, events })),
-});

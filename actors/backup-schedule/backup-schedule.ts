@@ -2,23 +2,23 @@
  * The actor of scheduled backups (runner.ts) and of the archive of changes (archive/archiver.ts). Without
  * `--backup-dir` it does nothing.
  */
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { hasVoter, membersOf } from '../../common/api/members.js';
 import { stepOf } from '../../common/auth/accounts.js';
 import type { ClusterId, EffectOf, MemberId } from '../../common/raft-types.js';
+import { durationText } from '../../common/text/durations.js';
+import type { Schedule } from '../../machines/backup/schedule.js';
 import type { Self } from '../../transport/ports/peers.js';
+import { type Actor, fromClass } from '../shared/actor.js';
+import { catchUp, writeBackup } from '../shared/calls/backup.js';
+import type { BackupScheduleMessage } from '../shared/messages/addresses.js';
+import { postIfOpen, type System } from '../shared/messages/dispatch.js';
+import type { NodePorts, NodeSettings, Owner } from '../shared/ports.js';
+import type { BackupScheduleView, BackupState } from '../shared/views/backup-schedule.js';
 import { Archiver } from './archive/archiver.js';
 import { Lateness } from './archive/lateness.js';
 import { SerialDisk } from './archive/serial-disk.js';
-import { type Actor, fromClass } from '../shared/actor.js';
-import { postIfOpen, type System } from '../shared/messages/dispatch.js';
-import type { Schedule } from '../../machines/backup/schedule.js';
-import type { BackupScheduleMessage } from '../shared/messages/backup-schedule.js';
-import type { NodePorts, NodeSettings, Owner } from '../shared/ports.js';
-import { catchUp, writeBackup } from '../shared/calls/backup.js';
-import type { BackupScheduleView, BackupState } from '../shared/views/backup-schedule.js';
 import { ScheduleRunner } from './runner.js';
-import type { BriefSummary } from '../../common/api/actor-summaries.js';
-import { durationText } from '../../common/text/durations.js';
 
 export interface BackupScheduleInput {
   readonly ports: Pick<

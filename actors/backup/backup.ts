@@ -1,14 +1,14 @@
 /** The backup actor: writes the state as etcd snapshot files, for clients to download and for the schedule. */
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { type Actor, fromClass } from '../shared/actor.js';
 import { flushNow } from '../shared/calls/flush-now.js';
-import type { BackupMessage, Reply, WrittenBackup } from '../shared/messages/backup.js';
+import type { BackupMessage, Respond, WrittenBackup } from '../shared/messages/backup.js';
 import type { System } from '../shared/messages/dispatch.js';
 import type { BackupView } from '../shared/views/backup-schedule.js';
 import { CopyQueue } from './copy-queue.js';
 import { asCopyError, type CopyPorts, copyState } from './copy.js';
 import { Downloads } from './downloads.js';
-import type { BriefSummary } from '../../common/api/actor-summaries.js';
 
 class Backup implements Actor<BackupMessage> {
   readonly view: BackupView = { lastDownload_ms: () => this.#downloads.lastFinished_ms };
@@ -29,14 +29,14 @@ class Backup implements Actor<BackupMessage> {
     const afterFlush = <T>(work: () => T | Promise<T>): Promise<T> => flushNow(this.system, ports.kv).then(work);
     switch (message.type) {
       case 'begin':
-        return replyWith(message.reply, () => afterFlush(() => this.#downloads.begin()));
+        return respondWith(message.reply, () => afterFlush(() => this.#downloads.begin()));
       case 'read':
-        return replyWith(message.reply, () => this.#downloads.read(message.request));
+        return respondWith(message.reply, () => this.#downloads.read(message.request));
       case 'end':
-        return replyWith(message.reply, () => this.#downloads.end(message.id));
+        return respondWith(message.reply, () => this.#downloads.end(message.id));
       case 'write': {
         const write = (): Promise<WrittenBackup> => this.#queue.run((signal) => writeFile(ports, message.path, signal));
-        return replyWith(message.reply, () => afterFlush(write));
+        return respondWith(message.reply, () => afterFlush(write));
       }
       default:
         return unreachable(message);
@@ -62,10 +62,10 @@ class Backup implements Actor<BackupMessage> {
 
 export const backupActor = fromClass(Backup);
 
-/** Replies with the outcome of `work`. Any failure, thrown or rejected, becomes a QuorateError. */
-function replyWith<T>(reply: Reply<T>, work: () => T | Promise<T>): void {
+/** Responds with the outcome of `work`. Any failure, thrown or rejected, becomes a QuorateError. */
+function respondWith<T>(respond: Respond<T>, work: () => T | Promise<T>): void {
   const working = new Promise<T>((resolve) => resolve(work()));
-  reply(working.catch((error: unknown) => Promise.reject(asCopyError(error))));
+  respond(working.catch((error: unknown) => Promise.reject(asCopyError(error))));
 }
 
 async function writeFile(ports: CopyPorts, path: string, signal: AbortSignal): Promise<WrittenBackup> {

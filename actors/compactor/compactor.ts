@@ -4,20 +4,20 @@
  * `--limits-file`.
  */
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
-import { type AutoCompaction, beginRetention, retain } from '../../machines/auto-compaction.js';
 import { errorOf, isError, type QuorateError } from '../../common/api/errors.js';
+import { rulesOf } from '../../common/api/limit-rules.js';
 import { fillsQuota } from '../../common/operations/status.js';
 import type { Term } from '../../common/raft-types.js';
-import { type Actor, fromClass } from '../shared/actor.js';
-import { post, type System } from '../shared/messages/dispatch.js';
-import { logStorageProblems } from './storage-problems.js';
-import type { ProposalResult } from '../shared/messages/proposals.js';
-import type { CompactorMessage } from '../shared/messages/compactor.js';
-import type { NodePorts, NodeSettings } from '../shared/ports.js';
-import { rulesOf } from '../../common/api/limit-rules.js';
-import { logIdleRules } from '../shared/limits/idle-rules.js';
 import { counted, percent } from '../../common/text/amounts.js';
 import { durationText } from '../../common/text/durations.js';
+import { type AutoCompaction, beginRetention, retain } from '../../machines/auto-compaction.js';
+import { type Actor, fromClass } from '../shared/actor.js';
+import { logIdleRules } from '../shared/limits/idle-rules.js';
+import type { CompactorMessage } from '../shared/messages/addresses.js';
+import { post, type System } from '../shared/messages/dispatch.js';
+import type { ProposalResult } from '../shared/messages/proposals.js';
+import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import { logStorageProblems } from './storage-problems.js';
 
 export interface CompactorInput {
   readonly ports: Pick<NodePorts, 'kv' | 'clientApi' | 'clock' | 'logger' | 'vitals' | 'limits'>;

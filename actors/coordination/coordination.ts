@@ -3,25 +3,25 @@
  * It holds nothing that must survive: keys and leases are in the store, so a contender that retries at the next leader
  * keeps its position.
  */
-import { leave, proclaim } from '../../common/operations/lock-queue.js';
-import { EMPTY } from '../../common/base/bytes.js';
-import type { CoordinationRequest } from '../../common/operations/lock-types.js';
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { EMPTY } from '../../common/base/bytes.js';
 import { unreachable } from '../../common/base/invariant.js';
+import { leave, proclaim } from '../../common/operations/lock-queue.js';
+import type { CoordinationRequest } from '../../common/operations/lock-types.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
+import { type Actor, fromClass } from '../shared/actor.js';
+import type { CoordinationMessage } from '../shared/messages/addresses.js';
+import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import { acquire, undoEnter } from './acquire.js';
 import { Contenders, QueuedKeys } from './contenders.js';
 import type { LockContext, CoordinationInput } from './context.js';
-import { LocalClient, finalResponse, revisionOf } from './local-client.js';
-import { Waits } from './waits.js';
-import { type Actor, fromClass } from '../shared/actor.js';
-import type { CoordinationMessage } from '../shared/messages/coordination.js';
 import { leaderOf, observe } from './election-observer.js';
 import { hold, leaveQueue } from './hold.js';
+import { LocalClient, finalResponse, revisionOf } from './local-client.js';
 import { register } from './register.js';
 import { unlock } from './unlock.js';
-import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
-import type { BriefSummary } from '../../common/api/actor-summaries.js';
+import { Waits } from './waits.js';
 
 type Caller = PendingRequest<CoordinationRequest['op']>;
 

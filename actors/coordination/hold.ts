@@ -14,7 +14,7 @@ import { errorOf, isError, QuorateError } from '../../common/api/errors.js';
 import type { LockOwner } from '../../common/api/lock-keys.js';
 import { compareBytes, EMPTY, fromText, toHex, toText } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
-import { join, type NamedContender, type Place, placeOf, untake } from '../../common/operations/lock-queue.js';
+import { join, type NamedContender, type LockPlace, placeOf, untake } from '../../common/operations/lock-queue.js';
 import type { Request } from '../../common/operations/registry.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import type { LockContext } from './context.js';
@@ -58,7 +58,7 @@ interface KeptPlace {
   readonly ttl_ms: number;
 }
 
-function responseOf({ op }: HoldRequest, { key, lease }: Place, read: Succeeded, held: KeptPlace | null): Answer {
+function responseOf({ op }: HoldRequest, { key, lease }: LockPlace, read: Succeeded, held: KeptPlace | null): Answer {
   const tenure = { held: held !== null, rev: held?.rev ?? 0, valid_ms: held?.ttl_ms ?? 0 };
   return finalResponse(read, { op, body: { revision: revisionOf(read), ...tenure, key, lease } });
 }
@@ -70,7 +70,7 @@ function responseOf({ op }: HoldRequest, { key, lease }: Place, read: Succeeded,
 async function keepPlace(
   { client, ports }: LockContext,
   caller: PendingRequest,
-  place: Place,
+  place: LockPlace,
   request: HoldRequest,
 ): Promise<KeptPlace | null> {
   const { key, lease } = place;
@@ -99,7 +99,7 @@ async function keepPlace(
  * [safety] A restore gives leases new ids, so that no holder keeps its lock: the lost history may have issued higher
  * fencing tokens. The restored key is left to expire, because its contender may still act on an earlier response.
  */
-async function checkForeignKey(client: LocalClient, caller: PendingRequest, { key, lease }: Place): Promise<void> {
+async function checkForeignKey(client: LocalClient, caller: PendingRequest, { key, lease }: LockPlace): Promise<void> {
   const { kv } = await client.readKey(caller, key);
   if (kv === undefined || kv.lease === lease) return;
   if (kv.lease !== 0n) {

@@ -4,19 +4,19 @@
  * - `wrong`: this member differs from a majority that agrees. Its state is replaced.
  * - `split`: no majority agrees. The CORRUPT alarm is raised.
  */
-import { type Comparison, findingOf, noComparison, receiveHash, type Finding } from '../../machines/hash-check.js';
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { StateHash } from '../../common/operations/status.js';
 import type { Configuration, MemberId } from '../../common/raft-types.js';
+import { durationText } from '../../common/text/durations.js';
+import { type Comparison, findingOf, noComparison, receiveHash, type Finding } from '../../machines/hash-check.js';
 import { DamagedStateError } from '../../store/errors.js';
 import type { Self } from '../../transport/ports/peers.js';
 import { type Actor, fromClass } from '../shared/actor.js';
+import type { HashCheckMessage } from '../shared/messages/addresses.js';
 import { failIn, post, type System } from '../shared/messages/dispatch.js';
-import type { HashCheckMessage } from '../shared/messages/hash-check.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
-import type { BriefSummary } from '../../common/api/actor-summaries.js';
-import { durationText } from '../../common/text/durations.js';
 
 export interface HashCheckInput {
   readonly ports: Pick<NodePorts, 'kv' | 'peers' | 'clock' | 'logger'>;

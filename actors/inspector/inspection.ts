@@ -1,10 +1,17 @@
 /** One inspection of a running actor system: turns XState's inspection events into frames of bounded size. */
 import type { InspectionEvent } from 'xstate';
 import type { ActorSummaries } from '../../common/api/actor-summaries.js';
-import type { Inspected, InspectionKind, InspectionRequest, MemberSummaryReport } from '../../common/api/inspection.js';
+import type {
+  Inspected,
+  InspectionKind,
+  InspectionRequest,
+  MemberSummaryReport,
+  PeerMessageReport,
+} from '../../common/api/inspection.js';
 import { inReleasedWords, withReleasedType } from '../../common/compat/feed-names.js';
-import type { MemberId } from '../../common/raft-types.js';
+import type { MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
+import type { Outgoing } from '../../transport/ports/peers.js';
 import { isHousekeeping } from '../shared/services/housekeeping.js';
 import { EventBudget } from './event-budget.js';
 import {
@@ -17,7 +24,6 @@ import {
   nearestLasting,
 } from './inspected-actor.js';
 import { Mailboxes } from './mailboxes.js';
-import { type ObservedMessage, peerMessagesOf } from './peer-messages.js';
 import { redact } from './redact.js';
 
 interface Message {
@@ -40,7 +46,7 @@ interface StatelyReport {
   readonly name?: string;
 }
 
-export interface InspectionParts {
+export interface InspectionInput {
   readonly root: InspectedActor;
   /** The charts of the connections to NATS. Each is an actor system of its own. */
   readonly connections: readonly InspectedActor[];
@@ -84,13 +90,13 @@ export class Inspection {
   #clientRequests = 0;
   #frames = 0;
 
-  constructor(private readonly parts: InspectionParts) {
-    this.#stately = parts.createInspector(
+  constructor(private readonly input: InspectionInput) {
+    this.#stately = input.createInspector(
       { send: (report) => void this.#events.push(report as Inspected) },
       { serialize: (report) => this.#withName(report) },
     );
     this.#budget = this.#newBudget();
-    for (const actor of [parts.root, ...parts.connections]) this.#announce(actor);
+    for (const actor of [input.root, ...input.connections]) this.#announce(actor);
   }
 
   /** Takes the events of `system.inspect`. */
@@ -126,7 +132,7 @@ export class Inspection {
   }
 
   #newBudget(): EventBudget {
-    return new EventBudget(this.parts.request.filter.per_second / this.parts.frames_per_second);
+    return new EventBudget(this.input.request.filter.per_second / this.input.frames_per_second);
   }
 
   /** Reports the actor and its descendants. */
@@ -153,7 +159,7 @@ export class Inspection {
     // Raft gets the same message next.
     if (message.type === 'heard') return;
     if (this.#wants(feedNameOf(target), 'event')) this.#reportMessage(target, source, message);
-    for (const observed of peerMessagesOf(this.parts.self, target.systemId, message)) {
+    for (const observed of peerMessagesOf(this.input.self, target.systemId, message)) {
       this.#observePeerMessage(observed);
     }
   }
@@ -167,14 +173,14 @@ export class Inspection {
 
   #observePeerMessage({ way, peer, message }: ObservedMessage): void {
     if (way === 'sent') this.#sent[message.type] = (this.#sent[message.type] ?? 0) + 1;
-    if (!this.parts.request.filter.kinds.includes('letter')) return;
+    if (!this.input.request.filter.kinds.includes('letter')) return;
     const isInBudget = this.#budget.take(`${way} ${peer} ${message.type}`);
     if (!isInBudget) return;
     this.#events.push({
       type: 'quorate.letter',
       createdAt: this.#now(),
       way,
-      peer: this.parts.nameOf(peer),
+      peer: this.input.nameOf(peer),
       message: inReleasedWords({ ...(redact(message) as object), type: message.type }),
     });
   }
@@ -188,7 +194,7 @@ export class Inspection {
     this.#events.push({
       type: 'quorate.microstep',
       sessionId: actor.sessionId,
-      rootId: this.parts.root.sessionId,
+      rootId: this.input.root.sessionId,
       createdAt: this.#now(),
       _version: '',
       event: { type: event.event.type },
@@ -218,9 +224,9 @@ export class Inspection {
 
   /** The actors' summaries are part of the member's, because released pages fail on an event that they do not know. */
   #reportSummary(): void {
-    const summary = this.parts.summary(this.#requests);
+    const summary = this.input.summary(this.#requests);
     if (summary === null) return;
-    const actors = this.parts.actorSummaries((name) => this.#wants(name, 'snapshot'));
+    const actors = this.input.actorSummaries((name) => this.#wants(name, 'snapshot'));
     this.#events.push({
       type: 'quorate.standing',
       createdAt: this.#now(),
@@ -241,11 +247,31 @@ export class Inspection {
   }
 
   #wants(actor: string, kind: InspectionKind): boolean {
-    const { kinds, actors } = this.parts.request.filter;
+    const { kinds, actors } = this.input.request.filter;
     return kinds.includes(kind) && (actors.length === 0 || actors.includes(actor));
   }
 
   #now(): string {
-    return String(this.parts.wall_ms());
+    return String(this.input.wall_ms());
   }
+}
+
+interface ObservedMessage {
+  readonly way: PeerMessageReport['way'];
+  readonly peer: MemberId;
+  readonly message: PeerMessage;
+}
+
+/** A `send` to the peers actor is outgoing. A Raft event from another member is incoming. */
+function peerMessagesOf(
+  self: MemberId,
+  receiver: string | undefined,
+  event: { readonly type: string },
+): readonly ObservedMessage[] {
+  if (receiver === 'peers' && event.type === 'send' && 'messages' in event) {
+    return (event.messages as readonly Outgoing[]).map(({ to, message }) => ({ way: 'sent', peer: to, message }));
+  }
+  if (receiver !== 'raft' || !('from' in event) || event.from === self) return [];
+  const message = event as PeerMessage;
+  return [{ way: 'heard', peer: message.from, message }];
 }

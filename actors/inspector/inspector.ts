@@ -9,14 +9,14 @@ import type { ClusterId } from '../../common/raft-types.js';
 import { denial } from '../../machines/permission-checks.js';
 import type { InspectionStream } from '../../transport/ports/client-api.js';
 import type { Self } from '../../transport/ports/peers.js';
-import { runDrill } from './drills.js';
-import type { InspectedActor } from './inspected-actor.js';
-import { type CreateInspector, type FrameContent, Inspection } from './inspection.js';
 import { type Actor, fromClass } from '../shared/actor.js';
 import { postIfOpen } from '../shared/messages/dispatch.js';
 import type { InspectorMessage } from '../shared/messages/inspector.js';
 import type { NodePorts, Owner } from '../shared/ports.js';
 import type { InspectorView } from '../shared/views/views.js';
+import { runDrill } from './drills.js';
+import type { InspectedActor } from './inspected-actor.js';
+import { type CreateInspector, type FrameContent, Inspection } from './inspection.js';
 import { memberName, memberSummaryOf } from './member-summary.js';
 import { summaryCollector } from './summaries.js';
 

@@ -25,7 +25,7 @@ import {
 } from '../../machines/lease-timers.js';
 import type { LeaseChange } from '../../store/ports.js';
 import { keySummary } from '../shared/entry-summary.js';
-import type { LeaseTimes, Reply } from '../shared/messages/lease-ticker.js';
+import type { LeaseTimes, ResponseCallbacks } from '../shared/messages/lease-ticker.js';
 import type { InternalProposal, ProposalResult } from '../shared/messages/proposals.js';
 import type { NodePorts } from '../shared/ports.js';
 
@@ -98,7 +98,7 @@ export class TimedLeases {
   }
 
   /** Responds once each of the leases is renewed or gone. A lease that is gone is reported with a TTL of 0. */
-  renew(ids: readonly bigint[], reply: Reply<'lease.keepalive'>): void {
+  renew(ids: readonly bigint[], response: ResponseCallbacks<'lease.keepalive'>): void {
     const timers = this.#timers;
     const now_ms = this.ports.clock.now_ms();
     const leases = ids.map((id) => ({ id, ttl_ms: 0 }));
@@ -107,7 +107,7 @@ export class TimedLeases {
     let unfinished = 1;
     const finishOne = (): void => {
       unfinished--;
-      if (unfinished === 0) reply.resolve({ leases });
+      if (unfinished === 0) response.resolve({ leases });
     };
     ids.forEach((id, n) => {
       const renewed = (): void => {
@@ -121,7 +121,7 @@ export class TimedLeases {
       if (renewal === 'clear' && !this.#waiting.has(id)) toClear.push(id);
       this.#wait(id, (outcome) => {
         if (outcome === 'cleared') renewed();
-        else if (outcome !== 'gone') reply.reject(outcome);
+        else if (outcome !== 'gone') response.reject(outcome);
         finishOne();
       });
     });

@@ -3,10 +3,10 @@ import type { AnyActorScope } from 'xstate';
 import { unreachable } from '../../common/base/invariant.js';
 import type { EffectOf, Entry } from '../../common/raft-types.js';
 import { type Actor, fromClass } from '../shared/actor.js';
-import { GroupCommit, type Written } from '../shared/queues/group-commit.js';
 import { deliver, post, type System } from '../shared/messages/dispatch.js';
 import type { LogJob, LogMessage } from '../shared/messages/log.js';
 import type { NodePorts } from '../shared/ports.js';
+import { GroupCommit, type Written } from '../shared/queues/group-commit.js';
 import { LogSummarizer } from './log-summary.js';
 
 type Persist = EffectOf<'persist'>;
@@ -21,7 +21,7 @@ class Log implements Actor<LogMessage> {
     private readonly system: System,
     { self }: AnyActorScope,
   ) {
-    this.#queue = new GroupCommit(self, groupSize, (jobs) => this.#write(jobs));
+    this.#queue = new GroupCommit(self, groupSize, this.#write.bind(this));
     this.#summarizer = new LogSummarizer(input.ports, system);
   }
 

@@ -16,7 +16,7 @@ import {
 import type { Member } from '../../common/raft-types.js';
 import type { LogState } from '../../store/ports.js';
 import type { BootstrapMessage } from '../../transport/ports/peers.js';
-import type { PeerEvent } from '../shared/messages/peer-events.js';
+import type { PeerEvent } from '../shared/messages/peers.js';
 import { logDroppedFrames } from '../shared/logging/peer-warnings.js';
 import type { JoinInput } from './join-input.js';
 import { type Acceptance, JoinAttempt } from './join.js';

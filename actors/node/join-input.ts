@@ -1,6 +1,6 @@
 /** What a node has while it enters its cluster, before its actors run. */
 import type { System } from '../shared/messages/dispatch.js';
-import type { PeerEvent } from '../shared/messages/peer-events.js';
+import type { PeerEvent } from '../shared/messages/peers.js';
 import type { NodeParts } from './node-actors.js';
 import type { Recovered } from './recovery.js';
 

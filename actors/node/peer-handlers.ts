@@ -4,7 +4,7 @@ import type { PeerMessage } from '../../common/raft-types.js';
 import type { PeerHandlers } from '../../transport/ports/peers.js';
 import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import { reportsWatching } from '../peers/commit-notices.js';
-import type { PeerEvent } from '../shared/messages/peer-events.js';
+import type { PeerEvent } from '../shared/messages/peers.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import type { NodeServices } from '../shared/services/services.js';
 import { membersNow } from '../shared/views/views.js';

@@ -4,28 +4,26 @@
  * (client-urls.ts), record the members' health (observer.ts), and notice that this member is behind
  * (progress-reports.ts).
  */
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
+import { findMember } from '../../common/api/members.js';
 import { unreachable } from '../../common/base/invariant.js';
-import type { ClusterId, Configuration, EffectOf, Member, MemberId } from '../../common/raft-types.js';
+import type { ClusterId, Configuration, EffectOf, Member } from '../../common/raft-types.js';
+import { sizeText } from '../../common/text/amounts.js';
 import type { Outgoing, Self } from '../../transport/ports/peers.js';
-import { ClientUrls } from './client-urls.js';
 import { type Actor, fromClass } from '../shared/actor.js';
 import { newerFormatError, supersededError } from '../shared/errors.js';
 import { logDroppedFrames, logUnknownMembers } from '../shared/logging/peer-warnings.js';
-import type { NodeServices } from '../shared/services/services.js';
 import { post, type System } from '../shared/messages/dispatch.js';
-import type { PeerEvent } from '../shared/messages/peer-events.js';
-import type { PeersMessage } from '../shared/messages/peers.js';
-import { LeaderProbe } from './leader-probe.js';
-import { nameOf } from '../shared/responses/member-list.js';
-import { logRoleChanges, reasonOf } from './role-log.js';
-import { CommitNotices, reportsWatching, WaitingReports } from './commit-notices.js';
+import type { PeerEvent, PeersMessage } from '../shared/messages/peers.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import type { NodeServices } from '../shared/services/services.js';
 import type { PeersView } from '../shared/views/views.js';
+import { ClientUrls } from './client-urls.js';
+import { CommitNotices, reportsWatching, WaitingReports } from './commit-notices.js';
+import { LeaderProbe } from './leader-probe.js';
 import { Observer } from './observer.js';
 import { ProgressReports } from './progress-reports.js';
-import { findMember } from '../../common/api/members.js';
-import type { BriefSummary } from '../../common/api/actor-summaries.js';
-import { sizeText } from '../../common/text/amounts.js';
+import { logRoleChanges } from './role-log.js';
 
 export interface PeersInput {
   readonly ports: Pick<NodePorts, 'peers' | 'log' | 'kv' | 'identity' | 'secrets' | 'clock' | 'logger'>;
@@ -44,7 +42,6 @@ class Peers implements Actor<PeersMessage> {
   readonly #notices: CommitNotices;
   readonly #waitingReports: WaitingReports;
   readonly #leaderProbe: LeaderProbe;
-  readonly #logLeader;
   readonly #logRole;
   readonly #logDropped;
   readonly #logUnknown;
@@ -64,7 +61,6 @@ class Peers implements Actor<PeersMessage> {
     this.#notices = new CommitNotices(ports.clock, (envelopes) => ports.peers.send(envelopes));
     this.#waitingReports = new WaitingReports(self.member.id, ports.clock);
     this.#leaderProbe = new LeaderProbe(ports.clock, ports.peers, settings, (event) => post(system, 'raft', event));
-    this.#logLeader = logLeaderChanges(ports);
     this.#logRole = logRoleChanges(ports);
     this.#logDropped = logDroppedFrames(ports, self.member.name);
     this.#logUnknown = logUnknownMembers(ports);
@@ -98,7 +94,7 @@ class Peers implements Actor<PeersMessage> {
       case 'bootstrap':
         if (message.message.type !== 'birth.asked') return;
         this.#logUnknown(this.#configuration, message.from);
-        return answerBootstrap(this.input, message.from, message.message.round);
+        return respondToBootstrap(this.input, message.from, message.message.round);
       case 'membership':
         return post(this.system, 'members', { type: 'received', from: message.from, message: message.message });
       case 'wrongKey':
@@ -155,7 +151,6 @@ class Peers implements Actor<PeersMessage> {
     this.#hadLeader ||= leader !== null;
     this.#clientUrls.statusChanged(configuration, leader);
     this.#logRole(status);
-    this.#logLeader(status);
   }
 
   #tick(now_ms: number): void {
@@ -193,23 +188,8 @@ class Peers implements Actor<PeersMessage> {
 export const peersActor = fromClass(Peers);
 
 /** A member that missed the bootstrap learns of it from any member that did not. */
-function answerBootstrap({ ports, settings, cluster }: PeersInput, from: Member, round: number): void {
+function respondToBootstrap({ ports, settings, cluster }: PeersInput, from: Member, round: number): void {
   const { firstMembers: members } = ports.log;
   if (members !== null) ports.peers.sendBootstrap(from.name, { type: 'born', members });
   ports.peers.sendBootstrap(from.name, { type: 'birth.answered', round, members: settings.initial_members, cluster });
-}
-
-/** Logs each change of leader. */
-function logLeaderChanges({ logger }: Pick<NodePorts, 'logger'>) {
-  let leader: MemberId | null = null;
-  return (status: EffectOf<'reportStatus'>): void => {
-    const { leader: current, term, role, cause, configuration } = status;
-    if (current === leader) return;
-    leader = current;
-    const why = cause.why === 'leaderGone' ? { why: reasonOf(status) } : {};
-    if (current === null)
-      return logger.warn('no leader: contact was lost', { code: 'leader-lost', term, role, ...why });
-    const name = nameOf(current, configuration);
-    logger.info(role === 'leader' ? 'elected leader' : 'following a leader', { leader: name, term });
-  };
 }

@@ -1,5 +1,5 @@
-/** Logs each change of role, with its term and its cause. */
-import type { Cause, EffectOf, Role } from '../../common/raft-types.js';
+/** Logs each change of role or of leader, with its term and its cause. */
+import type { Cause, EffectOf } from '../../common/raft-types.js';
 import type { NodePorts } from '../shared/ports.js';
 import { nameOf } from '../shared/responses/member-list.js';
 
@@ -22,16 +22,20 @@ const reasons: Readonly<Record<Cause['why'], (by: string) => string>> = {
   removalCommitted: () => 'removed from the cluster',
 };
 
-export const reasonOf = ({ cause, configuration }: EffectOf<'reportStatus'>): string =>
+const reasonOf = ({ cause, configuration }: EffectOf<'reportStatus'>): string =>
   reasons[cause.why](cause.by === null ? '' : nameOf(cause.by, configuration));
 
 export function logRoleChanges({ logger }: Pick<NodePorts, 'logger'>) {
-  let role: Role | null = null;
+  let last: EffectOf<'reportStatus'> | null = null;
   return (status: EffectOf<'reportStatus'>): void => {
-    const { role: to, term } = status;
-    const from = role;
-    role = to;
-    if (from === null || from === to) return;
-    logger.info('role changed', { from, to, term, why: reasonOf(status) });
+    const { role, leader, term, cause, configuration } = status;
+    const before = last ?? { role, leader: null };
+    last = status;
+    if (role !== before.role) logger.info('role changed', { from: before.role, to: role, term, why: reasonOf(status) });
+    if (leader === before.leader) return;
+    const why = cause.why === 'leaderGone' ? { why: reasonOf(status) } : {};
+    if (leader === null) return logger.warn('no leader: contact was lost', { code: 'leader-lost', term, role, ...why });
+    const name = nameOf(leader, configuration);
+    logger.info(role === 'leader' ? 'elected leader' : 'following a leader', { leader: name, term });
   };
 }

@@ -43,7 +43,10 @@ export type ActorSnapshot<Message, View> = Snapshot<unknown> & {
   readonly view: View;
 };
 
-/** If the class has a `chart`, pass its `machine` too: the inspector draws it from that. */
+/**
+ * The constructor gets its parent's `input`, the `system` through which it posts, and XState's `scope`, whose `self` is
+ * the running actor. If the class has a `chart`, pass its `machine` too: the inspector draws it from that.
+ */
 export function fromClass<Input, Message extends EventObject, View>(
   Class: new (
     input: Input,

@@ -7,31 +7,24 @@ import type { KeyValue } from '../../common/api/store-types.js';
 import { type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
 import { limits } from '../../common/limits.js';
 import type { History, Page } from '../../store/ports.js';
-import type { Rates } from '../shared/services/rates.js';
-import type { CatchUpQueue } from './catch-up-queue.js';
+import type { HubContext } from './context.js';
 import { type HistoryReads, responseOf } from './history-reads.js';
-import type { WatchedStore } from './input.js';
 import type { Reading } from './messages.js';
 import { type Group, holdBack, needsRead, openWatchers, type WatcherRecord } from './session.js';
 import type { Sessions } from './sessions.js';
-import type { Transfers } from './transfers.js';
-import type { WatchTraffic } from './watch-traffic.js';
+import type { RevisionTransfers } from './transfers.js';
 
-interface Parts {
-  readonly kv: Pick<WatchedStore, 'page'>;
-  readonly rates: Rates;
-  readonly traffic: WatchTraffic;
+interface CatchUpContext extends Pick<HubContext, 'kv' | 'rates' | 'traffic' | 'queue'> {
   readonly sessions: Sessions;
-  readonly queue: CatchUpQueue;
   readonly reads: HistoryReads;
-  readonly transfers: Transfers;
+  readonly transfers: RevisionTransfers;
 }
 
 export class CatchUp {
   /** The groups whose reads are in progress. */
   readonly #reading = new Set<Group>();
 
-  constructor(private readonly parts: Parts) {}
+  constructor(private readonly context: CatchUpContext) {}
 
   get reading(): ReadonlySet<Group> {
     return this.#reading;
@@ -39,7 +32,7 @@ export class CatchUp {
 
   /** Continues the transfers, and starts reads for queued watchers, up to the limit on concurrent reads. */
   startReads(): void {
-    const { transfers, queue } = this.parts;
+    const { transfers, queue } = this.context;
     transfers.readNextPart(this.#reading);
     for (const watcher of queue.ready) {
       if (this.#reading.size >= limits.watch_reads_max) return;
@@ -56,13 +49,13 @@ export class CatchUp {
     }
     if (reading.type === 'history') this.#sendHistory(group, reading.history);
     else if (reading.type === 'page') this.#sendPage(group, reading.page);
-    else for (const watcher of openWatchers(group)) this.parts.sessions.cancelCompacted(watcher);
-    this.parts.reads.finish(group);
+    else for (const watcher of openWatchers(group)) this.context.sessions.cancelCompacted(watcher);
+    this.context.reads.finish(group);
   }
 
   /** Watchers of a bundle that resume from the same revision share one read. An initial state is read alone. */
   #startRead(first: WatcherRecord, next: number): void {
-    const { kv, rates, queue, reads } = this.parts;
+    const { kv, rates, queue, reads } = this.context;
     const { bundle, initial } = first;
     const mayShare = (other: WatcherRecord): boolean =>
       needsRead(other) && other.state.next === next && other.initial === null && !rates.holdsBack(other);
@@ -87,12 +80,12 @@ export class CatchUp {
   #transfer(group: Group, revision: number): void {
     // The group keeps catching up, even if the live watchers have not reached this revision yet.
     for (const watcher of openWatchers(group)) watcher.state = { phase: 'catchingUp', next: revision };
-    this.parts.traffic.countUnsent(group, []);
-    this.parts.transfers.add({ ...group, next: revision });
+    this.context.traffic.countUnsent(group, []);
+    this.context.transfers.add({ ...group, next: revision });
   }
 
   #sendHistory(group: Group, history: History): void {
-    const { sessions, traffic, reads } = this.parts;
+    const { sessions, traffic, reads } = this.context;
     const response = responseOf(group, history);
     const sent = response.watch_ids.length > 0 ? response.events : [];
     if (sent.length > 0) sessions.enqueueEvents(group.bundle, response);
@@ -102,7 +95,7 @@ export class CatchUp {
 
   /** Sends a page of the initial state to the group's only watcher. */
   #sendPage(group: Group, { kvs, more }: Page): void {
-    const { traffic } = this.parts;
+    const { traffic } = this.context;
     const [watcher] = openWatchers(group);
     if (watcher === undefined) return traffic.countUnsent(group, []);
     if (watcher.initial === null) return;

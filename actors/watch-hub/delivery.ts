@@ -8,16 +8,13 @@ import type { RevisionEvents } from '../../common/api/watch-types.js';
 import { limits } from '../../common/limits.js';
 import type { AppliedChanges } from '../../store/ports.js';
 import { Backlog, type Job } from '../shared/queues/backlog.js';
-import type { Channels } from './channels.js';
+import type { HubContext } from './context.js';
 import { type FanOut, slicesOf } from './fan-out.js';
-import type { DeliveryPause } from './delivery-pause.js';
 import type { PreviousValues } from './previous-values.js';
 
-interface Parts {
-  readonly channels: Channels;
+interface DeliveryContext extends Pick<HubContext, 'channels' | 'pause'> {
   readonly fanOut: FanOut;
   readonly previousValues: PreviousValues;
-  readonly pause: DeliveryPause;
   /** Must lead to a call of `work` in a later turn of the event loop. */
   readonly later: () => void;
   /** Runs at the end of each delivery. */
@@ -38,11 +35,11 @@ export class Delivery {
   readonly #backlog: Backlog;
 
   constructor(
-    private readonly parts: Parts,
+    private readonly context: DeliveryContext,
     { index, revision }: Applied,
   ) {
     this.#applied = { index, revision };
-    this.#backlog = new Backlog(parts.later);
+    this.#backlog = new Backlog(context.later);
   }
 
   /** The log index of the last changes that the hub has received. The store may already be further. */
@@ -76,7 +73,7 @@ export class Delivery {
   /** A delivery waits for the previous one and for the pause after it, unless a whole slice of events has gathered. */
   beginIfDue(): void {
     if (!this.#isDue) return;
-    const { channels, pause } = this.parts;
+    const { channels, pause } = this.context;
     const isFull = this.#gatheredEvents >= limits.watch_slice_events;
     const mayBegin = isFull || channels.isEmpty || (this.#backlog.isEmpty && pause.requestDelivery());
     if (!mayBegin) return;
@@ -96,12 +93,12 @@ export class Delivery {
   }
 
   *#deliver(writes: readonly Write[], revision: number): Job {
-    if (revision > this.parts.channels.plain.delivered) yield* this.#advanceTo(revision, writes);
-    this.parts.onDelivered();
+    if (revision > this.context.channels.plain.delivered) yield* this.#advanceTo(revision, writes);
+    this.context.onDelivered();
   }
 
   *#advanceTo(revision: number, gathered: readonly Write[]): Job {
-    const { channels, fanOut, previousValues, pause } = this.parts;
+    const { channels, fanOut, previousValues, pause } = this.context;
     const { plain, previous } = channels;
     pause.beginDelivery();
     const writes = gathered.filter((write) => write.revision > plain.delivered);
@@ -125,7 +122,7 @@ export class Delivery {
   }
 
   #publish(writes: readonly RevisionEvents[]): void {
-    const { channels, fanOut, previousValues } = this.parts;
+    const { channels, fanOut, previousValues } = this.context;
     fanOut.send(channels.plain, writes);
     previousValues.add(writes, channels.plain.delivered);
   }

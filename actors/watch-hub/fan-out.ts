@@ -5,22 +5,16 @@
 import { eventsBytes, grouped } from '../../common/api/sizes.js';
 import type { StoreEvent } from '../../common/api/store-types.js';
 import { type RevisionEvents, type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
-import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import { advance } from '../../machines/watchers.js';
 import type { Job } from '../shared/queues/backlog.js';
-import type { Rates } from '../shared/services/rates.js';
-import type { CatchUpQueue } from './catch-up-queue.js';
-import type { Channel, Channels } from './channels.js';
+import type { Channel } from './channels.js';
+import type { HubContext } from './context.js';
 import { type Bundle, holdBack, passesFilters, type Session, type Span, type WatcherRecord } from './session.js';
 import type { Sessions } from './sessions.js';
 
-interface Parts {
-  readonly clock: Clock;
-  readonly rates: Rates;
-  readonly channels: Channels;
+interface FanOutContext extends Pick<HubContext, 'clock' | 'rates' | 'channels' | 'queue'> {
   readonly sessions: Sessions;
-  readonly queue: CatchUpQueue;
 }
 
 /** A job yields its cost in events. Visiting this many bundles in the index costs about as much as one event. */
@@ -31,7 +25,7 @@ export const slicesOf = <Write extends { readonly events: readonly unknown[] }>(
   grouped(writes, ({ events }) => events.length, limits.watch_slice_events);
 
 export class FanOut {
-  constructor(private readonly parts: Parts) {}
+  constructor(private readonly context: FanOutContext) {}
 
   /** Sends in steps of whole revisions, so that a full window is noticed between two steps. */
   send(channel: Channel, writes: readonly RevisionEvents[]): void {
@@ -72,7 +66,7 @@ export class FanOut {
 
   /** Moves the channel to the revision without sending events. All its watchers read them from the store. */
   skipTo(channel: Channel, revision: number): void {
-    const { sessions, channels } = this.parts;
+    const { sessions, channels } = this.context;
     for (const session of sessions.all()) {
       for (const watcher of session.watchers.values()) {
         if (channels.of(watcher.bundle) === channel) this.#fallBehind(watcher);
@@ -82,27 +76,27 @@ export class FanOut {
   }
 
   #fallBehind(watcher: WatcherRecord): void {
-    const { delivered } = this.parts.channels.of(watcher.bundle);
+    const { delivered } = this.context.channels.of(watcher.bundle);
     watcher.state = advance(watcher.state, { type: 'passedOver', published: delivered });
-    this.parts.queue.add(watcher);
+    this.context.queue.add(watcher);
   }
 
   #sendStep(channel: Channel, writes: readonly RevisionEvents[]): void {
     const upTo = writes.at(-1)?.revision ?? channel.delivered;
     const receivers = new Set<Session>();
-    const now_ms = this.parts.clock.now_ms();
+    const now_ms = this.context.clock.now_ms();
     for (const [bundle, events] of eventsByBundle(channel, writes)) {
       receivers.add(bundle.session);
       if (bundle.session.hasCapacity) this.#sendToBundle(bundle, events, upTo, now_ms);
       else holdBackLive(bundle, channel.delivered);
     }
     channel.markDelivered(upTo);
-    for (const session of receivers) this.parts.sessions.flushOrEnd(session);
+    for (const session of receivers) this.context.sessions.flushOrEnd(session);
   }
 
   /** Watchers that want all events share one response, encoded once. One that starts midway gets its own. */
   #sendToBundle(bundle: Bundle, events: readonly WatchEvent[], upTo: number, now_ms: number): void {
-    const { sessions, rates } = this.parts;
+    const { sessions, rates } = this.context;
     const first = events[0]?.event.kv.mod_revision ?? 0;
     const ids: number[] = [];
     for (const watcher of bundle.watchers) {

@@ -1,29 +1,21 @@
 /** Reads past events from the store for a group of watchers (watch-hub.ts), for catch-up.ts and transfers.ts. */
 import { QuorateError } from '../../common/api/errors.js';
 import { type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
-import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import { advance } from '../../machines/watchers.js';
 import type { History, HistoryRequest } from '../../store/ports.js';
-import { failIn, type System } from '../shared/messages/dispatch.js';
-import type { CatchUpQueue } from './catch-up-queue.js';
-import type { Channels } from './channels.js';
-import type { WatchedStore } from './input.js';
+import { failIn } from '../shared/messages/dispatch.js';
+import type { HubContext } from './context.js';
 import { type HubMessage, postToHub, type Reading } from './messages.js';
 import { type Bundle, type Group, openWatchers, passesFilters, type Span } from './session.js';
 import type { Sessions } from './sessions.js';
 
-interface Parts {
-  readonly kv: Pick<WatchedStore, 'history'>;
-  readonly clock: Clock;
-  readonly system: System;
-  readonly channels: Channels;
+interface HistoryReadsContext extends Pick<HubContext, 'kv' | 'clock' | 'system' | 'channels' | 'queue'> {
   readonly sessions: Sessions;
-  readonly queue: CatchUpQueue;
 }
 
 export class HistoryReads {
-  constructor(private readonly parts: Parts) {}
+  constructor(private readonly context: HistoryReadsContext) {}
 
   /**
    * Reads from revision `from` on. `span` is the part of a large revision that has the watchers' events. A read that
@@ -35,7 +27,7 @@ export class HistoryReads {
     span: Span | null,
     portion?: Pick<HistoryRequest, 'bytes_max' | 'tally'>,
   ): Promise<Reading> {
-    const history = await this.parts.kv.history({
+    const history = await this.context.kv.history({
       ranges: bundle.ranges,
       from,
       prev_kv: bundle.create.prev_kv,
@@ -50,7 +42,7 @@ export class HistoryReads {
 
   /** Sends the hub the outcome of a read. */
   report(reading: Promise<Reading>, messageOf: (found: Reading) => HubMessage): void {
-    const { system } = this.parts;
+    const { system } = this.context;
     const done = (found: Reading): void => postToHub(system, messageOf(found));
     reading.then(done, (error: unknown) => {
       if (error instanceof QuorateError && error.code === 'OutOfRange') done({ type: 'compacted' });
@@ -60,13 +52,13 @@ export class HistoryReads {
 
   /** All events up to this revision were sent to the group. Its watchers go live if they have reached their channel. */
   markSent({ bundle, watchers }: Group, upTo: number): void {
-    const published = this.parts.channels.of(bundle).settled;
+    const published = this.context.channels.of(bundle).settled;
     for (const watcher of watchers) watcher.state = advance(watcher.state, { type: 'caughtUp', upTo, published });
   }
 
   /** Sends what the read has put into the outbox. Watchers that are still behind read again. */
   finish({ bundle, watchers }: Group): void {
-    const { sessions, clock, queue } = this.parts;
+    const { sessions, clock, queue } = this.context;
     sessions.flushOrEnd(bundle.session);
     for (const watcher of watchers) {
       watcher.reading = false;

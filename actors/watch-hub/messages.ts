@@ -3,7 +3,7 @@ import type { RevisionEvents } from '../../common/api/watch-types.js';
 import type { History, Page } from '../../store/ports.js';
 import type { System } from '../shared/messages/dispatch.js';
 import type { WatchHubMessage } from '../shared/messages/watch-hub.js';
-import type { Group, Transfer } from './session.js';
+import type { Group, RevisionTransfer } from './session.js';
 
 /** The result of a catch-up read: a page of the initial state, a run of history, or that it is compacted. */
 export type Reading =
@@ -18,8 +18,8 @@ export type HubMessage =
   | { readonly type: 'continuePolls' }
   /** Results of the hub's own reads from the store. */
   | { readonly type: 'read'; readonly group: Group; readonly reading: Reading }
-  | { readonly type: 'partRead'; readonly transfer: Transfer; readonly reading: Reading }
-  | { readonly type: 'responseSent'; readonly transfer: Transfer; readonly bytes: number }
+  | { readonly type: 'partRead'; readonly transfer: RevisionTransfer; readonly reading: Reading }
+  | { readonly type: 'responseSent'; readonly transfer: RevisionTransfer; readonly bytes: number }
   | { readonly type: 'previous'; readonly round: number; readonly writes: readonly RevisionEvents[] };
 
 /** Drops the message if the hub has stopped meanwhile. */

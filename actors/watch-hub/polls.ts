@@ -1,19 +1,15 @@
 /** Polls: `watch.follow` requests that wait for a write to their keys (node/follow.ts). Each counts as a watcher. */
 import { errorOf, noMemoryForWatcher, type QuorateError } from '../../common/api/errors.js';
-import type { Clock } from '../../common/base/clock.js';
 import type { Position } from '../../common/operations/timeline.js';
 import { makeRangeIndex } from '../../machines/range-index.js';
 import type { AppliedChanges } from '../../store/ports.js';
-import type { RatedWatcher, Rates } from '../shared/services/rates.js';
-import { Backlog, type Job } from '../shared/queues/backlog.js';
-import { VISITS_PER_EVENT } from './fan-out.js';
-import type { WatcherMemory } from './watcher-memory.js';
 import type { Poll } from '../shared/messages/watch-hub.js';
+import { Backlog, type Job } from '../shared/queues/backlog.js';
+import type { RatedWatcher } from '../shared/services/rates.js';
+import type { HubContext } from './context.js';
+import { VISITS_PER_EVENT } from './fan-out.js';
 
-interface Parts {
-  readonly clock: Clock;
-  readonly rates: Rates;
-  readonly memory: WatcherMemory;
+interface PollsContext extends Pick<HubContext, 'clock' | 'rates' | 'memory'> {
   readonly timelineOf: (revision: number) => number;
   /** Must lead to a call of `work` in a later turn of the event loop. */
   readonly later: () => void;
@@ -35,13 +31,13 @@ export class Polls {
   #leaderSeen_ms: number;
 
   constructor(
-    private readonly parts: Parts,
+    private readonly context: PollsContext,
     revision: number,
   ) {
-    this.#backlog = new Backlog(parts.later);
+    this.#backlog = new Backlog(context.later);
     this.#checked = revision;
     this.#begun = revision;
-    this.#leaderSeen_ms = parts.clock.now_ms();
+    this.#leaderSeen_ms = context.clock.now_ms();
   }
 
   get size(): number {
@@ -53,7 +49,7 @@ export class Polls {
   }
 
   add(poll: Poll): void {
-    const { clock, rates, memory } = this.parts;
+    const { clock, rates, memory } = this.context;
     const { ranges, principal, origin, revision } = poll;
     // Later revisions were checked without this poll, so its caller must read them from the store.
     if (revision < this.#begun) return poll.resolve(this.#positionAt(revision));
@@ -140,12 +136,12 @@ export class Polls {
   }
 
   #positionAt(revision: number): Position {
-    return { timeline: this.parts.timelineOf(revision), revision };
+    return { timeline: this.context.timelineOf(revision), revision };
   }
 
   /** Returns false if the poll has ended already. */
   #remove(poll: Poll): boolean {
-    const { clock, rates, memory } = this.parts;
+    const { clock, rates, memory } = this.context;
     const waiting = this.#waiting.get(poll);
     if (waiting === undefined) return false;
     this.#waiting.delete(poll);

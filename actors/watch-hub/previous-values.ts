@@ -2,16 +2,14 @@
 import { eventsBytes } from '../../common/api/sizes.js';
 import type { RevisionEvents, WatchEvent } from '../../common/api/watch-types.js';
 import { limits } from '../../common/limits.js';
-import { failIn, type System } from '../shared/messages/dispatch.js';
+import { failIn } from '../shared/messages/dispatch.js';
 import type { Channel } from './channels.js';
+import type { HubContext } from './context.js';
 import { type FanOut, slicesOf } from './fan-out.js';
-import type { WatchedStore } from './input.js';
 import { postToHub } from './messages.js';
 import { passesFilters } from './session.js';
 
-interface Parts {
-  readonly kv: Pick<WatchedStore, 'previous'>;
-  readonly system: System;
+interface PreviousValuesContext extends Pick<HubContext, 'kv' | 'system'> {
   readonly channel: Channel;
   readonly fanOut: FanOut;
 }
@@ -24,7 +22,7 @@ export class PreviousValues {
   /** Rises whenever the waiting writes are dropped. The result of a read from an earlier round is ignored. */
   #round = 0;
 
-  constructor(private readonly parts: Parts) {}
+  constructor(private readonly context: PreviousValuesContext) {}
 
   get waitingEvents(): number {
     return this.#waiting.reduce((sum, write) => sum + write.events.length, 0);
@@ -32,7 +30,7 @@ export class PreviousValues {
 
   /** Takes the writes up to `revision`, which the plain channel has just delivered. */
   add(writes: readonly RevisionEvents[], revision: number): void {
-    const { channel } = this.parts;
+    const { channel } = this.context;
     if (channel.isEmpty && this.#waiting.length === 0) return channel.markDelivered(revision);
     for (const write of writes) {
       this.#waiting.push(write);
@@ -48,7 +46,7 @@ export class PreviousValues {
     this.#waiting_bytes = 0;
     this.#isReading = false;
     this.#round++;
-    this.parts.fanOut.skipTo(this.parts.channel, revision);
+    this.context.fanOut.skipTo(this.context.channel, revision);
   }
 
   /** `writes` are the oldest waiting writes. Empty if the first write's previous values do not fit in one read. */
@@ -57,13 +55,13 @@ export class PreviousValues {
     this.#isReading = false;
     const taken = this.#waiting.splice(0, Math.max(1, writes.length));
     for (const { events } of taken) this.#waiting_bytes -= eventsBytes(events);
-    if (writes.length > 0) this.parts.fanOut.send(this.parts.channel, writes);
+    if (writes.length > 0) this.context.fanOut.send(this.context.channel, writes);
     else this.#divert(taken[0] as RevisionEvents);
     this.#readNext();
   }
 
   #divert({ revision, events }: RevisionEvents): void {
-    const { channel, fanOut } = this.parts;
+    const { channel, fanOut } = this.context;
     const changes = events.map(({ event }) => event);
     // The revision has at most one slice of events, so all steps of the job run at once.
     Array.from(fanOut.divert([channel], revision, changes));
@@ -73,7 +71,7 @@ export class PreviousValues {
   /** Reads the previous values of the first slice of waiting writes, for the events that a watcher wants. */
   #readNext(): void {
     if (this.#isReading) return;
-    const { kv, system, channel } = this.parts;
+    const { kv, system, channel } = this.context;
     const [writes] = slicesOf(this.#waiting);
     if (writes === undefined) return;
     const wanted = watchedEvents(channel, writes);

@@ -5,22 +5,17 @@
  */
 import { watchResponse } from '../../common/api/watch-types.js';
 import { advance, hasBegun } from '../../machines/watchers.js';
-import type { Channels } from './channels.js';
-import type { WatchedStore } from './input.js';
-import type { ReportedStatus } from './reported-status.js';
+import type { HubContext } from './context.js';
 import type { Session } from './session.js';
 import type { Sessions } from './sessions.js';
 
-interface Parts {
-  readonly kv: Pick<WatchedStore, 'applied'>;
+interface ProgressContext extends Pick<HubContext, 'kv' | 'status' | 'channels'> {
   readonly watch_progress_ms: number;
-  readonly status: ReportedStatus;
-  readonly channels: Channels;
   readonly sessions: Sessions;
 }
 
 export class Progress {
-  constructor(private readonly parts: Parts) {}
+  constructor(private readonly context: ProgressContext) {}
 
   /** Responds to a progress request, once all the session's watchers have reached the same revision. */
   notifyIfRequested(session: Session): void {
@@ -31,7 +26,7 @@ export class Progress {
 
   /** The revision up to which every watcher of the session was sent its events. Null if there is none right now. */
   #commonRevision({ watchers }: Session): number | null {
-    const { channels, kv } = this.parts;
+    const { channels, kv } = this.context;
     if (watchers.size === 0) return channels.plain.delivered;
     const { delivered } = channels;
     let hasAnyBegun = false;
@@ -48,7 +43,7 @@ export class Progress {
 
   /** Sends a notification to each watcher with `progress_notify` that has been idle. */
   notifyIdleWatchers(session: Session, now_ms: number): void {
-    const { channels, watch_progress_ms } = this.parts;
+    const { channels, watch_progress_ms } = this.context;
     for (const watcher of session.notified) {
       const { delivered } = channels.of(watcher.bundle);
       if (!hasBegun(watcher.state, delivered) || now_ms - watcher.responded_ms < watch_progress_ms) continue;
@@ -60,7 +55,7 @@ export class Progress {
   /** Each second: cancels compacted watchers. The heartbeat has the delivered revision, and the watchers behind it. */
   sendHeartbeatIfDue(session: Session, now_ms: number): void {
     if (!session.isHeartbeatDue(now_ms)) return;
-    const { kv, sessions, channels, status } = this.parts;
+    const { kv, sessions, channels, status } = this.context;
     session.noteHeartbeat(now_ms);
     const { compact_revision } = kv.applied;
     const behind: number[] = [];

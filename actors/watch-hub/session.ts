@@ -64,7 +64,7 @@ export interface Group {
 }
 
 /** A large revision that is being sent to a group (transfers.ts). */
-export interface Transfer extends Group {
+export interface RevisionTransfer extends Group {
   /** The changes that are not read yet. */
   rest: Span;
   /** `queued`: not begun. `idle`: between two parts. `reading`: a part. `sending`: the joined response, `whole`. */

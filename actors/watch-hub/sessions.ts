@@ -2,31 +2,11 @@
 import type { Principal } from '../../common/api/principal.js';
 import { normalize, toName } from '../../common/api/ranges.js';
 import { type KeyRange, type WatchCreate, type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
-import type { Clock } from '../../common/base/clock.js';
 import { denialOfOpen } from '../../machines/permission-checks.js';
 import { advance, newWatcher } from '../../machines/watchers.js';
 import type { WatchStream } from '../../transport/ports/client-api.js';
-import type { Rates } from '../shared/services/rates.js';
-import type { CatchUpQueue } from './catch-up-queue.js';
-import type { Channels } from './channels.js';
-import type { WatchedStore } from './input.js';
-import type { DeliveryPause } from './delivery-pause.js';
-import type { ReportedStatus } from './reported-status.js';
+import type { HubContext } from './context.js';
 import { beginsInPast, type Bundle, fragmented, Session, type WatcherRecord } from './session.js';
-import type { WatchTraffic } from './watch-traffic.js';
-import type { WatcherMemory } from './watcher-memory.js';
-
-interface Parts {
-  readonly kv: WatchedStore;
-  readonly clock: Clock;
-  readonly rates: Rates;
-  readonly memory: WatcherMemory;
-  readonly traffic: WatchTraffic;
-  readonly status: ReportedStatus;
-  readonly channels: Channels;
-  readonly queue: CatchUpQueue;
-  readonly pause: DeliveryPause;
-}
 
 interface NewWatcher {
   readonly id: number;
@@ -41,7 +21,7 @@ export class Sessions {
   /** The permissions that all watchers were checked against. */
   #authGeneration: object | null = null;
 
-  constructor(private readonly parts: Parts) {}
+  constructor(private readonly context: HubContext) {}
 
   get size(): number {
     return this.#byStream.size;
@@ -56,7 +36,7 @@ export class Sessions {
   }
 
   open(stream: WatchStream, window_bytes: number): Session {
-    const session = new Session(stream, window_bytes, this.parts.clock.now_ms());
+    const session = new Session(stream, window_bytes, this.context.clock.now_ms());
     this.#byStream.set(stream, session);
     return session;
   }
@@ -67,7 +47,7 @@ export class Sessions {
     this.#byStream.delete(session.stream);
     for (const watcher of [...session.watchers.values()]) this.#removeWatcher(watcher);
     for (const { request } of session.waiting.splice(0)) {
-      if (request.type === 'create') this.parts.memory.remove(request.create, request.create.origin);
+      if (request.type === 'create') this.context.memory.remove(request.create, request.create.origin);
     }
     session.stream.close();
   }
@@ -76,8 +56,8 @@ export class Sessions {
 
   /** Puts events into the session's outbox, and counts them. */
   enqueueEvents({ session, create }: Bundle, response: WatchResponse): void {
-    this.parts.pause.countReceivers(response.watch_ids.length);
-    this.parts.traffic.countEvents(session, response);
+    this.context.pause.countReceivers(response.watch_ids.length);
+    this.context.traffic.countEvents(session, response);
     for (const part of fragmented(create, response)) session.enqueue(part);
   }
 
@@ -86,14 +66,14 @@ export class Sessions {
     // A flush that cancels a watcher leaves the cancellation in the outbox.
     while (session.hasQueued && !session.isBlocked && !session.ended) {
       const cancel = (watcher: WatcherRecord, cancel_reason: string) => this.cancel(watcher, { cancel_reason });
-      if (!session.flush(this.parts.status.header(), cancel)) this.end(session);
+      if (!session.flush(this.context.status.header(), cancel)) this.end(session);
     }
   }
 
   /* ---- watchers ------------------------------------------------------------------------------------------------ */
 
   addWatcher(session: Session, { id, create, principal, first }: NewWatcher): void {
-    const { kv, clock, rates, memory, channels, queue } = this.parts;
+    const { kv, clock, rates, memory, channels, queue } = this.context;
     const bundle = this.#bundleFor(session, create);
     const { settled } = channels.of(bundle);
     const watcher: WatcherRecord = {
@@ -117,14 +97,14 @@ export class Sessions {
   }
 
   cancel(watcher: WatcherRecord, why: Partial<WatchResponse> = {}): void {
-    const { revision } = this.parts.kv.applied;
+    const { revision } = this.context.kv.applied;
     watcher.bundle.session.enqueue(watchResponse([watcher.id], revision, { ...why, canceled: true }));
     this.#removeWatcher(watcher);
   }
 
   /** Reports the oldest revision that can still be watched. */
   cancelCompacted(watcher: WatcherRecord): void {
-    this.cancel(watcher, { compact_revision: this.parts.kv.applied.compact_revision });
+    this.cancel(watcher, { compact_revision: this.context.kv.applied.compact_revision });
   }
 
   /**
@@ -132,7 +112,7 @@ export class Sessions {
    * so a watcher that has lost its permission sees none of them.
    */
   cancelDenied(): void {
-    const { kv } = this.parts;
+    const { kv } = this.context;
     if (this.#byStream.size === 0 || this.#authGeneration === kv.auth.generation) return;
     this.#authGeneration = kv.auth.generation;
     for (const session of [...this.all()]) {
@@ -147,7 +127,7 @@ export class Sessions {
   /** The rate meters survive when a repair restarts the actors, so the watchers must be removed from them. */
   close(): void {
     for (const { watchers } of this.all()) {
-      for (const watcher of watchers.values()) this.parts.rates.removeWatcher(watcher);
+      for (const watcher of watchers.values()) this.context.rates.removeWatcher(watcher);
     }
   }
 
@@ -158,12 +138,12 @@ export class Sessions {
     if (known !== undefined) return known;
     const bundle: Bundle = { session, name, ranges, create, watchers: new Set() };
     session.bundles.set(name, bundle);
-    this.parts.channels.of(bundle).add(bundle);
+    this.context.channels.of(bundle).add(bundle);
     return bundle;
   }
 
   #removeWatcher(watcher: WatcherRecord): void {
-    const { memory, queue, rates, channels } = this.parts;
+    const { memory, queue, rates, channels } = this.context;
     const { bundle } = watcher;
     const { session } = bundle;
     watcher.state = advance(watcher.state, { type: 'cancelled' });

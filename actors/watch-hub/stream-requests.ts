@@ -7,43 +7,29 @@ import { EMPTY, isEmptyRange } from '../../common/base/bytes.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { denial } from '../../machines/permission-checks.js';
-import type { System } from '../shared/messages/dispatch.js';
-import type { Rates } from '../shared/services/rates.js';
 import { isFetchingState } from '../shared/views/raft.js';
-import type { CatchUpQueue } from './catch-up-queue.js';
 import type { CatchUp } from './catch-up.js';
+import type { HubContext } from './context.js';
 import type { Delivery } from './delivery.js';
-import type { WatchedStore } from './input.js';
-import type { PausedWatchers } from './paused-watchers.js';
 import type { Progress } from './progress.js';
 import { beginsInPast, type Session, type WaitingRequest } from './session.js';
 import type { Sessions } from './sessions.js';
-import type { WatchTraffic } from './watch-traffic.js';
-import type { WatcherMemory } from './watcher-memory.js';
 
-interface Parts {
-  readonly kv: WatchedStore;
-  readonly system: System;
-  readonly rates: Rates;
-  readonly memory: WatcherMemory;
-  readonly traffic: WatchTraffic;
+interface StreamRequestsContext extends HubContext {
   readonly sessions: Sessions;
-  readonly queue: CatchUpQueue;
-  readonly paused: PausedWatchers;
   readonly catchUp: CatchUp;
   readonly progress: Progress;
   readonly delivery: Pick<Delivery, 'appliedIndex' | 'appliedRevision'>;
-  readonly committedAtStart: number;
   readonly isLearner: () => boolean;
 }
 
 export class StreamRequests {
-  constructor(private readonly parts: Parts) {}
+  constructor(private readonly context: StreamRequestsContext) {}
 
   /** Requests are handled in order, except `acknowledge` and `end`, which need no store and never wait. */
   receive(session: Session, request: WatchRequest, principal: Principal): void {
     if (request.type === 'acknowledge' || request.type === 'end') return this.#handle(session, request, principal);
-    const { delivery, sessions } = this.parts;
+    const { delivery, sessions } = this.context;
     const index = Math.max(this.#indexNeeded(request), indexOf(principal));
     const mustWait = session.waiting.length > 0 || index > delivery.appliedIndex;
     if (!mustWait) return this.#handle(session, request, principal);
@@ -54,7 +40,7 @@ export class StreamRequests {
 
   /** Handles the requests that waited for the state to reach their index. */
   resumeWaiting(): void {
-    const { sessions, delivery, memory } = this.parts;
+    const { sessions, delivery, memory } = this.context;
     for (const session of sessions.all()) {
       while (!session.ended && session.waiting.length > 0) {
         const { request, principal, index } = session.waiting[0] as WaitingRequest;
@@ -72,7 +58,7 @@ export class StreamRequests {
    */
   #indexNeeded(request: WatchRequest): number {
     if (request.type !== 'create') return 0;
-    const { system, delivery, committedAtStart } = this.parts;
+    const { system, delivery, committedAtStart } = this.context;
     // While a snapshot is being fetched, the next index to be applied is the snapshot's.
     const fetched = isFetchingState(system) ? delivery.appliedIndex + 1 : 0;
     return Math.max(committedAtStart, fetched, request.create.after_index);
@@ -80,7 +66,7 @@ export class StreamRequests {
 
   /** A rejection waits too, because a client that chooses no ids matches responses by their order. */
   #reserveMemory(create: WatchCreate, principal: Principal): WaitingRequest['request'] {
-    const { memory, traffic } = this.parts;
+    const { memory, traffic } = this.context;
     if (memory.admits(create)) {
       memory.add(create, create.origin);
       return { type: 'create', create };
@@ -90,7 +76,7 @@ export class StreamRequests {
   }
 
   #handle(session: Session, request: WaitingRequest['request'], principal: Principal): void {
-    const { sessions, progress, queue, catchUp, paused, delivery } = this.parts;
+    const { sessions, progress, queue, catchUp, paused, delivery } = this.context;
     switch (request.type) {
       case 'create':
         this.#create(session, request.create, principal);
@@ -125,7 +111,7 @@ export class StreamRequests {
   }
 
   #create(session: Session, create: WatchCreate, principal: Principal): void {
-    const { kv, traffic, sessions, catchUp } = this.parts;
+    const { kv, traffic, sessions, catchUp } = this.context;
     const { revision, compact_revision } = kv.applied;
     const reason = this.#reasonToReject(session, create, principal);
     traffic.countCreate(create, principal, reason !== null);
@@ -145,7 +131,7 @@ export class StreamRequests {
   }
 
   #reasonToReject(session: Session, create: WatchCreate, principal: Principal): string | null {
-    const { kv, isLearner, memory, rates } = this.parts;
+    const { kv, isLearner, memory, rates } = this.context;
     const { revision } = kv.applied;
     const denied = denial(kv, principal, { op: 'watch.create', body: create });
     if (denied !== null) return denied.message;
@@ -160,6 +146,6 @@ export class StreamRequests {
   }
 
   #reject(session: Session, create: WatchCreate, cancel_reason: string): void {
-    session.enqueue(session.rejectionOf(create, this.parts.kv.applied.revision, { cancel_reason }));
+    session.enqueue(session.rejectionOf(create, this.context.kv.applied.revision, { cancel_reason }));
   }
 }

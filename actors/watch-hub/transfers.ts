@@ -4,26 +4,18 @@
  */
 import { eventsNotEncoded, type QuorateError, revisionTooLarge } from '../../common/api/errors.js';
 import type { WatchResponse } from '../../common/api/watch-types.js';
-import type { Clock } from '../../common/base/clock.js';
 import { invariant } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import type { History } from '../../store/ports.js';
 import type { LongResponse } from '../../transport/ports/client-api.js';
-import { failIn, type System } from '../shared/messages/dispatch.js';
+import { failIn } from '../shared/messages/dispatch.js';
+import type { HubContext } from './context.js';
 import { type HistoryReads, responseOf } from './history-reads.js';
-import type { WatchedStore } from './input.js';
 import { postToHub, type Reading } from './messages.js';
-import type { ReportedStatus } from './reported-status.js';
-import { type Group, openWatchers, type Session, type Transfer } from './session.js';
+import { type Group, openWatchers, type Session, type RevisionTransfer } from './session.js';
 import type { Sessions } from './sessions.js';
-import type { WatchTraffic } from './watch-traffic.js';
 
-interface Parts {
-  readonly kv: Pick<WatchedStore, 'unflushed_bytes'>;
-  readonly clock: Clock;
-  readonly system: System;
-  readonly traffic: WatchTraffic;
-  readonly status: ReportedStatus;
+interface TransfersContext extends Pick<HubContext, 'kv' | 'clock' | 'system' | 'status' | 'traffic'> {
   readonly sessions: Sessions;
   readonly reads: HistoryReads;
 }
@@ -33,16 +25,16 @@ const HEAD_BYTES = 256 * 1024;
 
 const readSameRevision = (a: Group, b: Group): boolean => a.bundle === b.bundle && a.next === b.next;
 
-export class Transfers {
+export class RevisionTransfers {
   /** In the order of their next turns. */
-  readonly #all = new Set<Transfer>();
+  readonly #all = new Set<RevisionTransfer>();
   /** The sessions that have a transfer under way. */
   readonly #busySessions = new Set<Session>();
   #isReadingPart = false;
   /** A transfer is assembling one response for watchers that accept no fragments. */
   #isJoining = false;
 
-  constructor(private readonly parts: Parts) {}
+  constructor(private readonly context: TransfersContext) {}
 
   get all(): ReadonlySet<Group> {
     return this.#all;
@@ -71,9 +63,9 @@ export class Transfers {
     }
   }
 
-  receivePart(transfer: Transfer, reading: Reading): void {
+  receivePart(transfer: RevisionTransfer, reading: Reading): void {
     invariant(transfer.phase === 'reading', 'a transfer gets only the part that it is reading', transfer.phase);
-    const { sessions } = this.parts;
+    const { sessions } = this.context;
     this.#isReadingPart = false;
     transfer.phase = 'idle';
     if (reading.type === 'history') this.#sendPart(transfer, reading.history);
@@ -82,27 +74,27 @@ export class Transfers {
   }
 
   /** The joined response has been sent. `bytes` is 0 if a part of it was lost. */
-  responseSent(transfer: Transfer, bytes: number): void {
+  responseSent(transfer: RevisionTransfer, bytes: number): void {
     const { session } = transfer.bundle;
     session.endLongMessage(bytes);
-    if (bytes === 0) this.parts.sessions.end(session);
+    if (bytes === 0) this.context.sessions.end(session);
     this.#complete(transfer);
   }
 
   /** Whether the transfer may read its next part now. `catchingUp` has the groups whose reads are in progress. */
-  #mayRead(transfer: Transfer, catchingUp: ReadonlySet<Group>): boolean {
+  #mayRead(transfer: RevisionTransfer, catchingUp: ReadonlySet<Group>): boolean {
     const { session, create } = transfer.bundle;
     // One that has begun needs space in the window, unless its parts are only being joined.
     if (transfer.phase !== 'queued') return transfer.whole !== null || session.isHalfFree;
     // Memory is bounded because a stream has one transfer at a time, and a member joins one response at a time.
     if (this.#busySessions.has(session) || (this.#isJoining && !create.fragment) || !session.isHalfFree) return false;
     // A mass delete is in memory until it is flushed, and its response may be as large again.
-    if (this.parts.kv.unflushed_bytes > limits.unflushed_bytes_max) return false;
+    if (this.context.kv.unflushed_bytes > limits.unflushed_bytes_max) return false;
     // Wait for similar groups that are still reading: they will reach the same revision, and can share the transfer.
     return ![...catchingUp].some((group) => readSameRevision(group, transfer));
   }
 
-  #begin(transfer: Transfer): void {
+  #begin(transfer: RevisionTransfer): void {
     const { session, create } = transfer.bundle;
     this.#busySessions.add(session);
     if (create.fragment) return;
@@ -110,8 +102,8 @@ export class Transfers {
     transfer.whole = session.stream.beginResponse();
   }
 
-  #readPart(transfer: Transfer): void {
-    const { clock, reads } = this.parts;
+  #readPart(transfer: RevisionTransfer): void {
+    const { clock, reads } = this.context;
     const { bundle, rest } = transfer;
     if (transfer.phase === 'queued') this.#begin(transfer);
     transfer.phase = 'reading';
@@ -124,7 +116,7 @@ export class Transfers {
     reads.report(reading, (found) => ({ type: 'partRead', transfer, reading: found }));
   }
 
-  #sendPart(transfer: Transfer, history: History): void {
+  #sendPart(transfer: RevisionTransfer, history: History): void {
     const { bundle, whole } = transfer;
     const response = responseOf(transfer, history);
     if (response.watch_ids.length === 0) return;
@@ -134,13 +126,13 @@ export class Transfers {
     if (whole !== null && transfer.hasEvents) return this.#join(transfer, whole, response);
     // The last part is sent even without events, because it completes the earlier fragments.
     const isNeeded = isLast ? transfer.hasEvents : response.events.length > 0;
-    if (isNeeded) this.parts.sessions.enqueueEvents(bundle, response);
+    if (isNeeded) this.context.sessions.enqueueEvents(bundle, response);
     if (isLast) this.#complete(transfer);
   }
 
   /** Adds a part to the joined response, and sends that after the last part. */
-  #join(transfer: Transfer, whole: LongResponse, response: WatchResponse): void {
-    const { sessions, traffic, status, system } = this.parts;
+  #join(transfer: RevisionTransfer, whole: LongResponse, response: WatchResponse): void {
+    const { sessions, traffic, status, system } = this.context;
     const { session } = transfer.bundle;
     const error = tryAdd(whole, response);
     if (error !== null) {
@@ -155,16 +147,16 @@ export class Transfers {
       .then((bytes) => postToHub(system, { type: 'responseSent', transfer, bytes }), failIn(system, 'watchHub'));
   }
 
-  #complete(transfer: Transfer): void {
-    this.parts.reads.markSent(transfer, transfer.next);
+  #complete(transfer: RevisionTransfer): void {
+    this.context.reads.markSent(transfer, transfer.next);
     this.#end(transfer);
   }
 
-  #end(transfer: Transfer): void {
+  #end(transfer: RevisionTransfer): void {
     this.#all.delete(transfer);
     if (transfer.phase !== 'queued') this.#busySessions.delete(transfer.bundle.session);
     if (transfer.whole !== null) this.#isJoining = false;
-    this.parts.reads.finish(transfer);
+    this.context.reads.finish(transfer);
   }
 }
 

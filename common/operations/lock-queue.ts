@@ -65,10 +65,10 @@ export interface NamedContender {
 }
 
 /** Its key in the queue of `name`, and the lease of that key. */
-export type Place = Pick<Contender, 'name' | 'key' | 'lease'>;
+export type LockPlace = Pick<Contender, 'name' | 'key' | 'lease'>;
 
 /** [safety] Every leader must find the same place. The lease's id is positive and not 0, like one that is drawn. */
-export function placeOf({ name, holder }: NamedContender): Place {
+export function placeOf({ name, holder }: NamedContender): LockPlace {
   const lease = digest64([name, holder]) >> 1n || 1n;
   return { name, key: keyOf(name, lease), lease };
 }
@@ -110,7 +110,12 @@ export function enter(contender: Contender, found: KeyValue | null): TxnRequest 
 }
 
 /** Puts a named contender's key if it is unchanged since `mod_revision` (0: absent). A TTL grants the lease too. */
-export const join = ({ key, lease }: Place, value: Uint8Array, mod_revision: number, ttl_ms: number): TxnRequest => ({
+export const join = (
+  { key, lease }: LockPlace,
+  value: Uint8Array,
+  mod_revision: number,
+  ttl_ms: number,
+): TxnRequest => ({
   compare: [modifiedAt(key, mod_revision)],
   success: [{ put: { ...defaultPut(key), value, lease, ttl_ms } }],
   failure: [],

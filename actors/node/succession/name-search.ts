@@ -8,7 +8,7 @@ import { type NameClaim, reasonToYield } from '../../../common/lineage.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { NameInUseError } from '../../../transport/ports/peers.js';
 import type { JoinInput } from '../join-input.js';
-import type { PeerEvent } from '../../shared/messages/peer-events.js';
+import type { PeerEvent } from '../../shared/messages/peers.js';
 import { IDLE_AFTER_TIMEOUTS, yieldError } from '../../members/name-conflicts.js';
 
 type SearchInput = Pick<JoinInput, 'ports' | 'settings' | 'inbox'>;

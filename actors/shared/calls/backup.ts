@@ -3,7 +3,7 @@ import { QuorateError } from '../../../common/api/errors.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { limits } from '../../../common/limits.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
-import type { BackupMessage, Reply, WrittenBackup } from '../messages/backup.js';
+import type { BackupMessage, Respond, WrittenBackup } from '../messages/backup.js';
 import { post, type System } from '../messages/dispatch.js';
 
 /** Not `Unavailable`, which a client would retry at this member. */
@@ -11,7 +11,7 @@ export const stoppingError = (): QuorateError =>
   new QuorateError('Aborted', 'quorate: the snapshot failed: the member is stopping');
 
 /** Sends the backup actor a message, and settles with its reply. Rejects with a QuorateError only. */
-export const callBackup = <T>(system: System, message: (reply: Reply<T>) => BackupMessage): Promise<T> =>
+export const callBackup = <T>(system: System, message: (reply: Respond<T>) => BackupMessage): Promise<T> =>
   new Promise((resolve, reject) =>
     system.get('backup') === undefined ? reject(stoppingError()) : post(system, 'backup', message(resolve)),
   );

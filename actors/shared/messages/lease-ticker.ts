@@ -15,8 +15,8 @@ export type LeaseTickerMessage =
   /** It was answered, successfully or not. A revocation that timed out may still be in the log. */
   | { readonly type: 'answered'; readonly ids: readonly bigint[]; readonly mayBeLogged: boolean }
   /** These two come once a quorum round that began after their arrival has confirmed that this member leads. */
-  | ({ readonly type: 'renew'; readonly ids: readonly bigint[] } & Reply<'lease.keepalive'>)
-  | ({ readonly type: 'timeToLive'; readonly id: bigint } & Reply<'lease.timetolive'>)
+  | ({ readonly type: 'renew'; readonly ids: readonly bigint[] } & ResponseCallbacks<'lease.keepalive'>)
+  | ({ readonly type: 'timeToLive'; readonly id: bigint } & ResponseCallbacks<'lease.timetolive'>)
   | { readonly type: 'times'; readonly resolve: (times: LeaseTimes) => void; readonly reject: (error: Error) => void }
   | Tick;
 
@@ -28,7 +28,7 @@ export interface LeaseTimes {
 }
 
 /** Only the first call of either counts. */
-export interface Reply<Op extends Operation> {
+export interface ResponseCallbacks<Op extends Operation> {
   readonly resolve: (result: ResultBody<Op>) => void;
   readonly reject: (error: QuorateError) => void;
 }

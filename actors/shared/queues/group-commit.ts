@@ -44,7 +44,8 @@ export class GroupCommit<Job> {
     if (leftOver !== undefined) this.#waiting.unshift(leftOver);
     this.#writing = [];
     if (this.#waiting.length === 0) return;
-    this.#writing = this.#waiting.splice(0, this.groupSize(this.#waiting));
+    const size = this.#waiting.length === 1 ? 1 : this.groupSize(this.#waiting);
+    this.#writing = this.#waiting.splice(0, size);
     // XState has delivered the job in the middle of its sender's step. The write begins once that step has ended.
     Promise.resolve(this.#writing)
       .then(this.write)
