@@ -29,7 +29,7 @@ function startRequests(ports: NodePorts, more: Partial<NodeSettings> = {}) {
   return actor;
 }
 
-test('with the most reads running in the store, another read is rejected, and a write is admitted', async () => {
+test('at the limit of running reads, another read is rejected, and a write is admitted', async () => {
   let answerAll = nothing;
   const stuck = new Promise<RangeResult>(
     (resolve) => (answerAll = () => void resolve({ revision: revision(1), kvs: [], more: false, count: 0 })),

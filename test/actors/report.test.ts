@@ -113,7 +113,7 @@ test('a paused leader blames its event loop and no member; its followers saw it 
   assert.deepEqual(logged(new RegExp(`^${leader.name} lost contact with a member`)), []);
 });
 
-test('a leader whose disk stands still says so', async (t) => {
+test('a leader reports that its disk has stalled', async (t) => {
   const { cluster, leader, send, departures } = await start(t);
   leader.slowDisk(60_000);
   await send(leader.name, 'kv.put', putRequest('a', 'b'));

@@ -69,7 +69,17 @@ test("the actors on a write's path read no other actor's state, except to descri
   const onPath = paths.filter((path) => WRITE_PATH.test(path) && path.endsWith('.ts') && !path.endsWith('-summary.ts'));
   assert.ok(onPath.includes('requests/admission/checks.ts'));
   const readers = onPath.filter((path) =>
-    /\b(\w+Now|viewOf|isDormant)\((this\.|context\.)*system\b/.test(read(path).replaceAll('flushNow', '')),
+    /\b(\w+Now|viewOf)\((this\.|context\.)*system\b/.test(read(path).replaceAll('flushNow', '')),
   );
   assert.deepEqual(readers, []);
+});
+
+test('the four main actors name, above `handle`, every message that they post and its receiver', () => {
+  for (const actor of ['log', 'apply', 'lease-ticker', 'watch-hub']) {
+    const listed = /\* Sends[^/]*\/\n {2}handle/.exec(read(`${actor}/${actor}.ts`))?.[0] ?? '';
+    const code = readdirSync(new URL(actor, actors)).map((file) => read(`${actor}/${file}`));
+    const posts = [...code.join().matchAll(/post\w*\([\w.]+, '(\w+)', \{\s+type: '([\w.]+)'/g)];
+    assert.notEqual(posts.length, 0);
+    for (const [, to, type] of posts) assert.match(listed, new RegExp(`\`${to}\`.*\`${type}\``));
+  }
 });

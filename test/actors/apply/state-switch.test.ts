@@ -59,7 +59,7 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
   return actor.system as System;
 }
 
-test('writes ordered for the old state are over before an installed snapshot takes its place', async () => {
+test('the old state is flushed before an installed snapshot replaces it', async () => {
   const factory = new MemoryEngineFactory();
   const clock = eagerClock;
   const installed = new MvccStore(factory, clock);

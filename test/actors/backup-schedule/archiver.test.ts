@@ -1,7 +1,6 @@
 /** One member's archiver, with a store in memory and a real directory. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { Archiver } from '../../../actors/backup-schedule/archive/archiver.js';
@@ -9,7 +8,7 @@ import { SerialDisk } from '../../../actors/backup-schedule/archive/serial-disk.
 import { userBy } from '../../../common/api/principal.js';
 import { limits } from '../../../common/limits.js';
 import { expiredArchiveFiles, expiredBackups } from '../../../machines/backup/retention.js';
-import { pause, realClock } from '../../../server/process/clock.js';
+import { realClock } from '../../../server/process/clock.js';
 import { Archive } from '../../../store/archive/archive.js';
 import type { ArchivedRevision } from '../../../store/archive/types.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
@@ -17,13 +16,15 @@ import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { MvccStore } from '../../../store/mvcc.js';
 import { exportBytes } from '../../store/etcd-file/files.js';
 import { ALL, clusterOf, compact, Driver, eagerClock, put, remove, txn } from '../../store/kv-steps.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { until } from '../../support/until.js';
 
 const cluster = clusterOf(0xabn);
 const ignore = (): void => undefined;
 const byAlice = (operation: ReturnType<typeof put>) => ({ operation, principal: userBy('nats', 'alice') });
 
 async function setUp(t: TestContext) {
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-archive-'));
+  const directory = temporaryDirectory();
   const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
   await kv.open('state');
   const world = { now_ms: 0, free_bytes: Promise.resolve(Infinity), corrupt: false, close_wait_ms: 60_000 };
@@ -45,20 +46,22 @@ async function setUp(t: TestContext) {
     archiver.stop();
     return archiver.close(isClean);
   };
-  t.after(() => stop(false).then(() => rmSync(directory, { recursive: true })));
+  t.after(() => stop(false));
   const reader = new Archive(disk, [directory]);
   const read = async () => {
     const all: ArchivedRevision[] = [];
     for await (const each of reader.revisions(cluster, { first: 2, onGap: ignore })) all.push(each);
     return all;
   };
-  const until = async (holds: () => boolean) => {
-    for (let tries = 0; !holds(); world.now_ms += 1_000) {
-      assert.ok(++tries < 10_000, String(holds));
-      await pause(5);
-    }
+  const advanceUntil = (holds: () => boolean) => {
+    const check = (): boolean => {
+      if (holds()) return true;
+      world.now_ms += 1_000;
+      return false;
+    };
+    return until(String(holds), check, { every_ms: 5 });
   };
-  return { directory, world, driver: new Driver(kv), reader, start, stop, read, until };
+  return { directory, world, driver: new Driver(kv), reader, start, stop, read, advanceUntil };
 }
 
 test('a clean stop archives the last changes with user and lease, and no password hash', async (t) => {
@@ -88,11 +91,11 @@ test('what a crash left out is read from the store, in whole revisions, and mark
 });
 
 test('a full disk is reported, and loses neither changes nor users even if memory overflows', async (t) => {
-  const { driver, world, directory, start, stop, read, until } = await setUp(t);
+  const { driver, world, directory, start, stop, read, advanceUntil } = await setUp(t);
   world.free_bytes = Promise.resolve(0);
   const archiver = start();
   for (let count = 0; count < 36; count++) await driver.run(byAlice(put('a', new Uint8Array(2 ** 20))));
-  await until(() => archiver.state().error.includes('no space'));
+  await advanceUntil(() => archiver.state().error.includes('no space'));
   assert.deepEqual(readdirSync(directory), []);
   world.free_bytes = Promise.resolve(Infinity);
   await stop();
@@ -101,11 +104,11 @@ test('a full disk is reported, and loses neither changes nor users even if memor
 });
 
 test('a hung disk is reported, and holds up neither stamps nor the stop', async (t) => {
-  const { driver, world, start, stop, until } = await setUp(t);
+  const { driver, world, start, stop, advanceUntil } = await setUp(t);
   Object.assign(world, { free_bytes: new Promise(ignore), close_wait_ms: 1 });
   const archiver = start();
   await driver.run(put('a'));
-  await until(() => archiver.state().error.includes('does not respond'));
+  await advanceUntil(() => archiver.state().error.includes('does not respond'));
   assert.deepEqual([...(await archiver.stamps([1, 2])).keys()], [2]);
   await stop();
 });
@@ -119,20 +122,20 @@ test('[safety] nothing is archived during CORRUPT', async (t) => {
   assert.deepEqual(await read(), []);
 });
 
-test('a gap asks for a backup, and so does the loss of that backup', async (t) => {
-  const { driver, directory, start, read, until } = await setUp(t);
+test('a gap in the archive triggers a backup, and another if that backup is deleted', async (t) => {
+  const { driver, directory, start, read, advanceUntil } = await setUp(t);
   const backup = (revision: number) => join(directory, `2030-01-02T000000Z-00000000000000ab-n1-r${revision}.db`);
   writeFileSync(backup(1), await exportBytes(driver.store));
   await driver.run(put('a'), put('a'), put('a'), compact(3));
   const archiver = start();
-  await until(() => archiver.needsBackup && archiver.state().revision === 4);
+  await advanceUntil(() => archiver.needsBackup && archiver.state().revision === 4);
   assert.equal((await read()).map(({ revision }) => revision).join(), '4');
   writeFileSync(backup(4), await exportBytes(driver.store));
   archiver.noteBackup(4);
-  await until(() => archiver.state().survey?.backups.length === 2);
+  await advanceUntil(() => archiver.state().survey?.backups.length === 2);
   assert.equal(archiver.needsBackup, false);
   rmSync(backup(4));
-  await until(() => archiver.needsBackup);
+  await advanceUntil(() => archiver.needsBackup);
 });
 
 test('retention keeps the backups and files that the window needs, within the size limit', () => {

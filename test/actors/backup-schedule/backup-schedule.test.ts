@@ -1,10 +1,9 @@
 /** One member's backup schedule on a real directory, with a clock that the test sets. */
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import type { Archiver } from '../../../actors/backup-schedule/archive/archiver.js';
 import { findNewest, writeScheduled } from '../../../actors/backup-schedule/files.js';
 import { type RunnerInput, ScheduleRunner } from '../../../actors/backup-schedule/runner.js';
@@ -21,13 +20,13 @@ import { MvccStore } from '../../../store/mvcc.js';
 import { exportBytes } from '../../store/etcd-file/files.js';
 import { Driver, eagerClock } from '../../store/kv-steps.js';
 import { stillVitals } from '../../../test-kit/testing/simulated/still-vitals.js';
+import { temporaryDirectory } from '../../support/directories.js';
 
 const HOUR_MS = 3_600_000;
 const own = (hour: string, revision: number): string => `2030-01-02T${hour}0000Z-00000000000000ab-n1-r${revision}.db`;
 
-function setUp(t: TestContext, names: readonly string[] = []) {
-  const root = mkdtempSync(join(tmpdir(), 'quorate-backups-'));
-  t.after(() => rmSync(root, { recursive: true }));
+function setUp(names: readonly string[] = []) {
+  const root = temporaryDirectory();
   for (const name of names) writeFileSync(join(root, name), '');
   const time = { now_ms: 0, wall_ms: Date.parse('2030-01-02T12:00:00Z') };
   const clock = { ...realClock, now_ms: () => time.now_ms, wall_ms: () => time.wall_ms };
@@ -60,7 +59,7 @@ function setUp(t: TestContext, names: readonly string[] = []) {
   return { root, time, input, published, tickAfter, files: () => readdirSync(root).sort() };
 }
 
-test('a member counts and removes only its own files', async (t) => {
+test('a member counts and removes only its own files', async () => {
   const name = own('11', 1);
   const foreign = [
     ...['-n2-', '-n1-n1-', '-n1-r1-', '-N1x-'].map((other) => name.replace('-n1-', other)),
@@ -72,44 +71,44 @@ test('a member counts and removes only its own files', async (t) => {
     'notes.txt',
   ];
   const unfinished = ['00000000000000ab-n1.new', '00000000000000ab-n1.new.part'];
-  const { root, input, files } = setUp(t, [...foreign, ...unfinished, own('08', 2), own('09', 3)]);
+  const { root, input, files } = setUp([...foreign, ...unfinished, own('08', 2), own('09', 3)]);
   mkdirSync(join(root, own('10', 1)));
   assert.equal((await findNewest(input))?.begun_ms, -3 * HOUR_MS);
   await writeScheduled(input);
   assert.deepEqual(files(), [...foreign, own('10', 1), own('12', 9)].sort());
 });
 
-test('[safety] a backup that had to wait is named after the time of its state', async (t) => {
-  const { input, time, files } = setUp(t);
+test('[safety] a backup that had to wait is named after the time of its state', async () => {
+  const { input, time, files } = setUp();
   const writing = writeScheduled(input);
   time.wall_ms += HOUR_MS;
   await writing;
   assert.deepEqual(files(), [own('13', 9)]);
 });
 
-test('[safety] a corrupt cluster displaces no backup', async (t) => {
-  const { input, files } = setUp(t, [own('08', 2)]);
+test('[safety] a corrupt cluster displaces no backup', async () => {
+  const { input, files } = setUp([own('08', 2)]);
   await assert.rejects(writeScheduled({ ...input, isCorrupt: () => true }), /CORRUPT/);
   assert.deepEqual(files(), [own('08', 2)]);
 });
 
-test('[safety] a damaged backup displaces no intact one', async (t) => {
-  const { root, input, files } = setUp(t, [own('07', 1), own('08', 2), own('09', 3)]);
+test('[safety] a damaged backup displaces no intact one', async () => {
+  const { root, input, files } = setUp([own('07', 1), own('08', 2), own('09', 3)]);
   const archiver = { damagedBackups: [join(root, own('09', 3))] as readonly string[] } as Archiver;
   const write = () => Promise.reject(new Error('no space'));
   await assert.rejects(writeScheduled({ ...input, archiver, write }), /no space/);
   assert.deepEqual(files(), [own('08', 2), own('09', 3)]);
 });
 
-test('a file from the future neither delays the next backup nor displaces it', async (t) => {
-  const { input, files } = setUp(t, [own('23', 9)]);
+test('a file from the future neither delays the next backup nor displaces it', async () => {
+  const { input, files } = setUp([own('23', 9)]);
   assert.equal(await findNewest(input), null);
   await writeScheduled(input);
   assert.ok(files().includes(own('12', 9)));
 });
 
-test('after a restart the interval runs on from the newest file, whatever the wall clock does then', async (t) => {
-  const { input, time, published, tickAfter } = setUp(t, [own('08', 2)]);
+test('after a restart the interval runs on from the newest file, whatever the wall clock does then', async () => {
+  const { input, time, published, tickAfter } = setUp([own('08', 2)]);
   const runner = new ScheduleRunner(input);
   await published();
   time.wall_ms += 100 * HOUR_MS;
@@ -118,8 +117,8 @@ test('after a restart the interval runs on from the newest file, whatever the wa
   assert.equal((await tickAfter(runner, HOUR_MS))[0].phase, 'volunteering');
 });
 
-test('a failure is reported, costs no kept file, and is cleared by a success', async (t) => {
-  const { input, published, tickAfter, files } = setUp(t, [own('01', 1), own('02', 2)]);
+test('a failure is reported, costs no kept file, and is cleared by a success', async () => {
+  const { input, published, tickAfter, files } = setUp([own('01', 1), own('02', 2)]);
   let write: RunnerInput['write'] = () => Promise.reject(new Error('no space'));
   const runner = new ScheduleRunner({ ...input, write: (path) => write(path) });
   await published();
@@ -153,9 +152,9 @@ async function withUsers({ input, time, published }: ReturnType<typeof setUp>, m
   return { users, run };
 }
 
-test('[safety] a change of users gets one backup soon, which moves and displaces no regular one', async (t) => {
+test('[safety] a change of users gets one backup soon, which moves and displaces no regular one', async () => {
   const regular = [own('08', 2), own('09', 3)];
-  const setup = setUp(t, regular);
+  const setup = setUp(regular);
   const { users, run } = await withUsers(setup, { keep: 3 });
   assert.equal(await run(20), 0);
   for (let change = 0; change < 3; change++) {
@@ -167,8 +166,8 @@ test('[safety] a change of users gets one backup soon, which moves and displaces
   assert.deepEqual(setup.files().slice(0, -1), regular);
 });
 
-test('users that change all the time get one backup a minute', async (t) => {
-  const { users, run } = await withUsers(setUp(t, [own('11', 2)]));
+test('users that change all the time get one backup a minute', async () => {
+  const { users, run } = await withUsers(setUp([own('11', 2)]));
   let written = 0;
   for (let second = 0; second < 150; second++) {
     users.step++;
@@ -177,8 +176,8 @@ test('users that change all the time get one backup a minute', async (t) => {
   assert.equal(written, 2);
 });
 
-test('a change of users during a slow backup gets another, after a rest', async (t) => {
-  const setup = setUp(t, [own('11', 2)]);
+test('a change of users during a slow backup gets another, after a rest', async () => {
+  const setup = setUp([own('11', 2)]);
   const { users, run } = await withUsers(setup, {
     write: (path) => {
       users.step++;
@@ -190,7 +189,7 @@ test('a change of users during a slow backup gets another, after a rest', async 
   assert.deepEqual([await run(10), await run(80), await run(30)], [1, 0, 1]);
 });
 
-test('[safety] a restarted member writes a backup only if its newest file lacks a change of users', async (t) => {
+test('[safety] a restarted member writes a backup only if its newest file lacks a change of users', async () => {
   const store = new MvccStore(new MemoryEngineFactory(), eagerClock);
   await store.open('state');
   const driver = new Driver(store);
@@ -198,7 +197,7 @@ test('[safety] a restarted member writes a backup only if its newest file lacks 
     { type: 'auth.useradd', name: 'root', hash: 'secret', no_password: false },
     { type: 'auth.usergrantrole', name: 'root', role: 'root' },
   );
-  const setup = setUp(t);
+  const setup = setUp();
   writeFileSync(join(setup.root, own('11', 1)), await exportBytes(driver.store));
   const { run } = await withUsers(setup, { authStep: () => stepOf(driver.store.auth) });
   assert.equal(await run(20), 0);
@@ -208,7 +207,7 @@ test('[safety] a restarted member writes a backup only if its newest file lacks 
 });
 
 test('a hung directory is a failure, holds up no other member, and is not tried again meanwhile', async (t) => {
-  const { input, published, tickAfter } = setUp(t);
+  const { input, published, tickAfter } = setUp();
   const runner = new ScheduleRunner(input);
   await published();
   const prepare = t.mock.method(input.directory, 'prepare', () => new Promise<string>(() => undefined));

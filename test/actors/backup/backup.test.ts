@@ -206,7 +206,7 @@ test('a copy is synced as it grows', async (t) => {
   assert.equal(syncs, 1);
 });
 
-test('the pace keeps to the rate, and to a lower one for a while if clients write a lot', async () => {
+test('a copy is rate-limited, and slowed further for a while under heavy writes', async () => {
   const clock = manualClock();
   const log = { last: 0 };
   const pace = createPace({ clock, log: log as LogStore }, 'write');

@@ -28,7 +28,7 @@ test('a misleading text keeps its wording, and gets a detail', async (t) => {
   }
 });
 
-test('only errors that pass by themselves are retryable', () => {
+test('only transient errors are retryable', () => {
   const passing = [errorOf('Timeout'), errorOf('NotLeader'), noMemoryForWatcher(), busyError('full; retry later')];
   const final = [errorOf('NoSpace'), errorOf('AnswerTooLarge'), errorOf('InvalidAuthToken'), badRequest('x; retry')];
   assert.deepEqual(passing.filter(isRetryable), passing);

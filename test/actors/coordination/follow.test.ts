@@ -200,7 +200,7 @@ test('a caller that loses its permission during the wait gets no event', async (
   assert.equal((await run(waiting)).error?.code, 'PermissionDenied');
 });
 
-test('a malformed cursor is refused for good, and an invented one ends no member', async (t) => {
+test('a malformed cursor is rejected as not retryable, and an invented one crashes no member', async (t) => {
   const plain = await plainCluster(t);
   const { attempt, call } = plain;
   await call('kv.put', { key: 'config/a' });

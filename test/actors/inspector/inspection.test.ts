@@ -7,6 +7,7 @@ import type { InspectedActor } from '../../../actors/inspector/inspected-actor.j
 import { type CreateInspector, Inspection } from '../../../actors/inspector/inspection.js';
 import { summaryCollector } from '../../../actors/inspector/summaries.js';
 import { fromClass } from '../../../actors/shared/actor.js';
+import { withReleasedType } from '../../../common/compat/feed-names.js';
 import {
   INSPECTION_KINDS,
   type Inspected,
@@ -83,7 +84,7 @@ const boxes = (events: readonly Inspected[]): MailboxesReport['boxes'] =>
   ofType(events, 'quorate.mailboxes').flatMap((reported) => reported.boxes);
 
 describe('an inspection', () => {
-  test('first reports every actor by its address, with its chart and where it stands', () => {
+  test('an inspection begins with the system id, chart and state of every actor', () => {
     const { root } = startActors();
     const actors = ofType(inspect(root).frame().events, '@xstate.actor');
     assert.deepEqual(
@@ -134,7 +135,7 @@ describe('an inspection', () => {
     assert.deepEqual(ofType(events, '@xstate.actor'), []);
   });
 
-  test('a flood is counted in full, reported in part, and hides no turn of a chart', () => {
+  test('a flood is counted in full, reported in part, and hides no change of state', () => {
     const { root, actor } = startActors();
     const inspection = inspect(root);
     inspection.frame();
@@ -243,6 +244,14 @@ test('renamed messages to the requests actor appear in the feed under their rele
   const counted = ofType(events, 'quorate.mailboxes').flatMap(({ boxes }) => boxes.map(({ letter }) => letter));
   assert.deepEqual(types, ['arrived', 'received', 'flush']);
   assert.deepEqual(counted, types);
+});
+
+test('the jobs of log and apply appear in the feed inside the released message `add`', () => {
+  const jobs = { persist: 'log', trimLog: 'log', install: 'log', apply: 'apply', switch: 'apply' };
+  for (const [type, actor] of Object.entries(jobs)) {
+    assert.deepEqual(withReleasedType(actor, { type }), { type: 'add', items: [{ type }] });
+  }
+  assert.deepEqual(withReleasedType('log', { type: 'written' }), { type: 'written' });
 });
 
 test('a summary that throws is logged once and left out, and the others are still reported', () => {

@@ -31,7 +31,7 @@ test('a buffer is bytes too, and a key that is no text is shown by its length', 
   });
 });
 
-test('long things are shown in part, with how much more there is', () => {
+test('long values are truncated, and show their size', () => {
   const reported = redact({
     list: Array.from({ length: 1_000 }, (_, n) => n),
     text: 'x'.repeat(10_000),
@@ -45,7 +45,7 @@ test('long things are shown in part, with how much more there is', () => {
   assert.ok(JSON.stringify(reported).length < 4_000);
 });
 
-test('what is deep, a loop, or no plain object ends where it stands', () => {
+test('deep nesting, cycles and class instances are cut off', () => {
   const loop: Record<string, unknown> = {};
   loop['again'] = loop;
   class Store {

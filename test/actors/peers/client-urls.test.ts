@@ -61,7 +61,7 @@ test('a member sends its URLs every few seconds, in case a message was lost', ()
   assert.deepEqual(reported[0]?.to, [two, three]);
 });
 
-test('a member that begins is answered once, so that two that begin together do not go on for ever', () => {
+test('a starting member gets one response, so two that start together do not respond to each other for ever', () => {
   const { addresses, told: reported } = begin();
   addresses.receive(two, [entry(two, 1, 'http://two')]);
   assert.deepEqual(reported, [{ to: [two], known: [entry(one, 2, 'http://one'), entry(two, 1, 'http://two')] }]);

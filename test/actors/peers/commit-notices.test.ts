@@ -46,7 +46,7 @@ test('an append with entries takes the place of the notice that waits, for its o
   assert.deepEqual(sent, [append(3n, 5, 0)]);
 });
 
-test('of several notices the last one leaves, once', () => {
+test('of several commit notices, only the last is sent', () => {
   const { notices, sent, fire } = openNotices();
   for (const commit of [5, 6, 7]) assert.deepEqual(notices.takeSendable([append(2n, commit, 0)]), []);
   fire();
@@ -54,7 +54,7 @@ test('of several notices the last one leaves, once', () => {
   assert.deepEqual(sent, [append(2n, 7, 0)]);
 });
 
-test('everything else leaves at once, in its order', () => {
+test('other messages are sent at once and in order', () => {
   const { notices } = openNotices();
   const messages = [ack(1, 8), append(2n, 5, 1), ack(1, 9), ack(2, 9)];
   assert.deepEqual(notices.takeSendable(messages), messages);
@@ -69,7 +69,7 @@ test('a repeated acknowledgement is dropped, but not for ever: the first may hav
   assert.deepEqual(notices.takeSendable([ack(1, 8)]), [ack(1, 8)]);
 });
 
-test('a read index takes along the notice that its read would wait for', () => {
+test('a read index is sent together with the commit notice that its read needs', () => {
   const { notices, sent, fire } = openNotices();
   notices.takeSendable([append(2n, 5, 0), append(3n, 5, 0)]);
   const answer: Outgoing = {

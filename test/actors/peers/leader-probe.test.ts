@@ -36,7 +36,7 @@ function follow(role: Role = 'follower') {
   return { probe, probes, events, pass };
 }
 
-test('an answer counts only if the leader was not heard since its probe left', () => {
+test('the result of a probe is ignored if the leader has sent a message since', () => {
   const { probe, probes, events, pass } = follow();
   pass(3);
   probe.received(heartbeat);

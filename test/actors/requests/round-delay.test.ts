@@ -71,7 +71,7 @@ test('over a distance, a round starts 3 ms after one that is still in flight', a
   assert.deepEqual([wakes(), overlap.isDue()], [1, true]);
 });
 
-test('where rounds can be quick, a slow one is waited for', async () => {
+test('on a fast network, the next round waits for a slow one', async () => {
   const { clock, overlap, wakes } = await afterTimedRound(2);
   await clock.pass(100);
   overlap.ended(2);

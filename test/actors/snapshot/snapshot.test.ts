@@ -54,6 +54,21 @@ test('a disk that cannot keep a snapshot ends the node', async () => {
   assert.deepEqual(await installWith(full), { ended: full });
 });
 
+test('an offered snapshot is closed when the actor fails', async (t) => {
+  const input = { ports: testPorts(), cluster: 9n as ClusterId, settings: { cluster_name: 'c' } };
+  const actor = createActor(snapshotActor, { input }).start();
+  actor.subscribe({ error: () => undefined });
+  createActor(
+    fromCallback(() => undefined),
+    { parent: actor, systemId: 'raft' },
+  );
+  const source = { mark: snapshot, size_bytes: 0, next: async () => null, close: t.mock.fn(async () => undefined) };
+  actor.send({ type: 'prepared', to: 1n as MemberId, source });
+  actor.send({ type: 'failed', error: new DiskError('no space left') });
+  await new Promise(setImmediate);
+  assert.equal(source.close.mock.callCount(), 1);
+});
+
 /** Its source fails if it is read twice at once, after its end, or after it was closed. */
 function offerOf(count: number): OfferedChunks {
   let read = 0;

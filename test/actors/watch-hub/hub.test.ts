@@ -325,7 +325,7 @@ test('B-40 a learner rejects watchers, on new streams and on open ones', async (
   await hub.kv.close();
 });
 
-test('streams that outlast the hub throw nothing, which would hide why the node has ended', async () => {
+test('streams do not throw after the hub has failed, so its error stays visible', async () => {
   const hub = await openHub();
   const watch = hub.open(create());
   hub.fail();
