@@ -1,4 +1,22 @@
-/** The revision store: a member's replicated state on an Engine. It joins apply/, read/, state/ and snapshot/. */
+/**
+ * The revision store: a member's replicated state, with the history of each key, in RocksDB or another Engine.
+ *
+ * RocksDB's rows are keyed by revision, not by the user's key. Each change adds a row under its revision and its place
+ * within that revision, and overwrites nothing (state/revision-record.ts):
+ *
+ *     put a=1              r 2 0    a=1, created at 2, version 1
+ *     txn: a=2 and b=3     r 3 0    a=2, created at 2, version 2
+ *                          r 3 1    b=3, created at 3, version 1
+ *     delete a             r 4 0    a tombstone for a
+ *
+ * So a watch reads history in one scan. A get first asks the key index in memory (state/key-index.ts), which lists the
+ * rows of each key: to read `a` at revision 3, it takes the last of 2.0, 3.0 and 4.0 that is not newer. A compaction
+ * deletes the rows that no remaining revision needs.
+ *
+ * `apply` changes only an overlay in memory, which reads check first. `flush` writes those changes with a journal row,
+ * which names their keys and the last log entry. A start rebuilds the index from its checkpoint and that journal,
+ * without reading values. rows/keys.ts lists all kinds of rows. This class joins apply/, read/, state/ and snapshot/.
+ */
 import { invariant } from '../common/base/invariant.js';
 import { hasStarted } from '../common/api/members.js';
 import { limits } from '../common/limits.js';
@@ -65,7 +83,7 @@ export class MvccStore implements KvStore {
   }
 
   async switchTo(stateDirectory: string): Promise<{ readonly applied: Index }> {
-    const old = this.#open();
+    const old = this.#usableState();
     const begun = await this.#begin(stateDirectory);
     old.closed = true;
     await old.inTurn(() => old.engine.close());
@@ -104,7 +122,7 @@ export class MvccStore implements KvStore {
     entries: readonly Entry[],
     isAwaited: (entry: Entry) => boolean = () => true,
   ): Promise<readonly AppliedEntry[]> {
-    const state = this.#open();
+    const state = this.#usableState();
     const next = state.applied.index + 1;
     const [first] = entries;
     if (first === undefined) return [];
@@ -121,13 +139,13 @@ export class MvccStore implements KvStore {
     this.#observer = observer;
   };
 
-  readonly hasApplied: KvStore['hasApplied'] = (id) => this.#open().requests.has(id);
-  readonly recordedResult: KvStore['recordedResult'] = (command) => recordedResult(this.#open(), command);
+  readonly hasApplied: KvStore['hasApplied'] = (id) => this.#usableState().requests.has(id);
+  readonly recordedResult: KvStore['recordedResult'] = (command) => recordedResult(this.#usableState(), command);
   readonly errorInCost: KvStore['errorInCost'] = (operation, unapplied_puts) =>
-    errorInCost(this.#open(), operation, unapplied_puts);
+    errorInCost(this.#usableState(), operation, unapplied_puts);
 
   async flush(): Promise<StoreMark> {
-    const state = this.#open();
+    const state = this.#usableState();
     const pending = this.#pending;
     if (pending.index === 0) return state.flushed;
     this.#pending = emptyPending();
@@ -140,14 +158,14 @@ export class MvccStore implements KvStore {
   }
 
   async whenFlushed(): Promise<void> {
-    const { applied, flushed } = this.#open();
+    const { applied, flushed } = this.#usableState();
     if (flushed.index < applied.index) await this.#waiters.flushed.wait(applied.index);
   }
 
   /** A replica's `apply` and `flush` in one step. One call at a time. */
   async writeEvents(batch: EventBatch): Promise<AppliedChanges> {
     if (this.#failure !== null) throw this.#failure;
-    const events = await applyEvents(this.#open(), batch, this.#pending).catch((error: unknown) => {
+    const events = await applyEvents(this.#usableState(), batch, this.#pending).catch((error: unknown) => {
       this.#failure = asError(error);
       throw this.#failure;
     });
@@ -155,7 +173,7 @@ export class MvccStore implements KvStore {
     return { index, revision, events };
   }
 
-  get has_failed(): boolean {
+  get hasFailed(): boolean {
     return this.#failure !== null;
   }
 
@@ -180,11 +198,11 @@ export class MvccStore implements KvStore {
   }
 
   get applied(): StoreMark {
-    return this.#open().applied;
+    return this.#usableState().applied;
   }
 
   get flushed(): StoreMark {
-    return this.#open().flushed;
+    return this.#usableState().flushed;
   }
 
   /** 0 unless the store is open. */
@@ -197,46 +215,46 @@ export class MvccStore implements KvStore {
   }
 
   get stored_bytes(): number {
-    const state = this.#open();
+    const state = this.#usableState();
     return Math.min(this.status.db_size, bytesInUse(state) - state.requests.bytes);
   }
 
   get memory(): KvStore['memory'] {
-    const state = this.#open();
+    const state = this.#usableState();
     return { memory_in_use: memoryInUse(state), memory_limit: state.memory_limit };
   }
 
-  readonly memoryAfter: KvStore['memoryAfter'] = (unapplied_bytes) => memoryInUse(this.#open(), unapplied_bytes);
+  readonly memoryAfter: KvStore['memoryAfter'] = (unapplied_bytes) => memoryInUse(this.#usableState(), unapplied_bytes);
 
   get status(): KvStatus {
-    const state = this.#open();
+    const state = this.#usableState();
     const { revision, compact_revision } = state.applied;
     const { db_size, db_size_in_use } = sizesOf(state, this.#backgroundWork);
     return { revision: revision as Revision, compact_revision, db_size, db_size_in_use, keys: state.index.alive };
   }
 
   get auth(): KvStore['auth'] {
-    return this.#open().auth;
+    return this.#usableState().auth;
   }
 
-  readonly hashAuth: KvStore['hashAuth'] = (index) => this.#open().auth.hashAt(index);
-  readonly hasAdmitted: KvStore['hasAdmitted'] = (id) => hasStarted(this.#open().applied_configuration, id);
+  readonly hashAuth: KvStore['hashAuth'] = (index) => this.#usableState().auth.hashAt(index);
+  readonly hasAdmitted: KvStore['hasAdmitted'] = (id) => hasStarted(this.#usableState().applied_configuration, id);
 
   timelineOf(revision: number): number | undefined {
     return revision <= this.applied_revision ? this.#state?.timelines.current || undefined : undefined;
   }
 
   readonly judge: KvStore['judge'] = (position) => {
-    const { timelines, overlay } = this.#open();
+    const { timelines, overlay } = this.#usableState();
     return { revision: overlay.revision as Revision, verdict: timelines.judge(position, overlay.revision) };
   };
 
   get leases(): LeaseView {
-    return this.#open().leases;
+    return this.#usableState().leases;
   }
 
   readonly range: KvStore['range'] = (request, tally) =>
-    readKeyInMemory(this.#open(), request, tally) ?? this.#read((state) => readRange(state, request, tally));
+    readKeyInMemory(this.#usableState(), request, tally) ?? this.#read((state) => readRange(state, request, tally));
   readonly read: KvStore['read'] = (txn, tally) => this.#read((state) => readTxn(state, txn, tally));
   readonly leaseKeys: KvStore['leaseKeys'] = (id) => this.#read((state) => readLeaseKeys(state, this.clock, id));
   readonly history: KvStore['history'] = (request) => this.#read((state) => readHistory(state, request));
@@ -247,12 +265,12 @@ export class MvccStore implements KvStore {
   readonly estimateUsage: KvStore['estimateUsage'] = () => this.#read(estimateUsage);
   readonly estimateHistory: KvStore['estimateHistory'] = (size) => this.#read((state) => estimateHistory(state, size));
   readonly countKeys: KvStore['countKeys'] = (prefix) =>
-    this.#open().index.measure(prefix, prefix + PAST_LAST_KEY).alive;
+    this.#usableState().index.measure(prefix, prefix + PAST_LAST_KEY).alive;
 
   /** If the state is replaced during a read, the read is retried on the new one. */
   async #read<T>(work: (state: StoreState) => Promise<T>): Promise<T> {
     for (;;) {
-      const state = this.#open();
+      const state = this.#usableState();
       try {
         return await work(state);
       } catch (error) {
@@ -262,22 +280,22 @@ export class MvccStore implements KvStore {
   }
 
   async hashState(): Promise<{ readonly applied: Index; readonly hash: number }> {
-    return hashState(this.#open());
+    return hashState(this.#usableState());
   }
 
   async compacted(revision: number): Promise<void> {
-    const state = this.#open();
+    const state = this.#usableState();
     if (state.finished_compaction >= revision) return;
     await this.#waiters.swept.wait(revision);
   }
 
   noteAtQuota(isAtQuota: boolean): void {
-    this.#backgroundWork.is_at_quota = isAtQuota;
+    this.#backgroundWork.isAtQuota = isAtQuota;
     this.#work();
   }
 
   readonly prefixSizes: KvStore['prefixSizes'] = (rules) => {
-    const state = this.#open();
+    const state = this.#usableState();
     if (state.sizes.wanted !== rules) {
       state.sizes.want(rules, state.flushed.records === 0 && state.overlay.revision === EMPTY_MARK.revision);
       this.#work();
@@ -286,7 +304,7 @@ export class MvccStore implements KvStore {
   };
 
   async reclaim(): Promise<void> {
-    const done = this.#waiters.reclaimed.wait(this.#open().flushed.compact_revision);
+    const done = this.#waiters.reclaimed.wait(this.#usableState().flushed.compact_revision);
     this.#work();
     await done;
   }
@@ -296,10 +314,11 @@ export class MvccStore implements KvStore {
   }
 
   async snapshot(cluster: ClusterId, cluster_name: string): Promise<SnapshotSource> {
-    return streamOf(this.#open(), cluster, cluster_name, this.status.db_size);
+    return streamOf(this.#usableState(), cluster, cluster_name, this.status.db_size);
   }
 
-  readonly exportEtcdFile: KvStore['exportEtcdFile'] = async (target) => exportState(this.#open(), this.clock, target);
+  readonly exportEtcdFile: KvStore['exportEtcdFile'] = async (target) =>
+    exportState(this.#usableState(), this.clock, target);
 
   async close(): Promise<void> {
     const state = this.#state;
@@ -310,7 +329,7 @@ export class MvccStore implements KvStore {
     await state.inTurn(() => state.engine.close());
   }
 
-  #open(): StoreState {
+  #usableState(): StoreState {
     // A replica that cannot write still serves what it has flushed.
     if (this.#failure !== null && this.copied_revision === undefined) throw this.#failure;
     invariant(this.#state !== null, 'a store is open when it is used', {});

@@ -256,7 +256,7 @@ export class ReplicaStore {
   recover(): Promise<void> {
     return this.#inTurn(async () => {
       const { clock } = this.options;
-      if (!this.#store.has_failed || !this.hasAllPrefixes || this.cluster === null) return this.file.save();
+      if (!this.#store.hasFailed || !this.hasAllPrefixes || this.cluster === null) return this.file.save();
       const began_ms = clock.now_ms();
       if (this.#recovery !== null && began_ms < this.#recovery.retry_ms) throw this.#recovery.error;
       await this.#states.rewrite(this.cluster, this.#prefixes).catch((error: unknown) => {

@@ -32,7 +32,7 @@ export interface BackgroundWork {
   /** The free bytes that the last rewrite did not release, and when it ended. A new rewrite would leave them too. */
   stuck_bytes: number;
   reclaimed_ms: number;
-  is_at_quota: boolean;
+  isAtQuota: boolean;
 }
 
 export interface BackgroundContext {
@@ -48,7 +48,7 @@ export const initialBackgroundWork = (size_bytes = 0, measured_ms = 0): Backgrou
   measured_ms,
   stuck_bytes: 0,
   reclaimed_ms: 0,
-  is_at_quota: false,
+  isAtQuota: false,
 });
 
 export function sizesOf(state: StoreState, work: BackgroundWork): Pick<KvStatus, 'db_size' | 'db_size_in_use'> {
@@ -58,7 +58,7 @@ export function sizesOf(state: StoreState, work: BackgroundWork): Pick<KvStatus,
 
 function isReclaimDue(state: StoreState, work: BackgroundWork, { waiters }: BackgroundContext): boolean {
   const { db_size, db_size_in_use } = sizesOf(state, work);
-  const { share, bytes } = work.is_at_quota ? WORTH_RECLAIMING_AT_QUOTA : WORTH_RECLAIMING;
+  const { share, bytes } = work.isAtQuota ? WORTH_RECLAIMING_AT_QUOTA : WORTH_RECLAIMING;
   const free_bytes = db_size - db_size_in_use - work.stuck_bytes;
   return waiters.reclaimed.size > 0 || free_bytes >= Math.max(bytes, share * db_size_in_use);
 }
