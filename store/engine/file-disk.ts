@@ -82,7 +82,7 @@ export class FileDisk implements Disk {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    await syncNames(this.#fullPath(path));
+    await syncDirectory(this.#fullPath(path));
   }
 
   #fullPath(path: string): string {
@@ -171,7 +171,7 @@ class HandleFile implements DiskFile {
   }
 }
 
-export async function syncPath(fullPath: string): Promise<void> {
+export async function syncFile(fullPath: string): Promise<void> {
   const handle = await open(fullPath, 'r');
   try {
     await handle.sync();
@@ -203,19 +203,22 @@ async function makeDirectory(fullPath: string): Promise<void> {
   }
 }
 
-/** Some network file systems cannot sync a directory, and say EINVAL. */
-const syncNames = (directory: string): Promise<void> => syncPath(directory).catch(ignoring('EINVAL'));
+/** Windows and some network file systems cannot sync a directory, nor can a user who may not read it. */
+const CANNOT_SYNC = ['EINVAL', 'ENOTSUP', 'ENOSYS', 'EBADF', 'EISDIR', 'EPERM', 'EACCES'];
+
+/** Makes the names in a directory durable, where that is possible. A failure of the disk is still thrown. */
+export const syncDirectory = (fullPath: string): Promise<void> => syncFile(fullPath).catch(ignoring(...CANNOT_SYNC));
 
 /** Syncs the parents up to `top` or the file system's root. Skips those that this user cannot write to or open. */
 async function syncParents(directory: string, top: string | undefined): Promise<void> {
   const parent = dirname(directory);
   if (directory === top || parent === directory || (await stat(parent)).dev !== (await stat(directory)).dev) return;
   const isWritable = await access(parent, constants.W_OK).then(() => true, ignoring('EACCES', 'EPERM', 'EROFS'));
-  if (isWritable) await syncNames(parent).catch(ignoring('EACCES', 'EPERM'));
+  if (isWritable) await syncDirectory(parent);
   await syncParents(parent, top);
 }
 
-const ignoring =
+export const ignoring =
   (...codes: readonly string[]) =>
   (error: NodeJS.ErrnoException): void => {
     if (!codes.includes(error.code ?? '')) throw error;

@@ -2,7 +2,7 @@
  * RocksDB from the npm package `@harperfast/rocksdb-js`: the only file that imports it, and the one place that knows
  * its traps. It has binaries where `rocksdb` has none.
  */
-import { existsSync, writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Key, RocksDatabase as Binding, Store, type Transaction } from '@harperfast/rocksdb-js';
 import type { Clock } from '../../common/base/clock.js';
@@ -57,10 +57,9 @@ export function rocksJsPackage(clock: Clock): RocksPackage {
   // A single commit thread keeps writes in the order of the calls.
   Binding.config({ blockCacheSize: rocksLimits.cache_bytes, commitThreads: 1 });
   return {
-    ignoresReadErrors: false,
     async open(path) {
       if (opened.has(path)) throw new Error(`${path} is open already`);
-      if (existsSync(join(path, 'CURRENT'))) writeFileSync(join(path, 'OPTIONS-000001'), LEAST_OPTIONS);
+      if (readdirSync(path).includes('CURRENT')) writeFileSync(join(path, 'OPTIONS-000001'), LEAST_OPTIONS);
       const db = new Binding(new PlainStore(path, openOptions)).open();
       opened.add(path);
       return new Database(db, clock, () => opened.delete(path));

@@ -61,8 +61,6 @@ const call = <T>(start: (callback: Callback<T>) => void): Promise<T> =>
 
 export const rocksPackage: RocksPackage = {
   requireReadable: refuseNewer,
-  // The binding turns RocksDB's `paranoid_checks` off.
-  ignoresReadErrors: true,
   async open(path) {
     const db = (rocksdb as unknown as (path: string) => Binding)(path);
     await call<void>((callback) => db.open(openOptions, callback));

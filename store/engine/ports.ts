@@ -69,7 +69,7 @@ export type Acceptance = (engine: Engine, findings: readonly string[]) => Promis
 export interface EngineFactory {
   /**
    * Creates the engine if it is missing. After a crash or damage, it has all writes up to some point, and no later one.
-   * [safety] If the opening fails or `accept` throws, the engine is closed, and its files are as they were before.
+   * [safety] No file changes before `accept` has resolved. It is called again for each further attempt at opening.
    */
   open(directory: string, accept?: Acceptance): Promise<Engine>;
   /** Removes an engine's directory. The engine must be closed. */

@@ -8,7 +8,7 @@ import { QuorateError } from '../../common/api/errors.js';
 import { orTimeout } from '../../common/base/clock.js';
 import { type BatchPages, pagesOfBatch } from './batch-pages.js';
 import type { FileChecksums } from './file-checksums.js';
-import { syncPath } from './file-disk.js';
+import { syncDirectory } from './file-disk.js';
 import { classified } from './rocks-errors.js';
 import { RocksWatch, type Watcher } from './rocks-watch.js';
 import { asBuffer } from '../rows/bytes.js';
@@ -25,9 +25,7 @@ export const rocksLimits = { cache_bytes: 64 * MiB, write_buffer_bytes: 64 * MiB
 export interface RocksPackage {
   /** Throws DirectoryError for a database that only the other package can read. */
   requireReadable?(path: string): Promise<void>;
-  /** Whether `open` silently skips a write-ahead log that it fails to read. */
-  readonly ignoresReadErrors: boolean;
-  /** Creates the database if it is missing. */
+  /** Creates the database if it is missing. May silently skip the rest of a write-ahead log that it fails to read. */
   open(path: string): Promise<RocksDatabase>;
   /** Rebuilds a database from the remaining files; null if the binding cannot do that. */
   readonly repair: ((path: string) => Promise<void>) | null;
@@ -71,7 +69,7 @@ export class RocksEngine implements Engine {
 
   constructor(
     private readonly db: RocksDatabase,
-    private readonly checksums: FileChecksums,
+    private readonly checksums: FileChecksums | null,
     private readonly path: string,
     private readonly watcher?: Watcher,
   ) {
@@ -94,7 +92,7 @@ export class RocksEngine implements Engine {
   async write(batch: EngineBatch, sync: boolean): Promise<void> {
     await this.#change('write', () => this.db.write(pagesOfBatch(batch), sync));
     // [safety] On macOS, RocksDB's fsync leaves the data in the drive's cache. Node.js's sync flushes that whole cache.
-    if (sync && platform() === 'darwin') await classified('write', () => syncPath(this.path));
+    if (sync && platform() === 'darwin') await classified('write', () => syncDirectory(this.path));
   }
 
   iterate(from: Uint8Array, to: Uint8Array, page_bytes = 64 * KiB): AsyncIterable<readonly EnginePair[]> {
@@ -109,7 +107,7 @@ export class RocksEngine implements Engine {
   async size_bytes(): Promise<number> {
     this.#mustBeWritable();
     // This method is called as writes accumulate, which is also when new files appear.
-    void this.checksums.update();
+    void this.checksums?.update();
     return this.db.size_bytes();
   }
 
@@ -155,7 +153,7 @@ export class RocksEngine implements Engine {
     // If the flush fails, the data is still in RocksDB's write-ahead log.
     if (this.#failure === null) await this.db.flush().catch(() => undefined);
     // On a slow disk, the checksums are left to the next start.
-    if ((this.watcher?.clock.now_ms() ?? 0) - began_ms < CLOSE_WAIT_MS) await this.checksums.update();
+    if ((this.watcher?.clock.now_ms() ?? 0) - began_ms < CLOSE_WAIT_MS) await this.checksums?.update();
     await classified('close', () => this.db.close());
   }
 

@@ -11,7 +11,8 @@ export async function classified<T>(operation: string, work: () => Promise<T>): 
 }
 
 const DISK_FULL = /no space left|disk quota/i;
-const FAILED_CALL = /input\/output error|too many open files|permission denied|read-only file system|direct i\/o/i;
+const FAILED_CALL =
+  /input\/output error|too many open files|permission denied|read-only file system|direct i\/o|while fsync/i;
 const DAMAGE = /(^|: )corruption|no such file or directory: while open a file for random read/i;
 /** On opening, any missing file, or options that do not fit the files, mean damage too. */
 const DAMAGE_ON_OPENING = /corruption|no such file|invalid argument/i;

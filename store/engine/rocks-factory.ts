@@ -1,28 +1,31 @@
 /**
  * Opens, repairs and removes RocksDB's directories.
  *
- * [safety] Opening destroys nothing. The files are examined first, without a change. Then they are kept aside
- * (opening/kept-files.ts), while RocksDB opens them and the caller checks what it has got.
+ * [safety] Opening destroys nothing. The files are examined first. Then RocksDB opens them on trial (rocks-trial.ts),
+ * and the caller checks what it has got. Only then does the database change.
  */
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DamagedStateError, DiskError } from '../errors.js';
+import { DamagedError, DamagedStateError, DiskError, isDiskFull } from '../errors.js';
 import { type FileChecksums, openChecksums } from './file-checksums.js';
 import { FileDisk } from './file-disk.js';
 import { ignoreMissing } from './ignore-missing.js';
-import {
-  applyChanges,
-  areLogsIntact,
-  type Examination,
-  examine,
-  flushedSequence,
-  LostFileError,
-} from './opening/examine.js';
-import { KEPT, keepFiles, linkFiles, putBackFiles, releaseFiles, removeDatabase } from './opening/kept-files.js';
+import { areLogsIntact, examine, LostFileError } from './opening/examine.js';
+import { linkFiles, removeAll, removeDatabase } from './opening/files.js';
+import { ForwardingEngine } from './opening/forwarding-engine.js';
+import { hasKeptFiles, KEPT, newestFirst, removeKeptFiles, setOtherAside } from './opening/kept-files.js';
 import type { Acceptance, Engine, EngineFactory } from './ports.js';
 import { RocksEngine, type RocksPackage } from './rocks-engine.js';
 import { classified } from './rocks-errors.js';
+import { Trial, trialPaths } from './rocks-trial.js';
 import type { Watcher } from './rocks-watch.js';
+
+/** A finished trial, with the engine that the caller has accepted and may still hold. */
+interface Accepted {
+  readonly trial: Trial;
+  readonly engine: ForwardingEngine;
+  readonly checksums: FileChecksums;
+}
 
 export class RocksEngineFactory implements EngineFactory {
   /** The engine that was last opened at each path. */
@@ -41,11 +44,10 @@ export class RocksEngineFactory implements EngineFactory {
     if (earlier?.released === null) throw new Error(`${path} is open already`);
     await earlier?.released;
     try {
-      await putBackFiles(path);
-      const names = await readdir(path).catch(ignoreMissing);
-      if (names !== undefined) return await this.#openExisting(path, accept);
-      await new FileDisk(this.root).makeDirectory(directory);
-      return await this.#create(path, accept);
+      const hasKept = await hasKeptFiles(path);
+      const isMissing = (await readdir(path).catch(ignoreMissing)) === undefined;
+      if (isMissing) await new FileDisk(this.root).makeDirectory(directory);
+      return await (isMissing && !hasKept ? this.#create(path, accept) : this.#openExisting(path, hasKept, accept));
     } catch (error) {
       const isSystemError = error instanceof Error && 'syscall' in error;
       throw isSystemError ? new DiskError(`cannot open the store: ${error.message}`, { cause: error }) : error;
@@ -53,54 +55,102 @@ export class RocksEngineFactory implements EngineFactory {
   }
 
   async #create(path: string, accept?: Acceptance): Promise<Engine> {
+    let engine: Engine | undefined;
     try {
-      return await this.#openTrial(path, await examine(path), await openChecksums(path), accept);
+      engine = await this.#openInPlace(path, await openChecksums(path));
+      await accept?.(engine, []);
+      return engine;
     } catch (error) {
+      await engine?.close().catch(() => undefined);
       // The real directory may only have been moved, and an empty one would get in the way of moving it back.
       await removeDatabase(path).catch(() => undefined);
       throw error;
     }
   }
 
-  async #openExisting(path: string, accept?: Acceptance): Promise<Engine> {
-    await this.rocksdb.requireReadable?.(path);
-    const examination = await examine(path);
-    const checksums = await openChecksums(path, examination.dataFiles);
-    await keepFiles(path);
+  async #openExisting(path: string, hasKept: boolean, accept?: Acceptance): Promise<Engine> {
+    const { inside, outside } = await trialPaths(path);
+    let accepted: Accepted;
     try {
-      return await this.#openTrial(path, examination, checksums, async (engine, findings) => {
-        await accept?.(engine, findings);
-        await releaseFiles(path);
-      });
+      accepted = await (hasKept ? this.#tryBoth(path, accept) : this.#try(path, path, accept));
+      await accepted.checksums.forgetUnused();
+      await accepted.trial.commit();
+    } finally {
+      // If a removal fails, the next start tries again.
+      await Promise.allSettled([removeAll(inside), removeAll(outside)]);
+    }
+    await removeKeptFiles(path);
+    accepted.engine.forwardTo(await this.#openInPlace(path, accepted.checksums));
+    return accepted.engine;
+  }
+
+  /** Tries the database and its kept files (opening/kept-files.ts). If neither is accepted, both stay as they are. */
+  async #tryBoth(path: string, accept?: Acceptance): Promise<Accepted> {
+    let firstError: unknown;
+    for (const source of await newestFirst(path)) {
+      try {
+        const accepted = await this.#try(source, path, accept);
+        const unused = await setOtherAside(path, source);
+        this.watcher?.warn('found two copies of the database; set one aside', {
+          directory: path,
+          unused,
+          do: 'check that your keys are there, then delete the unused copy',
+        });
+        return source === path ? accepted : { ...accepted, checksums: await openChecksums(path, new Set()) };
+      } catch (error) {
+        // [safety] An intact database may show that the Raft log has lost entries. Older files must not hide that.
+        if (!(error instanceof (source === path ? DamagedStateError : DamagedError))) throw error;
+        firstError ??= error;
+      }
+    }
+    throw firstError;
+  }
+
+  async #try(source: string, home: string, accept?: Acceptance): Promise<Accepted> {
+    await this.rocksdb.requireReadable?.(source);
+    const found = await examine(source);
+    const checksums = await openChecksums(source, found.dataFiles);
+    const tryIn = async (path: string): Promise<Accepted> => {
+      const trial = new Trial(path, { source, found, home }, this.rocksdb);
+      const opened = new RocksEngine(await trial.open(), null, path, this.watcher);
+      this.#engines.set(home, opened);
+      const engine = new ForwardingEngine(opened);
+      try {
+        await accept?.(engine, found.findings);
+      } catch (error) {
+        await opened.close().catch(() => undefined);
+        throw error;
+      }
+      await opened.close();
+      await trial.finish();
+      return { trial, engine, checksums };
+    };
+    const { inside, outside } = await trialPaths(home);
+    try {
+      return await tryIn(inside);
     } catch (error) {
-      await putBackFiles(path);
-      throw error;
+      if (!isDiskFull(error)) throw error;
+      await removeAll(inside);
+      // A fault of the temporary directory would only distract from the full disk.
+      return tryIn(outside).catch((second: unknown) => {
+        throw second instanceof DamagedError ? second : error;
+      });
     }
   }
 
-  async #openTrial(path: string, found: Examination, checksums: FileChecksums, accept?: Acceptance): Promise<Engine> {
-    await applyChanges(path, found);
-    await checksums.forgetUnused();
+  async #openInPlace(path: string, checksums: FileChecksums): Promise<Engine> {
     const db = await classified('open', () => this.rocksdb.open(path));
     const engine = new RocksEngine(db, checksums, path, this.watcher);
     this.#engines.set(path, engine);
-    try {
-      if (this.rocksdb.ignoresReadErrors && (await flushedSequence(path)) < found.lastSequence) {
-        throw new DiskError(`rocksdb: open: a read of the write-ahead log in ${path} failed`);
-      }
-      void checksums.update();
-      await accept?.(engine, found.findings);
-      return engine;
-    } catch (error) {
-      await engine.close().catch(() => undefined);
-      throw error;
-    }
+    void checksums.update();
+    return engine;
   }
 
-  destroy(directory: string): Promise<void> {
+  async destroy(directory: string): Promise<void> {
     const path = join(this.root, directory);
     this.#engines.delete(path);
-    return removeDatabase(path);
+    await removeKeptFiles(path);
+    await removeDatabase(path);
   }
 
   async list(parent: string): Promise<readonly string[]> {

@@ -8,6 +8,7 @@
 import { createHash } from 'node:crypto';
 import { counted, grouped } from '../../common/text/amounts.js';
 import { FileDisk } from '../engine/file-disk.js';
+import { KEPT } from '../engine/opening/kept-files.js';
 import type { Engine, EngineFactory } from '../engine/ports.js';
 import { DamagedError } from '../errors.js';
 import type { FileAccounts } from '../etcd-file/accounts.js';
@@ -21,7 +22,7 @@ import { findLog, type FoundLog, hasEntries } from './found-log.js';
 import { findState, type FoundState } from './found-state.js';
 import { changesIn, replay, type Replayed, type Start, type Work } from './replay.js';
 import { RowVersions } from './row-versions.js';
-import { scanStore, type StoreFiles } from './store-files.js';
+import { byNumber, scanStore, type StoreFiles } from './store-files.js';
 
 export interface Salvaged extends ImportSource {
   readonly auth: FileAccounts | null;
@@ -44,11 +45,26 @@ export async function salvage<T>(
   use: (salvaged: Salvaged) => Promise<T>,
 ): Promise<T> {
   const log = await findLog(root);
-  return withScratch(engines, 'replayed', async (engine) => {
-    const { files, start, replayed, losses } = await withScratch(engines, 'rows', async (scratch) => {
-      const rows = new RowVersions(scratch, work.step);
-      return recover(root, rows, log, engine, work).finally(() => rows.idle());
+  const stores = await listStores(root);
+  const withRecovered = <R>(store: string, read: (recovered: Recovered, engine: Engine) => Promise<R>): Promise<R> =>
+    withScratch(engines, 'replayed', async (engine) => {
+      const recovered = await withScratch(engines, 'rows', async (scratch) => {
+        const rows = new RowVersions(scratch, work.step);
+        try {
+          return await recover(root, await scanFirstWithData(root, rows, store, stores), rows, log, engine, work);
+        } finally {
+          await rows.idle();
+        }
+      });
+      return read(recovered, engine);
     });
+  let store = log.stateDirectory ?? stores[0] ?? `${STORE}/0`;
+  if (stores.includes(store + KEPT)) {
+    const own = await withRecovered(store, async (recovered) => outcomeOf(recovered));
+    const kept = await withRecovered(store + KEPT, async (recovered) => outcomeOf(recovered));
+    if (isBetter(kept, own)) store += KEPT;
+  }
+  return withRecovered(store, async ({ files, start, replayed, losses }, engine) => {
     const { state } = replayed;
     const { revision, compact_revision } = state.overlay;
     const auth = losses.length > 0 ? accountsAfterLoss(state.auth, log.entries) : accountsOf(state.auth);
@@ -82,8 +98,7 @@ async function withScratch<T>(engines: EngineFactory, name: string, use: (engine
   }
 }
 
-async function recover(root: string, rows: RowVersions, log: FoundLog, engine: Engine, work: Work) {
-  const files = await scanCurrentStore(root, rows, log.stateDirectory);
+async function recover(root: string, files: StoreFiles, rows: RowVersions, log: FoundLog, engine: Engine, work: Work) {
   const all = await findState(rows, Infinity);
   const start = await chooseStart(rows, all, files, log);
   const replayed = await replay(rows, log, start, engine, work);
@@ -91,20 +106,50 @@ async function recover(root: string, rows: RowVersions, log: FoundLog, engine: E
   if (losses.length > 0 && rows.isEmpty && log.entries.length === 0) {
     throw new DamagedError(`${root} has no readable data in log/ or ${STORE}/. ${FORMAT_1}`);
   }
-  return { files, start, replayed, losses };
+  return { files, all, start, replayed, losses };
 }
 
-/** Scans the store that the log names. If it is empty, tries the others oldest first: a newer one may be unfinished. */
-async function scanCurrentStore(root: string, rows: RowVersions, current: string | undefined): Promise<StoreFiles> {
-  const paths = (await new FileDisk(root).list(STORE)).map((name) => `${STORE}/${name}`);
-  const numbers = paths.flatMap((path) => /\/(\d+)(\.kept)?$/.exec(path)?.[1] ?? []).map(Number);
-  const stores = numbers.sort((a, b) => a - b).map((number) => `${STORE}/${number}`);
-  const scan = (store: string) => scanStore(root, paths.includes(`${store}.kept`) ? `${store}.kept` : store, rows);
-  const first = current ?? stores[0] ?? `${STORE}/0`;
-  const files = await scan(first);
+type Recovered = Awaited<ReturnType<typeof recover>>;
+
+/** What a store and its kept files (engine/opening/kept-files.ts) are compared by. */
+interface Outcome {
+  /** The revision of the result if that is complete, otherwise -1. */
+  readonly complete_revision: number;
+  readonly stored_revision: number;
+  readonly missing_records: number;
+}
+
+const outcomeOf = ({ all, replayed, losses }: Recovered): Outcome => ({
+  complete_revision: losses.length === 0 ? replayed.state.overlay.revision : -1,
+  stored_revision: all.last_revision,
+  missing_records: all.missing_records,
+});
+
+/** [safety] A result is not complete if the other store has later revisions. If neither is, the newer one wins. */
+function isBetter(one: Outcome, other: Outcome): boolean {
+  if (one.complete_revision >= other.stored_revision) return true;
+  if (other.complete_revision >= one.stored_revision) return false;
+  if (one.stored_revision !== other.stored_revision) return one.stored_revision > other.stored_revision;
+  return one.missing_records <= other.missing_records;
+}
+
+/** Oldest first, because a newer one may be unfinished. */
+async function listStores(root: string): Promise<readonly string[]> {
+  const names = (await new FileDisk(root).list(STORE)).filter((name) => /^\d+(\.kept|\.unused-\d+)?$/.test(name));
+  return names.sort(byNumber).map((name) => `${STORE}/${name}`);
+}
+
+/** Scans the store `first`. If that is empty, tries the other `stores`. */
+async function scanFirstWithData(
+  root: string,
+  rows: RowVersions,
+  first: string,
+  stores: readonly string[],
+): Promise<StoreFiles> {
+  const files = await scanStore(root, first, rows);
   for (const store of stores.filter((each) => each !== first)) {
     if (!rows.isEmpty) break;
-    const other = await scan(store);
+    const other = await scanStore(root, store, rows);
     const findings = [`${first} has no data, so ${store} was read`, ...other.findings];
     if (!rows.isEmpty) return { ...other, findings, intact_sequence: -1 };
   }

@@ -28,7 +28,7 @@ interface Extent {
   intact: number;
 }
 
-const byNumber = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
+export const byNumber = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
 
 /** `directory` is relative to `root`. */
 export async function scanStore(root: string, directory: string, rows: RowVersions): Promise<StoreFiles> {

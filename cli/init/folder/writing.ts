@@ -8,7 +8,7 @@ import { ConfigError } from '../../../server/config/config.js';
 import { errorText } from '../../../server/process/error-text.js';
 import { isVolumeEntry } from '../../../store/directory-entries.js';
 import { SocketLock } from '../../../store/engine/directory-lock.js';
-import { makeDirectories, replaceFileAt, syncPath } from '../../../store/engine/file-disk.js';
+import { makeDirectories, replaceFileAt, syncDirectory, syncFile } from '../../../store/engine/file-disk.js';
 import { temporaryName } from '../../../store/engine/replace-file.js';
 
 export interface File {
@@ -97,14 +97,14 @@ async function put(folder: string, { path, content, mode }: File): Promise<void>
   if (content === null) {
     if (!existsSync(named)) return;
     rmSync(named, { recursive: true });
-    return syncPath(dirname(named)).catch(() => undefined); // some file systems cannot sync a directory
+    return syncDirectory(dirname(named));
   }
   const file = existsSync(named) ? realpathSync(named) : named;
   await replaceFileAt(file, content);
   if (mode === undefined) return;
   // Unlike the mode of a new file, this does not depend on the umask.
   chmodSync(file, mode);
-  await syncPath(file);
+  await syncFile(file);
 }
 
 export async function whileLocked<T>(folder: string, work: () => Promise<T>): Promise<T> {

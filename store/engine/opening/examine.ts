@@ -1,61 +1,63 @@
 /**
- * Examines a closed database without changing it, and plans the repairs to make before RocksDB opens it. RocksDB cannot
+ * Examines a closed database without changing it, and decides which of its files RocksDB gets to see. RocksDB cannot
  * be trusted with this: it skips missing and broken files, and treats a directory without CURRENT as empty.
  */
-import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DamagedStateError } from '../../errors.js';
-import { syncPath } from '../file-disk.js';
 import { ignoreMissing } from '../ignore-missing.js';
 import { reading } from '../rocks-errors.js';
 import { type Manifest, parseManifest } from './manifest.js';
-import { joinedLog, replayOf } from './write-ahead-logs.js';
+import { hasRecordAfter } from './record-file.js';
+import { extentOf } from './write-ahead-logs.js';
 
 /** The MANIFEST is intact, but a file that it lists is not. A new MANIFEST would only hide the loss. */
 export class LostFileError extends DamagedStateError {}
 
+/** A write-ahead log with writes to replay. */
+export interface ReplayedLog {
+  readonly name: string;
+  /** The sequence number of the last of those writes. */
+  readonly lastSequence: number;
+  /** Where the log must be cut, because RocksDB would skip a hole and read on. It stops at a torn end by itself. */
+  readonly cut_bytes: number | null;
+}
+
 export interface Examination {
+  /** The intact part of the current MANIFEST. Null if the database is to be created again. */
+  readonly manifest: { readonly name: string; readonly content: Buffer; readonly firstLog: number } | null;
   /** The data files in use. Any others are left over from interrupted work. */
   readonly dataFiles: ReadonlySet<string>;
-  /** The last write that RocksDB must find in the write-ahead log, or 0. */
+  readonly logs: readonly ReplayedLog[];
+  /** The last write that the data files and those logs have. */
   readonly lastSequence: number;
-  /** The files to replace, or with null to remove. */
-  readonly changes: ReadonlyMap<string, readonly Buffer[] | null>;
   /** Describes each problem for the operator. */
   readonly findings: readonly string[];
 }
 
-interface Plan extends Examination {
-  dataFiles: ReadonlySet<string>;
-  lastSequence: number;
-  readonly changes: Map<string, readonly Buffer[] | null>;
-  readonly findings: string[];
-}
-
-const isManifest = (name: string): boolean => /^MANIFEST-\d+$/.test(name);
+export const isManifest = (name: string): boolean => /^MANIFEST-\d+$/.test(name);
 export const isLog = (name: string): boolean => /^\d+\.log$/.test(name);
-const isData = (name: string): boolean => /^\d+\.(sst|blob)$/.test(name);
-/** RocksDB recreates these files. One of the two packages would reject the database if they were damaged. */
-const isReplaceable = (name: string): boolean => /^(OPTIONS-\d+|IDENTITY)$/.test(name);
+export const isData = (name: string): boolean => /^\d+\.(sst|blob)$/.test(name);
+/** RocksDB numbers all its files from one counter. 0 for any other name. */
+export const numberOf = (name: string): number =>
+  Number(/^(?:MANIFEST-|OPTIONS-)?(\d+)(?:\.(?:sst|blob|log))?$/.exec(name)?.[1] ?? 0);
 
 const read = (path: string, name: string): Promise<Buffer> => reading(name, readFile(join(path, name)));
 
 /** Throws DamagedStateError if no state can be recovered from the files. */
 export async function examine(path: string): Promise<Examination> {
-  const names = await readdir(path);
-  const plan: Plan = { dataFiles: new Set(), lastSequence: 0, changes: new Map(), findings: [] };
-  for (const name of names.filter(isReplaceable)) plan.changes.set(name, null);
-  if (await isUnused(path, names)) {
-    for (const name of names.filter((each) => each === 'CURRENT' || isManifest(each) || isLog(each))) {
-      plan.changes.set(name, null);
-    }
-    return plan;
-  }
-  const manifest = await examineManifest(path, await findManifest(path, names, plan), plan);
-  const logs = names.filter((name) => isLog(name) && Number.parseInt(name) >= manifest.firstLog);
-  logs.sort((a, b) => Number.parseInt(a) - Number.parseInt(b));
-  await examineLogs(path, logs, manifest, plan);
-  return plan;
+  const names = (await readdir(path)).sort((a, b) => numberOf(a) - numberOf(b));
+  const findings: string[] = [];
+  if (await isUnused(path, names)) return { manifest: null, dataFiles: new Set(), logs: [], lastSequence: 0, findings };
+  const name = await findManifest(path, names, findings);
+  const file = await read(path, name);
+  const manifest = await examineManifest(path, name, file, findings);
+  return {
+    manifest: { name, content: file.subarray(0, manifest.intact_bytes), firstLog: manifest.firstLog },
+    dataFiles: new Set(manifest.dataFiles.keys()),
+    ...(await examineLogs(path, names, manifest, findings)),
+    findings,
+  };
 }
 
 /** Whether no file has data, so that the database can be created again. A crash may have interrupted its creation. */
@@ -68,21 +70,19 @@ async function isUnused(path: string, names: readonly string[]): Promise<boolean
   return true;
 }
 
-async function findManifest(path: string, names: readonly string[], plan: Plan): Promise<string> {
+async function findManifest(path: string, names: readonly string[], findings: string[]): Promise<string> {
   const manifests = names.filter(isManifest);
   const current = names.includes('CURRENT') ? (await read(path, 'CURRENT')).toString() : '';
   const named = manifests.find((name) => current === `${name}\n`);
   if (named !== undefined) return named;
-  const [only] = manifests;
-  if (only === undefined) throw new DamagedStateError('store: its MANIFEST file is missing');
-  if (manifests.length > 1) throw new DamagedStateError('store: the file CURRENT is missing or damaged');
-  plan.findings.push('the file CURRENT was missing or damaged');
-  plan.changes.set('CURRENT', [Buffer.from(`${only}\n`)]);
-  return only;
+  // If RocksDB fails to sync the directory, it deletes its new MANIFEST, although CURRENT already names it.
+  const newest = manifests.at(-1);
+  if (newest === undefined) throw new DamagedStateError('store: its MANIFEST file is missing');
+  findings.push('the file CURRENT was missing or damaged');
+  return newest;
 }
 
-async function examineManifest(path: string, name: string, plan: Plan): Promise<Manifest> {
-  const file = await read(path, name);
+async function examineManifest(path: string, name: string, file: Buffer, findings: string[]): Promise<Manifest> {
   const manifest = parseManifest(file);
   const isIntact = manifest.intact_bytes === file.length;
   const broken = `${name} is torn or damaged after byte ${manifest.intact_bytes}`;
@@ -94,57 +94,45 @@ async function examineManifest(path: string, name: string, plan: Plan): Promise<
     const fault = found === undefined ? 'is missing' : `has ${found.size} bytes instead of ${size}`;
     throw new LostFileError(`store: the data file ${dataFile} ${fault}`);
   }
-  plan.dataFiles = new Set(manifest.dataFiles.keys());
-  if (isIntact) return manifest;
-  plan.findings.push(broken);
-  plan.changes.set(name, [file.subarray(0, manifest.intact_bytes)]);
+  if (!isIntact) findings.push(broken);
   return manifest;
 }
 
 /**
- * [safety] Joins the logs into one intact log. If RocksDB then fails to read part of it, only the last writes are
- * missing, which is easy to detect. With several logs, it would continue with the next one and leave a hole.
+ * [safety] Only the writes before the first hole are replayed. A power cut can keep a later unsynced page and lose an
+ * earlier one, and damage can strike anywhere. RocksDB would skip the hole, and produce a state that never existed.
  */
-async function examineLogs(path: string, names: readonly string[], manifest: Manifest, plan: Plan): Promise<void> {
-  const logs: Buffer[] = [];
-  for (const name of names) logs.push(await read(path, name));
-  const { parts, lastSequence } = replayOf(logs, manifest.lastSequence);
-  plan.lastSequence = lastSequence;
-  const cut = logs.findIndex((log, at) => log.length !== (parts[at]?.length ?? 0));
-  if (cut !== -1) {
-    const part = parts[cut];
-    const fault = part ? `is torn or damaged after byte ${part.length}` : 'does not follow the earlier writes';
-    plan.findings.push(`the write-ahead log ${names[cut]} ${fault}`);
+async function examineLogs(path: string, names: readonly string[], manifest: Manifest, findings: string[]) {
+  const logs: ReplayedLog[] = [];
+  let lastSequence = Math.max(manifest.flushedSequence, manifest.openedSequence);
+  for (const name of names.filter((each) => isLog(each) && numberOf(each) >= manifest.firstLog)) {
+    const log = await read(path, name);
+    const { first, last, intact_bytes } = extentOf(log);
+    if (first > lastSequence + 1 && numberOf(name) > manifest.firstLog) {
+      findings.push(`the write-ahead log ${name} does not follow the earlier writes`);
+      break;
+    }
+    if (intact_bytes < log.length) {
+      findings.push(`the write-ahead log ${name} is torn or damaged after byte ${intact_bytes}`);
+    }
+    if (last === 0) continue;
+    lastSequence = last;
+    logs.push({ name, lastSequence, cut_bytes: hasRecordAfter(log, intact_bytes) ? intact_bytes : null });
   }
-  const newest = names.at(-1);
-  const isReady = cut === -1 && logs.filter((log) => log.length > 0).length <= 1;
-  if (isReady || newest === undefined) return;
-  for (const name of names) plan.changes.set(name, null);
-  plan.changes.set(newest, joinedLog(parts));
+  return { logs, lastSequence };
 }
 
 /** Whether each write-ahead log can be read to its end. */
 export async function areLogsIntact(path: string): Promise<boolean> {
   for (const name of (await readdir(path)).filter(isLog)) {
     const log = await read(path, name);
-    if (replayOf([log], Infinity).parts[0]?.length !== log.length) return false;
+    if (extentOf(log).intact_bytes !== log.length) return false;
   }
   return true;
-}
-
-/** [safety] A file is removed before it is written, because it is a hard link to the file in the kept directory. */
-export async function applyChanges(path: string, { changes }: Examination): Promise<void> {
-  for (const [name, content] of changes) {
-    const file = join(path, name);
-    await rm(file, { force: true });
-    if (content === null) continue;
-    await writeFile(file, content);
-    await syncPath(file);
-  }
 }
 
 /** The last write in the data files of a database that RocksDB has opened. */
 export async function flushedSequence(path: string): Promise<number> {
   const current = await readFile(join(path, 'CURRENT'), 'utf8');
-  return parseManifest(await readFile(join(path, current.trim()))).lastSequence;
+  return parseManifest(await readFile(join(path, current.trim()))).flushedSequence;
 }

@@ -1,82 +1,62 @@
 /**
- * Makes the opening of a database reversible.
+ * Settles what a killed start of version 0.7.0 has left. That version opened a database in place, and kept its earlier
+ * files in `<directory>.kept` meanwhile. So the kept files may be the only intact database. But they may also be long
+ * outdated, in a data directory that was copied over an earlier copy.
  *
- * When RocksDB opens a database, it moves the write-ahead log into a data file, and deletes the files that it no longer
- * needs. It does that even if it could not read them. But it never changes an existing file. So hard links in a second
- * directory, `<directory>.kept`, preserve the database as it was, and cost no space.
- *
- * [safety] While that directory exists, it is the database, and the other one is a trial. It appears and disappears by
- * a synced rename. So after a failure or a crash, the trial is discarded.
+ * [safety] The names prove nothing, so both are tried, and the one that is not used becomes `<directory>.unused-N`.
+ * The name `.kept` must be gone before the first new write, because 0.7.0 would delete the database in its favour.
  */
-import { copyFile, link, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { syncPath } from '../file-disk.js';
+import { readdir, rename, stat } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import { DamagedStateError } from '../../errors.js';
+import { ignoring, syncDirectory } from '../file-disk.js';
 import { ignoreMissing } from '../ignore-missing.js';
+import { examine } from './examine.js';
+import { GONE, linkFiles, removeAll, removeDatabase, tryRename } from './files.js';
 
 export const KEPT = '.kept';
-/** A directory with this ending is incomplete, and nothing reads it. */
-const GONE = '.gone';
 
-export async function keepFiles(path: string): Promise<void> {
-  const unfinished = path + GONE;
-  await linkFiles(path, unfinished);
-  await rename(unfinished, path + KEPT);
-  await syncPath(dirname(path));
-}
+const exists = async (path: string): Promise<boolean> => (await stat(path).catch(ignoreMissing)) !== undefined;
 
-/** Accepts the trial as the database, and drops the kept files. */
-export async function releaseFiles(path: string): Promise<void> {
-  await rename(path + KEPT, path + GONE);
-  await syncPath(dirname(path));
-  // If this removal fails, the next start tries again.
-  await removeAll(path + GONE).catch(() => undefined);
-}
-
-/** Discards the trial, if there is one, and restores the kept files. */
-export async function putBackFiles(path: string): Promise<void> {
-  if ((await stat(path + KEPT).catch(ignoreMissing)) === undefined) return;
-  // The kept directory's name must be durable before the trial is removed.
-  await syncPath(dirname(path));
-  await removeAll(path);
-  await rename(path + KEPT, path);
-  await syncPath(dirname(path));
-}
-
-/** Each directory is renamed first, so that a crash leaves no partial database under its name. */
-export async function removeDatabase(path: string): Promise<void> {
-  for (const each of [path + KEPT, path]) {
-    await removeAll(path + GONE);
-    // An overlay file system cannot rename a directory of a lower layer.
-    await rename(each, path + GONE).catch((error: NodeJS.ErrnoException) =>
-      error.code === 'EXDEV' ? removeAll(each) : ignoreMissing(error),
-    );
-  }
+/** Whether there are kept files beside the database. If its directory is missing or empty, they take its place. */
+export async function hasKeptFiles(path: string): Promise<boolean> {
+  // An unfinished copy may take up the space that this start needs.
   await removeAll(path + GONE);
+  if (!(await exists(path + KEPT))) return false;
+  await rename(path + KEPT, path).catch(ignoring('ENOTEMPTY', 'EEXIST', 'ENOTDIR', 'EBUSY', 'EXDEV'));
+  await syncDirectory(dirname(path));
+  return exists(path + KEPT);
 }
 
-/** Makes `to` a durable directory with the files of `from`, or with those whose names match. */
-export async function linkFiles(from: string, to: string, names = /./): Promise<void> {
-  await removeAll(to);
-  await mkdir(to, { mode: 0o700 });
-  for (const entry of await readdir(from, { withFileTypes: true })) {
-    if (!names.test(entry.name)) continue;
-    const place = entry.isDirectory() ? linkFiles : linkOrCopy;
-    await place(join(from, entry.name), join(to, entry.name));
-  }
-  await syncPath(to);
+/** The database and its kept files. The one with the later write comes first. */
+export async function newestFirst(path: string): Promise<readonly string[]> {
+  const kept = path + KEPT;
+  return (await lastSequenceIn(kept)) > (await lastSequenceIn(path)) ? [kept, path] : [path, kept];
 }
 
-/** Some file systems have no hard links, and Linux refuses one to another user's file. */
-const NO_LINK = ['EPERM', 'ENOTSUP', 'ENOSYS', 'EXDEV'];
-
-async function linkOrCopy(from: string, to: string): Promise<void> {
+async function lastSequenceIn(path: string): Promise<number> {
   try {
-    await link(from, to);
+    return (await examine(path)).lastSequence;
   } catch (error) {
-    if (!NO_LINK.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
-    await copyFile(from, to);
-    await syncPath(to);
+    if (error instanceof DamagedStateError) return -1;
+    throw error;
   }
 }
 
-const removeAll = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
+/** Preserves whichever of the two is not `used`, and returns where. `path` itself stays: it may be a link. */
+export async function setOtherAside(path: string, used: string): Promise<string> {
+  const names = await readdir(dirname(path));
+  let number = 1;
+  while (names.includes(`${basename(path)}.unused-${number}`)) number++;
+  const aside = `${path}.unused-${number}`;
+  if (used !== path) await linkFiles(path, aside);
+  else if (!(await tryRename(path + KEPT, aside))) await linkFiles(path + KEPT, aside);
+  await syncDirectory(dirname(path));
+  return aside;
+}
+
+export async function removeKeptFiles(path: string): Promise<void> {
+  if (!(await exists(path + KEPT))) return;
+  await removeDatabase(path + KEPT, path + GONE);
+  await syncDirectory(dirname(path));
+}

@@ -9,8 +9,13 @@ export interface Manifest {
   readonly blobFiles: ReadonlyMap<string, number>;
   /** Write-ahead logs with a lower number are obsolete. */
   readonly firstLog: number;
-  /** RocksDB numbers all writes. The data files have none after this one. */
-  readonly lastSequence: number;
+  /** RocksDB numbers all writes. This is the last one in any data file that an edit has added. */
+  readonly flushedSequence: number;
+  /**
+   * The last write before RocksDB opened the database and began this file. The "last sequence" of later edits is only
+   * an upper bound for the data files: it may count writes that are still in a write-ahead log.
+   */
+  readonly openedSequence: number;
   /** The length of the intact edits. */
   readonly intact_bytes: number;
 }
@@ -22,7 +27,8 @@ interface Edited {
   /** `values` is the number of the file's values that are still in use. */
   readonly blobs: Map<number, { readonly size: number; values: number }>;
   firstLog: number;
-  lastSequence: number;
+  flushedSequence: number;
+  readonly lastSequences: number[];
 }
 
 const tags = {
@@ -44,23 +50,24 @@ const END_OF_BLOB_PROPERTIES = 0;
 /** The header and the footer of a blob file. */
 const BLOB_FRAME_BYTES = 62;
 
-const nameOf = (number: number, ending: string): string => `${String(number).padStart(6, '0')}.${ending}`;
+export const nameOf = (number: number, ending: string): string => `${String(number).padStart(6, '0')}.${ending}`;
 
 export function parseManifest(file: Buffer): Manifest {
-  const edited: Edited = { data: new Map(), blobs: new Map(), firstLog: 0, lastSequence: 0 };
+  const edited: Edited = { data: new Map(), blobs: new Map(), firstLog: 0, flushedSequence: 0, lastSequences: [] };
   let intact_bytes = 0;
   for (const { fragments, end } of intactRecords(file)) {
     applyEdit(edited, new BytesReader(Buffer.concat(fragments)));
     intact_bytes = end;
   }
-  const { data, blobs, firstLog, lastSequence } = edited;
+  const { data, blobs, firstLog, flushedSequence, lastSequences } = edited;
   const oldestBlob = Math.min(...Array.from(data.values(), (each) => each.oldestBlob));
   const usedBlobs = [...blobs].filter(([number, { values }]) => number >= oldestBlob && values > 0);
   return {
     dataFiles: new Map(Array.from(data, ([number, { size }]) => [nameOf(number, 'sst'), size])),
     blobFiles: new Map(usedBlobs.map(([number, { size }]) => [nameOf(number, 'blob'), size])),
     firstLog,
-    lastSequence,
+    flushedSequence,
+    openedSequence: lastSequences[0] ?? 0,
     intact_bytes,
   };
 }
@@ -69,7 +76,7 @@ function applyEdit(edited: Edited, edit: BytesReader): void {
   while (!edit.done) {
     const tag = edit.number();
     if (tag === tags.firstLog) edited.firstLog = Math.max(edited.firstLog, edit.number());
-    else if (tag === tags.lastSequence) edited.lastSequence = Math.max(edited.lastSequence, edit.number());
+    else if (tag === tags.lastSequence) edited.lastSequences.push(edit.number());
     else if (tag === tags.removedFile) edited.data.delete(readFileNumber(edit));
     else if (tag === tags.addedFile) addDataFile(edited, edit);
     else if (tag === tags.addedBlobs || tag === tags.freedBlobs) changeBlobs(edited, edit, tag === tags.addedBlobs);
@@ -83,19 +90,19 @@ function readFileNumber(edit: BytesReader): number {
   return edit.number();
 }
 
-function addDataFile({ data }: Edited, edit: BytesReader): void {
+function addDataFile(edited: Edited, edit: BytesReader): void {
   const number = readFileNumber(edit);
   const file = { size: edit.number(), oldestBlob: Infinity };
-  // Skip the file's range of keys and its range of sequence numbers.
+  // Skip the file's range of keys and its first sequence number.
   edit.bytes();
   edit.bytes();
   edit.number();
-  edit.number();
+  edited.flushedSequence = Math.max(edited.flushedSequence, edit.number());
   for (let tag = edit.number(); tag !== dataProperties.end; tag = edit.number()) {
     const value = edit.bytes();
     if (tag === dataProperties.oldestBlob) file.oldestBlob = new BytesReader(value).number();
   }
-  data.set(number, file);
+  edited.data.set(number, file);
 }
 
 function changeBlobs({ blobs }: Edited, edit: BytesReader, isAdded: boolean): void {

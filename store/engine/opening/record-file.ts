@@ -30,14 +30,30 @@ export function* intactRecords(file: Buffer): Generator<FileRecord> {
     at += FRAGMENT_HEAD_BYTES + data.length;
     // Skip the record types that newer versions of RocksDB may add.
     if (type > fragmentTypes.last) continue;
-    const isBeginning = type === fragmentTypes.whole || type === fragmentTypes.first;
-    if (isBeginning !== (fragments.length === 0)) return;
+    if (beginsRecord(type) !== (fragments.length === 0)) return;
     fragments.push(data);
     if (type === fragmentTypes.first || type === fragmentTypes.middle) continue;
     yield { fragments, end: at };
     fragments = [];
   }
 }
+
+/** Whether another record begins after the broken one at `broken_at`. RocksDB looks for one in each later block. */
+export function hasRecordAfter(file: Buffer, broken_at: number): boolean {
+  for (let block = broken_at - (broken_at % BLOCK_BYTES); block < file.length; block += BLOCK_BYTES) {
+    let at = Math.max(block, broken_at);
+    while (at < block + BLOCK_BYTES) {
+      const data = fragmentAt(file, at);
+      if (data === undefined) break;
+      const isLater = at >= broken_at + FRAGMENT_HEAD_BYTES;
+      if (isLater && beginsRecord(file.readUInt8(at + TYPE_AT))) return true;
+      at += FRAGMENT_HEAD_BYTES + data.length;
+    }
+  }
+  return false;
+}
+
+const beginsRecord = (type: number): boolean => type === fragmentTypes.whole || type === fragmentTypes.first;
 
 /** The data of the fragment at `at`, or undefined unless it is intact. */
 export function fragmentAt(file: Buffer, at: number): Buffer | undefined {

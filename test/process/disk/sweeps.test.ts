@@ -31,7 +31,7 @@ test('a failed call loses no key, and leaves no node hanging', { skip: withoutSh
     'calls',
     'start read store/*/*.log EIO once',
     'start read store/*/MANIFEST-* EIO lasting',
-    'start write store/*/*.sst ENOSPC lasting',
+    'start write store/*/trial/*.sst ENOSPC lasting',
     'start rename identity.json EIO once',
     'work sync log/* EIO once',
     'work sync log/* block',

@@ -1,86 +1,15 @@
 /** Opening the real RocksDB on broken files: what it gets to see, and that a failed opening changes nothing. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
-import { ignoreMissing } from '../../../store/engine/ignore-missing.js';
-import { intactRecords } from '../../../store/engine/opening/record-file.js';
-import type { Engine, EngineWrite } from '../../../store/engine/ports.js';
-import { DamagedStateError } from '../../../store/errors.js';
+import { describe, test } from 'node:test';
+import type { Engine } from '../../../store/engine/ports.js';
+import { classified } from '../../../store/engine/rocks-errors.js';
+import { DamagedStateError, DiskError } from '../../../store/errors.js';
+import { change, copyRunning, databases, filesIn, keyOf, put, splitLog, upTo } from './killed-database.js';
 import { rocksIn } from './rocks.js';
 
-const root = fs.mkdtempSync(join(tmpdir(), 'quorate-opening-'));
-after(() => fs.rmSync(root, { recursive: true, force: true }));
-const factory = rocksIn(root);
-
-const keyOf = (number: number): Buffer => Buffer.from(`key-${String(number).padStart(3, '0')}`);
-const put = (number: number, bytes: number): EngineWrite => ({
-  type: 'put',
-  key: keyOf(number),
-  value: Buffer.alloc(bytes, 'v'),
-});
-const upTo = (count: number): number[] => Array.from({ length: count }, (_, number) => number);
-
-/** Copies an open database, in which RocksDB may still be deleting obsolete files. */
-function copyRunning(from: string, to: string): void {
-  fs.mkdirSync(to);
-  for (const name of fs.readdirSync(from).filter((each) => !each.startsWith('CHECKSUMS'))) {
-    try {
-      fs.copyFileSync(join(from, name), join(to, name));
-    } catch (error) {
-      ignoreMissing(error as NodeJS.ErrnoException);
-    }
-  }
-}
-
-let copies = 0;
-
-/** A database as a kill leaves it: the keys 0 to 9 are in a data file, and 10 to 19 in the write-ahead log. */
-async function killed(value_bytes = 100) {
-  copies++;
-  const name = `db-${copies}`;
-  const engine = await factory.open(`${name}-running`);
-  for (const number of upTo(20)) {
-    await engine.write([put(number, value_bytes)], true);
-    if (number === 9) await engine.reclaim();
-  }
-  const path = join(root, name);
-  copyRunning(join(root, `${name}-running`), path);
-  await engine.close();
-  const fileOf = (pattern: RegExp): string =>
-    join(path, fs.readdirSync(path).findLast((each) => pattern.test(each)) ?? assert.fail(`no file is ${pattern}`));
-  return { name, path, fileOf };
-}
-
-const filesIn = (path: string): Map<string, Buffer> =>
-  new Map(fs.readdirSync(path).map((name) => [name, fs.readFileSync(join(path, name))]));
-
-async function numbersIn(engine: Engine): Promise<number[]> {
-  const values = await engine.getMany(upTo(20).map(keyOf));
-  return upTo(20).filter((number) => values[number] !== undefined);
-}
-
-async function opened(name: string): Promise<{ numbers: number[]; findings: string }> {
-  let findings = '';
-  const engine = await factory.open(name, async (_, found) => void (findings = found.join()));
-  const numbers = await numbersIn(engine);
-  await engine.close();
-  return { numbers, findings };
-}
-
-function change(file: string, edit: (bytes: Buffer) => Buffer): void {
-  fs.writeFileSync(file, edit(fs.readFileSync(file)));
-}
-
-/** Moves the last five batches to a second write-ahead log, as during a flush. Returns the first. */
-function splitLog(log: string): string {
-  const bytes = fs.readFileSync(log);
-  const end = [...intactRecords(bytes)].at(-6)?.end;
-  fs.writeFileSync(log, bytes.subarray(0, end));
-  fs.writeFileSync(join(log, '..', '000900.log'), bytes.subarray(end));
-  return log;
-}
+const { root, factory, killed, opened } = databases(rocksIn);
 
 describe('[safety] an opening that fails leaves every file as it was', () => {
   test('if the caller rejects what it finds, even after writing', async () => {
@@ -96,21 +25,6 @@ describe('[safety] an opening that fails leaves every file as it was', () => {
     assert.deepEqual(filesIn(path), before);
     fs.writeFileSync(fileOf(/\.log$/), log);
     assert.deepEqual((await opened(name)).numbers, upTo(20));
-  });
-
-  test('if the process dies before the caller has accepted it', async () => {
-    const { name, path, fileOf } = await killed();
-    const log = fileOf(/\.log$/);
-    const bytes = fs.readFileSync(log);
-    fs.truncateSync(log, 0);
-    const engine = await factory.open(name, async () => {
-      fs.cpSync(`${path}.kept`, `${path}-crashed.kept`, { recursive: true });
-      fs.mkdirSync(`${path}-crashed`);
-    });
-    await engine.close();
-    assert.equal(fs.existsSync(`${path}.kept`), false);
-    fs.writeFileSync(log.replace(path, `${path}-crashed.kept`), bytes);
-    assert.deepEqual((await opened(`${name}-crashed`)).numbers, upTo(20));
   });
 
   test('if the directory was missing', async () => {
@@ -188,6 +102,11 @@ describe('a database opens with all its rows', () => {
   for (const [fault, pattern, spoil] of [
     ['CURRENT is missing', /^CURRENT/, fs.rmSync],
     ['CURRENT is damaged', /^CURRENT/, (file: string) => fs.writeFileSync(file, 'MANIFEST-0000\0')],
+    [
+      'CURRENT is lost, and there are two MANIFEST files',
+      /^CURRENT/,
+      (file: string) => fs.renameSync(file, join(file, '../MANIFEST-000000')),
+    ],
     ['OPTIONS is damaged', /^OPTIONS/, (file: string) => fs.writeFileSync(file, '[DBOptions\0')],
     ['IDENTITY is empty', /^IDENTITY/, fs.truncateSync],
     ['the last edit of MANIFEST is torn', /^MANIFEST/, (file: string) => fs.appendFileSync(file, 'crc!\x02\0\x01??')],
@@ -199,6 +118,11 @@ describe('a database opens with all its rows', () => {
       assert.deepEqual(await opened(name), { numbers: upTo(20), findings: '' });
     });
   }
+});
+
+test('a directory that RocksDB cannot sync is not taken for damage', async () => {
+  const open = () => Promise.reject(new Error('IO error: While fsync: a directory: Invalid argument'));
+  await assert.rejects(classified('open', open), DiskError);
 });
 
 test('a database whose creation was interrupted is created again', async () => {

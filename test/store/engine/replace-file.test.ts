@@ -67,9 +67,9 @@ test('a parent that cannot be opened is no obstacle', async (t) => {
 
 test('a file system that cannot sync directories is no obstacle, but one that fails is', async (t) => {
   const file = join(temporary(t), 'file');
-  let code = 'EINVAL';
+  let code = '';
   t.mock.method(await handlePrototype(), 'sync', () => Promise.reject(Object.assign(new Error(code), { code })));
-  await replaceFileAt(file, 'text');
+  for (code of ['EINVAL', 'EPERM', 'ENOTSUP']) await replaceFileAt(file, 'text');
   code = 'EIO';
   await assert.rejects(replaceFileAt(file, 'text'), { code });
 });

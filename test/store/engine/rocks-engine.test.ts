@@ -12,6 +12,7 @@ import { RocksEngineFactory } from '../../../store/engine/rocks-factory.js';
 import { DirectoryError } from '../../../store/errors.js';
 import type { Engine, EngineWrite } from '../../../store/engine/ports.js';
 import { describeEngine } from '../../compliance/engine.suite.js';
+import { describeTrial } from './trial.suite.js';
 
 async function makeRoot(rocksdb: RocksPackage) {
   const root = await mkdtemp(join(tmpdir(), 'quorate-rocks-'));
@@ -38,6 +39,7 @@ for (const [name, rocksdb] of Object.entries(packages)) {
     () => {
       if (typeof rocksdb === 'string') return;
       describeEngine(name, () => makeRoot(rocksdb));
+      describeTrial(rocksdb);
 
       test('a page holds many pairs, and others have their turn between pages', async () => {
         const { factory, done } = await makeRoot(rocksdb);

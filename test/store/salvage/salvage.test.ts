@@ -266,7 +266,28 @@ test('a copy whose store is ahead of its log, with obsolete files of an earlier 
   assert.equal((await assertComplete(copy, keys)).isLogBehind, true);
 });
 
-test('kept files count instead of the store, and another store only if nothing is left of it', async () => {
+test('of a store and its kept files, the one that has more is read', async () => {
+  const member = await OldMember.start();
+  await putMany(member, 'old');
+  const early = copyOf(member.directory);
+  await putMany(member, 'middle');
+  await putMany(member, 'new');
+  await member.trim();
+  const late = await member.kill();
+  for (const [newer, older] of [
+    ['store/0', 'store/0.kept'],
+    ['store/0.kept', 'store/0'],
+  ] as const) {
+    const directory = copyOf(late.directory);
+    renameSync(join(directory, 'store/0'), join(directory, newer));
+    cpSync(join(early, 'store/0'), join(directory, older), { recursive: true });
+    await assertComplete(directory, late.keys);
+    flipIn(directory, WAL, '<middle 23>');
+    assert.deepEqual(lacking((await salvaged(directory)).keys, late.keys), ['middle/23']);
+  }
+});
+
+test('kept files count instead of an empty store, and another store only if nothing is left of it', async () => {
   const directory = copyOf(trimmed.directory);
   const store = (name: string): string => join(directory, 'store', name);
   renameSync(store('0'), store('0.kept'));
