@@ -18,7 +18,14 @@ import { join, type NamedContender, type LockPlace, placeOf, untake } from '../.
 import type { Request } from '../../common/operations/registry.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import type { LockContext } from './context.js';
-import { type LocalClient, finalResponse, resultOf, revisionOf, type Succeeded } from './local-client.js';
+import {
+  type LocalClient,
+  finalResponse,
+  preparationOf,
+  resultOf,
+  revisionOf,
+  type Succeeded,
+} from './local-client.js';
 import { awaitTurn } from './turn.js';
 
 type HoldRequest = Request<'lock.hold' | 'election.hold'>;
@@ -34,10 +41,11 @@ export async function hold(context: LockContext, caller: PendingRequest, request
   const place = placeOf(request.body);
   contenders.begin();
   try {
-    if (caller.earlier) await caller.earlier.finished;
+    const preparation = preparationOf(caller);
+    if (preparation?.earlier) await preparation.earlier.finished;
     const kept = await keepPlace(context, caller, place, request);
     // Later writes of the sender need not wait for the lock.
-    caller.place?.leave();
+    preparation?.place.leave();
     if (kept === null) {
       const { response } = await client.readKey(caller, place.key);
       return responseOf(request, place, response, null);

@@ -65,7 +65,7 @@ export class LocalClient {
 
   /** Like `perform`, for the write that the caller has kept a place for among its sender's writes. */
   writeInPlace(caller: PendingRequest, request: Request): Promise<Succeeded> {
-    return this.#send(placedStepOf(caller, request), 'admitInOrder').then(succeeded);
+    return this.#send(placedStepOf(caller, request)).then(succeeded);
   }
 
   /**
@@ -109,7 +109,7 @@ export class LocalClient {
     postIfOpen(this.system, 'requests', { type: 'propose', proposals: [{ operation, term, done: () => undefined }] });
   }
 
-  #send(step: Step, type: 'admit' | 'admitInOrder' | 'arrived' = 'admit'): Promise<Answer> {
+  #send(step: Step, type: 'admit' | 'arrived' = 'admit'): Promise<Answer> {
     const term = this.#term;
     if (term === null) return Promise.resolve({ ok: false, error: errorOf('LeaderChanged') });
     return new Promise((answer) => post(this.system, 'requests', { type, requests: [{ ...step, term, answer }] }));
@@ -123,9 +123,14 @@ const stepOf = ({ principal, timeout_ms }: PendingRequest, request: Request, id:
   timeout_ms: Math.min(timeout_ms, limits.request_timeout_ms),
 });
 
+/** The place that the caller keeps among its sender's writes, and the earlier ones that concern its key. */
+export const preparationOf = ({ stage }: PendingRequest) => (stage?.name === 'preparing' ? stage : undefined);
+
 function placedStepOf(caller: PendingRequest, request: Request): Step {
-  const { origin, sender, isPublisher, deadline_ms, place } = caller;
-  return { ...stepOf(caller, request), origin, sender, isPublisher, deadline_ms, place };
+  const { origin, sender, isPublisher, deadline_ms } = caller;
+  const place = preparationOf(caller)?.place;
+  const stage = place && ({ name: 'prepared', place } as const);
+  return { ...stepOf(caller, request), origin, sender, isPublisher, deadline_ms, stage };
 }
 
 function succeeded(response: Answer): Succeeded {

@@ -10,7 +10,7 @@ import { compareBytes } from '../../common/base/bytes.js';
 import type { RequestBody } from '../../common/operations/registry.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import type { LockContext } from './context.js';
-import { finalResponse, resultOf, revisionOf, type Succeeded } from './local-client.js';
+import { finalResponse, preparationOf, resultOf, revisionOf, type Succeeded } from './local-client.js';
 
 type Registration = RequestBody<'kv.register'>;
 
@@ -24,7 +24,7 @@ export async function register(context: LockContext, caller: PendingRequest, req
     client.writeWithinRates(caller, { op: 'kv.put', body: { ...defaultPut(key), value, ...attached } });
   const respond = (done: Succeeded, id: bigint): Answer =>
     finalResponse(done, { op: 'kv.register', body: { revision: revisionOf(done), lease: id, ttl_ms } });
-  const { earlier = null } = caller;
+  const earlier = preparationOf(caller)?.earlier ?? null;
   if (isRenewed && earlier?.revokeLease !== true) {
     // The renewal has confirmed that this member leads, so this read is linearizable, unlike the first.
     const { response: read, kv } = await client.readKey(caller, key);

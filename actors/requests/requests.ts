@@ -39,9 +39,6 @@ class Requests implements Actor<RequestsMessage> {
         return rounds.schedule();
       case 'arrivedUndecoded':
         return parts.writeLine.passUndecoded(message.write);
-      case 'admitInOrder':
-        admission.admitInOrder(message.requests);
-        return rounds.schedule();
       case 'admit':
         admission.admit(message.requests);
         return rounds.schedule();

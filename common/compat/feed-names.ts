@@ -53,7 +53,6 @@ export const inReleasedWords = (message: Message): Message => renamed(message, t
 export const inRaftWords = (message: Message): Message => renamed(message, toRaft.get(message.type));
 
 const releasedRequestsTypes = new Map([
-  ['admitInOrder', 'received'],
   ['admit', 'received'],
   ['startRound', 'flush'],
 ]);

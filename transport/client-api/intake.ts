@@ -10,7 +10,7 @@ import type { Clock } from '../../common/base/clock.js';
 import { declarationOf, isWrite } from '../../common/operations/registry.js';
 import { type Caller, type Lane, OVERLOADED, QUEUE_FULL, URGENT } from '../../common/overload/job.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
-import type { ClientApiHandlers, UndecodedWrite } from '../ports/client-api.js';
+import type { ClientApiHandlers, Stage, UndecodedWrite } from '../ports/client-api.js';
 import { type Endpoint, isOperation } from '../subjects.js';
 import { type Encoding, encodingOf, headerNames, operationIn } from '../wire/codec.js';
 import { clientOf, timeLimitOf } from './headers.js';
@@ -40,7 +40,7 @@ interface Parts {
   readonly senders: Senders;
   readonly handlers: Pick<ClientApiHandlers, 'receivedUndecoded'>;
   /** Never throws. */
-  readonly decode: (arrival: Arrival, hasHadTurn?: boolean) => void;
+  readonly decode: (arrival: Arrival, stage?: Stage) => void;
   readonly reject: (target: ReplyTarget, error: QuorateError, encoding: Encoding) => void;
 }
 
@@ -103,8 +103,8 @@ export class Intake {
   /** Counts the message as open until it is decoded or rejected. */
   #hold(arrival: Arrival, { client, sender, deadline_ms, isPublisher }: Caller): UndecodedWrite {
     const { message } = arrival;
-    const run = (hasHadTurn?: boolean): void => {
-      this.parts.decode(arrival, hasHadTurn);
+    const run = (stage?: Stage): void => {
+      this.parts.decode(arrival, stage);
       this.parts.open.end();
     };
     this.parts.open.begin();

@@ -24,6 +24,7 @@ import {
   type PendingRequest,
   type Request,
   type ServedKind,
+  type Stage,
 } from '../ports/client-api.js';
 import { LargeAnswers, wholeBytes } from './large-responses.js';
 import { openInspection, runDrill } from './inspection.js';
@@ -71,7 +72,7 @@ export class RequestHandler {
       open: this.#open,
       senders: this.#senders,
       handlers,
-      decode: (arrival, hasHadTurn) => this.#decode(arrival, hasHadTurn),
+      decode: (arrival, stage) => this.#decode(arrival, stage),
       reject: (target, error, encoding) => this.#reject(target, error, encoding),
     });
     this.#memory = createRequestMemory(budgets.transactions);
@@ -123,7 +124,7 @@ export class RequestHandler {
     }
   }
 
-  #decode(arrival: Arrival, hasHadTurn = false): void {
+  #decode(arrival: Arrival, stage?: Stage): void {
     const { options, sessions } = this;
     const { message } = arrival;
     const { endpoint } = message;
@@ -133,7 +134,7 @@ export class RequestHandler {
       else if (endpoint === 'watch.create') this.#openStream(message);
       else if (endpoint === 'inspect.start') openInspection(options, sessions, message);
       else if (isDrillEndpoint(endpoint)) runDrill(options, message, drillOf(endpoint));
-      else this.#receiveOne(arrival, endpoint, hasHadTurn);
+      else this.#receiveOne(arrival, endpoint, stage);
     } catch (error) {
       this.#refuse(message, error);
     }
@@ -144,7 +145,7 @@ export class RequestHandler {
     if (position !== '') {
       checkCluster(message, this.#cluster, this.#requiresClusterId);
       const arrival = arrivalOf({ ...message, body: fromText(position) }, this.options.clock.now_ms());
-      return this.#receiveOne(arrival, 'kv.timeline', false);
+      return this.#receiveOne(arrival, 'kv.timeline');
     }
     if (message.header(headerNames.nextLeader) !== '') {
       const isWaiting = this.leaderWaiters.add(message);
@@ -183,7 +184,7 @@ export class RequestHandler {
     this.counter.streamOpened();
   }
 
-  #receiveOne(arrival: Arrival, op: Operation, hasHadTurn: boolean): void {
+  #receiveOne(arrival: Arrival, op: Operation, stage?: Stage): void {
     const { options } = this;
     const { message, arrived_ms, deadline_ms, timeout_ms } = arrival;
     const { request: given, encoding } = decodeRequest(op, message.body, !mayBeOurClient(message));
@@ -202,7 +203,7 @@ export class RequestHandler {
     const { term, isPublished: isPublisher } = message;
     const sender = this.#senders.of(message, origin);
     options.handlers.received([
-      { request, principal, origin, sender, isPublisher, hasHadTurn, id, deadline_ms, timeout_ms, term, answer },
+      { request, principal, origin, sender, isPublisher, stage, id, deadline_ms, timeout_ms, term, answer },
     ]);
   }
 

@@ -34,6 +34,13 @@ export interface EarlierWrites {
   readonly revokeLease: boolean;
 }
 
+/** How far a request has come in the line of writes. `actors/requests/admission/write-line.ts` explains the stages. */
+export type Stage =
+  | { readonly name: 'hadTurn' }
+  /** `earlier`: the state does not yet show what its sender has written to its key. */
+  | { readonly name: 'preparing'; readonly place: Place; readonly earlier: EarlierWrites | null }
+  | { readonly name: 'prepared'; readonly place: Place };
+
 /** A request that waits for its answer. `answer` is called exactly once. */
 export interface PendingRequest<Op extends Operation = Operation> extends TimeLimit {
   readonly request: Request<Op>;
@@ -42,14 +49,10 @@ export interface PendingRequest<Op extends Operation = Operation> extends TimeLi
   readonly id: RequestId | null;
   /** Absent if its order among other writes does not matter. */
   readonly sender?: Sender | undefined;
-  /** It has waited in the lane of writes, before it was decoded. */
-  readonly hasHadTurn?: boolean;
+  /** Absent for a request that has just arrived, or that has no position among writes. */
+  readonly stage?: Stage | undefined;
   /** It has no reply subject. */
   readonly isPublisher?: boolean | undefined;
-  /** Its position among its sender's writes, kept while it finds out whether it has to write. */
-  readonly place?: Place | undefined;
-  /** Given with a `place`, if the state does not yet show what its sender has written to its key. */
-  readonly earlier?: EarlierWrites | null;
   /** The term of the leader endpoint that received it; null for an endpoint that every member has. */
   readonly term: Term | null;
   /** The client has seen the state at this log index, so it must not be answered from an older state. */
@@ -70,8 +73,8 @@ export interface PendingRequest<Op extends Operation = Operation> extends TimeLi
 
 /** Under a flood, most writes are shed. They cost less if they wait without being decoded. */
 export interface UndecodedWrite extends Job {
-  /** Decodes it, and passes it to `received`. */
-  readonly run: (hasHadTurn?: boolean) => void;
+  /** Decodes it, and passes it to `received` in this stage. */
+  readonly run: (stage?: Stage) => void;
 }
 
 /** One client's stream of watches, as a node sees it. */

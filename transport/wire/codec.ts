@@ -97,9 +97,14 @@ export function decodeRequest(
   return { request: readRequest(meantBy(op, value), value, strict), encoding: encodingOf(body) };
 }
 
+/** JSON may spell a field's name with these. */
+const ESCAPED_LETTERS = ['\\u005', '\\u006', '\\u007'];
+
 /** The operation that a message to the subject of `op` means. Throws as `decodeRequest` does, but reads less. */
 export function operationIn(op: Operation, body: Uint8Array): Operation {
-  const mayBeVariant = selectedOperation(op, (name) => includesAscii(body, name)) !== op;
+  const mayHave = (name: string): boolean =>
+    includesAscii(body, name) || ESCAPED_LETTERS.some((escape) => includesAscii(body, escape));
+  const mayBeVariant = selectedOperation(op, mayHave) !== op;
   return mayBeVariant ? meantBy(op, parse(shortName(op), body)) : op;
 }
 

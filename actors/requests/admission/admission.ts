@@ -50,13 +50,16 @@ export class Admission {
     return writes.size + reads.size + transfers.size;
   }
 
-  /** Admits the requests of one message at once, in order. */
+  /** Admits the requests of one message at once, in order. Only a prepared write first goes to its place. */
   admit(requests: readonly PendingRequest[], batch = newBatch()): void {
     const now_ms = this.context.ports.clock.now_ms();
-    for (const pending of requests) this.#admitOne(pending, batch, now_ms);
+    for (const pending of requests) {
+      if (pending.stage?.name === 'prepared') this.admitInOrder([pending], batch);
+      else this.#admitOne(pending, batch, now_ms);
+    }
   }
 
-  /** Like `admit`, but a request may have to wait in the request queue, and be rejected there. */
+  /** Like `admit`, but any request may have to wait in the request queue, and be rejected there. */
   admitInOrder(requests: readonly PendingRequest[], batch = newBatch()): void {
     const now_ms = this.context.ports.clock.now_ms();
     for (const given of requests) {

@@ -2,14 +2,26 @@
  * Keeps the order of clients' writes, and keeps them in the request queue while Raft has enough. There they can still
  * be shed. Once proposed, a write delays all later ones, and is applied even if nobody waits.
  *
- * Every request that may change a key takes a position in one lane, when it arrives. A plain write just waits there.
+ * Terms
+ * - Every request that may change a key takes a *position* in one lane, when it arrives. lane-queue.ts decides whose
+ *   *turn* it is, by each request's *sender* (origin.ts). A *place* is a position that waits for its write.
+ * - A request has one `stage`:
+ *     none       It has just arrived. A write is admitted at once, or after its turn, with the message `dequeued`.
+ *     hadTurn    It has waited undecoded (undecoded-writes.ts), and must not wait again.
+ *     preparing  A registration, a request to hold a lock, or an unlock. It first reads the state, and often finds
+ *                nothing to write. So it runs at once, which keeps its lease under any load, and only keeps a place.
+ *     prepared   The write of such a request, which fills that place.
  *
- * A registration, a request to hold a lock, and an unlock first read the state, and often find nothing to write. Such a
- * request *prepares* at once, so that it keeps its lease under any load, and meanwhile keeps a place in the lane. Its
- * write fills that place. Until then, or until it ends, the later writes of its sender wait.
+ * Invariants, which `Assertions` checks here and in the queue
+ * - No write starts before an earlier write or place that may be of the same sender.
+ * - A request takes one position, and leaves it once. Only a write of its own sender fills a place.
+ * - Only a plain write waits undecoded, and it is admitted within its turn.
  *
- * What reads ahead like this must not miss an earlier write of its sender, so it is told of those that concern its key
- * (unfinished-writes.ts). In the same way, a renewal waits for the grant or the revocation of its lease.
+ * Example
+ *   Behind a flood, a connection sends "put k=down", "register k=up" and "delete k". The put waits. The registration
+ *   keeps the next position, and renews its lease. It reads k=up, but unfinished-writes.ts tells it of the put, so it
+ *   fills its place with a write anyway. Until then the delete waits, even if its turn has come. In the same way, a
+ *   renewal waits for the grant or the revocation of its lease.
  */
 import { errorOf } from '../../../common/api/errors.js';
 import { ANY_SENDER, type Sender } from '../../../common/api/origin.js';
@@ -56,17 +68,28 @@ export class WriteLine {
 
   /** Returns the request if it may be admitted now. Otherwise it is admitted later, or rejected. */
   pass(pending: PendingRequest, batch: Batch): PendingRequest | null {
-    const { request, place } = pending;
-    if (place?.fill(this.#jobFor(pending, batch)) === true) return null;
-    // [safety] A second write goes to the end of the lane, so nothing that is ahead of it there may wait for it.
-    place?.leave();
+    const { stage } = pending;
+    switch (stage?.name) {
+      case undefined:
+        return this.#arrive(pending, batch);
+      case 'hadTurn':
+        return this.#admitDecoded(pending);
+      case 'prepared':
+        return this.#fill(stage.place, { ...pending, stage: undefined }, batch);
+      case 'preparing':
+        this.#queue.assertions.check(false, 'a request takes one position', { op: pending.request.op });
+        return pending;
+    }
+  }
+
+  #arrive(pending: PendingRequest, batch: Batch): PendingRequest | null {
+    const { request } = pending;
     if (declarationOf(request.op).urgent === 'prepares') return this.#prepare(pending, batch);
     if (request.op === 'lease.keepalive') return this.#renew(pending, batch);
     const followsWaiter = batch.hasWaiter && Boolean(pending.batch?.orderedBy);
     if (!mayChangeKeys(request)) return followsWaiter ? this.#enqueue(pending, batch) : pending;
 
     const write = whenAnswered(pending, this.#unfinished.begin(pending));
-    if (pending.hasHadTurn === true) return this.#stillCounted(write);
     if (followsWaiter || !this.#queue.mayStart(this.#lane)) return this.#enqueue(write, batch);
     // Another actor proposes its write, once this message has been handled.
     if (routeOf(request) === 'delegate') batch.hasWaiter = true;
@@ -85,7 +108,7 @@ export class WriteLine {
       isPublisher,
       bytes,
       run: () => {
-        run(true);
+        run({ name: 'hadTurn' });
         this.#undecoded.end(sender);
       },
       reject: endingFirst(this.#undecoded, sender, reject),
@@ -128,10 +151,21 @@ export class WriteLine {
   }
 
   /** A request that waits for the undecoded writes of its sender waits until they are answered. */
-  #stillCounted(write: PendingRequest): PendingRequest {
-    const { sender = ANY_SENDER } = write;
+  #admitDecoded(pending: PendingRequest): PendingRequest {
+    const { request, sender = ANY_SENDER } = pending;
+    this.#queue.assertions.check(routeOf(request) !== 'delegate', 'only a plain write waits undecoded');
+    if (!mayChangeKeys(request)) return pending;
+    const write = whenAnswered(pending, this.#unfinished.begin(pending));
     this.#undecoded.prolong(sender);
     return whenAnswered(write, () => this.#undecoded.end(sender));
+  }
+
+  #fill(place: Place, write: PendingRequest, batch: Batch): PendingRequest | null {
+    const isFilled = place.fill(this.#jobFor(write, batch));
+    if (isFilled) return null;
+    // [safety] A second write goes to the end of the lane, so nothing that is ahead of it there may wait for it.
+    place.leave();
+    return this.#arrive(write, batch);
   }
 
   #renew(pending: PendingRequest, batch: Batch): PendingRequest | null {
@@ -159,7 +193,7 @@ export class WriteLine {
     };
     const place = { ...reserved, leave };
     this.#places.add(place);
-    return { ...whenAnswered(pending, leave), place, earlier };
+    return { ...whenAnswered(pending, leave), stage: { name: 'preparing', place, earlier } };
   }
 
   /** After a repair, the actor that would get the message is not the one that has queued the request. */

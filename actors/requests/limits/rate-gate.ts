@@ -90,7 +90,7 @@ export class RateGate {
     this.#addWaiter({ pending, costs, exits, lane: laneOf(pending), heldBy, bytes, end_ms }, heldBy);
     pending.batch?.held(pending.request);
     // One team's limit must not hold up the writes of others.
-    pending.place?.leave();
+    if (pending.stage?.name === 'prepared') pending.stage.place.leave();
     return null;
   }
 
@@ -107,7 +107,7 @@ export class RateGate {
         continue;
       }
       waiter.heldBy.waiting_bytes -= waiter.bytes;
-      const rest = { ...pending, hasHadTurn: false };
+      const rest = { ...pending, stage: undefined };
       if (blocker === undefined) exits.admit([this.#charge(rest, costs, now_ms)]);
       else exits.reject(rest, blocker);
     }

@@ -21,8 +21,6 @@ export type RequestsMessage =
   | { readonly type: 'arrived'; readonly requests: readonly PendingRequest[] }
   /** A client's write, while requests wait in the queue. It arrives again once it is decoded. */
   | { readonly type: 'arrivedUndecoded'; readonly write: UndecodedWrite }
-  /** The write of a request that has kept a place for it, and counts against no rate. */
-  | { readonly type: 'admitInOrder'; readonly requests: readonly PendingRequest[] }
   /** Requests that count against no rate: those of other actors, and those that are admitted a second time. */
   | { readonly type: 'admit'; readonly requests: readonly PendingRequest[] }
   /** A request leaves the request queue. */

@@ -59,7 +59,8 @@ async function writeAndCheck(stage: Stage, counts: Record<'answered' | 'shed' | 
     if (chance.happens(0.1)) headers.set(headerNames.timeoutMs, String(chance.below(1, 500)));
     // Writes wait undecoded only until their sender registers a key.
     const [endpoint, body] = chance.pick(formsOf(connection, `${n}`).slice(0, n < WRITES / 2 ? 3 : 4));
-    const response = link.request(`simulated.${endpoint}`, fromText(JSON.stringify(body)), headers, 60_000);
+    const json = JSON.stringify(body).replace('renew', chance.pick(['renew', '\\u0072enew']));
+    const response = link.request(`simulated.${endpoint}`, fromText(json), headers, 60_000);
     sent.push({ connection, response });
     if (chance.happens(0.05)) await stage.pass(chance.below(1, 40));
   }
