@@ -17,7 +17,7 @@ import { PendingReads } from './reads/pending-reads.js';
 import { Reader } from './reads/reader.js';
 import { Responder } from './responder.js';
 import { Rounds } from './rounds/rounds.js';
-import { Transfers } from './transfers.js';
+import { LeadershipTransfers } from './transfers.js';
 import { LogFormat } from './writes/log-format.js';
 import { PendingWrites } from './writes/pending-writes.js';
 import { Proposer } from './writes/proposer.js';
@@ -47,7 +47,7 @@ export function createParts({ applied, ...input }: RequestsInput, system: System
   const writeLine = new WriteLine(context, { writes, window, responder });
   const rounds = new Rounds(context, writes, reads, timeline, window);
   const handover = new Handover(context, writeLine, rounds);
-  const transfers = new Transfers(context, handover, (result) => reader.headerAt(reads.applied, result));
+  const transfers = new LeadershipTransfers(context, handover, (result) => reader.headerAt(reads.applied, result));
   return {
     context,
     status,

@@ -16,7 +16,7 @@ interface Transfer {
   ticks: number;
 }
 
-export class Transfers {
+export class LeadershipTransfers {
   readonly #waiting = new Set<Transfer>();
 
   constructor(

@@ -32,7 +32,7 @@ const isLight = ({ answer }: BatchAnswer): boolean => weightOf(answer) < LIGHT_B
 const weightOfAll = (answers: readonly BatchAnswer[]): number =>
   answers.reduce((sum, { answer }) => sum + weightOf(answer), 0);
 
-export class BatchAnswers {
+export class BatchResponses {
   private ready: BatchAnswer[] = [];
   private ready_bytes = 0;
   /** Answers of this turn that have to wait for the link. */

@@ -33,7 +33,7 @@ export interface Arrival extends Required<TimeLimit> {
   readonly arrived_ms: number;
 }
 
-interface Parts {
+interface IntakeParts {
   readonly clock: Clock;
   readonly queue: RequestQueue;
   readonly open: OpenRequests;
@@ -51,7 +51,7 @@ export function arrivalOf(message: RequestMessage, arrived_ms: number): Arrival 
 }
 
 export class Intake {
-  constructor(private readonly parts: Parts) {}
+  constructor(private readonly parts: IntakeParts) {}
 
   /** Throws if a header is malformed. */
   receive(message: RequestMessage): void {

@@ -57,7 +57,7 @@ export function answerTooLarge(message: RequestMessage, max_payload: number): Qu
   return new QuorateError(errors.AnswerTooLarge.code, errors.AnswerTooLarge.message, false, { cause });
 }
 
-export class LargeAnswers {
+export class LargeResponses {
   readonly #turn: TakeTurn;
   readonly #encodings: EncodingTurns;
   readonly #readers: Readers;

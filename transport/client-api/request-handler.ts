@@ -8,7 +8,7 @@ import { EMPTY, fromText } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { RequestQueue } from '../../common/overload/request-queue.js';
-import { BatchAnswers } from './batch-responses.js';
+import { BatchResponses } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
 import { acknowledges, checkCluster, mayBeOurClient, originsIn, principalIn, requestId } from './headers.js';
@@ -26,7 +26,7 @@ import {
   type ServedKind,
   type Stage,
 } from '../ports/client-api.js';
-import { LargeAnswers, wholeBytes } from './large-responses.js';
+import { LargeResponses, wholeBytes } from './large-responses.js';
 import { openInspection, runDrill } from './inspection.js';
 import { Outlets } from './watch/lanes.js';
 import { Senders } from './senders.js';
@@ -76,7 +76,7 @@ export class RequestHandler {
       reject: (target, error, encoding) => this.#reject(target, error, encoding),
     });
     this.#memory = createRequestMemory(budgets.transactions);
-    const large = new LargeAnswers(options, this.sessions, this.#open, budgets.answers, queue);
+    const large = new LargeResponses(options, this.sessions, this.#open, budgets.answers, queue);
     this.#outbound = { ...options, large, notices: new ProgressNotices(clock, queue) };
     this.#outlets = new Outlets(clock);
     this.#largeRequests = createLargeRequests(options);
@@ -215,7 +215,7 @@ export class RequestHandler {
     const shared = principalIn(message);
     const principals = items.map((item) => ('token' in item ? principalIn(message, item.token) : shared));
     const operations = new Map<number, Operation>();
-    const answers = new BatchAnswers(message, encoding, items.length, operations, this.#outbound);
+    const answers = new BatchResponses(message, encoding, items.length, operations, this.#outbound);
     const requests: PendingRequest[] = [];
     const refused: (() => void)[] = [];
     const decoded = items.map((item) => ('error' in item ? null : item.request));

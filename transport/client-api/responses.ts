@@ -4,7 +4,7 @@ import { limits } from '../../common/limits.js';
 import { OVERLOADED } from '../../common/overload/job.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 import { isLarge, rowsOf, weightOf } from '../ports/message-size.js';
-import { answerTooLarge, type LargeAnswers, pieceBytes, wholeBytes } from './large-responses.js';
+import { answerTooLarge, type LargeResponses, pieceBytes, wholeBytes } from './large-responses.js';
 import { takesPieces } from './headers.js';
 import type { ProgressNotices } from './progress-notices.js';
 import { writeLater } from '../wire/long-lists.js';
@@ -15,7 +15,7 @@ import { encodeAnswer, encodeError, type Encoding, shortened } from '../wire/cod
 
 /** The sending side of the client API. */
 export interface Outbound extends Pick<RequestHandlerOptions, 'clock' | 'handlers' | 'maxPayload' | 'unsentBytes'> {
-  readonly large: LargeAnswers;
+  readonly large: LargeResponses;
   readonly notices: ProgressNotices;
 }
 

@@ -10,7 +10,7 @@ import type { Context } from '../context.js';
 import { type Exits, RateGate } from '../limits/rate-gate.js';
 import { barrierFor, type PendingReads } from '../reads/pending-reads.js';
 import type { Responder } from '../responder.js';
-import type { Transfers } from '../transfers.js';
+import type { LeadershipTransfers } from '../transfers.js';
 import type { PendingWrites } from '../writes/pending-writes.js';
 import type { Proposer } from '../writes/proposer.js';
 import type { Checks, Decision } from './checks.js';
@@ -20,14 +20,14 @@ import type { WriteLine } from './write-line.js';
 import { withHash, type WithPassword } from '../auth/new-passwords.js';
 import type { Permissions } from '../auth/permissions.js';
 
-interface Parts {
+interface AdmissionParts {
   readonly writeLine: WriteLine;
   readonly checks: Checks;
   readonly permissions: Permissions;
   readonly proposer: Proposer;
   readonly writes: PendingWrites;
   readonly reads: PendingReads;
-  readonly transfers: Transfers;
+  readonly transfers: LeadershipTransfers;
   readonly responder: Responder;
 }
 
@@ -38,7 +38,7 @@ export class Admission {
 
   constructor(
     private readonly context: Pick<Context, 'ports' | 'settings' | 'services' | 'system' | 'status'>,
-    private readonly parts: Parts,
+    private readonly parts: AdmissionParts,
   ) {
     const { ports, services, system } = context;
     this.#rateGate = new RateGate(ports, services.rates, () => postIfOpen(system, 'requests', { type: 'checkRates' }));

@@ -70,7 +70,7 @@ function refuse(command: Command, data: Uint8Array, refused: ErrorName, detailed
   return { type: 'refuse', command, data, refused, detailed, release: undefined };
 }
 
-interface Parts {
+interface ChecksParts {
   readonly permissions: Permissions;
   readonly logFormat: LogFormat;
   readonly writeLimits: WriteLimits;
@@ -82,7 +82,7 @@ export class Checks {
 
   constructor(
     private readonly context: Pick<Context, 'ports' | 'settings' | 'services' | 'status'>,
-    private readonly parts: Parts,
+    private readonly parts: ChecksParts,
   ) {
     this.#leaderChoices = { min_lease_ttl_ms: context.settings.min_lease_ttl_ms, random: context.ports.random };
   }

@@ -4,12 +4,12 @@ import type { CoordinationRequest } from '../../../common/operations/lock-types.
 import type { RoutedTo } from '../../../common/operations/registry.js';
 import type { Operation, PendingRequest } from '../../../transport/ports/client-api.js';
 import { post, type System } from '../../shared/messages/dispatch.js';
-import type { Transfers } from '../transfers.js';
+import type { LeadershipTransfers } from '../transfers.js';
 import type { MemberOperation } from '../../../machines/members/types.js';
 
 interface Receivers {
   readonly system: System;
-  readonly transfers: Transfers;
+  readonly transfers: LeadershipTransfers;
 }
 
 /** A handler must ensure that `pending.answer` is called exactly once, within the request's time limit. */

@@ -38,7 +38,7 @@ import type { PendingWrites } from '../writes/pending-writes.js';
 import { UndecodedWrites } from './undecoded-writes.js';
 import { UnfinishedWrites } from './unfinished-writes.js';
 
-interface Parts {
+interface WriteLineParts {
   readonly writes: PendingWrites;
   readonly window: WriteWindow;
   readonly responder: Responder;
@@ -55,7 +55,7 @@ export class WriteLine {
 
   constructor(
     private readonly context: Pick<Context, 'ports' | 'status' | 'system'>,
-    private readonly parts: Parts,
+    private readonly parts: WriteLineParts,
   ) {
     this.#unfinished = new UnfinishedWrites(context.ports);
     this.#undecoded = new UndecodedWrites(this.#queue.assertions);

@@ -17,7 +17,7 @@ import type { LogFormat } from './log-format.js';
 import { type AdmittedWrite, isSmall, largeWrite, smallWrite } from './logged-write.js';
 import type { PendingWrite, PendingWrites } from './pending-writes.js';
 
-interface Parts {
+interface ProposerParts {
   readonly writes: PendingWrites;
   readonly logFormat: LogFormat;
   readonly permissions: Permissions;
@@ -28,7 +28,7 @@ interface Parts {
 export class Proposer {
   constructor(
     private readonly context: Pick<Context, 'ports' | 'system' | 'status' | 'cluster' | 'self'>,
-    private readonly parts: Parts,
+    private readonly parts: ProposerParts,
   ) {}
 
   /** [safety] The node's own commands are proposed only in the term in which it made them. */
