@@ -32,8 +32,72 @@ const doubleLines = [
   },
 ];
 
+const UNFINISHED = ['TODO', 'FIXME', 'XXX', 'HACK'];
+const unfinished = `/\\b(${UNFINISHED.join('|')})\\b/`;
+
+const bannedSyntax = [
+  { selector: 'ExportDefaultDeclaration, TSExportAssignment', message: 'Use a named export.' },
+  { selector: 'TSEnumDeclaration', message: 'Use a union of literals instead of an enum.' },
+  {
+    selector: `[raw=${unfinished}], TemplateElement[value.raw=${unfinished}], Identifier[name=${unfinished}]`,
+    message: 'Finish the work, or remove the note.',
+  },
+];
+
+const importedGlobals = {
+  selector: 'ImportDeclaration > [local.name=/^(setTimeout|setInterval|setImmediate|Buffer|process)$/]',
+  message: 'This import has the name of a confined global, and would hide its uses.',
+};
+const bannedOutsideTests = [...doubleLines, ...bannedSyntax, importedGlobals];
+
+const builtInErrors = {
+  selector: 'NewExpression[callee.name=/^((Type|Range|Syntax|Aggregate)?Error|DOMException)$/]',
+  message: "The client's errors have an exported class and a code.",
+};
+
+const ofClocks = ['Date.now', 'performance.now', 'setTimeout', 'setImmediate'];
+const ofPrograms = ['Buffer', 'process', 'performance.now'];
+/** These are confined to a few files, so that tests can replace them and machines/ stays pure. */
+const confined = [...ofClocks, 'setInterval', 'Math.random', 'Buffer', 'process'];
+
+/** The last row that fits a file counts. */
+const allowedGlobals = {
+  '**/*': [],
+  '{store,transport}/**/*': ['Buffer'],
+  // A dial times real sockets, with their own timers.
+  'transport/nats/dial/**/*': ['Buffer', 'performance.now'],
+  '{server,doctor,replica,cli,inspector,test-kit,scripts}/**/*': ofPrograms,
+  'server/process/clock': [...ofPrograms, ...ofClocks],
+  'inspector/page/**/*': [...ofPrograms, 'Date.now'],
+  // The client has its own clock because it is installed without the rest.
+  'client/clock': ofClocks,
+  'client/arguments/options': ['process'],
+  'examples/**/*': ['Buffer', 'process', 'Date.now'],
+};
+
+/** Bans the other globals, as values and as types. */
+function allowOnly([files, allowed]) {
+  const message = 'Take it as an argument, or see allowedGlobals in eslint.config.js.';
+  const banned = confined.filter((name) => !allowed.includes(name));
+  const names = banned.filter((name) => !name.includes('.'));
+  const properties = banned.map((name) => (name.includes('.') ? name.split('.') : ['globalThis', name]));
+  return {
+    files: [`${files}.{ts,tsx}`],
+    ignores: ['test/**'],
+    rules: {
+      'no-restricted-globals': ['error', ...names.map((name) => ({ name, message }))],
+      'no-restricted-properties': ['error', ...properties.map(([object, property]) => ({ object, property, message }))],
+      '@typescript-eslint/no-restricted-types': [
+        'error',
+        { types: Object.fromEntries(names.map((name) => [name, message])) },
+      ],
+    },
+  };
+}
+
 export default tseslint.config(
   { ignores: ['.cache/**', 'dist/**', 'reference/**', 'site/**', 'node_modules/**', 'data/**', 'test-artefacts/**'] },
+  { linterOptions: { noInlineConfig: true } },
   js.configs.recommended,
   {
     files: ['**/*.ts', '**/*.tsx'],
@@ -43,7 +107,13 @@ export default tseslint.config(
       '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_', varsIgnorePattern: '^_' }],
       '@typescript-eslint/switch-exhaustiveness-check': ['error', { considerDefaultExhaustiveForUnions: true }],
       '@typescript-eslint/require-await': 'off',
-      'max-lines-per-function': ['error', { max: 80, skipBlankLines: true, skipComments: true }],
+      '@typescript-eslint/no-non-null-assertion': 'error',
+      'no-restricted-syntax': ['error', ...bannedSyntax],
+      'no-warning-comments': ['error', { terms: UNFINISHED, location: 'anywhere' }],
+      'max-len': ['error', 120],
+      // A file is split by subject. Its limit only catches one that nobody has looked at as a whole.
+      'max-lines': ['error', 450],
+      'max-lines-per-function': ['error', { max: 80, IIFEs: true }],
     },
   },
   {
@@ -55,16 +125,43 @@ export default tseslint.config(
     },
   },
   {
+    files: ['**/*.ts', '**/*.tsx'],
+    ignores: ['test/**'],
+    rules: { 'no-restricted-syntax': ['error', ...bannedOutsideTests] },
+  },
+  {
+    files: ['client/**/*.ts'],
+    // Its error only ends a search, and is caught there.
+    ignores: ['client/history/edits.ts'],
+    rules: { 'no-restricted-syntax': ['error', ...bannedOutsideTests, builtInErrors] },
+  },
+  ...Object.entries(allowedGlobals).map(allowOnly),
+  {
+    // Tables that are read from top to bottom, and better in one piece.
+    files: [
+      'common/raft-types.ts',
+      'machines/compat/released-raft.ts',
+      'common/api/errors.ts',
+      'store/ports.ts',
+      'client/types.ts',
+    ],
+    rules: { 'max-len': 'off', 'max-lines': 'off' },
+  },
+  {
     // A chart is one table, however long.
     files: ['**/*.machine.ts'],
     rules: { 'max-lines-per-function': 'off' },
   },
   {
     files: ['test/**/*.ts'],
-    rules: { '@typescript-eslint/no-floating-promises': 'off', 'max-lines-per-function': 'off' },
+    rules: {
+      '@typescript-eslint/no-floating-promises': 'off',
+      'max-lines': ['error', 600],
+      'max-lines-per-function': 'off',
+    },
   },
   {
-    files: ['**/*.mjs', '**/*.js'],
+    files: ['**/*.mjs', '**/*.cjs', '**/*.js'],
     languageOptions: { globals: { process: 'readonly', console: 'readonly' } },
   },
 );

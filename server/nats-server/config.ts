@@ -2,7 +2,7 @@
 
 const MiB = 1024 * 1024;
 
-/** A string of a NATS configuration, which knows `\xXX` and not all escapes of JSON. */
+/** A string of a NATS configuration, which knows `\xHH` and not all escapes of JSON. */
 export const natsString = (text: string): string =>
   `"${text.replace(/["\\\p{Cc}]/gu, (found) => Buffer.from(found).toString('hex').replace(/../g, '\\x$&'))}"`;
 

@@ -1,4 +1,4 @@
-/** The project's rules as tables: allowed imports, confined globals and sizes. */
+/** The project's rules as tables: allowed imports and entry points. */
 
 export interface Layer {
   /** Paths beginning so are in this layer; the first layer that fits is a file's own. */
@@ -171,44 +171,7 @@ export const layers: readonly Layer[] = [
   { prefix: 'examples/', imports: ['client/', 'examples/'], packages: { 'node:': all, xstate: all } },
 ];
 
-/**
- * Globals used in one place only, so that tests can replace them and machines/ stays pure. The client has its own clock
- * because it is installed without the rest.
- */
-export const confined: readonly { readonly what: string; readonly allowedIn: RegExp }[] = [
-  { what: 'Date.now', allowedIn: /^((server\/process|client)\/clock\.ts$|(test|examples|inspector\/page)\/)/ },
-  { what: 'Math.random', allowedIn: /^test\// },
-  // A dial times real sockets, with their own timers.
-  {
-    what: 'performance.now',
-    allowedIn:
-      /^((server|doctor|replica|cli|inspector|test-kit|scripts|transport\/nats\/dial)\/|client\/clock\.ts$|test\/)/,
-  },
-  { what: 'setTimeout', allowedIn: /^((server\/process|client)\/clock\.ts$|test\/)/ },
-  { what: 'setInterval', allowedIn: /^test\// },
-  { what: 'setImmediate', allowedIn: /^((server\/process|client)\/clock\.ts$|test\/)/ },
-  {
-    what: 'process',
-    allowedIn:
-      /^((server|doctor|replica|cli|inspector|test-kit|scripts|test|examples)\/|client\/arguments\/options\.ts$)/,
-  },
-  {
-    what: 'Buffer',
-    allowedIn: /^(store|transport|server|doctor|replica|cli|inspector|test-kit|scripts|test|examples)\//,
-  },
-];
-
-/** Tables that are read from top to bottom, and better in one piece. */
-export const contractTables: readonly string[] = [
-  'common/raft-types.ts',
-  'machines/compat/released-raft.ts',
-  'common/api/errors.ts',
-  'store/ports.ts',
-  'client/types.ts',
-];
-
-/** A file is split by subject. Its limit only catches one that nobody has looked at as a whole. */
-export const lengths = { file: 450, testFile: 600, function: 80, line: 120, folder: 25 } as const;
+export const folder_files_max = 25;
 
 /** The only files that may do nothing but pass on what others export. */
 export const entryFiles: readonly string[] = [

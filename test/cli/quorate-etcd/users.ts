@@ -50,7 +50,8 @@ export const envtest = ({ directory, client }: Place): Start => ({
 });
 
 export const kwok = ({ directory, client, peer }: Place): Start => ({
-  words: wordsOf`--name=node0 --auto-compaction-retention=1 --quota-backend-bytes=8589934592 --data-dir=${directory}/data
+  words: wordsOf`--name=node0 --auto-compaction-retention=1 --quota-backend-bytes=8589934592
+    --data-dir=${directory}/data
     --initial-advertise-peer-urls=http://0.0.0.0:${peer} --listen-peer-urls=http://0.0.0.0:${peer}
     --advertise-client-urls=http://0.0.0.0:${client} --listen-client-urls=http://0.0.0.0:${client}
     --initial-cluster=node0=http://0.0.0.0:${peer}`,
