@@ -7,6 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { drawDocuments } from '../scripts/docs-gen/main.js';
 import { routes } from '../transport/etcd-api/json/gateway-routes.js';
+import { outputOf, quoratectl } from './support/programs.js';
 import { blocks } from './examples/blocks.js';
 import { conversations, type DocumentCluster, patternOf, startDocumentCluster } from './examples/document-cluster.js';
 import { runNats } from './examples/nats-commands.js';
@@ -109,7 +110,7 @@ describe('the examples run as they stand', () => {
   for (const { command, answer } of [readme, textOf('nats-service.md'), requests].flatMap(conversations)) {
     test(command, async () => {
       const rows = answer.split('\n').length - 1;
-      const output = command.startsWith('nats ') ? await runNats(cluster.servers, command, rows) : shell(command);
+      const output = await (command.startsWith('nats ') ? runNats(cluster.servers, command, rows) : shell(command));
       const unpadded = (text: string): string => text.trimEnd().replace(/ +│/g, ' │');
       assert.match(unpadded(output), patternOf(unpadded(answer)));
     });
@@ -150,11 +151,8 @@ describe('the examples run as they stand', () => {
     return execFileSync(process.execPath, [path], { encoding: 'utf8' });
   }
 
-  function shell(command: string): string {
-    const program = join(root, 'deploy', 'bin', 'quoratectl');
+  function shell(command: string): Promise<string> {
     const args = command.split(' ').slice(1);
-    return execFileSync(process.execPath, [program, '--servers', cluster.servers.join(','), ...args], {
-      encoding: 'utf8',
-    });
+    return outputOf(quoratectl(['--servers', cluster.servers.join(','), ...args]));
   }
 });

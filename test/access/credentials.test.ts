@@ -1,38 +1,30 @@
 /** Each kind of NATS credentials, for nodes, quoratectl and the client, and the errors when they are wrong. */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { connect } from '../../client/index.js';
 import { startTestCluster } from '../process/support/cluster.js';
 import type { TestCluster } from '../process/support/cluster.js';
 import { shortLivedFlags } from '../process/support/with-cluster.js';
-import { startNatsServer } from '../process/support/nats-server.js';
+import { startNatsServer, withNatsServer } from '../process/support/nats-server.js';
 import type { TestNatsServer } from '../process/support/nats-server.js';
-import { makeRealDirectory } from '../process/support/real-directory.js';
+import { directoryOnDisk, temporaryFile } from '../support/directories.js';
 import { newAuthority } from './certificates.js';
 import type { Certified } from './certificates.js';
 import { newOperator, newUserKey } from './operator.js';
 import { assertNoSecretIn, assertTurnedAway, assertWelcome, ctl, secret, serve } from './people.js';
 
-const directory = makeRealDirectory('quorate-access-');
-after(() => rmSync(directory, { recursive: true, force: true }));
-
-function file(name: string, content: string): string {
-  const path = join(directory, name);
-  writeFileSync(path, content);
-  return path;
-}
+const directory = directoryOnDisk();
 
 const authority = newAuthority('tests');
-const ca = file('ca.pem', authority.certificate);
-const otherCa = file('other-ca.pem', newAuthority('strangers').certificate);
+const ca = temporaryFile('ca.pem', authority.certificate);
+const otherCa = temporaryFile('other-ca.pem', newAuthority('strangers').certificate);
 const served = authority.issue('server', ['127.0.0.1', 'localhost']);
 const own = authority.issue('a client', []);
-const ownCertificate = file('client.pem', own.certificate);
-const ownKey = file('client.key', own.key);
+const ownCertificate = temporaryFile('client.pem', own.certificate);
+const ownKey = temporaryFile('client.key', own.key);
 function tlsLines({ certificate, key }: Certified, more = ''): string {
-  const files = [file('server.pem', certificate), file('server.key', key)];
+  const files = [temporaryFile('server.pem', certificate), temporaryFile('server.key', key)];
   return `tls { cert_file: "${files[0]}", key_file: "${files[1]}"${more} }`;
 }
 
@@ -73,7 +65,7 @@ const at = ({ cluster }: Deployment): string[] => [`--servers=${cluster.servers.
 describe('users and keys', () => {
   const password = secret('correct horse %:battery');
   const key = newUserKey();
-  const seedFile = file('user.nk', `${secret(key.seed)}\n`);
+  const seedFile = temporaryFile('user.nk', `${secret(key.seed)}\n`);
   const config = `authorization { users: [ { user: "node", password: "${password}" }, { nkey: ${key.publicKey} } ] }`;
   const inAddress = (url: string): string => url.replace('://', `://node:${encodeURIComponent(password)}@`);
   let deployment: Deployment;
@@ -81,7 +73,7 @@ describe('users and keys', () => {
     // Each node comes in another way.
     deployment = await open(config, 3, (name, nats) => {
       if (name === 'n1') {
-        return { 'config-file': file('n1.yaml', `nats-user: node\nnats-password: "${password}"\n`) };
+        return { 'config-file': temporaryFile('n1.yaml', `nats-user: node\nnats-password: "${password}"\n`) };
       }
       return name === 'n2' ? { 'nats-nkey': seedFile } : { servers: inAddress(nats.url) };
     });
@@ -272,33 +264,25 @@ describe('TLS on both sides', () => {
     );
   });
 
-  test('a server without TLS is not spoken to where TLS is wanted', async () => {
-    const plain = await startNatsServer();
-    try {
-      const wanted = /TLS is configured here, but the server has none/;
-      await assertTurnedAway({ servers: plain.url.replace('nats:', 'tls:') }, wanted);
-      await assertTurnedAway({ servers: plain.url, tls: { ca } }, wanted);
-    } finally {
-      await plain.stop();
-    }
+  test('a client that is set up for TLS refuses a server without it', async (t) => {
+    const plain = await withNatsServer(t);
+    const wanted = /TLS is configured here, but the server has none/;
+    await assertTurnedAway({ servers: plain.url.replace('nats:', 'tls:') }, wanted);
+    await assertTurnedAway({ servers: plain.url, tls: { ca } }, wanted);
   });
 
-  test('a dialled address must stand in the certificate, and a name too', async () => {
+  test('the certificate of a server must list the address or name that was dialled', async (t) => {
     const elsewhere = authority.issue('server', ['localhost']);
     const lines = tlsLines(elsewhere);
-    const server = await startNatsServer({ config: lines });
-    try {
-      const options = { servers: server.url, tls: { ca }, timeoutMs: 500 };
-      await assertTurnedAway(options, /its certificate: .*127\.0\.0\.1 is not in the cert's list/);
-      await (await connect({ ...options, servers: server.url.replace('127.0.0.1', 'localhost') })).close();
-    } finally {
-      await server.stop();
-    }
+    const server = await withNatsServer(t, { config: lines });
+    const options = { servers: server.url, tls: { ca }, timeoutMs: 500 };
+    await assertTurnedAway(options, /its certificate: .*127\.0\.0\.1 is not in the cert's list/);
+    await (await connect({ ...options, servers: server.url.replace('127.0.0.1', 'localhost') })).close();
   });
 });
 
 /** Each line of it is kept secret. */
 function secretFile(name: string, content: string): string {
   for (const line of content.split('\n')) if (line !== '' && !line.startsWith('-')) secret(line);
-  return file(name, content);
+  return temporaryFile(name, content);
 }

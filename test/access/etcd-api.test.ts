@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { freePorts } from '../process/support/ports.js';
+import { freeUrls } from '../process/support/ports.js';
 import { startGateway } from '../transport/etcd-api/gateway-process.js';
 import { startNatsServer } from '../process/support/nats-server.js';
 import { withCluster } from '../process/support/with-cluster.js';
+import { until } from '../support/until.js';
 
 const document = readFileSync(new URL('../../../docs/reference/access.md', import.meta.url), 'utf8');
 const [, snippet = ''] = /^```\n(accounts \{[^]*?)^```$/m.exec(document) ?? [];
@@ -17,7 +18,7 @@ const withoutEtcdApi = withEtcdApi.replace(
   'publish:   ["_quorate.quorate.>", ',
 );
 
-const urls = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+const urls = await freeUrls(2);
 const flags = () => ({
   'nats-user': 'node',
   'nats-password': 'node password',
@@ -39,14 +40,11 @@ test('a node with what the document lists for it answers etcd clients, and nothi
   assert.doesNotMatch(cluster.output('n1'), /nats-refused/);
 });
 
-test('a gateway needs what an app has', async () => {
+test('a gateway works with the NATS permissions of an application', async (t) => {
   const user = { 'nats-user': 'app', 'nats-password': 'app password', 'inbox-prefix': '_INBOX.app' };
   const gateway = await startGateway({ servers: nats.url, ...user });
-  try {
-    assert.equal((await put(gateway.url)).status, 200);
-  } finally {
-    await gateway.stop();
-  }
+  t.after(() => gateway.stop());
+  assert.equal((await put(gateway.url)).status, 200);
 });
 
 test('a node that may not ask is a node all the same, and tells etcd clients what is missing', async (t) => {
@@ -67,9 +65,9 @@ test('while a permission is taken from a running node, its writes and new watche
     return '';
   };
   await nats.reload({ config: withoutEtcdApi });
-  while ((await put(urls[0])).status !== 403);
+  await until('a put is refused', async () => (await put(urls[0])).status === 403);
   assert.match(await watch(), /does not allow this user to publish to ."quorate\.member\.n1\.watch\.create/);
   await nats.reload({ config: withEtcdApi });
-  while ((await put(urls[0])).status !== 200);
-  while ((await watch()).includes('does not allow'));
+  await until('a put succeeds', async () => (await put(urls[0])).status === 200);
+  await until('a watch is allowed', async () => !(await watch()).includes('does not allow'));
 });

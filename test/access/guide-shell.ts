@@ -1,13 +1,13 @@
 /** Runs the code blocks of a guide as its reader does: in one directory, in shells that have read `secrets.env`. */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { findNatsServer } from '../../server/nats-server/program.js';
-import { endChild } from '../../server/process/process-control.js';
-import { makeRealDirectory } from '../process/support/real-directory.js';
+import { directoryOnDisk } from '../support/directories.js';
+import { Program } from '../support/programs.js';
 
 export const root = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -19,24 +19,21 @@ export function blocksOf(page: string, ports: Readonly<Record<string, number | u
 }
 
 export function openShells(t: TestContext) {
-  const cwd = makeRealDirectory('quorate-recipe-');
+  const cwd = directoryOnDisk();
   const PATH = [join(root, 'deploy/bin'), dirname(findNatsServer().path), process.env['PATH']].join(':');
   const options = { cwd, env: { PATH, HOME: cwd } };
-  const children: ChildProcess[] = [];
+  const programs: Program[] = [];
   t.after(async () => {
-    for (const child of children.reverse()) await endChild(child, 30_000);
-    rmSync(cwd, { recursive: true, force: true });
+    for (const program of programs.reverse()) await program.stop();
   });
   const shell = (script: string) => promisify(execFile)('bash', ['-ec', script], options);
   const inShell = (script: string) => shell(`. ./secrets.env\n${script}`);
-  const start = (line: string, ready: RegExp): Promise<{ output(): string; stop(): Promise<unknown> }> =>
-    new Promise((resolve, reject) => {
-      const child = spawn('bash', ['-ec', `. ./secrets.env; exec env ${line.trim()} 2>&1`], options);
-      children.push(child);
-      let output = '';
-      const started = { output: () => output, stop: () => endChild(child, 30_000) };
-      child.stdout.on('data', (text: Buffer) => ready.test((output += text.toString())) && resolve(started));
-      child.once('close', () => reject(new Error(output)));
-    });
+  const start = async (line: string, ready: RegExp): Promise<Program> => {
+    const script = `. ./secrets.env; exec env ${line.trim()} 2>&1`;
+    const program = new Program('bash', ['-ec', script], { cwd, wholeEnv: options.env });
+    programs.push(program);
+    await program.printed(ready);
+    return program;
+  };
   return { cwd, shell, inShell, start };
 }

@@ -1,12 +1,10 @@
 /** The ways in which a NATS server can be set up for TLS, and what its certificate is checked against. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { join } from 'node:path';
-import { after, test, type TestContext } from 'node:test';
+import { writeFileSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
+import { test, type TestContext } from 'node:test';
 import { TLSSocket } from 'node:tls';
-import { until } from '../transport/nats/connection/support.js';
 import { freePorts } from '../process/support/ports.js';
 import { realClock } from '../../server/process/clock.js';
 import { CertificateFiles } from '../../server/tls/certificate-files.js';
@@ -15,20 +13,14 @@ import { withCluster } from '../process/support/with-cluster.js';
 import { handshake, open } from '../../transport/nats/dial/handshake.js';
 import type { DialledLink } from '../../transport/nats/dialled-link.js';
 import { connectLink } from '../../transport/nats/link.js';
-import { startNatsServer } from '../process/support/nats-server.js';
-import { makeRealDirectory } from '../process/support/real-directory.js';
+import { startNatsServer, withNatsServer } from '../process/support/nats-server.js';
+import { temporaryFile } from '../support/directories.js';
+import { withListener } from '../support/listener.js';
+import { until } from '../support/until.js';
 import { type Certified, newAuthority } from './certificates.js';
 import { ctl } from './people.js';
 
-const directory = makeRealDirectory('quorate-nats-tls-');
-after(() => rmSync(directory, { recursive: true, force: true }));
-
-let files = 0;
-function file(content: string): string {
-  const path = join(directory, `${++files}.pem`);
-  writeFileSync(path, content);
-  return path;
-}
+const file = (content: string): string => temporaryFile('tls.pem', content);
 
 const authority = newAuthority('tests');
 const ca = file(authority.certificate);
@@ -39,8 +31,7 @@ const tlsLines = ({ certificate, key }: Certified): string =>
   `tls { cert_file: "${file(certificate)}", key_file: "${file(key)}", timeout: 30 }`;
 
 async function start(t: TestContext, config = '') {
-  const server = await startNatsServer({ config });
-  t.after(() => server.stop());
+  const server = await withNatsServer(t, { config });
   return server;
 }
 
@@ -53,18 +44,14 @@ async function dial(t: TestContext, server: string, ca_file?: string) {
 
 /** A listener in front of `port`, for what only NATS 2.10 and newer can do. `accept` returns the socket to pass on. */
 async function inFront(t: TestContext, port: number, accept: (socket: Socket) => Socket | Promise<Socket>) {
-  const front = createServer((socket) => {
-    t.after(() => socket.destroy());
-    socket.on('error', () => undefined);
+  const front = await withListener(t, (socket) => {
     void Promise.resolve(accept(socket)).then((accepted) => {
       const back = connect(port, '127.0.0.1').on('error', () => undefined);
       accepted.on('error', () => undefined).on('close', () => back.destroy());
       accepted.pipe(back).pipe(accepted);
     });
-  }).listen(0, '127.0.0.1');
-  t.after(() => front.close());
-  await once(front, 'listening');
-  return `127.0.0.1:${(front.address() as AddressInfo).port}`;
+  });
+  return front.address;
 }
 
 const handshakeFirst = (socket: Socket, { certificate, key } = forAddress): Socket =>
@@ -101,14 +88,11 @@ test('a server that greets only after it was taken for one that waits is dialled
 test('[safety] plain bytes behind the greeting do not count as received over TLS', async (t) => {
   const info = 'INFO {"tls_required":true}\r\n';
   // A PONG is how a server accepts a login.
-  const server = createServer((socket) => {
-    t.after(() => socket.destroy());
+  const { port } = await withListener(t, (socket) => {
     socket.write(`${info}PONG\r\n`);
     handshakeFirst(socket).on('error', () => undefined);
-  }).listen(0, '127.0.0.1');
-  t.after(() => server.close());
-  await once(server, 'listening');
-  const { address, port } = server.address() as AddressInfo;
+  });
+  const address = '127.0.0.1';
   const target = { host: address, port, identities: [address], tls: { ca: authority.certificate } } as const;
   const { signal } = new AbortController();
   const { socket, greeting } = await handshake(await open(target, signal), target, signal);
@@ -146,9 +130,10 @@ test('a server that joins later and is named by its address may have the certifi
   const first = await member(one);
   const connection = await dial(t, `localhost:${first.port}`, ca);
   const second = await member(other);
-  await until(() => (connection as DialledLink).connection.nats?.info?.connect_urls?.length === 2);
+  const knowsBoth = () => (connection as DialledLink).connection.nats?.info?.connect_urls?.length === 2;
+  await until('both servers are announced', knowsBoth);
   await first.stop();
-  await until(() => connection.server === `127.0.0.1:${second.port}`);
+  await until('it is at the second server', () => connection.server === `127.0.0.1:${second.port}`);
 });
 
 const DAYS = 1 / 365.25;
@@ -193,7 +178,7 @@ test('a node announces the expiry of its own certificate and of those of NATS, u
   t.after(() => spare.stop());
   process.kill(cluster.pid('n1'), 'SIGHUP');
   await cluster.logged('n1', /"certificate-expired".*CN=spare/);
-  await until(async () => /^cert 99,cacert 99,(nats-server (99|-1),?){2}$/.test(await daysLeft()));
+  await until('the renewal shows', async () => /^cert 99,cacert 99,(nats-server (99|-1),?){2}$/.test(await daysLeft()));
 });
 
 const expiry = (left_hours: number, lifetime_hours: number, subject = '') => ({

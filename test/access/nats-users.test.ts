@@ -1,7 +1,6 @@
 /** NATS users as Quorate users, by their subjects, at real servers: with static permissions, a template, and none. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { connect as connectRaw, headers, type NatsConnection, type ServerInfo } from 'nats';
@@ -9,8 +8,9 @@ import { type Client, connect, type ConnectOptions, createMutex, openSession } f
 import { CredentialsCheck } from '../../transport/nats/credentials-check.js';
 import { only } from '../model/replace.js';
 import { leaderOf } from '../process/support/cluster.js';
-import { startNatsServer } from '../process/support/nats-server.js';
+import { startNatsServer, withNatsServer } from '../process/support/nats-server.js';
 import { withCluster } from '../process/support/with-cluster.js';
+import { temporaryDirectory } from '../support/directories.js';
 import { newOperator } from './operator.js';
 
 const timeout = 30_000;
@@ -128,12 +128,11 @@ test('with static permissions', async (t) => {
 test('with the template of a scoped signing key', async (t) => {
   const template = { pub: { allow: ['_quorate.quorate.as.{{name()}}.>'] }, sub: { allow: ['_INBOX.{{name()}}.>'] } };
   const operator = newOperator(template);
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-creds-'));
+  const directory = temporaryDirectory();
   const [node, alice] = [join(directory, 'node'), join(directory, 'alice')];
   writeFileSync(node, operator.credentials('node'));
   writeFileSync(alice, operator.scopedCredentials('alice'));
   const { nats, as } = await start(t, operator.config, { 'nats-creds': node }, { creds: node });
-  t.after(() => rmSync(directory, { recursive: true }));
   await assertServed(await as('alice', { creds: alice }), 'alice');
   await assert.rejects(connect({ servers: nats.url, natsUser: 'bob', creds: alice }), notAllowed);
 });
@@ -152,8 +151,7 @@ test('[safety] the name counts only while the server asks for credentials', asyn
 
 test('[safety] a server that says that it needs a login, but admits anybody, does not count as guarded', async (t) => {
   const verdictOf = async (config: string) => {
-    const server = await startNatsServer({ config });
-    t.after(() => server.stop());
+    const server = await withNatsServer(t, { config });
     // Whether a server with `no_auth_user` says this depends on its version.
     const nats = only<NatsConnection>({ info: { auth_required: true } as ServerInfo });
     const link = { nats, server: `127.0.0.1:${server.port}`, interruptions: 0 };

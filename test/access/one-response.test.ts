@@ -6,6 +6,8 @@ import { exclusively } from '../../client/index.js';
 import { toNatsHeaders } from '../../transport/nats/headers.js';
 import { startNatsServer } from '../process/support/nats-server.js';
 import { withCluster } from '../process/support/with-cluster.js';
+import { quoratectlPath } from '../support/programs.js';
+import { until } from '../support/until.js';
 import { ctl } from './people.js';
 
 const exported = (type: string): string => `accounts {
@@ -57,7 +59,7 @@ describe('where NATS passes on only one response', { concurrency: true }, () => 
   test("quoratectl lock ends its command when the lock's key is deleted", async (t) => {
     const { url } = await start(t, exported('singleton'));
     const login = [`--servers=${url}`, '--nats-user=app', '--nats-password=p'];
-    const deleteKey = [process.execPath, 'deploy/bin/quoratectl', ...login, 'del', '--prefix', 'job/'];
+    const deleteKey = [process.execPath, quoratectlPath, ...login, 'del', '--prefix', 'job/'];
     const { stderr } = await ctl([
       ...login,
       'lock',
@@ -88,7 +90,7 @@ describe('where NATS passes on only one response', { concurrency: true }, () => 
       return response.data.length > 200_000;
     };
     assert.equal(await isWhole(), false);
-    while (!(await isWhole()));
+    await until('the response is whole', isWhole);
   });
 
   test('doctor finds nothing of the kind behind an export of streams', async (t) => {

@@ -1,20 +1,9 @@
 /** Runs quoratectl and quorate as processes, and checks that their output holds no secret. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { connect } from '../../client/index.js';
 import type { ConnectOptions } from '../../client/index.js';
-import { program } from '../../cli/up/node-process.js';
-
-const quoratectl = fileURLToPath(new URL('../../../deploy/bin/quoratectl', import.meta.url));
-const run_max_ms = 60_000;
-
-export interface ProgramResult {
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
+import { type ProgramResult, quorate, quoratectl } from '../support/programs.js';
 
 type Environment = Readonly<Record<string, string>>;
 
@@ -29,42 +18,19 @@ export function assertNoSecretIn(output: string): void {
   for (const each of secrets) assert.ok(!output.includes(each), `a secret was said in:\n${output}`);
 }
 
-function run(script: string, words: readonly string[], environment: Environment): Promise<ProgramResult> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [script, ...words], {
-      env: { ...process.env, ...environment },
-      stdio: ['ignore', 'pipe', 'pipe'],
-      timeout: run_max_ms,
-    });
-    const output = { stdout: '', stderr: '' };
-    child.stdout.on('data', (bytes: Buffer) => (output.stdout += bytes.toString()));
-    child.stderr.on('data', (bytes: Buffer) => (output.stderr += bytes.toString()));
-    child.once('error', reject);
-    child.once('close', (code) => {
-      try {
-        assertNoSecretIn(output.stdout + output.stderr);
-        resolve({ code, ...output });
-      } catch (error) {
-        reject(error instanceof Error ? error : new Error(String(error)));
-      }
-    });
-  });
+function withoutSecrets(result: ProgramResult): ProgramResult {
+  assertNoSecretIn(result.stdout + result.stderr);
+  return result;
 }
 
-export const ctl = (words: readonly string[], environment: Environment = {}): Promise<ProgramResult> =>
-  run(quoratectl, words, environment);
+export const ctl = (words: readonly string[], env: Environment = {}): Promise<ProgramResult> =>
+  quoratectl(words, { env }).then(withoutSecrets);
 
 /** `quorate serve` of a node that should not come up. */
-export const serve = (
-  directory: string,
-  words: readonly string[],
-  environment: Environment = {},
-): Promise<ProgramResult> =>
-  run(
-    program,
-    ['serve', '--name', 'n1', '--data-dir', join(directory, 'refused'), '--log-format', 'json', ...words],
-    environment,
-  );
+export function serve(directory: string, words: readonly string[], env: Environment = {}): Promise<ProgramResult> {
+  const flags = ['--name', 'n1', '--data-dir', join(directory, 'refused'), '--log-format', 'json'];
+  return quorate(['serve', ...flags, ...words], { env }).then(withoutSecrets);
+}
 
 /** Puts and gets as a person with these flags does, and as a program with these options. */
 export async function assertWelcome(

@@ -5,7 +5,6 @@ import { after, test } from 'node:test';
 import { connect as connectRaw } from 'nats';
 import type { NatsConnection } from 'nats';
 import { connect } from '../../client/index.js';
-import { within } from '../../server/process/clock.js';
 import type { Client, ConnectOptions } from '../../client/index.js';
 import { startTestCluster } from '../process/support/cluster.js';
 import { startNatsServer } from '../process/support/nats-server.js';
@@ -208,10 +207,8 @@ for (const [permission, instead, pattern] of bySize(losses.slice(-2), losses)) {
       cluster.launch('n3');
     }
     const refusal = new RegExp(`"reason":"[^\\n]*${pattern.source}[^\\n]*"msg":"NATS refused an operation"`);
-    const seen = cluster
-      .untilOutput(() => cluster.names.some((name) => refusal.test(cluster.output(name))))
-      .then(() => true);
-    assert.ok(await within(60_000, seen), cluster.names.map((name) => cluster.output(name).slice(-2_000)).join('\n'));
+    const details = () => cluster.names.map((name) => cluster.output(name).slice(-2_000)).join('\n');
+    await cluster.untilOutput(() => cluster.names.some((name) => refusal.test(cluster.output(name))), { details });
     await nats.reload({ config });
     await using(optionsOf('app'), async (client) => {
       await client.kv.put('found', 'x');

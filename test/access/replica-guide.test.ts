@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { pause } from '../../server/process/clock.js';
 import { whatIsMissing } from '../interop/etcd-process.js';
 import { freePorts } from '../process/support/ports.js';
+import { eventually } from '../support/until.js';
 import { blocksOf, openShells } from './guide-shell.js';
 
 const free = await freePorts(5);
@@ -18,18 +18,13 @@ const etcdctl = `etcdctl --endpoints http://127.0.0.1:${ports[12379]}`;
 const exportsOf = (script: string): string => script.match(/^export .*\n/gm)?.join('') ?? '';
 const [asRoot, atSite] = [exportsOf(users), exportsOf(reads)];
 
-async function eventually(output: () => string | Promise<string>, expected: RegExp): Promise<void> {
-  const deadline_ms = performance.now() + 60_000;
-  for (; ; await pause(200)) {
-    const text = await output();
-    if (expected.test(text) || performance.now() > deadline_ms) return assert.match(text, expected);
-  }
-}
+const untilShown = (output: () => string | Promise<string>, expected: RegExp): Promise<void> =>
+  eventually(`the output matches ${expected}`, async () => assert.match(await output(), expected), { every_ms: 200 });
 
 test('a shop reads its keys through an outage', { skip: whatIsMissing(), timeout: 400_000 }, async (t) => {
   const { cwd, shell, inShell, start } = openShells(t);
   const prints = (script: string, expected: RegExp) =>
-    eventually(async () => (await inShell(`exec 2>&1; set +e\n${script}\ntrue`)).stdout, expected);
+    untilShown(async () => (await inShell(`exec 2>&1; set +e\n${script}\ntrue`)).stdout, expected);
 
   await shell(secrets);
   writeFileSync(join(cwd, 'nats.conf'), firstConf);
@@ -50,7 +45,7 @@ test('a shop reads its keys through an outage', { skip: whatIsMissing(), timeout
     await prints(asRoot + list, /^shop-17 +following +\/shops\/17\/ \/common\/ +revision 2 +heard .* ago\n$/);
     await prints(`${etcdctl} get /shops/18/opens`, /user name is empty/);
     await prints(`${etcdctl} --user root:$ROOT_PASSWORD put /common/motto hello`, /^OK/);
-    assert.doesNotMatch(site.output() + central.output(), /Violation/);
+    assert.doesNotMatch(site.output + central.output, /Violation/);
     await prints(`${atSite}quoratectl doctor`, /Replica shop-17 is connected to cluster "quorate"/);
   });
 
@@ -73,6 +68,6 @@ test('a shop reads its keys through an outage', { skip: whatIsMissing(), timeout
     const watcher = await start(`${etcdctl} watch /common/motto --rev 3`, /hello/);
     await start(nats, /Server is ready/);
     await prints(`${asRoot}quoratectl put /common/motto again`, /^OK/m);
-    await eventually(() => watcher.output(), /hello\nPUT\n\/common\/motto\nagain\n/);
+    await untilShown(() => watcher.output, /hello\nPUT\n\/common\/motto\nagain\n/);
   });
 });

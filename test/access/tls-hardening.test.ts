@@ -2,12 +2,10 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { connect, type ConnectionOptions } from 'node:tls';
 import { realClock } from '../../server/process/clock.js';
 import { etcdApiListeners } from '../../server/options/listeners.js';
@@ -18,17 +16,12 @@ import { tlsLimits } from '../../server/own-nats/tls-limits.js';
 import { withAutoTls } from '../../server/serve/auto-tls.js';
 import { tlsProtocol } from '../../server/tls/protocol.js';
 import { createAcceptor } from '../../transport/http2/acceptor.js';
+import { temporaryDirectory, temporaryFile } from '../support/directories.js';
 import { newAuthority } from './certificates.js';
 
 type Flags = Record<string, string>;
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-hardening-'));
-after(() => rmSync(directory, { recursive: true }));
-
-function file(name: string, content: string | Uint8Array): string {
-  writeFileSync(join(directory, name), content);
-  return join(directory, name);
-}
+const directory = temporaryDirectory();
 
 const root = newAuthority('root');
 const server = root.issue('server', ['127.0.0.1']);
@@ -36,9 +29,9 @@ const usual = {
   name: 'n1',
   'data-dir': directory,
   'listen-client-urls': 'https://127.0.0.1:1',
-  'cert-file': file('cert', server.certificate),
-  'key-file': file('key', server.key),
-  'trusted-ca-file': file('ca', root.certificate),
+  'cert-file': temporaryFile('cert', server.certificate),
+  'key-file': temporaryFile('key', server.key),
+  'trusted-ca-file': temporaryFile('ca', root.certificate),
 };
 const valuesOf = (flags: Flags) => resolveOptions(serveOptions, { flags: { ...usual, ...flags }, environment: {} });
 
@@ -83,16 +76,16 @@ test('an overdue list refuses the revoked clients and those of a revoked authori
   const { certificate, key } = branch.issue('below', []);
   const list = Buffer.from(root.revoke(stolen, branch));
   for (const content of [list, `-----BEGIN X509 CRL-----\n${list.toString('base64')}\n-----END X509 CRL-----\n`]) {
-    const flags = { 'client-crl-file': file('crl', content) };
+    const flags = { 'client-crl-file': temporaryFile('crl', content) };
     assert.equal(await outcome(flags), 'served');
     assert.match(await outcome(flags, {}, stolen), /revoked/);
     assert.match(await outcome(flags, {}, { certificate: certificate + branch.certificate, key }), /revoked/);
     const hidden = certificate + newAuthority('branch', undefined, -1).certificate + branch.certificate;
     assert.match(await outcome(flags, {}, { certificate: hidden, key }), /does not lead to a trusted CA/);
   }
-  assert.equal(await outcome({ 'client-crl-file': file('crl', branch.revoke(stolen)) }, {}, stolen), 'served');
+  assert.equal(await outcome({ 'client-crl-file': temporaryFile('crl', branch.revoke(stolen)) }, {}, stolen), 'served');
   const below = { certificate: certificate + branch.certificate, key };
-  assert.equal(await outcome({ 'client-crl-file': file('crl', root.revoke(stolen)) }, {}, below), 'served');
+  assert.equal(await outcome({ 'client-crl-file': temporaryFile('crl', root.revoke(stolen)) }, {}, below), 'served');
 });
 
 test('only clients with an allowed name get in', async () => {
@@ -110,9 +103,9 @@ test('limits that cannot hold are refused', () => {
     [{ ...ONLY_12, ...ONLY_13 }, /no client could connect/],
     [{ ...CHACHA, ...ONLY_13 }, /applies only to TLS 1.2/],
     [{ 'client-cert-allowed-cn': 'a', 'trusted-ca-file': '' }, /needs --trusted-ca-file/],
-    [{ 'client-crl-file': file('empty', '') }, /no list found/],
-    [{ 'client-crl-file': file('other', new X509Certificate(root.certificate).raw) }, /no list found/],
-    [{ 'client-crl-file': file('short', root.revoke(server).subarray(0, -1)) }, /truncated/],
+    [{ 'client-crl-file': temporaryFile('empty', '') }, /no list found/],
+    [{ 'client-crl-file': temporaryFile('other', new X509Certificate(root.certificate).raw) }, /no list found/],
+    [{ 'client-crl-file': temporaryFile('short', root.revoke(server).subarray(0, -1)) }, /truncated/],
   ];
   for (const [flags, error] of cases) assert.throws(() => etcdApiListeners(valuesOf(flags)), error);
 });

@@ -6,7 +6,7 @@ import { connectCluster } from '../../cli/quoratectl/cluster/connect.js';
 import { scriptedTerminal } from '../cli/quoratectl/scripted-terminal.js';
 import type { CommandLine } from '../interop/command-lines.js';
 import { compare, type Speaker } from '../interop/conversing.js';
-import { runEtcdctl, startEtcd, whatIsMissing } from '../interop/etcd-process.js';
+import { runEtcdctl, startComparableEtcd, whatIsMissing } from '../interop/etcd-process.js';
 import { withCluster } from '../process/support/with-cluster.js';
 
 const line = (text: string, stdin?: string): CommandLine => ({
@@ -58,7 +58,7 @@ const enabled = [
 ];
 
 test('users and roles, line by line', { skip: whatIsMissing() }, async (t) => {
-  const etcd = await startEtcd();
+  const etcd = await startComparableEtcd();
   t.after(() => etcd.stop());
   const cluster = await withCluster({ nodes: 1, flags: { 'bcrypt-cost': '4' } }, t);
   const environment = {
@@ -74,7 +74,7 @@ test('users and roles, line by line', { skip: whatIsMissing() }, async (t) => {
   };
   // It has stty hide a password, even without a terminal.
   const etcdctl: Speaker = (each) => {
-    const output = runEtcdctl(etcd.address, each);
+    const output = runEtcdctl(etcd.url, each);
     return { ...output, stderr: output.stderr.replace(/^stty: .*\n/gm, '') };
   };
   await compare(managing, [], etcdctl, ours);

@@ -5,7 +5,7 @@ import { exclusively, openSession, openView } from '../../client/index.js';
 import { INBOX, Withdrawals } from '../../transport/nats/link/withdrawals.js';
 import { startNatsServer } from '../process/support/nats-server.js';
 import { withCluster } from '../process/support/with-cluster.js';
-import { until } from '../transport/nats/connection/support.js';
+import { until } from '../support/until.js';
 
 const allowing = (permissions = '') => ({
   config: `accounts { A { users: [{ user: all }, { user: app, password: app, permissions: { ${permissions} } }] } }
@@ -28,20 +28,21 @@ for (const [name, mistake] of Object.entries({ inbox: 'subscribe: "typo.>"', req
     const holder = await openSession(admin);
     await admin.kv.put(`${name}-job/holder`, '', { lease: holder.lease });
     const job = exclusively(app, `${name}-job`, () => 'done');
-    await until(async () => (await admin.kv.get(`${name}-job/`, { prefix: true })).count === 2);
+    const areQueued = async () => (await admin.kv.get(`${name}-job/`, { prefix: true })).count === 2;
+    await until('both queue for the lock', areQueued);
 
     await nats.reload(allowing(mistake));
     const renewals = app.lease.keepAlive(session.lease, { ttlMs: 60_000 });
     const put = app.text.put(`${name}/key`, 'waited');
     await holder.close();
     await assert.rejects(app.kv.put('other', '', { timeoutMs: 1_000 }), { code: /PermissionDenied|Unavailable/ });
-    await until(() => view.stale);
+    await until('the view is stale', () => view.stale);
     await assert.rejects(app.watch('new').created, { code: 'PermissionDenied' });
     await nats.reload(allowing());
 
     await put;
     assert.equal(await job, 'done');
-    await until(() => view.size === 1 && !view.stale);
+    await until('the view is current', () => view.size === 1 && !view.stale);
     assert.equal((await watcher[Symbol.asyncIterator]().next()).done, false);
     assert.ok(renewals.alive);
   });

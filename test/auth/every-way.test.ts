@@ -14,6 +14,7 @@ import { leaderOf } from '../process/support/cluster.js';
 import { withCluster } from '../process/support/with-cluster.js';
 import { startGateway } from '../transport/etcd-api/gateway-process.js';
 import { bodiesOf, cut, framed, openSession } from '../transport/etcd-api/raw-client.js';
+import { until } from '../support/until.js';
 
 const ports = await freePorts(2);
 const portOf = (name: string): number => ports[Number(name.slice(1)) - 1] ?? 0;
@@ -439,7 +440,7 @@ test('a right that is taken away ends a watch before the next event, a wait for 
   const waiting = send('lock.lock', { name: 'secret/lock', ttl: 600 }, token);
   const queue = async () =>
     (await must('kv.range', { key: 'secret/lock/', range_end: 'secret/lock0' }, owner))['count'];
-  while ((await queue()) !== 2);
+  await until('two are queued', async () => (await queue()) === 2);
   const { id } = await must(`member.${leader}.snapshot.begin`, {}, token);
 
   const requests = [
@@ -450,7 +451,7 @@ test('a right that is taken away ends a watch before the next event, a wait for 
   await send('batch', { requests });
 
   assert.equal((await waiting).error?.message, DENIED);
-  while ((await queue()) !== 1);
+  await until('one is queued', async () => (await queue()) === 1);
   assert.equal((await must('kv.range', { key: 'secret/by brief' }, owner))['count'], 0);
   assert.equal((await send(`member.${leader}.snapshot.read`, { id }, token)).error?.message, DENIED);
   await assert.rejects(
@@ -500,11 +501,11 @@ test('no password, hash or token is in a log, an error, a statistic or an inspec
   seen.push(await (await fetch(`http://127.0.0.1:${portOf(follower)}/v3/auth/authenticate`, mistyped)).text());
   await must('auth.renew', {}, await login('typed'));
   const frames = seen.length;
-  while (seen.length < frames + 9) await nats.flush();
+  await until('nine more messages are seen', () => seen.length >= frames + 9);
   nats.publish('$SRV.STATS', '', { reply: statistics });
   // The end of the inspections shows that they follow their right too.
   await must('auth.userrevokerole', { name: 'brief', role: 'root' }, root);
-  while (ended < cluster.names.length) await nats.flush();
+  await until('all members have answered', () => ended >= cluster.names.length);
   subscription.unsubscribe();
   for (const port of ports) seen.push(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text());
   const all = [...seen, ...gateway.said, ...cluster.names.map((member) => cluster.output(member))].join('\n');

@@ -1,10 +1,9 @@
 /** `--auth-token jwt`: the setting, and which tokens a member accepts for how long. */
 import assert from 'node:assert/strict';
 import { generateKeyPairSync, type KeyPairKeyObjectResult } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { Tokens } from '../../actors/shared/services/tokens.js';
 import { openJwt } from '../../server/auth/jwt.js';
 import { realClock } from '../../server/process/clock.js';
@@ -14,10 +13,10 @@ import { hasTokenEnded } from '../../machines/permission-checks.js';
 import type { KvStore } from '../../store/ports.js';
 import { AuthTable } from '../../store/tables/auth-table.js';
 import { clusterOf } from '../store/kv-steps.js';
+import { temporaryDirectory } from '../support/directories.js';
 import { enableAuth, OWNER } from './accounts.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-jwt-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 
 function written(name: string, { privateKey, publicKey }: KeyPairKeyObjectResult): string {
   const file = join(directory, name);

@@ -3,14 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { userBy } from '../../common/api/principal.js';
 import { testCluster } from '../../test-kit/testing/index.js';
-import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { MvccStore } from '../../store/mvcc.js';
-import { Driver, eagerClock } from '../store/kv-steps.js';
+import { Driver } from '../store/kv-steps.js';
+import { memoryStore } from '../support/memory-store.js';
 import { enableAuth, OWNER } from './accounts.js';
 
 test("notes outlast a restart, and a lease's note ends with it", async () => {
-  const store = new MvccStore(new MemoryEngineFactory(), eagerClock);
-  await store.open('store/0');
+  const store = await memoryStore();
   const { revision } = enableAuth(store.auth);
   await new Driver(store).run(
     { operation: { type: 'lease.grant', id: 1n, ttl_ms: 9 }, principal: OWNER },

@@ -9,6 +9,7 @@ import { withToken } from '../../server/auth/as-root.js';
 import { createClient } from '../../client/client.js';
 import type { MorePorts } from '../../test-kit/testing/member.js';
 import { start } from '../actors/requests/limits/limited-cluster.js';
+import { enableAuthWithRoot } from '../support/root-user.js';
 
 const DAY_MS = 86_400_000;
 const TTL_MS = 60_000;
@@ -19,9 +20,7 @@ for (const days of [-2, 2]) {
     const morePorts: MorePorts = ({ clock }, name) =>
       name === 'n3' ? { clock: { ...clock, wall_ms: () => clock.wall_ms() + error_ms } } : {};
     const { cluster, client, run } = await start(t, {}, { members: 3, morePorts, settings: { token_ttl_ms: TTL_MS } });
-    await run(client.auth.userAdd('root', 'secret'));
-    await run(client.auth.userGrantRole('root', 'root'));
-    await run(client.auth.enable());
+    await run(enableAuthWithRoot(client.auth, 'secret'));
     await cluster.advance(100);
     const root = userBy('certificate', 'root');
     const issue = () => cluster.members.map(({ node }) => node?.own.vouchFor(root) ?? '');

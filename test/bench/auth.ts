@@ -1,7 +1,7 @@
 /** `--only auth`: what users and roles cost. One cluster has authentication on and off in turns. */
 import { type Client, connect, QuorateError } from '../../client/index.js';
 import { counted } from '../../common/text/amounts.js';
-import { freePorts } from '../process/support/ports.js';
+import { freeUrls } from '../process/support/ports.js';
 import { userBy } from '../../common/api/principal.js';
 import { defaultRange } from '../../common/api/default-requests.js';
 import * as change from '../../common/auth/changes.js';
@@ -23,7 +23,7 @@ const AFTERWARDS_MS = 2_000;
 
 /** Returns the figures as Markdown. */
 export async function benchAuth(options: BenchOptions): Promise<string> {
-  const urls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
+  const urls = await freeUrls(3);
   const flags = (name: string) => ({ 'listen-client-urls': urls[Number(name.slice(1)) - 1] ?? '' });
   const cluster = await startQuorate({ nodes: 3, clusterName: 'bench', flags });
   const { servers } = cluster.target;

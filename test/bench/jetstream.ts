@@ -1,16 +1,16 @@
 /** NATS JetStream's key-value store: three servers in a cluster, a bucket with three replicas in files. */
 import { execFile, spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { connect, StorageType } from 'nats';
-import { pause } from '../../server/process/clock.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
 import { freePorts } from '../process/support/ports.js';
 import { endChild } from '../../server/process/process-control.js';
 import { endWithThisProcess } from '../process/support/processes.js';
-import { makeRealDirectory } from '../process/support/real-directory.js';
+import { directoryOnDisk, removeDirectory } from '../support/directories.js';
+import { eventually } from '../support/until.js';
 import type { Cluster, System } from './system.js';
 
 const run = promisify(execFile);
@@ -53,7 +53,7 @@ function knowsSyncAlways(output: string): boolean {
 }
 
 async function startJetStream(syncs: boolean): Promise<Cluster> {
-  const directory = makeRealDirectory('quorate-bench-jetstream-');
+  const directory = directoryOnDisk();
   const ports = await freePorts(6);
   const routes = ports.slice(3).map((port) => `"nats-route://127.0.0.1:${port}"`);
   const names = ['j1', 'j2', 'j3'];
@@ -72,7 +72,8 @@ async function startJetStream(syncs: boolean): Promise<Cluster> {
     children.set(name, endWithThisProcess(server));
   }
   const servers = ports.slice(0, 3).map((port) => `nats://127.0.0.1:${port}`);
-  await makeBucket(servers);
+  // The servers need a moment to find each other and elect a leader.
+  await eventually('JetStream has the bucket', () => makeBucket(servers), { every_ms: 200 });
   const pid = (name: string): number => children.get(name)?.pid ?? 0;
   const noMembers = () => Promise.reject(new Error('bench: members of JetStream are not killed one by one'));
   return {
@@ -86,26 +87,16 @@ async function startJetStream(syncs: boolean): Promise<Cluster> {
     start: noMembers,
     stop: async () => {
       await Promise.all([...children.values()].map((child) => endChild(child, timeout_ms)));
-      rmSync(directory, { recursive: true, force: true });
+      removeDirectory(directory);
     },
   };
 }
 
-/** The servers need a moment to find each other and elect a leader. */
 async function makeBucket(servers: string[]): Promise<void> {
-  const deadline_ms = performance.now() + timeout_ms;
-  for (;;) {
-    try {
-      const connection = await connect({ servers, timeout: 5_000 });
-      try {
-        await connection.jetstream().views.kv(BUCKET, { replicas: 3, storage: StorageType.File, history: 1 });
-        return;
-      } finally {
-        await connection.close();
-      }
-    } catch (error) {
-      if (performance.now() > deadline_ms) throw error;
-      await pause(200);
-    }
+  const connection = await connect({ servers, timeout: 5_000 });
+  try {
+    await connection.jetstream().views.kv(BUCKET, { replicas: 3, storage: StorageType.File, history: 1 });
+  } finally {
+    await connection.close();
   }
 }

@@ -59,9 +59,10 @@ async function measureJoin(cluster: TestCluster, client: Client, plan: Plan): Pr
   const before = await during('before', pause(2 * plan.seconds * 1_000));
 
   cluster.launch(JOINER);
-  const ready = cluster.logged(JOINER, /^ready: /m).then(() => true);
+  const patience = { max_ms: 3_600_000 };
+  const ready = cluster.logged(JOINER, /^ready: /m, patience).then(() => true);
   const outcome = within(JOIN_MAX_MS, Promise.race([ready, cluster.ended(JOINER)]));
-  const logged = (line: RegExp) => Promise.race([cluster.logged(JOINER, line), outcome]);
+  const logged = (line: RegExp) => Promise.race([cluster.logged(JOINER, line, patience), outcome]);
   const whole = during('joining', outcome);
   const steps = [
     await during('… starting', logged(/fetching a snapshot/)),

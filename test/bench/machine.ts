@@ -1,8 +1,8 @@
 /** The machine that a run was taken on, as far as it bears on the results. */
-import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
 import { availableParallelism, cpus, release, totalmem, type } from 'node:os';
 import { join } from 'node:path';
-import { makeRealDirectory } from '../process/support/real-directory.js';
+import { directoryOnDisk, removeDirectory } from '../support/directories.js';
 import { median } from './measure.js';
 
 export interface Machine {
@@ -32,7 +32,7 @@ const BLOCK = Buffer.alloc(4096, 'x');
 
 /** The median, in milliseconds. */
 export function measureSync(syncs: number): number {
-  const directory = makeRealDirectory('quorate-bench-sync-');
+  const directory = directoryOnDisk();
   const file = openSync(join(directory, 'file'), 'w');
   try {
     const taken_ms = Array.from({ length: syncs }, () => {
@@ -44,6 +44,6 @@ export function measureSync(syncs: number): number {
     return median(taken_ms);
   } finally {
     closeSync(file);
-    rmSync(directory, { recursive: true });
+    removeDirectory(directory);
   }
 }

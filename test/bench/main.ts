@@ -24,8 +24,8 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { version } from '../../server/process/version.js';
+import { projectRoot } from '../support/directories.js';
 import { attempt, failures, log } from './attempts.js';
 import { benchAuth } from './auth.js';
 import { benchBackup } from './backup/backup.js';
@@ -68,8 +68,6 @@ import type { Cluster, System } from './system.js';
 import { benchWatching, measureDelay, watchingMeanings } from './watching.js';
 import { benchThroughput, warmUp } from './throughput.js';
 import { hasMembers, inTurns, signalAll } from './turns.js';
-
-const projectRoot = fileURLToPath(new URL('../../../', import.meta.url));
 
 async function findSystems(wanted: BenchOptions['systems']): Promise<readonly System[]> {
   const finders = { quorate: findQuorate, 'etcd-api': findEtcdApi, etcd: findEtcd, jetstream: findJetStream };

@@ -1,11 +1,10 @@
 /** NATS servers with routes to each other, as `quorate up` starts them, which can be restarted one by one. */
-import { rmSync } from 'node:fs';
-import { pause } from '../../server/process/clock.js';
 import { endChild } from '../../server/process/process-control.js';
 import { greets, startNatsServers } from '../../cli/up/nats-server.js';
 import { freePorts } from '../process/support/ports.js';
 import { endWithThisProcess } from '../process/support/processes.js';
-import { makeRealDirectory } from '../process/support/real-directory.js';
+import { directoryOnDisk, removeDirectory } from '../support/directories.js';
+import { until } from '../support/until.js';
 
 const WAIT_MAX_MS = 20_000;
 
@@ -18,7 +17,7 @@ export interface NatsCluster {
 }
 
 export async function startNatsCluster(count: number): Promise<NatsCluster> {
-  const directory = makeRealDirectory('quorate-bench-nats-');
+  const directory = directoryOnDisk();
   const [port = 0] = await freePorts(count);
   const servers = (await startNatsServers(directory, count, port)).map((server) => ({ ...server }));
   for (const server of servers) endWithThisProcess(server.process);
@@ -30,15 +29,11 @@ export async function startNatsCluster(count: number): Promise<NatsCluster> {
       if (server === undefined) throw new Error(`there is no NATS server ${index}, only 0 to ${count - 1}`);
       await endChild(server.process, WAIT_MAX_MS);
       server.process = endWithThisProcess(server.launch());
-      const deadline_ms = performance.now() + WAIT_MAX_MS;
-      while (!(await greets(port + index))) {
-        if (performance.now() > deadline_ms) throw new Error(`${server.name} is not back after ${WAIT_MAX_MS} ms`);
-        await pause(20);
-      }
+      await until(`${server.name} is back`, () => greets(port + index));
     },
     stop: async () => {
       await Promise.all(servers.map((server) => endChild(server.process, WAIT_MAX_MS)));
-      rmSync(directory, { recursive: true, force: true });
+      removeDirectory(directory);
     },
   };
 }

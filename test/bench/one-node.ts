@@ -1,7 +1,6 @@
 /** A single node with many keys: how fast transactions fill it, and how long it takes to start. */
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeRealDirectory } from '../process/support/real-directory.js';
+import { directoryOnDisk } from '../support/directories.js';
 import { attempt, log } from './attempts.js';
 import { writeSeedFile } from './backup/seed-file.js';
 import { restoreEtcd, restoreQuorate } from './backup/systems.js';
@@ -29,8 +28,7 @@ export async function benchBulk(system: System, keys: number): Promise<Figure> {
 
 /** Median milliseconds. Revisions are not in the order of the keys, which would make an index cheap to build. */
 export async function benchStart(systems: readonly System[], options: BenchOptions): Promise<Figure[]> {
-  const directory = makeRealDirectory('quorate-bench-start-');
-  process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
+  const directory = directoryOnDisk();
   const [seed, keys] = [join(directory, 'seed.db'), options.start_keys];
   await writeSeedFile(seed, keys, VALUE_BYTES, (index) => keyAt(Number((BigInt(index) * STRIDE) % BigInt(keys))));
   const figures: Figure[] = [];

@@ -1,16 +1,15 @@
 /** Three nodes of Quorate on one NATS server, as `quorate up` starts them. */
 import { join } from 'node:path';
 import { connect, type StatusResponse } from '../../client/index.js';
-import { pause } from '../../server/process/clock.js';
 import { startTestCluster } from '../process/support/cluster.js';
 import type { TestClusterOptions } from '../process/support/cluster.js';
+import { until } from '../support/until.js';
 import { operations } from './cases.js';
 import { natsServerVersion } from './jetstream.js';
 import { startNatsCluster } from './nats-cluster.js';
 import type { Cluster, System } from './system.js';
 
 const POLL_MS = 25;
-const POLL_MAX_MS = 60_000;
 
 export async function findQuorate(): Promise<System> {
   const nats = (await natsServerVersion()) ?? 'no NATS server';
@@ -33,14 +32,9 @@ export async function startQuorate(options: TestClusterOptions, natsServers = 1)
   /** Asks all members for their status until `find` returns something. */
   const poll = async <T>(wanted: string, find: (all: readonly StatusResponse[]) => T | undefined): Promise<T> => {
     const client = await connect({ servers, clusterName });
-    const deadline_ms = performance.now() + POLL_MAX_MS;
+    const look = async () => find(await Promise.all(names.map((name) => client.maintenance.status(name))));
     try {
-      while (performance.now() < deadline_ms) {
-        const found = find(await Promise.all(names.map((name) => client.maintenance.status(name))));
-        if (found !== undefined) return found;
-        await pause(POLL_MS);
-      }
-      throw new Error(`waited ${POLL_MAX_MS} ms in vain for ${wanted}`);
+      return await until(wanted, look, { every_ms: POLL_MS });
     } finally {
       await client.close();
     }
@@ -52,8 +46,8 @@ export async function startQuorate(options: TestClusterOptions, natsServers = 1)
     get pids() {
       return [...(nats?.pids() ?? [cluster.natsPid]), ...names.map((name) => cluster.pid(name))];
     },
-    leader: () => poll('a leader', (all) => all.find(leads)?.name),
-    caughtUp: async () => void (await poll('all members to catch up', (all) => haveCaughtUp(all) || undefined)),
+    leader: () => poll('a member leads', (all) => all.find(leads)?.name),
+    caughtUp: async () => void (await poll('all members have caught up', (all) => haveCaughtUp(all) || undefined)),
     kill: (member, signal) => cluster.kill(member, signal),
     start: (member) => cluster.start(member),
     stop: () => cluster.stop().finally(() => nats?.stop()),

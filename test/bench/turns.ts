@@ -1,5 +1,5 @@
 /** The clusters take turns. While one is measured the others are paused: idle ones would cost it processor time. */
-import { pause } from '../../server/process/clock.js';
+import { eventually } from '../support/until.js';
 import { attempt } from './attempts.js';
 import { type Cluster, perform, type System } from './system.js';
 
@@ -35,18 +35,12 @@ export const hasMembers = (system: System): boolean => system.hasMembers;
 async function untilAwake(system: System, cluster: Cluster): Promise<void> {
   if (lost.has(cluster)) throw new Error('the cluster has stopped answering');
   if (!signalAll(cluster, 'SIGCONT')) throw new Error('a process of the cluster has ended');
-  const deadline_ms = performance.now() + AWAKE_MAX_MS;
-  for (;;) {
-    try {
-      await perform(system, cluster, PROBE);
-      return;
-    } catch (error) {
-      if (performance.now() > deadline_ms) {
-        lost.add(cluster);
-        throw error;
-      }
-      await pause(200);
-    }
+  try {
+    const probe = () => perform(system, cluster, PROBE);
+    await eventually('the cluster answers again', probe, { max_ms: AWAKE_MAX_MS, every_ms: 200 });
+  } catch (error) {
+    lost.add(cluster);
+    throw error;
   }
 }
 

@@ -1,9 +1,7 @@
 /** The help of every command fits a terminal, names the kind of each value, and has examples that parse. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { describe, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
-import { parseArgs, promisify } from 'node:util';
+import { parseArgs } from 'node:util';
 import type { Command } from 'commander';
 import { commands } from '../../cli/commands.js';
 import { etcdFlags } from '../../cli/quorate-etcd/flags.js';
@@ -14,9 +12,9 @@ import { usageOf } from '../../cli/quoratectl/output/usage.js';
 import { buildProgram } from '../../cli/quoratectl/program.js';
 import { type Options, resolveOptions } from '../../server/config/config.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
+import { outputOf, quorate } from '../support/programs.js';
 
-const main = fileURLToPath(new URL('../../../deploy/bin/quorate', import.meta.url));
-const quorate = async (...words: string[]) => (await promisify(execFile)(process.execPath, [main, ...words])).stdout;
+const printedBy = (...words: string[]) => outputOf(quorate(words));
 
 function checkLayout(page: string): void {
   const wrong = page.split('\n').filter((line) => line.length > 100 || /\s$|\t|undefined/.test(line));
@@ -44,19 +42,21 @@ function readExample(args: string[], options: Options, allowPositionals: boolean
 
 describe('quorate', () => {
   test('lists its commands', async () => {
-    const page = await quorate('--help');
+    const page = await printedBy('--help');
     checkLayout(page);
     for (const name of [...Object.keys(commands), 'version'])
       assert.match(page, new RegExp(`^ {2}${name} +[A-Z]`, 'm'));
   });
 
   test('suggests up and serve for start', async () => {
-    await assert.rejects(quorate('start'), /unknown command 'start'\n\(Did you mean up, .* or serve, /);
+    const { code, stderr } = await quorate(['start']);
+    assert.notEqual(code, 0);
+    assert.match(stderr, /unknown command 'start'\n\(Did you mean up, .* or serve, /);
   });
 
   for (const [name, { load, argument, essential }] of Object.entries(commands)) {
     test(name, async () => {
-      const [page, { options }] = await Promise.all([quorate(name, '--help'), load()]);
+      const [page, { options }] = await Promise.all([printedBy(name, '--help'), load()]);
       checkLayout(page);
       assert.deepEqual(flagsIn(page), Object.keys(options).sort());
       for (const [flag, { kind }] of Object.entries(options)) assert.ok(kind.placeholder ?? kind.alone, flag);

@@ -1,8 +1,8 @@
 /** `quorate restore DIR`: its targets, and damaged or missing files. Revision R puts a new key at second R. */
 import assert from 'node:assert/strict';
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { hex16 } from '../../common/base/bytes.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { BlockEncoder } from '../../store/archive/blocks.js';
@@ -10,13 +10,10 @@ import { archiveName } from '../../store/archive/names.js';
 import { encodeRecord, tombstoneOf } from '../../store/state/revision-record.js';
 import { writeSeedFile } from '../bench/backup/seed-file.js';
 import { quorate } from '../interop/backup/tools.js';
-import { makeRealDirectory } from '../process/support/real-directory.js';
+import { directoryOnDisk } from '../support/directories.js';
 
 const CLUSTER = 1n as ClusterId;
 const START_MS = Date.parse('2020-01-01T00:00:00Z');
-const root = makeRealDirectory('quorate-restore-archive-');
-after(() => rmSync(root, { recursive: true, force: true }));
-const fresh = (): string => mkdtempSync(join(root, 'd'));
 
 async function backUp(directory: string, revision: number, cluster = CLUSTER): Promise<string> {
   const path = join(directory, `2020-01-01T00000${revision}Z-${hex16(cluster)}-n1-r${revision}.db`);
@@ -36,16 +33,16 @@ function archive(directory: string, first: number, last: number, member = 'n1', 
   return path;
 }
 
-const restore = (...words: string[]) => quorate('restore', ...words, '--name=n1', `--data-dir=${fresh()}`);
+const restore = (...words: string[]) => quorate('restore', ...words, '--name=n1', `--data-dir=${directoryOnDisk()}`);
 
 async function assertRefused(code: number, stderr: RegExp, ...words: string[]): Promise<void> {
-  const data = join(fresh(), 'data');
+  const data = join(directoryOnDisk(), 'data');
   await assert.rejects(quorate('restore', ...words, '--name=n1', `--data-dir=${data}`), { code, stderr });
   assert.equal(existsSync(data), false);
 }
 
 test('members with different files agree on one target, beyond the end of the archive', async () => {
-  const [one, other] = [fresh(), fresh()];
+  const [one, other] = [directoryOnDisk(), directoryOnDisk()];
   await Promise.all([backUp(one, 2), backUp(other, 4)]);
   archive(one, 3, 9);
   archive(other, 5, 8, 'n2');
@@ -57,7 +54,7 @@ test('members with different files agree on one target, beyond the end of the ar
 });
 
 test('an older backup replaces a damaged one, unless a gap follows it', async () => {
-  const directory = fresh();
+  const directory = directoryOnDisk();
   await backUp(directory, 2);
   truncateSync(await backUp(directory, 7), 5_000);
   archive(directory, 3, 4);
@@ -68,7 +65,7 @@ test('an older backup replaces a damaged one, unless a gap follows it', async ()
 });
 
 test("a damaged last block is not taken for the archive's end", async () => {
-  const directory = fresh();
+  const directory = directoryOnDisk();
   await backUp(directory, 2);
   const path = archive(directory, 3, 5);
   const bytes = readFileSync(path);
@@ -77,7 +74,7 @@ test("a damaged last block is not taken for the archive's end", async () => {
 });
 
 test('a target is reached or refused, and never ignored', async () => {
-  const directory = fresh();
+  const directory = directoryOnDisk();
   const file = await backUp(directory, 3);
   await assertRefused(4, /--to-revision 3\./, directory, '--to-revision=4');
   await assertRefused(4, /the first restorable revision is 3/, directory, '--to-revision=2');
@@ -88,7 +85,7 @@ test('a target is reached or refused, and never ignored', async () => {
 });
 
 test('a time is refused if later revisions may precede it', async () => {
-  const directory = fresh();
+  const directory = directoryOnDisk();
   await backUp(directory, 2);
   archive(directory, 3, 4);
   const at = (seconds: string) => `--to-time=2020-01-01T00:00:${seconds}Z`;
@@ -99,7 +96,7 @@ test('a time is refused if later revisions may precede it', async () => {
 });
 
 test('a backup is not continued with the files of another history', async () => {
-  const directory = fresh();
+  const directory = directoryOnDisk();
   await backUp(directory, 4);
   archive(directory, 3, 6, 'n3');
   await assertRefused(4, /hold different changes for revision 4/, directory);

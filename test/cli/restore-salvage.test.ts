@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { quorate } from '../interop/backup/tools.js';
 import { withCluster } from '../process/support/with-cluster.js';
 import { copyOf, flipIn, removeFiles } from '../store/salvage/old-member.js';
+import { enableAuthWithRoot } from '../support/root-user.js';
 
 const cluster = await withCluster({ nodes: 1, flags: { 'bcrypt-cost': '4' } });
 /** Hashing a password takes long on a busy machine. */
@@ -20,9 +21,7 @@ test('the only member is salvaged, and a loss must be accepted', async () => {
   for (const key of ['a', 'b', 'c']) await client.kv.put(key, `<value of ${key}>`);
   await client.kv.put('leased', 'x', { ttlMs: 900_000 });
   const [lease] = (await client.lease.list()).leases;
-  await client.auth.userAdd('root', 'of root');
-  await client.auth.userGrantRole('root', 'root');
-  await client.auth.enable();
+  await enableAuthWithRoot(client.auth, 'of root');
   await client.close();
   const into = `--data-dir=${join(cluster.directory, 'new')}`;
   await assert.rejects(restore(data, into), { code: 2, stderr: /is in use by a running node/ });

@@ -1,7 +1,6 @@
 /** A member archives random changes of keys and users. Each restore must give a state that it had at the target. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { Archiver } from '../../actors/backup-schedule/archive/archiver.js';
@@ -11,15 +10,18 @@ import { restoreOptions } from '../../cli/restore/options.js';
 import type { CommandBody } from '../../common/operations/commands.js';
 import { resolveOptions } from '../../server/config/config.js';
 import { serveOptions } from '../../server/options/node-options.js';
-import { pause, realClock } from '../../server/process/clock.js';
+import { realClock } from '../../server/process/clock.js';
 import { Archive } from '../../store/archive/archive.js';
 import { FileDisk } from '../../store/engine/file-disk.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { reachOf } from '../../store/restore/reach.js';
 import { exportBytes } from '../store/etcd-file/files.js';
-import { ALL, bytesOf, clusterOf, Driver, eagerClock, plain, put, rangeRequest, remove } from '../store/kv-steps.js';
+import { ALL, bytesOf, clusterOf, Driver, plain, put, rangeRequest, remove } from '../store/kv-steps.js';
 import { makeRandom } from '../store/random-operations.js';
+import { temporaryDirectory } from '../support/directories.js';
+import { memoryStore } from '../support/memory-store.js';
+import { until } from '../support/until.js';
 
 const cluster = clusterOf(0xabn);
 const ignore = (): void => undefined;
@@ -39,7 +41,7 @@ async function stateOf(kv: MvccStore) {
 }
 
 async function setUp(t: TestContext) {
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-restore-trial-'));
+  const directory = temporaryDirectory();
   const world = { wall_ms: Date.parse('2020-01-01T00:00:00Z') };
   const setTimeout = (run: () => void, delay_ms: number) => realClock.setTimeout(run, delay_ms < 1_000 ? 2 : 60_000);
   const clock = { ...realClock, wall_ms: () => world.wall_ms, setTimeout };
@@ -50,11 +52,10 @@ async function setUp(t: TestContext) {
     for (const archiver of running) await archiver.close(isClean);
     running.clear();
   };
-  t.after(() => stop(false).then(() => rmSync(directory, { recursive: true })));
+  t.after(() => stop(false));
   /** A member with an empty store. */
   const member = async (name = 'n1') => {
-    const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
-    await kv.open('state');
+    const kv = await memoryStore();
     const driver = new Driver(kv);
     const ports = { kv, clock, logger: { info: ignore, warn: ignore, error: ignore } };
     const setup = { ports, cluster, directory, member: name, keep_ms: 1e9, bytes_max: 1e9 };
@@ -70,10 +71,10 @@ async function setUp(t: TestContext) {
       start: async () => {
         const archiver = new Archiver({ ...setup, ...node, disk: new SerialDisk(disk, clock) });
         running.add(archiver);
-        while (archiver.state().survey === null) await pause(2);
+        await until('the archive is surveyed', () => archiver.state().survey !== null);
       },
       archived: async () => {
-        while ([...running].some((archiver) => archiver.state().revision < kv.status.revision)) await pause(2);
+        await until('all is archived', () => [...running].every((each) => each.state().revision >= kv.status.revision));
       },
       backUp: async () => {
         const time = new Date(world.wall_ms).toISOString().replace(/:|\.\d+/g, '');
@@ -89,8 +90,7 @@ async function setUp(t: TestContext) {
     const engine = await engines.open('state');
     const { digest } = await readArchiveInto(engine, [from], values, t.signal);
     await engine.close();
-    const kv = new MvccStore(engines, eagerClock);
-    await kv.open('state');
+    const kv = await memoryStore(engines, 'state');
     return { state: await stateOf(kv), digest };
   };
   const survey = () => new Archive(disk, [directory]).survey(cluster, { checksBackups: true });

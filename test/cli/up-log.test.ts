@@ -1,20 +1,19 @@
 /** A node's log under `quorate up`: kept in a file of bounded size, with important lines on the terminal. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, test } from 'node:test';
+import { beforeEach, test } from 'node:test';
 import { NodeLog } from '../../cli/up/node-logs.js';
+import { temporaryDirectory } from '../support/directories.js';
 
 let directory = '';
 let shown: string[] = [];
 const show = (text: string) => void shown.push(text);
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'quorate-up-log-'));
+  directory = temporaryDirectory();
   shown = [];
 });
-afterEach(() => rmSync(directory, { recursive: true }));
 
 const line = (level: string, msg: string, facts: object = {}) =>
   JSON.stringify({ level, time: '2026-01-01T00:00:00.000Z', name: 'n1', ...facts, msg });

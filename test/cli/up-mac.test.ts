@@ -1,15 +1,12 @@
 /** What differs on a Mac. The platform is faked, in this process and in all that it starts. */
 import '../process/support/fake-mac.js';
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { createServer, Server } from 'node:net';
-import { tmpdir } from 'node:os';
+import { Server } from 'node:net';
 import { join, relative } from 'node:path';
-import { after, test } from 'node:test';
-import { promisify } from 'node:util';
+import { test } from 'node:test';
 import { program } from '../../cli/up/node-process.js';
 import { problemOf } from '../../server/process/free-ports.js';
 import { endChild } from '../../server/process/process-control.js';
@@ -17,10 +14,12 @@ import { loadRocksdb } from '../../server/serve/rocksdb-package.js';
 import { isInUse, SocketLock } from '../../store/engine/directory-lock.js';
 import { RocksEngineFactory } from '../../store/engine/rocks-factory.js';
 import { freePorts } from '../process/support/ports.js';
-import { followUp } from './up-process.js';
+import { temporaryDirectory } from '../support/directories.js';
+import { withListener } from '../support/listener.js';
+import { outputOf, Program, quoratectl } from '../support/programs.js';
+import { Up } from './up-process.js';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-mac-'));
-after(() => rmSync(root, { recursive: true }));
+const root = temporaryDirectory();
 
 /** Too long for a socket's address. */
 function deepDirectory(name: string): string {
@@ -38,14 +37,12 @@ test('up serves in a deep directory with 256 open files, keeps a second up out, 
   const [port] = await freePorts(3);
   const start = () => {
     const words = [process.execPath, program, 'up', `--nats-port=${port}`];
-    const child = spawn('/bin/sh', ['-c', 'ulimit -n 256 && exec "$@"', 'sh', ...words], { cwd, env });
-    t.after(() => endChild(child, 30_000));
-    return followUp(child);
+    const up = new Up('/bin/sh', ['-c', 'ulimit -n 256 && exec "$@"', 'sh', ...words], { cwd, wholeEnv: env });
+    t.after(() => endChild(up.child, 30_000));
+    return up;
   };
-  const ctl = async (...words: readonly string[]) => {
-    const all = ['deploy/bin/quoratectl', `--servers=nats://127.0.0.1:${port}`, ...words];
-    return (await promisify(execFile)(process.execPath, all, { env })).stdout;
-  };
+  const servers = `--servers=nats://127.0.0.1:${port}`;
+  const ctl = (...words: string[]) => outputOf(quoratectl([servers, ...words], { wholeEnv: env }));
 
   const first = start();
   await first.line(/ready: cluster/);
@@ -65,15 +62,14 @@ test('[safety] a deep directory has one holder, by whichever path, and a killed 
     process.stdin.resume();`;
   const module = new URL('../../store/engine/directory-lock.js', import.meta.url).href;
   // The holder sees the real platform.
-  const holder = spawn(process.execPath, ['--input-type=module', '-e', holding, module, directory]);
-  t.after(() => holder.kill('SIGKILL'));
-  await once(holder.stdout, 'data');
+  const holder = new Program(process.execPath, ['--input-type=module', '-e', holding, module, directory]);
+  t.after(() => holder.stop());
+  await holder.printed(/held/, 'stdout');
   for (const path of [directory, relative('.', directory)]) {
     assert.equal(await isInUse(path), true);
     await assert.rejects(new SocketLock(path).acquire(), /in use by another process/);
   }
-  holder.kill('SIGKILL');
-  await once(holder, 'exit');
+  await holder.stop('SIGKILL');
 
   const lock = new SocketLock(directory);
   await lock.acquire();
@@ -96,10 +92,8 @@ test("[safety] a synced write to RocksDB waits for a sync by Node.js, which flus
 });
 
 test('a port that another program listens on is in use, although it can be bound', async (t) => {
-  const [port = 0, free = 0] = await freePorts(2);
-  const other = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1');
-  t.after(() => other.close());
-  await once(other, 'listening');
+  const [free = 0] = await freePorts(1);
+  const { port } = await withListener(t, (socket) => socket.destroy());
   t.mock.method(Server.prototype, 'listen', (_port: number, _host: string, bound: () => void) => bound());
   assert.equal((await problemOf(port))?.code, 'EADDRINUSE');
   assert.equal(await problemOf(free), undefined);

@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { type Client, connect } from '../../client/index.js';
 import { endChild } from '../../server/process/process-control.js';
 import { freePorts } from '../process/support/ports.js';
-import { makeRealDirectory } from '../process/support/real-directory.js';
+import { directoryOnDisk } from '../support/directories.js';
+import { enableAuthWithRoot } from '../support/root-user.js';
 import { startUp, type Up } from './up-process.js';
 
-const directory = makeRealDirectory('quorate-up-members-');
+const directory = directoryOnDisk();
 const port = String((await freePorts(1))[0]);
-after(() => rmSync(directory, { recursive: true, force: true }));
 
 async function withUp(flags: readonly string[], use: (up: Up, client: Client) => Promise<unknown>): Promise<void> {
   const up = startUp('--data-dir', directory, '--nats-port', port, ...flags);
@@ -48,9 +48,7 @@ test('a growth from one node to three is interrupted, and ends at a start withou
 test('the first node is replaced after losing its directory, and a removed one stays down', async () => {
   // From here on `quorate up` needs a token for its own requests.
   await withUp([], async (_, { auth }) => {
-    await auth.userAdd('root', 'r');
-    await auth.userGrantRole('root', 'root');
-    await auth.enable();
+    await enableAuthWithRoot(auth, 'r');
   });
   rmSync(join(directory, 'n1'), { recursive: true });
   await withUp([], async (up, client) => {

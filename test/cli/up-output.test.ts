@@ -1,16 +1,15 @@
 /** The commands that `quorate up` prints work in the shell in which they are read. */
 import assert from 'node:assert/strict';
-import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join, resolve } from 'node:path';
-import { afterEach, beforeEach, describe, test } from 'node:test';
+import { beforeEach, describe, test } from 'node:test';
 import { program } from '../../cli/up/node-process.js';
 import { callOf, whatToTry } from '../../cli/up/output.js';
 import type { Running } from '../../cli/up/output.js';
+import { temporaryDirectory } from '../support/directories.js';
 
 let directory = '';
-beforeEach(() => (directory = realpathSync(mkdtempSync(join(tmpdir(), 'quorate-words-')))));
-afterEach(() => rmSync(directory, { recursive: true }));
+beforeEach(() => (directory = realpathSync(temporaryDirectory())));
 
 const bin = dirname(program);
 const root = dirname(dirname(bin));

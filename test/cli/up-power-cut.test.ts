@@ -1,19 +1,18 @@
 /** `quorate up` starts on what a power cut leaves of the files that were not synced. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../client/index.js';
 import { freePorts } from '../process/support/ports.js';
+import { temporaryDirectory } from '../support/directories.js';
 import { ending, startUp } from './up-process.js';
 
 /** Version 0.6.0 did not sync the first two. */
 const FILES = ['peer.key', 'up.nodes', 'up.nodes.next', 'up.pid', 'nats/nats-1.conf', 'nats/nats-1.pid'];
 
 test('files that are empty or zeros need no person, and no key is lost', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'up-'));
-  t.after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory();
   const [port] = await freePorts(1);
   for (const [starts, left] of ['', '\0'.repeat(65), null].entries()) {
     const up = startUp('--nodes=1', `--data-dir=${directory}`, `--nats-port=${port}`);

@@ -2,21 +2,21 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { connect as dial } from 'nats';
 import { connect } from '../../client/index.js';
 import { freePorts } from '../process/support/ports.js';
-import { program } from '../../cli/up/node-process.js';
-import { pause } from '../../server/process/clock.js';
 import { endChild, hasEnded } from '../../server/process/process-control.js';
 import { listProcesses } from '../process/support/processes.js';
-import { makeRealDirectory } from '../process/support/real-directory.js';
+import { directoryOnDisk } from '../support/directories.js';
+import { quorate } from '../support/programs.js';
+import { until } from '../support/until.js';
 import { ending, processWith, startUp, type Up } from './up-process.js';
 
-const directory = makeRealDirectory('quorate-up-');
+const directory = directoryOnDisk();
 const data = join(directory, 'data');
 
 let port = 0;
@@ -33,10 +33,7 @@ before(async () => {
   up = startUp('--data-dir', data, ...listening, ...balancer, ...logs);
   ups.push(up);
 });
-after(() => {
-  for (const { child } of ups) if (!hasEnded(child)) child.kill('SIGKILL');
-  rmSync(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
-});
+after(() => Promise.all(ups.map((each) => each.stop())));
 
 test('prints exactly the ready line on stdout, and serves then', async () => {
   assert.equal(await up.line(/^out /), `out ready: cluster quorate, 3 nodes, nats://127.0.0.1:${port}`);
@@ -64,28 +61,24 @@ test('where --log-format was given, what the nodes say is on the terminal too', 
   }
 });
 
-test('a second one in the same directory is refused, with the process that has it', () => {
-  const second = spawnSync(process.execPath, [program, 'up', '--data-dir', data], {
-    encoding: 'utf8',
-    timeout: 30_000,
-  });
+test('a second up in the same directory is refused, and names the process of the first', async () => {
+  const second = await quorate(['up', '--data-dir', data]);
   assert.match(second.stderr, new RegExp(`in use by another quorate up \\(process ${up.child.pid}\\)`));
-  assert.equal(second.status, 2);
+  assert.equal(second.code, 2);
 });
 
-test('a second one on the same port is refused, with what to do', () => {
-  const args = [program, 'up', '--data-dir', join(directory, 'other'), '--nats-port', String(port)];
-  const second = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: 30_000 });
+test('a second up on the same port is refused, and names the flag', async () => {
+  const second = await quorate(['up', '--data-dir', join(directory, 'other'), '--nats-port', String(port)]);
   assert.match(second.stderr, /--nats-port: port \d+ of 127.0.0.1 is in use/);
-  assert.equal(second.status, 2);
+  assert.equal(second.code, 2);
 });
 
-test('--nats-server-path comes before any other server, and must be one', () => {
+test('a --nats-server-path that is no NATS server is refused, although another is installed', async () => {
   const missing = join(directory, 'no-server');
-  const args = [program, 'up', '--data-dir', join(directory, 'other'), '--nats-server-path', missing];
-  const second = spawnSync(process.execPath, [...args, '--nats-port', String(port)], { encoding: 'utf8' });
+  const args = ['up', '--data-dir', join(directory, 'other'), '--nats-server-path', missing];
+  const second = await quorate([...args, '--nats-port', String(port)]);
   assert.ok(second.stderr.includes(`${missing} is not a working NATS server`), second.stderr);
-  assert.equal(second.status, 2);
+  assert.equal(second.code, 2);
 });
 
 test('what dies is started again: each node in turn, and the NATS server', async () => {
@@ -96,7 +89,7 @@ test('what dies is started again: each node in turn, and the NATS server', async
     await up.line(new RegExp(`err ${name} . ready: `), 2);
   }
   process.kill(processWith(join(data, 'nats', 'nats-1.conf')), 'SIGKILL');
-  await up.line(/err quorate up: nats-1 exited: killed by SIGKILL, see \S+nats-1.log. Restarting it/);
+  await up.line(/err quorate up: nats-1 exited: killed by SIGKILL, see \S.*nats-1.log. Restarting it/);
   await client.kv.put('foo', 'still here');
   await client.close();
 });
@@ -104,7 +97,7 @@ test('what dies is started again: each node in turn, and the NATS server', async
 test('Ctrl-C stops everything and ends with 0', async () => {
   const ended = ending(up);
   up.child.kill('SIGINT');
-  assert.deepEqual(await ended, { code: 0, signal: null }, up.printed.join('\n'));
+  assert.deepEqual(await ended, { code: 0, signal: null }, up.marked.join('\n'));
   assert.deepEqual(
     listProcesses().filter(({ command }) => command.includes(data)),
     [],
@@ -123,9 +116,9 @@ test('where one was killed, the next waits for its nodes to end, and goes on wit
   ups.push(next);
   await next.line(/^out ready: /);
   assert.equal(
-    next.printed.find((line) => / exited: /.test(line)),
+    next.marked.find((line) => / exited: /.test(line)),
     undefined,
-    next.printed.join('\n'),
+    next.marked.join('\n'),
   );
   const ended = ending(next);
   next.child.kill('SIGTERM');
@@ -188,7 +181,9 @@ test('the drill start runs a node of its own again once it has ended, and nothin
     assert.match(await drill('n1.drill.start', { member: 'n2', flags: '--name=n3' }), /"error".*flags/);
     assert.match(await drill('n1.drill.start', { member: 'n2' }), /is restarting the member/);
     assert.match(await drill('n1.drill.start', { member: 'n2' }), /n2 is still running/);
-    while (!(await drill('n2.maintenance.status', {}).catch(() => '')).includes('"header"')) await pause(50);
+    await until('n2 answers', async () =>
+      (await drill('n2.maintenance.status', {}).catch(() => '')).includes('"header"'),
+    );
   }
 });
 
@@ -215,13 +210,13 @@ describe('where another program has the usual port', () => {
     assert.ok(other !== '' && !other.endsWith(':4222'), ready);
     await first.line(new RegExp(`^err quorate up: port 4222 is in use, .* listens at ${other}`));
     await first.line(new RegExp(`^err NATS server: +${other}$`));
-    await first.line(/^err logs: +\S+anywhere\/logs$/);
+    await first.line(/^err logs: +\S.*anywhere\/logs$/);
     await first.line(/^err {3}.* inspect /);
-    assert.ok(first.printed.length <= 12, first.printed.join('\n'));
+    assert.ok(first.marked.length <= 12, first.marked.join('\n'));
   });
 
   test('the commands that it ends with work as they are printed', async () => {
-    const tries = first.printed.flatMap((line) => /^err {3}(.*)$/.exec(line)?.slice(1) ?? []);
+    const tries = first.marked.flatMap((line) => /^err {3}(.*)$/.exec(line)?.slice(1) ?? []);
     assert.equal(tries.length, 3);
     const [put = '', get = '', inspect = ''] = tries;
     const run = (command: string) => spawnSync('/bin/sh', ['-c', command], { encoding: 'utf8', timeout: 60_000 });

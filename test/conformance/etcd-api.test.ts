@@ -1,5 +1,5 @@
 /** The cases through the JSON routes of one node's etcd API; quorate.test.ts runs them against three. */
-import { freePorts } from '../process/support/ports.js';
+import { freeUrl } from '../process/support/ports.js';
 import { startTestCluster } from '../process/support/cluster.js';
 import { shortLivedFlags } from '../process/support/with-cluster.js';
 import { allGroups } from './cases/all.js';
@@ -8,7 +8,7 @@ import { gatewayDriver } from './etcd-driver.js';
 import { runConformance } from './suite.js';
 
 async function start(): Promise<Driver> {
-  const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+  const url = await freeUrl();
   const flags = { 'listen-client-urls': url };
   const cluster = await startTestCluster({ runtimeFlags: shortLivedFlags, nodes: 1, flags });
   return { ...gatewayDriver(url, '3.6', () => cluster.stop()), name: 'quorate, etcd API' };

@@ -1,11 +1,7 @@
 /** Asks a real etcd through its JSON gateway: bytes as base64, 64-bit numbers as strings, defaults left out. */
-import { spawn, type ChildProcess } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { once } from 'node:events';
 import { Caller } from '../interop/auth/calls.js';
-import { freePorts } from '../process/support/ports.js';
+import { startEtcd } from '../support/etcd.js';
+import { outputOf, run } from '../support/programs.js';
 import {
   Refused,
   type CompareAsked,
@@ -160,58 +156,12 @@ async function hashByGrpc(url: string, revision: number): Promise<HashAnswer> {
 
 /** The version of the etcd on PATH (with etcdctl beside it), or undefined. */
 export async function etcdVersion(): Promise<string | undefined> {
-  const [server, control] = [await run('etcd', ['--version']), await run('etcdctl', ['version'])];
-  if (server.code !== 0 || control.code !== 0) return undefined;
-  return /etcd Version: (\S+)/.exec(server.output)?.[1];
+  const versions = [run('etcd', ['--version']), run('etcdctl', ['version'], { env: { ETCDCTL_API: '3' } })];
+  const [server = ''] = await Promise.all(versions.map(outputOf)).catch(() => []);
+  return /etcd Version: (\S+)/.exec(server)?.[1];
 }
 
-/** Runs a program to its end; code -1 when it is not there. */
-async function run(program: string, words: string[]): Promise<{ readonly code: number; readonly output: string }> {
-  const environment = { ...process.env, ETCDCTL_API: '3' };
-  const child = spawn(program, words, { stdio: ['ignore', 'pipe', 'pipe'], env: environment });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr])
-    stream.setEncoding('utf8').on('data', (part: string) => (output += part));
-  const code = await new Promise<number>((resolve) => {
-    child.on('error', () => resolve(-1));
-    child.on('close', (exitCode) => resolve(exitCode ?? -1));
-  });
-  return { code, output };
-}
-
-/** A single etcd of its own, on free ports of this machine, in a directory that goes with it. */
-export async function startEtcd(version: string): Promise<Driver> {
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-etcd-'));
-  const [client = '', peer = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
-  const flags = ['--data-dir', directory, '--listen-client-urls', client, '--advertise-client-urls', client];
-  flags.push('--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer, '--initial-cluster', `default=${peer}`);
-  const child = spawn('etcd', [...flags, '--log-level', 'error'], { stdio: 'ignore' });
-  const stop = async (): Promise<void> => {
-    await end(child);
-    await rm(directory, { recursive: true, force: true });
-  };
-  try {
-    await healthy(`${client}/health`, child);
-  } catch (error) {
-    await stop();
-    throw error;
-  }
-  return gatewayDriver(client, version, stop);
-}
-
-async function end(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  const exited = once(child, 'exit');
-  child.kill('SIGTERM');
-  await exited;
-}
-
-async function healthy(url: string, child: ChildProcess): Promise<void> {
-  for (let attempt = 0; attempt < 200; attempt++) {
-    if (child.exitCode !== null) throw new Error(`etcd ended with code ${child.exitCode} before it was healthy`);
-    const answer = await fetch(url).catch(() => undefined);
-    if (answer?.ok === true && object(await answer.json())['health'] === 'true') return;
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-  throw new Error(`etcd at ${url} was not healthy within 10 s`);
+export async function startEtcdDriver(version: string): Promise<Driver> {
+  const etcd = await startEtcd('--log-level=error');
+  return gatewayDriver(etcd.url, version, () => etcd.stop());
 }

@@ -29,10 +29,10 @@ function writePrograms(): void {
     hosts.map((host) => `root@${HOSTS[host.number - 1]}) ${action(host)};;`).join('\n');
   const programs = {
     ssh: `host=$1; shift; case $host in
-${cases(({ enter, files }) => `exec nsenter ${enter.join(' ')} sh -c "cd ${files}/root; $*"`)}
+${cases(({ enter, files }) => `exec nsenter ${enter.join(' ')} sh -c "cd '${files}/root'; $*"`)}
 esac`,
     scp: `for word; do shift; case \${word%%:*} in
-${cases(({ files }) => `path=\${word#*:}; word=${files}\${path:-/root}`)}
+${cases(({ files }) => `path=\${word#*:}; word='${files}'\${path:-/root}`)}
 esac; set -- "$@" "$word"; done; exec cp "$@"`,
     runuser: 'shift 3; exec "$@"',
     systemctl: `case $1 in

@@ -1,14 +1,13 @@
 /** What is packed in a used clone holds none of its keys and settings. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
+import { temporaryDirectory } from '../support/directories.js';
 
 const skip = !existsSync('.git') && 'not a clone';
-const folder = mkdtempSync(join(tmpdir(), 'quorate-package-'));
-after(() => rmSync(folder, { recursive: true }));
+const folder = temporaryDirectory();
 
 function write(path: string, text = ''): void {
   mkdirSync(dirname(join(folder, path)), { recursive: true });

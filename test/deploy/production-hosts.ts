@@ -62,7 +62,7 @@ test('from three NATS servers with users to a first application', { timeout: 240
     // Alone in the list, and under another name, it would otherwise create one at once.
     const flags =
       '--data-dir /var/again --initial-members n1 --cluster-name again --listen-metrics-urls= --backup-dir=';
-    const files = `--config-file ${home}/prod/nodes/n1/n1.yaml --servers 127.0.0.1 --nats-user= --nats-password=`;
+    const files = `--config-file '${home}/prod/nodes/n1/n1.yaml' --servers 127.0.0.1 --nats-user= --nats-password=`;
     await a.start('nats-server --addr 127.0.0.1', /Server is ready/);
     const log = await a.start(`quorate serve ${files} ${flags}`, /^ready: |waiting/m);
     assert.doesNotMatch(log(), /^ready: |cluster created/m);
@@ -77,7 +77,7 @@ test('from three NATS servers with users to a first application', { timeout: 240
     await shell(`QUORATECTL_CLUSTER_NAME=other ${page.setup}`);
     assert.equal(await shell('quoratectl --context prod user list'), 'root\n');
     await shell(page.init.replace('prod', 'second/prod'));
-    assert.throws(() => a.sh(`sh ${home}/second/prod/nodes/n1/install.sh`), /peer.key already exists/);
+    assert.throws(() => a.sh(`sh '${home}/second/prod/nodes/n1/install.sh'`), /peer.key already exists/);
     await assert.rejects(shell('sh second/prod/setup.sh'), /the login of root fails|Authorization/);
     await shell(`${page.init.replace('prod', 'third/prod').trim()} --cluster-name third`);
     await assert.rejects(shell('sh third/prod/setup.sh'), /another context named prod/);

@@ -1,10 +1,10 @@
 /** Starts the test of the page to production in namespaces, where it can change /etc and /var. */
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { findNatsServer } from '../../server/nats-server/program.js';
+import { outputOf, Program } from '../support/programs.js';
 import { page } from './production-page.js';
 
 const env = { ...process.env, PATH: `${process.env.PATH ?? ''}:/usr/sbin:/sbin`, NODE_TEST_CONTEXT: undefined };
@@ -25,10 +25,8 @@ test('the page has at most eight different commands', () => {
 
 async function runInNamespaces(file: string): Promise<void> {
   const inside = fileURLToPath(new URL(file, import.meta.url));
-  const child = spawn('unshare', [...namespaces, process.execPath, '--test-reporter=spec', inside], { env });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += String(text)));
-  assert.deepEqual(await once(child, 'close'), [0, null], output);
+  const words = [...namespaces, process.execPath, '--test-reporter=spec', inside];
+  await outputOf(new Program('unshare', words, { env }).ended);
 }
 
 test('docs/running.md leads to production on three hosts', { skip }, () => runInNamespaces('production-hosts.js'));

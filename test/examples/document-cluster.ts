@@ -1,9 +1,9 @@
 /** What the commands in the documents run against, and what they must print. */
 import { connect } from '../../client/index.js';
-import { pause } from '../../server/process/clock.js';
 import { startTestCluster } from '../process/support/cluster.js';
 import { freePorts } from '../process/support/ports.js';
 import { shortLivedFlags } from '../process/support/with-cluster.js';
+import { until } from '../support/until.js';
 import { blocks } from './blocks.js';
 
 /** The etcd API's ports, as the documents have them. */
@@ -25,7 +25,7 @@ export async function startDocumentCluster() {
   const client = await connect({ servers: cluster.servers });
   const areUrlsKnown = async () =>
     (await client.cluster.memberList({ member: 'n1' })).members.every(({ clientUrls }) => clientUrls.length > 0);
-  while (!(await areUrlsKnown())) await pause(100);
+  await until('the client URLs are known', areUrlsKnown);
   // The documents show n1 as the leader.
   await client.maintenance.moveLeader('n1');
   await client.kv.get('key');

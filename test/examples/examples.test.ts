@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { keysUnder } from '../process/support/keys-under.js';
-import { type Program, startProgram } from './program.js';
+import { type Example, startProgram } from './program.js';
 import { withCluster } from '../process/support/with-cluster.js';
 
 const cluster = await withCluster({ nodes: 1 });
@@ -106,13 +106,13 @@ test('09-progress: forward to 100 %', async () => {
 });
 
 test('04-election: one after the other, and after the loss of all nodes exactly one', async () => {
-  const campaigners: Program[] = [];
+  const campaigners: Example[] = [];
   for (const name of ['a', 'b', 'c']) {
     const program = startProgram(cluster, '04-election', name);
     campaigners.push(program);
     await keysUnder(client, 'examples/election/', campaigners.length);
   }
-  const [a, b, c] = campaigners as [Program, Program, Program];
+  const [a, b, c] = campaigners as [Example, Example, Example];
   await a.prints(/^a leads$/);
   assert.deepEqual([b.lines, c.lines], [['b campaigns'], ['c campaigns']]);
   a.child.kill('SIGTERM');
@@ -140,7 +140,7 @@ test('04-election: one after the other, and after the loss of all nodes exactly 
 
 test('10-schedule: no tick runs twice when the holder is killed or paused', async () => {
   const programs = ['a', 'b', 'c'].map((name) => startProgram(cluster, '10-schedule', name, '200'));
-  const nextOf = (among: readonly Program[]) =>
+  const nextOf = (among: readonly Example[]) =>
     Promise.any(among.map((program) => program.prints(/ runs tick /).then(() => program)));
   await keysUnder(client, 'examples/schedule/lock/', 3);
   const first = await nextOf(programs);

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { type Client, op } from '../../client/index.js';
 import { createChance } from '../../test-kit/testing/simulated/random.js';
 import { freePorts } from '../process/support/ports.js';
-import { startNatsServer } from '../process/support/nats-server.js';
+import { withNatsServer } from '../process/support/nats-server.js';
 import { withCluster } from '../process/support/with-cluster.js';
 import { openSession } from '../transport/etcd-api/raw-client.js';
 import { deletions, keyIn, LEASE, type Region, regions, shapesOf, times } from './extreme-requests.js';
@@ -40,8 +40,7 @@ test(`no request of an extreme shape ends a node, now or at its next start (seed
   const [port = 0] = await freePorts(1);
   const flags = { 'listen-client-urls': `http://127.0.0.1:${port}`, 'election-timeout': '10000' };
   // With default settings.
-  const nats = await startNatsServer();
-  t.after(() => nats.stop());
+  const nats = await withNatsServer(t);
   const cluster = await withCluster(
     { nodes: 1, flags, servers: [nats.url], runtimeFlags: ['--max-old-space-size=256'] },
     t,

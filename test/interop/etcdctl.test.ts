@@ -5,13 +5,13 @@ import { version as ownVersion } from '../../server/process/version.js';
 import { connectCluster } from '../../cli/quoratectl/cluster/connect.js';
 import { runCommandLine } from '../../cli/quoratectl/run.js';
 import type { RunOptions } from '../../cli/quoratectl/run.js';
-import { freePorts } from '../process/support/ports.js';
+import { freeUrl } from '../process/support/ports.js';
 import { scriptedTerminal } from '../cli/quoratectl/scripted-terminal.js';
 import { aboutMembers, conversation } from './command-lines.js';
 import { compare, record, type Speaker, withIds } from './conversing.js';
 import { differences, showLine } from './differences.js';
 import { etcdAccess } from './etcd-gateway.js';
-import { runEtcdctl, startEtcd, whatIsMissing } from './etcd-process.js';
+import { runEtcdctl, startComparableEtcd, whatIsMissing } from './etcd-process.js';
 import { withCluster } from '../process/support/with-cluster.js';
 
 const quoratectl =
@@ -28,8 +28,8 @@ const skip = whatIsMissing();
 let replay: () => Speaker;
 before(async () => {
   if (skip !== false) return;
-  const etcd = await startEtcd();
-  const etcdctl = withIds((line) => runEtcdctl(etcd.address, line));
+  const etcd = await startComparableEtcd();
+  const etcdctl = withIds((line) => runEtcdctl(etcd.url, line));
   replay = await record([...conversation, ...aboutMembers], etcdctl).finally(() => etcd.stop());
 });
 
@@ -40,15 +40,14 @@ test('every difference that is listed stands at a line of the conversation', () 
 });
 
 test('quoratectl says of an etcd what etcdctl says', { skip }, async (t) => {
-  const etcd = await startEtcd();
+  const etcd = await startComparableEtcd();
   t.after(() => etcd.stop());
-  const ours = quoratectl({ environment: {}, connect: async () => etcdAccess(etcd.address) });
+  const ours = quoratectl({ environment: {}, connect: async () => etcdAccess(etcd.url) });
   await compare([...conversation, ...aboutMembers], differences, replay(), withIds(ours));
 });
 
 test('etcdctl on Quorate says every line as etcdctl on etcd', { skip }, async (t) => {
-  const [port] = await freePorts(1);
-  const address = `http://127.0.0.1:${port}`;
+  const address = await freeUrl();
   await withCluster({ nodes: 1, flags: { 'listen-client-urls': address } }, t);
   const etcdctl = withIds((line) => runEtcdctl(address, line));
   await compare(conversation, [], replay(), etcdctl);

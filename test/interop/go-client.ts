@@ -1,8 +1,7 @@
 /** etcd's Go client, its concurrency package and its recipes, as the program in go/ uses them. */
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createInterface } from 'node:readline';
+import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { Program } from '../support/programs.js';
 import { buildGoProgram, hasGoClient } from './go-program.js';
 import { goDifferences } from './go-differences.js';
 import { type Comparison, missing } from './side-by-side.js';
@@ -49,20 +48,13 @@ function outputOf(error: unknown): { readonly stdout: string } {
 
 /** Each member is killed under load and begins again, one after the other: the leader is among them. */
 export async function throughFailures(served: Served): Promise<readonly string[]> {
-  const child = spawn(await goProgram(), ['failover', served.endpoints.join(',')], {
-    stdio: ['pipe', 'pipe', 'ignore'],
-  });
-  process.once('exit', () => child.kill('SIGKILL'));
-  const lines: string[] = [];
-  const output = createInterface({ input: child.stdout });
-  output.on('line', (line) => lines.push(line));
-  const ended = once(output, 'close');
-  await Promise.race([once(output, 'line'), ended]);
+  const client = new Program(await goProgram(), ['failover', served.endpoints.join(',')]);
+  await client.printed(/\n/, 'stdout');
   for (const index of served.endpoints.keys()) {
     await served.kill(index);
     await served.start(index);
   }
-  child.stdin.end('enough\n');
-  await ended;
-  return lines;
+  client.child.stdin.end('enough\n');
+  await client.ended;
+  return client.lines('stdout');
 }

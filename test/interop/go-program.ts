@@ -2,11 +2,10 @@
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { projectRoot } from '../support/directories.js';
 
 const run = promisify(execFile);
-const projectRoot = fileURLToPath(new URL('../../../', import.meta.url));
 const goSources = '/usr/share/gocode';
 
 const goEnvironment = { ...process.env, GOPATH: goSources, GO111MODULE: 'off', GOFLAGS: '' };

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { Etcd3, type ISTMOptions, Range, type Watcher } from 'etcd3';
 import { within } from '../../server/process/clock.js';
+import { inTime } from '../support/until.js';
 
 export interface TopicContext {
   readonly client: Etcd3;
@@ -13,15 +14,6 @@ export interface TopicContext {
 type Topic = (context: TopicContext) => Promise<void>;
 
 const patience_ms = 20_000;
-
-async function inTime<T>(what: string, awaited: Promise<T>): Promise<T> {
-  const outcome = await within(
-    patience_ms,
-    awaited.then((value) => ({ value })),
-  );
-  if (outcome === undefined) throw new Error(`${what} did not come`);
-  return outcome.value;
-}
 
 /** The class of an error, as programs tell them apart, and its text. etcd3's builders are awaited like promises. */
 const why = async (asked: unknown): Promise<string> => {
@@ -125,16 +117,16 @@ const leases: Topic = async ({ client, print }) => {
   const kept = kv.lease(2);
   await kept.put('kept').value('v').exec();
   const succeeded = new Promise((resolve) => kept.on('keepaliveSucceeded', resolve));
-  await inTime('a keep alive', succeeded);
+  await inTime('a renewal succeeds', succeeded);
   const lost = new Promise<Error>((resolve) => kept.on('lost', resolve));
   await client.leaseClient.leaseRevoke({ ID: await kept.grant() });
-  print(`lost: ${(await inTime('the loss', lost)).constructor.name}`);
+  print(`lost: ${(await inTime('the lease is lost', lost)).constructor.name}`);
 
   const released = kv.lease(2);
   await released.put('released').value('v').exec();
   const watcher = await kv.watch().key('released').only('delete').create();
   released.release();
-  await inTime('the end of what was released', once(watcher, 'delete'));
+  await inTime('the released key is deleted', once(watcher, 'delete'));
   print(`after release ${await kv.get('released')}`);
   await watcher.cancel();
   const manual = kv.lease(30, { autoKeepAlive: false });
@@ -206,7 +198,7 @@ const watches: Topic = async ({ client, another, print }) => {
   const again = await kv.watch().key('a').create();
   const put = once(again, 'put');
   await kv.put('a').value('again');
-  await inTime('a put after all were cancelled', put);
+  await inTime('a new watcher sees a put', put);
   print('a watch after all were cancelled');
   await again.cancel();
   await kv.put('a').value('b');
@@ -216,7 +208,7 @@ const watches: Topic = async ({ client, another, print }) => {
   await single.kv.compact({ revision: header.revision });
   const old = single.namespace('watches/').watch().key('a').startRevision(began.header.revision).watcher();
   const failed = new Promise<Error>((resolve) => old.on('error', resolve));
-  const first = await inTime('the end, or the event', Promise.race([failed, once(old, 'put')]));
+  const first = await inTime('the watcher ends or sees the put', Promise.race([failed, once(old, 'put')]));
   print(`from what is compacted: ${first instanceof Error ? first.constructor.name : 'goes on from what is left'}`);
 };
 
@@ -267,12 +259,12 @@ const elections: Topic = async ({ client, another, print }) => {
   });
   const sees = async (value: string | undefined) => {
     while (!changes.includes(value)) {
-      await inTime(`a change to ${value}`, new Promise<void>((resolve) => waiting.push(resolve)));
+      await inTime(`the leader changes to ${value}`, new Promise<void>((resolve) => waiting.push(resolve)));
     }
     print(`observed ${value}`);
   };
   const one = election.campaign('one');
-  await inTime('the election', one.wait());
+  await inTime('the first is elected', one.wait());
   await sees('one');
   await one.proclaim('one still');
   await sees('one still');
@@ -280,7 +272,7 @@ const elections: Topic = async ({ client, another, print }) => {
   const other = rival.campaign('other');
   const won = other.wait();
   await one.resign();
-  await inTime('the election of the other', won);
+  await inTime('the other is elected', won);
   await sees('other');
   print(`leader ${await election.leader()}`);
   print(`proclaim after resigning: ${await why(one.proclaim('too late'))}`);

@@ -72,7 +72,7 @@ export function startMember(
   writeFileSync(file, JSON.stringify(settings));
   chmodSync(file, 0o644);
   const child = spawn('patroni', [file], { ...owner, cwd: home, stdio: ['ignore', 'pipe', 'pipe'] });
-  process.once('exit', () => child.kill());
+  process.prependOnceListener('exit', () => child.kill());
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text: Buffer) => (output += text.toString()));
   return {

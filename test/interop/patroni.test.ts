@@ -1,17 +1,17 @@
 /** Patroni, with a user of its own, chooses PostgreSQL's leader through the etcd API, also while nodes are killed. */
 import assert from 'node:assert/strict';
-import { chmodSync, rmSync } from 'node:fs';
+import { chmodSync } from 'node:fs';
 import { after, before, test } from 'node:test';
-import { pause } from '../../server/process/clock.js';
 import { freePorts } from '../process/support/ports.js';
-import { makeRealDirectory } from '../process/support/real-directory.js';
+import { directoryOnDisk } from '../support/directories.js';
+import { until } from '../support/until.js';
 import { enableAuth, passwordOf } from './auth/calls.js';
 import { type PatroniMember, postgres, startMember } from './patroni-member.js';
 import { type Served, startEtcdApis } from './served.js';
 import { missing } from './side-by-side.js';
 
 const skip = missing('patroni', 'psql') || (postgres === undefined && 'PostgreSQL is not installed here (postgresql)');
-const directory = makeRealDirectory('quorate-patroni-');
+const directory = directoryOnDisk();
 const members: PatroniMember[] = [];
 let cluster: Served;
 before(async () => {
@@ -31,17 +31,16 @@ before(async () => {
 after(async () => {
   await Promise.all(members.map((member) => member.stop()));
   if (skip === false) await cluster.stop();
-  rmSync(directory, { recursive: true, force: true });
 });
 
 /** Tries each member until one passes. After three minutes it fails with their logs. */
 async function firstThat(passes: (member: PatroniMember) => Promise<boolean>): Promise<PatroniMember> {
-  const deadline = AbortSignal.timeout(180_000);
-  while (!deadline.aborted) {
+  const find = async () => {
     for (const member of members) if (await passes(member).catch(() => false)) return member;
-    await pause(1_000);
-  }
-  return assert.fail(members.map((member) => member.output().slice(-4_000)).join('\n'));
+    return undefined;
+  };
+  const details = () => members.map((member) => member.output().slice(-4_000)).join('\n');
+  return until('a member of Patroni passes', find, { max_ms: 180_000, every_ms: 1_000, details });
 }
 
 const untilTaken = (statement: string): Promise<PatroniMember> =>

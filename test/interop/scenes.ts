@@ -1,5 +1,5 @@
 /** Scenes that need several etcdctl at once: watchers, lock holders, candidates. Each returns the lines to compare. */
-import { pause } from '../../server/process/clock.js';
+import { until } from '../support/until.js';
 import { runEtcdctl } from './etcd-process.js';
 import { maskText } from './masks.js';
 import { beginEtcdctl } from './running-etcdctl.js';
@@ -14,11 +14,9 @@ const run = (endpoints: string, ...words: readonly string[]): string => {
 
 /** Resolves with how many keys there are, once there are so many. */
 async function untilCount(endpoints: string, prefix: string, count: number): Promise<number> {
-  for (;;) {
-    const keys = run(endpoints, 'get', prefix, '--prefix', '--keys-only').split('\n').filter(Boolean);
-    if (keys.length >= count) return keys.length;
-    await pause(50);
-  }
+  const keys = () => run(endpoints, 'get', prefix, '--prefix', '--keys-only').split('\n').filter(Boolean);
+  await until(`${prefix} has ${count} keys`, () => keys().length >= count);
+  return keys().length;
 }
 
 const revision = (endpoints: string): number =>
@@ -26,12 +24,11 @@ const revision = (endpoints: string): number =>
 
 /** Resolves once exactly these keys and values are there, the prefix left out; else the test's time runs out. */
 export async function pairsUnder(endpoints: string, prefix: string, pairs: readonly string[]): Promise<void> {
-  for (;;) {
+  await until(`${prefix} has ${pairs.join(' ')}`, () => {
     const words = run(endpoints, 'get', prefix, '--prefix').split('\n');
     const there = words.flatMap((word, at) => (at % 2 === 1 ? [`${words[at - 1]?.slice(prefix.length)}=${word}`] : []));
-    if (there.join(' ') === pairs.join(' ')) return;
-    await pause(50);
-  }
+    return there.join(' ') === pairs.join(' ');
+  });
 }
 
 const watching: Scene = async (endpoints) => {

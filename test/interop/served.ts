@@ -1,6 +1,6 @@
 /** Members that etcd's clients can talk to: of etcd itself, or of Quorate with the etcd API on each node. */
 import { freePorts } from '../process/support/ports.js';
-import { startEtcd } from '../bench/etcd.js';
+import { startEtcdCluster } from '../bench/etcd.js';
 import { startTestCluster, type TestCluster, type TestClusterOptions } from '../process/support/cluster.js';
 import { shortLivedFlags } from '../process/support/with-cluster.js';
 
@@ -40,17 +40,16 @@ export async function startEtcdApis(
 }
 
 export async function startEtcds(flags: Readonly<Record<string, string>> = {}, nodes = 3): Promise<Served> {
-  const cluster = await startEtcd({ nodes, flags: Object.entries(flags).map(([name, value]) => `--${name}=${value}`) });
+  const cluster = await startEtcdCluster({
+    nodes,
+    flags: Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
+  });
   const nameOf = (index: number): string => cluster.members[index] ?? '';
   await cluster.leader();
   return {
     endpoints: cluster.target.servers.map((url) => new URL(url).host),
     kill: (index) => cluster.kill(nameOf(index), 'SIGKILL'),
     start: (index) => cluster.start(nameOf(index)),
-    stop: async () => {
-      // After SIGTERM, the leader would try for seconds to hand over to members that are stopping too.
-      await Promise.all(cluster.members.map((name) => cluster.kill(name, 'SIGKILL')));
-      await cluster.stop();
-    },
+    stop: () => cluster.stop(),
   };
 }

@@ -4,9 +4,9 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { errorText } from '../../server/process/error-text.js';
 import { hasEnded } from '../../server/process/process-control.js';
+import { PATIENCE_MS, until as poll } from '../support/until.js';
 
 export interface Run {
   /** Its folder `bin` has links to Kubernetes' programs, and the store as `etcd`. */
@@ -17,7 +17,6 @@ export interface Run {
   readonly isBusy: boolean;
 }
 
-const wait_max_ms = 120_000;
 const expected = new Map<ChildProcess, string>();
 
 export function report(text: string): void {
@@ -56,14 +55,13 @@ export function killAll(): void {
 export async function stop(child: ChildProcess, signal: NodeJS.Signals): Promise<void> {
   release(child);
   child.kill(signal);
-  if (!hasEnded(child)) await once(child, 'exit', { signal: AbortSignal.timeout(wait_max_ms) });
+  if (!hasEnded(child)) await once(child, 'exit', { signal: AbortSignal.timeout(PATIENCE_MS) });
 }
 
 /** Repeats `attempt` while it throws or returns false. Fails at once when a program ends by itself. */
 export async function until<T>(what: string, attempt: () => T | false | Promise<T | false>): Promise<T> {
-  const deadline_ms = performance.now() + wait_max_ms;
   let failure = '';
-  for (; performance.now() < deadline_ms; await sleep(200)) {
+  const check = async () => {
     for (const [child, log] of expected) {
       if (!hasEnded(child)) continue;
       const lines = readFileSync(log, 'utf8').trimEnd().split('\n').slice(-5).join('\n');
@@ -71,12 +69,13 @@ export async function until<T>(what: string, attempt: () => T | false | Promise<
     }
     try {
       const result = await attempt();
-      if (result !== false) return result;
+      return result !== false && { result };
     } catch (error) {
-      failure = `: ${errorText(error)}`;
+      failure = errorText(error);
+      return false;
     }
-  }
-  throw new Error(`waited ${wait_max_ms / 1_000} s in vain until ${what}${failure}`);
+  };
+  return (await poll(what, check, { every_ms: 200, details: () => failure })).result;
 }
 
 interface Usage {

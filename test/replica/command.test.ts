@@ -5,11 +5,10 @@ import { writeFileSync } from 'node:fs';
 import { connect, type IncomingHttpHeaders } from 'node:http2';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { connect as connectNats } from 'nats';
 import { freePorts } from '../process/support/ports.js';
 import { withCluster } from '../process/support/with-cluster.js';
 import { gatewayBefore, type GatewayProcess, startGateway } from '../transport/etcd-api/gateway-process.js';
-import { until } from '../server/own-nats/nodes.js';
+import { until } from '../support/until.js';
 
 const cluster = await withCluster({ nodes: 1, steadyLeader: true, flags: { 'bcrypt-cost': '4' } });
 const client = await cluster.connect();
@@ -76,18 +75,17 @@ test('a connected replica serves its prefixes locally, forwards the rest, and is
     (await page(replica, '/readyz?verbose')).includes(`revision ${header.revision},`),
   );
   assert.deepEqual(await replica.terminate(), { code: 0, signal: null });
-  await assert.rejects(start({ 'peer-key-file': 'key' }), /ended with 2/);
+  await assert.rejects(start({ 'peer-key-file': 'key' }), /ended with exit code 2/);
 });
 
 test('a second replica with the same name exits, or stays off NATS if it already has a copy', async () => {
   const second = { 'data-dir': join(cluster.directory, 'second') };
   await (await start({ ...second, name: 'earlier' })).stop();
   const first = await start();
-  await assert.rejects(start({ 'data-dir': join(cluster.directory, 'third') }), /ended with 2/);
+  await assert.rejects(start({ 'data-dir': join(cluster.directory, 'third') }), /ended with exit code 2/);
   const withCopy = await start(second);
   assert.equal((await get(withCopy, '/b/1', true)).value, 'one');
-  const nats = await connectNats({ servers: [...cluster.servers] });
-  cluster.beforeStop(() => nats.close());
+  const nats = await cluster.connectNats();
   const answers = async (): Promise<number> => {
     let count = 0;
     for await (const { data } of await nats.requestMany('test.replicas', '', { maxWait: 500 }))
@@ -144,10 +142,10 @@ test('with auth, a replica needs --allow-anonymous-reads, and never lends its lo
   await client.auth.enable();
   await until('the replica has ended', () => unaware.hasEnded);
   assert.equal((await unaware.terminate()).code, 2);
-  await assert.rejects(start(offline), /ended with 2/);
+  await assert.rejects(start(offline), /ended with exit code 2/);
   const login = { user: 'root', 'password-file': join(cluster.directory, 'password') };
   writeFileSync(login['password-file'], 'secret\n');
-  await assert.rejects(start(login), /ended with 2/);
+  await assert.rejects(start(login), /ended with exit code 2/);
 
   const replica = await start({ ...login, 'allow-anonymous-reads': 'true' });
   await following(replica);

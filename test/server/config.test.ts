@@ -1,22 +1,17 @@
 /** Where a node's settings come from, which values are rejected, and what the errors say. */
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { mkdirSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { ConfigError, resolveOptions } from '../../server/config/config.js';
 import type { Given } from '../../server/config/config.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
+import { temporaryDirectory, temporaryFile } from '../support/directories.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-config-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 
-let files = 0;
-function file(content: string | Buffer): string {
-  const path = join(directory, `config-${++files}.yaml`);
-  writeFileSync(path, content);
-  return path;
-}
+const file = (content: string | Buffer): string => temporaryFile('config.yaml', content);
 const resolve = (flags: Given['flags'], environment: Given['environment'] = {}) =>
   resolveOptions(serveOptions, { flags, environment });
 const settings = (flags: Given['flags']) => nodeSettings(resolve({ name: 'n1', ...flags }));

@@ -1,29 +1,21 @@
 /** Which flags of the etcd API are rejected, and with which error, so that it is never exposed by accident. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { ConfigError, resolveOptions } from '../../server/config/config.js';
 import { etcdApiOptions } from '../../server/options/etcd-api-options.js';
 import { advertisedUrls, etcdApiListeners, openToOthers } from '../../server/options/listeners.js';
 import { newAuthority } from '../access/certificates.js';
+import { temporaryDirectory, temporaryFile } from '../support/directories.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-listeners-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 
-function file(name: string, content: string): string {
-  const path = join(directory, name);
-  writeFileSync(path, content);
-  return path;
-}
 const authority = newAuthority('authority');
 const server = authority.issue('server', ['127.0.0.1']);
-const ca = file('ca.pem', authority.certificate);
-const cert = file('cert.pem', server.certificate);
-const key = file('key.pem', server.key);
-const otherKey = file('other.pem', authority.issue('other', []).key);
-const junk = file('junk.pem', 'junk');
+const ca = temporaryFile('ca.pem', authority.certificate);
+const cert = temporaryFile('cert.pem', server.certificate);
+const key = temporaryFile('key.pem', server.key);
+const otherKey = temporaryFile('other.pem', authority.issue('other', []).key);
+const junk = temporaryFile('junk.pem', 'junk');
 
 type Flags = Readonly<Record<string, string>>;
 const values = (flags: Flags) => resolveOptions(etcdApiOptions, { flags, environment: {} });

@@ -1,21 +1,19 @@
 /** How a process finds its memory limit, and sizes its heap to match. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import v8 from 'node:v8';
 import { limitGarbage } from '../../server/process/memory-pressure.js';
 import { memorySizeBytes } from '../../server/process/memory-size.js';
+import { temporaryDirectory } from '../support/directories.js';
 
 const MiB = 1024 * 1024;
-const directory = mkdtempSync(join(tmpdir(), 'quorate-heap-'));
-after(() => rmSync(directory, { recursive: true }));
 
 function rootWith(files: Record<string, string | number>): string {
-  const root = mkdtempSync(join(directory, 'root-'));
+  const root = temporaryDirectory();
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), `${content}\n`);

@@ -1,14 +1,13 @@
 /** How `--limits-file` is parsed, matched against keys and users, and reloaded. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fromText } from '../../common/base/bytes.js';
 import { LimitsFile, readLimitsFile } from '../../server/options/limits-file.js';
+import { temporaryDirectory } from '../support/directories.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-limits-'));
-test.after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 const file = join(directory, 'limits.yaml');
 const read = (text: string) => (writeFileSync(file, text), readLimitsFile(file));
 

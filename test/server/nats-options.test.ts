@@ -1,10 +1,9 @@
 /** NATS credentials from flags, fields and URLs, and the errors for those that are rejected before dialling. */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
 import { connect } from '../../client/index.js';
 import type { ConnectOptions } from '../../client/index.js';
@@ -17,25 +16,19 @@ import { shownSetting } from '../../cli/quoratectl/globals.js';
 import { type ConnectionOptions, accessOptions, loginOptions } from '../../transport/nats/credentials.js';
 import { newAuthority } from '../access/certificates.js';
 import { newOperator, newUserKey } from '../access/operator.js';
+import { temporaryDirectory, temporaryFile } from '../support/directories.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-nats-access-'));
-after(() => rmSync(directory, { recursive: true }));
-
-function file(name: string, content: string): string {
-  const path = join(directory, name);
-  writeFileSync(path, content);
-  return path;
-}
+const directory = temporaryDirectory();
 
 const authority = newAuthority('tests');
 const [one, other] = [authority.issue('one', []), authority.issue('other', [])];
-const ca = file('ca.pem', authority.certificate);
-const cert = file('one.pem', one.certificate);
-const key = file('one.key', one.key);
-const otherKey = file('other.key', other.key);
-const creds = file('user.creds', newOperator().credentials('app'));
-const seed = file('user.nk', newUserKey().seed);
-const nonsense = file('nonsense', 'SUPERSECRET');
+const ca = temporaryFile('ca.pem', authority.certificate);
+const cert = temporaryFile('one.pem', one.certificate);
+const key = temporaryFile('one.key', one.key);
+const otherKey = temporaryFile('other.key', other.key);
+const creds = temporaryFile('user.creds', newOperator().credentials('app'));
+const seed = temporaryFile('user.nk', newUserKey().seed);
+const nonsense = temporaryFile('nonsense', 'SUPERSECRET');
 const none = join(directory, 'none');
 
 type Flags = Readonly<Record<string, string>>;
@@ -103,7 +96,7 @@ describe('unusable NATS flags are rejected with an error that names them', () =>
   }
 
   test('a file without read permission', (t) => {
-    const locked = file('locked', newUserKey().seed);
+    const locked = temporaryFile('locked', newUserKey().seed);
     chmodSync(locked, 0);
     // Root reads everything.
     if (process.geteuid?.() === 0) {
@@ -159,7 +152,7 @@ describe('credential files are read in any common format', () => {
   }
 
   test('a seed beside its public key, as nk prints them', () => {
-    const both = file('both.nk', `${text(seed).trim()}\n${String(output({ 'nats-nkey': seed })['nkey'])}\n`);
+    const both = temporaryFile('both.nk', `${text(seed).trim()}\n${String(output({ 'nats-nkey': seed })['nkey'])}\n`);
     assert.equal(output({ 'nats-nkey': both })['nkey'], output({ 'nats-nkey': seed })['nkey']);
   });
 
@@ -170,7 +163,7 @@ describe('credential files are read in any common format', () => {
   });
 
   test('a renewed CA file is used at the next dial, and an empty or missing one is ignored', () => {
-    const renewed = file('renewed.pem', one.certificate);
+    const renewed = temporaryFile('renewed.pem', one.certificate);
     const { tls } = accessOptions(accessOf({ cacert: renewed }));
     writeFileSync(renewed, other.certificate);
     assert.equal((tls as Record<string, string>)['ca'], other.certificate);
@@ -181,7 +174,7 @@ describe('credential files are read in any common format', () => {
   });
 
   test('a renewed certificate is used only once its key has been renewed too', () => {
-    const files = { cert: file('pair.pem', one.certificate), key: file('pair.key', one.key) };
+    const files = { cert: temporaryFile('pair.pem', one.certificate), key: temporaryFile('pair.key', one.key) };
     const { tls } = accessOptions(accessOf(files));
     writeFileSync(files.cert, other.certificate);
     assert.deepEqual({ ...tls }, { cert: one.certificate, key: one.key });
@@ -279,12 +272,12 @@ test('a secret in an address or a configuration file is never shown, even in an 
     () => accessOf({ servers: 'nats://u:SUPERSECRET@a b' }),
     /^(?![^]*SUPERSECRET).*--servers: invalid value \(hidden\)/,
   );
-  const path = file('bad.yaml', 'nats-password: "SUPERSECRET\nname: n1\n');
+  const path = temporaryFile('bad.yaml', 'nats-password: "SUPERSECRET\nname: n1\n');
   assert.throws(() => accessOf({ 'config-file': path }), /^(?![^]*SUPERSECRET).*--config-file: .* invalid YAML/);
 });
 
 test('a number in the configuration file keeps its leading zeros', () => {
-  const path = file('digits.yaml', 'nats-user: 007\nnats-password: 0123\n');
+  const path = temporaryFile('digits.yaml', 'nats-user: 007\nnats-password: 0123\n');
   const { user, password } = accessOf({ 'config-file': path });
   assert.deepEqual({ user, password }, { user: '007', password: '0123' });
 });

@@ -2,9 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { connect } from 'nats';
@@ -13,18 +11,19 @@ import { startNatsServers } from '../../cli/up/nats-server.js';
 import { freePorts } from '../process/support/ports.js';
 import type { NatsServer } from '../../cli/up/nats-server.js';
 import { endChild, endProcess, isAlive } from '../../server/process/process-control.js';
+import { temporaryDirectory } from '../support/directories.js';
+import { withListener } from '../support/listener.js';
 
 const timeout_ms = 5_000;
 let directory = '';
 let started: NatsServer[] = [];
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'quorate-nats-'));
+  directory = temporaryDirectory();
   started = [];
 });
 afterEach(async () => {
   await Promise.all(started.map((server) => endChild(server.process, timeout_ms)));
-  rmSync(directory, { recursive: true });
 });
 
 async function start(count: number, port: number, request_bytes_max?: number): Promise<readonly NatsServer[]> {
@@ -78,17 +77,13 @@ test('three servers form a cluster: a message published at one is received at an
   await Promise.all([speaker.close(), listener.close()]);
 });
 
-test('a port that is in use is reported with its flag and a remedy', async () => {
-  const taken = createServer();
-  await new Promise<void>((resolve) => taken.listen(0, '127.0.0.1', resolve));
-  const address = taken.address();
-  const port = typeof address === 'object' && address !== null ? address.port : 0;
+test('a port that is in use is reported with its flag and a remedy', async (t) => {
+  const { port } = await withListener(t);
   await assert.rejects(
     start(1, port),
     (error) =>
       error instanceof ConfigError && /--nats-port: port \d+ .* is in use: .*--servers nats:/.test(error.message),
   );
-  await new Promise((resolve) => taken.close(resolve));
 });
 
 test('a server that a killed `up` left in the same directory is stopped before the new one starts', async () => {

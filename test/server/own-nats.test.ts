@@ -1,12 +1,9 @@
 /** Unit tests of a node's own NATS server: its flags, certificates, routes and log. */
 import assert from 'node:assert/strict';
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import type { NodeSettings } from '../../actors/shared/ports.js';
 import { realClock } from '../../server/process/clock.js';
 import { listenAddressOf } from '../../server/process/listen.js';
@@ -23,9 +20,10 @@ import { serverLog } from '../../server/own-nats/server-log.js';
 import type { Member } from '../../common/raft-types.js';
 import { newAuthority } from '../access/certificates.js';
 import { silentLogger } from '../actors/test-ports.js';
+import { temporaryDirectory } from '../support/directories.js';
+import { withListener } from '../support/listener.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-own-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 function file(text?: string): string {
   const path = join(directory, randomBytes(8).toString('hex'));
   if (text !== undefined) writeFileSync(path, text);
@@ -158,10 +156,8 @@ test('a node dials a peer that called only once it is a member, and skips anothe
 });
 
 test('a node waits for the greeting of a peer whose port is open', async (t) => {
-  const peer = createServer().listen(0, '127.0.0.1');
-  t.after(() => peer.close());
-  await once(peer, 'listening');
-  const urls = [`https://127.0.0.1:${(peer.address() as AddressInfo).port}`];
+  const peer = await withListener(t);
+  const urls = [`https://${peer.address}`];
   const greeting = { name: 'n2', urls, wants_key: false, key_id: null, is_alone: false, wants_reply: false };
   let asked = 0;
   const neighbours: Neighbours = new Neighbours({

@@ -1,15 +1,14 @@
 /** The key derived from a file is the same in every version, since members of several versions work together. */
 import assert from 'node:assert/strict';
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { readPeerKey } from '../../server/options/peer-key.js';
 import { newAuthority } from '../access/certificates.js';
 import { silentLogger, testSettings } from '../actors/test-ports.js';
+import { temporaryDirectory } from '../support/directories.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-peer-key-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 
 /** The first bytes of the key, and the number of warnings. */
 function keyOf(content: string | Buffer): readonly [string, number] {
@@ -43,11 +42,10 @@ test("a TLS key, which etcd's flag of the same name expects, causes a warning", 
   assert.equal(keyOf(newAuthority('peer').key)[1], 1);
 });
 
-test('a world-readable key file causes a warning, unless it is a mounted secret', (t) => {
+test('a world-readable key file causes a warning, unless it is a mounted secret', () => {
   delete process.env['KUBERNETES_SERVICE_HOST'];
   // A private TMPDIR would hide the key from other users.
-  const folder = mkdtempSync('/tmp/quorate-peer-key-');
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryDirectory('/tmp');
   const file = join(folder, 'peer.key');
   const warningsAt = (folderMode: number, fileMode: number): number => {
     chmodSync(folder, folderMode);

@@ -1,19 +1,18 @@
 /** The permissions of a data directory. */
 import assert from 'node:assert/strict';
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, chownSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { prepareDirectory } from '../../server/options/data-directory.js';
 import { PATH } from '../../store/identity-format.js';
+import { temporaryDirectory } from '../support/directories.js';
 
 process.umask(0o022);
-const root = mkdtempSync(join(tmpdir(), 'quorate-private-'));
-after(() => rmSync(root, { recursive: true }));
+const root = temporaryDirectory();
 const modeOf = (path: string): number => statSync(path).mode & 0o7777;
 
 function existing(mode: number, ...folders: string[]): string {
-  const directory = mkdtempSync(join(root, 'data'));
+  const directory = temporaryDirectory();
   for (const name of ['store', ...folders]) mkdirSync(join(directory, name));
   writeFileSync(join(directory, PATH), '');
   chmodSync(directory, mode);

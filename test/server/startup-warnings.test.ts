@@ -1,13 +1,13 @@
 /** Warnings about settings that a node would otherwise silently ignore. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Logger } from '../../actors/shared/ports.js';
 import { serveOptions } from '../../server/options/node-options.js';
 import { warnOfEmptyConfig, warnOfVariables } from '../../server/options/startup-warnings.js';
 import { silentLogger } from '../actors/test-ports.js';
+import { temporaryDirectory } from '../support/directories.js';
 
 const flags = Object.keys(serveOptions);
 
@@ -39,9 +39,8 @@ test("a warning names etcd's variables and their replacements, but not their val
   );
 });
 
-test('a configuration file without settings causes a warning', (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-warnings-'));
-  t.after(() => rmSync(directory, { recursive: true }));
+test('a configuration file without settings causes a warning', () => {
+  const directory = temporaryDirectory();
   const file = join(directory, 'n1.yaml');
   for (const [text, count] of [
     ['', 1],

@@ -1,7 +1,6 @@
 /** The parts of a node's report and log that need no cluster: NATS, the disk, certificates and claimed senders. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { logDroppedFrames } from '../../actors/shared/logging/peer-warnings.js';
@@ -18,6 +17,7 @@ import { claimedSender, createFrameAuth, seal } from '../../transport/peers/fram
 import { LinkError } from '../../transport/ports/link.js';
 import { statusReport, storeAt, testInput, testPorts, testSelf, testSettings } from '../actors/test-ports.js';
 import { manualClock } from '../client/manual-clock.js';
+import { temporaryDirectory } from '../support/directories.js';
 
 function recorder() {
   const lines: string[] = [];
@@ -120,9 +120,8 @@ test("forged sender names are capped, never displace a member's name, and expire
   assert.deepEqual(observer.report().wrong_key_from, []);
 });
 
-test('the host reports its disk space, its open listeners and its readable certificates', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-host-'));
-  t.after(() => rmSync(directory, { recursive: true }));
+test('the host reports its disk space, its open listeners and its readable certificates', async () => {
+  const directory = temporaryDirectory();
   const file = join(directory, 'cert.pem');
   writeFileSync(file, routeCertificates(new Uint8Array(32), ['localhost']).cert);
   const listeners = ['http://0.0.0.0:2379', 'http://127.0.0.1:2379'].map((url) => ({

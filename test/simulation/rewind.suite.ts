@@ -9,13 +9,13 @@ import { Archive } from '../../store/archive/archive.js';
 import type { ArchivedRevision, RevisionRange } from '../../store/archive/types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import type { Disk } from '../../store/engine/ports.js';
-import { MvccStore } from '../../store/mvcc.js';
 import type { BackupDirectory, KvStore } from '../../store/ports.js';
 import { importPast, type PastSource, pastState } from '../../store/restore/past-state.js';
 import { replace } from '../model/replace.js';
 import { exportBytes, readContents } from '../store/etcd-file/files.js';
-import { ALL, eagerClock, plain, rangeRequest } from '../store/kv-steps.js';
+import { ALL, plain, rangeRequest } from '../store/kv-steps.js';
 import { makeRandom } from '../store/random-operations.js';
+import { memoryStore } from '../support/memory-store.js';
 import type { ClusterTwist } from './engine/cluster.js';
 import { type Scene, succession } from './variants/succession-variants.js';
 
@@ -79,8 +79,7 @@ async function restoreTo(source: PastSource, revision: number) {
   const how = { cluster: 1n as ClusterId, auth: null, jump: 1e9 };
   const { digest } = await importPast(await pastState(source, { revision }), how, engine, () => undefined);
   await engine.close();
-  const store = new MvccStore(engines, eagerClock);
-  await store.open('store/0');
+  const store = await memoryStore(engines);
   await store.verify();
   return { digest, keys: await readAt(store, 0), hash: await store.hashKv(0) };
 }

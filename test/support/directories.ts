@@ -1,5 +1,5 @@
 /** Temporary directories. They go when this process ends, so after every hook that stops a server or closes a store. */
-import { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -29,4 +29,11 @@ export function directoryOnDisk(): string {
 /** Frees the space early. It tries again, since a process that was just killed may finish a write. */
 export function removeDirectory(directory: string): void {
   rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+}
+
+/** Writes a file in a directory of its own, and returns its path. */
+export function temporaryFile(name: string, content: string | Uint8Array): string {
+  const path = join(temporaryDirectory(), name);
+  writeFileSync(path, content);
+  return path;
 }

@@ -1,18 +1,24 @@
 /** Runs `quoratectl`, `quorate` and other programs as processes, and collects what they print. */
 import assert from 'node:assert/strict';
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, spawn, type SpawnOptions } from 'node:child_process';
 import { join } from 'node:path';
+import { within } from '../../server/process/clock.js';
 import { endWithThisProcess } from '../process/support/processes.js';
 import { projectRoot } from './directories.js';
-import { PATIENCE_MS, until } from './until.js';
+import { PATIENCE_MS, Changes, inTime } from './until.js';
 
 export const quoratePath = join(projectRoot, 'deploy', 'bin', 'quorate');
 export const quoratectlPath = join(projectRoot, 'deploy', 'bin', 'quoratectl');
 
-export interface ProgramOptions {
-  readonly cwd?: string;
+const STOP_MAX_MS = 30_000;
+
+type Stream = 'stdout' | 'stderr' | 'both';
+
+export interface ProgramOptions extends Pick<SpawnOptions, 'cwd' | 'detached' | 'uid' | 'gid'> {
   /** Added to the environment of this process. `undefined` removes a variable. */
   readonly env?: NodeJS.ProcessEnv;
+  /** In place of the environment of this process. */
+  readonly wholeEnv?: NodeJS.ProcessEnv;
   /** The program is killed after this time. */
   readonly timeout_ms?: number;
 }
@@ -32,48 +38,63 @@ export interface ProgramResult {
 export class Program {
   readonly child: ChildProcessWithoutNullStreams;
   readonly ended: Promise<ProgramResult>;
-  #output = '';
+  readonly #printed = { stdout: '', stderr: '', both: '' };
+  readonly #changes = new Changes();
   #hasEnded = false;
 
-  constructor(file: string, words: readonly string[], { cwd, env, timeout_ms }: ProgramOptions = {}) {
-    const options = { cwd, env: { ...process.env, ...env }, timeout: timeout_ms };
-    this.child = spawn(file, words, { ...options, killSignal: 'SIGKILL' });
+  constructor(file: string, words: readonly string[], options: ProgramOptions = {}) {
+    const { wholeEnv = process.env, env, timeout_ms, ...rest } = options;
+    this.child = spawn(file, words, { ...rest, env: { ...wholeEnv, ...env } });
     endWithThisProcess(this.child);
+    if (timeout_ms !== undefined) setTimeout(() => this.child.kill('SIGKILL'), timeout_ms).unref();
     // A program may end without reading its input.
     this.child.stdin.on('error', () => undefined);
-    const printed = { stdout: '', stderr: '' };
     for (const stream of ['stdout', 'stderr'] as const) {
       this.child[stream].setEncoding('utf8').on('data', (text: string) => {
-        printed[stream] += text;
-        this.#output += text;
+        this.#printed[stream] += text;
+        this.#printed.both += text;
+        this.#changes.announce();
       });
     }
     this.ended = new Promise((resolve, reject) => {
       this.child.once('error', reject).once('close', (code) => {
         this.#hasEnded = true;
-        resolve({ code, ...printed });
+        this.#changes.announce();
+        resolve({ code, stdout: this.#printed.stdout, stderr: this.#printed.stderr });
       });
     });
   }
 
   /** Both streams so far. */
   get output(): string {
-    return this.#output;
+    return this.#printed.both;
   }
 
-  /** Resolves with the first match in the output. Fails at once if the program ends without one. */
-  printed(wanted: RegExp): Promise<RegExpExecArray> {
-    const find = () => {
-      const match = wanted.exec(this.#output);
-      assert.ok(match !== null || !this.#hasEnded, `the program ended without printing ${wanted}:\n${this.#output}`);
-      return match;
+  /** The complete lines so far. */
+  lines(stream: Stream): string[] {
+    return this.#printed[stream].split('\n').slice(0, -1);
+  }
+
+  /** Checks whenever the program prints. Fails at once if it ends before `check` holds. */
+  until<T>(what: string, check: () => T | false | null | undefined): Promise<T> {
+    const checkAlive = () => {
+      const result = check();
+      if (result || !this.#hasEnded) return result;
+      throw new Error(`waited until ${what}, but it ended with exit code ${this.child.exitCode}: ${this.output}`);
     };
-    return until(`the program prints ${wanted}`, find, { details: () => this.#output });
+    return this.#changes.until(what, checkAlive, { details: () => this.output });
   }
 
-  stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<ProgramResult> {
+  /** Resolves with the first match. */
+  printed(wanted: RegExp, stream: Stream = 'both'): Promise<RegExpExecArray> {
+    return this.until(`the program prints ${wanted}`, () => wanted.exec(this.#printed[stream]));
+  }
+
+  /** Kills it if the signal does not end it. */
+  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<ProgramResult> {
     this.child.kill(signal);
-    return this.ended;
+    if ((await within(STOP_MAX_MS, this.ended)) === undefined) this.child.kill('SIGKILL');
+    return inTime('the output of a killed program closes', this.ended);
   }
 }
 

@@ -1,6 +1,6 @@
-/** Waits in real time for what has no event. Only something stuck exhausts a wait, not a busy machine. */
+/** Bounded waits in real time. Only something stuck exhausts a wait, not a busy machine. */
 import { durationText } from '../../common/text/durations.js';
-import { pause, within } from '../../server/process/clock.js';
+import { pause } from '../../server/process/clock.js';
 
 export const PATIENCE_MS = 120_000;
 
@@ -14,20 +14,20 @@ export interface UntilOptions {
 
 type Falsy = false | 0 | '' | null | undefined;
 
-/** Resolves with the first truthy result of `check`. `what` continues "waited in vain until". Errors pass through. */
+/** Polls `check` for a truthy result, and fails at once if it throws. `what` continues "waited in vain until". */
 export async function until<T>(
   what: string,
   check: () => T | Falsy | Promise<T | Falsy>,
-  { max_ms = PATIENCE_MS, every_ms = 20, details }: UntilOptions = {},
+  options: UntilOptions = {},
 ): Promise<T> {
+  const { max_ms = PATIENCE_MS, every_ms = 20 } = options;
   const deadline_ms = performance.now() + max_ms;
   do {
-    const result = await within(max_ms, Promise.resolve(check()));
+    const result = await inTime(what, Promise.resolve(check()), options);
     if (result) return result;
     await pause(every_ms);
   } while (performance.now() < deadline_ms);
-  const failure = `waited ${durationText(max_ms)} in vain until ${what}`;
-  throw new Error(details === undefined ? failure : `${failure}:\n${details()}`);
+  throw inVain(what, options);
 }
 
 /** Repeats `attempt` while it throws, and resolves with its result. A failure shows the last error. */
@@ -43,4 +43,41 @@ export async function eventually<T>(what: string, attempt: () => T | Promise<T>,
   };
   const { result } = await until(what, succeeds, { details: () => failure, ...options });
   return result;
+}
+
+/** Bounds a wait for a promise. The timer keeps no process alive, since a wait that lost a race is left behind. */
+export function inTime<T>(what: string, work: Promise<T>, options: UntilOptions = {}): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(inVain(what, options)), options.max_ms ?? PATIENCE_MS).unref();
+    work.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
+
+/** `until` without polling, for state whose owner announces each change. */
+export class Changes {
+  readonly #waiting: (() => void)[] = [];
+
+  announce(): void {
+    for (const wake of this.#waiting.splice(0)) wake();
+  }
+
+  next(): Promise<void> {
+    return new Promise((wake) => this.#waiting.push(wake));
+  }
+
+  until<T>(what: string, check: () => T | Falsy, options?: UntilOptions): Promise<T> {
+    const wait = async (): Promise<T> => {
+      for (;;) {
+        const result = check();
+        if (result) return result;
+        await this.next();
+      }
+    };
+    return inTime(what, wait(), options);
+  }
+}
+
+function inVain(what: string, { max_ms = PATIENCE_MS, details }: UntilOptions): Error {
+  const failure = `waited ${durationText(max_ms)} in vain until ${what}`;
+  return new Error(details === undefined ? failure : `${failure}:\n${details()}`);
 }

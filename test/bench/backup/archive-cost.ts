@@ -1,14 +1,13 @@
 /** `--only archive`: steady puts at a cluster with `--archive` and at one without, in turns. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../../process/support/ports.js';
+import { freeUrls } from '../../process/support/ports.js';
 import { findEtcdApi } from '../etcd-api.js';
 import { median } from '../measure.js';
 import type { BenchOptions } from '../options.js';
 import { processorSeconds } from '../quorate-load/watching.js';
 import { startQuorate } from '../quorate.js';
 import { type Cluster, perform } from '../system.js';
+import { removeDirectory, temporaryDirectory } from '../../support/directories.js';
 
 const RATE = 500;
 const TURNS_MIN = 4;
@@ -22,13 +21,13 @@ interface Side {
 export async function benchArchive({ plan, rounds }: BenchOptions): Promise<string> {
   const client = await findEtcdApi();
   if (client === undefined) throw new Error("etcd's Go client cannot be built");
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-archive-'));
+  const directory = temporaryDirectory();
   const task = { mode: 'steady', ...plan, operation: 'put', rate: RATE, watched: false, warm_seconds: 0 } as const;
   const sides: Side[] = [];
   try {
     for (const name of ['off', 'on']) {
       const shared = { 'backup-dir': join(directory, name), ...(name === 'on' && { archive: '7d' }) };
-      const urls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
+      const urls = await freeUrls(3);
       const flags = (node: string) => ({ ...shared, 'listen-client-urls': urls[Number(node.slice(1)) - 1] ?? '' });
       const started = await startQuorate({ nodes: 3, clusterName: 'bench', flags });
       const cluster = { ...started, target: { servers: urls, cluster_name: '' } };
@@ -46,7 +45,7 @@ export async function benchArchive({ plan, rounds }: BenchOptions): Promise<stri
     return tableOf(sides);
   } finally {
     for (const { cluster } of sides) await cluster.stop();
-    rmSync(directory, { recursive: true });
+    removeDirectory(directory);
   }
 }
 

@@ -1,18 +1,18 @@
 /** Restores a cluster from a file of many keys and saves it again, idle and under load. */
 import { spawn } from 'node:child_process';
-import { rmSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pause } from '../../../server/process/clock.js';
 import { endChild, hasEnded } from '../../../server/process/process-control.js';
 import { missingTools } from '../../interop/backup/tools.js';
 import { endWithThisProcess } from '../../process/support/processes.js';
-import { makeRealDirectory } from '../../process/support/real-directory.js';
 import { attempt, log } from '../attempts.js';
 import type { Plan } from '../cases.js';
 import type { BenchOptions } from '../options.js';
 import { resident_MiB, type System, type SystemName } from '../system.js';
 import { keyAt, type LoadTask } from '../tasks.js';
+import { directoryOnDisk } from '../../support/directories.js';
 import { writeSeedFile } from './seed-file.js';
 import { type Restored, restoreEtcd, restoreQuorate } from './systems.js';
 
@@ -47,8 +47,7 @@ export async function benchBackup(
   const missing = missingTools();
   if (missing !== false) log(`backup: etcd is left out: ${missing}`);
   const measured = systems.filter(({ name }) => name === 'Quorate' || (name === 'etcd' && missing === false));
-  const directory = makeRealDirectory('quorate-bench-backup-');
-  process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
+  const directory = directoryOnDisk();
   const seed = join(directory, 'seed.db');
   const results: Backup[] = [];
   for (const keys of backup_keys) {

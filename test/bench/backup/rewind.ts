@@ -10,9 +10,9 @@ import type { ClusterId } from '../../../common/raft-types.js';
 import { BlockEncoder } from '../../../store/archive/blocks.js';
 import { archiveName } from '../../../store/archive/names.js';
 import { encodeRecord, tombstoneOf } from '../../../store/state/revision-record.js';
-import { toolEnvironment } from '../../interop/backup/tools.js';
-import { makeRealDirectory } from '../../process/support/real-directory.js';
 import { keyAt } from '../tasks.js';
+import { directoryOnDisk, removeDirectory } from '../../support/directories.js';
+import { toolEnvironment } from '../../support/etcd.js';
 import { writeSeedFile } from './seed-file.js';
 
 const CLUSTER = 1n as ClusterId;
@@ -35,7 +35,7 @@ const shortLived: RecordAt = (index, revision, value) => {
 };
 
 export async function benchRewind(keys: number): Promise<string> {
-  const directory = makeRealDirectory('quorate-bench-rewind-');
+  const directory = directoryOnDisk();
   try {
     await writeSeedFile(join(directory, `1970-01-01T000000Z-${hex16(CLUSTER)}-n1-r${keys + 1}.db`), keys, VALUE_BYTES);
     writeArchive(directory, keys + 2, keys, overwritten);
@@ -51,7 +51,7 @@ One member restores ${once} keys of ${VALUE_BYTES} B from a backup and the archi
 | also ${twice} puts and deletes of short-lived keys | ${await measure(directory, keys)} |
 `;
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    removeDirectory(directory);
   }
 }
 

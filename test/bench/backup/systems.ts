@@ -1,9 +1,9 @@
 /** How the members of each system are restored and saved: with that system's own command-line programs. */
 import { connect } from '../../../client/index.js';
 import { base64, call } from '../../interop/backup/json-api.js';
-import { etcdctl, etcdutl, quorate, quoratectl } from '../../interop/backup/tools.js';
+import { etcdctl, etcdutl, quorate, ctl } from '../../interop/backup/tools.js';
 import { startTestCluster } from '../../process/support/cluster.js';
-import { startEtcd } from '../etcd.js';
+import { startEtcdCluster } from '../etcd.js';
 import type { Target } from '../tasks.js';
 
 export interface Restored {
@@ -34,7 +34,8 @@ export async function restoreQuorate(file: string, nodes = 3): Promise<Restored>
   const start = async (name: string): Promise<void> => {
     const earlier = cluster.output(name).length;
     cluster.launch(name);
-    const ready = cluster.untilOutput(() => /^ready: /m.test(cluster.output(name).slice(earlier)));
+    const isReady = () => /^ready: /m.test(cluster.output(name).slice(earlier));
+    const ready = cluster.untilOutput(isReady, { max_ms: START_MAX_MS });
     const ending = await Promise.race([ready, cluster.ended(name)]);
     if (ending !== undefined) throw new Error(`${name} ended:\n${cluster.output(name).slice(-4_000)}`);
   };
@@ -53,7 +54,7 @@ export async function restoreQuorate(file: string, nodes = 3): Promise<Restored>
         const { header, count } = await client.kv.get(key);
         return { found: count > 0, revision: header.revision, term: header.raftTerm };
       },
-      save: (path) => quoratectl(cluster, 'snapshot', 'save', path),
+      save: (path) => ctl(cluster, 'snapshot', 'save', path),
       stopMember: (name) => cluster.kill(name, 'SIGTERM'),
       startMember: start,
       stop: () => client.close().finally(() => cluster.stop()),
@@ -66,7 +67,7 @@ export async function restoreQuorate(file: string, nodes = 3): Promise<Restored>
 
 export async function restoreEtcd(file: string, nodes = 3): Promise<Restored> {
   let restored_ms = 0;
-  const cluster = await startEtcd({
+  const cluster = await startEtcdCluster({
     nodes,
     flags: [`--quota-backend-bytes=${QUOTA_BYTES}`],
     start_max_ms: START_MAX_MS,

@@ -2,7 +2,7 @@
 import { connect as connectNats } from 'nats';
 import { runtimeFlags } from '../../../cli/up/node-process.js';
 import { connect } from '../../../client/index.js';
-import { pause, within } from '../../../server/process/clock.js';
+import { pause } from '../../../server/process/clock.js';
 import { leaderOf, startTestCluster, type TestCluster } from '../../process/support/cluster.js';
 import { inShort, table } from '../markdown.js';
 
@@ -67,11 +67,7 @@ async function takeCount(cluster: TestCluster, name: string): Promise<{ calls: n
   const lines = () => [...cluster.output(name).matchAll(/^counted (\d+) calls at (\d+) ms$/gm)];
   const earlier = lines();
   process.kill(cluster.pid(name), 'SIGWINCH');
-  await within(
-    ANSWER_MAX_MS,
-    cluster.untilOutput(() => lines().length > earlier.length),
-  );
+  await cluster.untilOutput(() => lines().length > earlier.length, { max_ms: ANSWER_MAX_MS });
   const [, calls, at_ms] = lines()[earlier.length] ?? [];
-  if (calls === undefined) throw new Error(`${name} did not print its count within ${ANSWER_MAX_MS} ms`);
   return { calls: Number(calls), seconds: (Number(at_ms) - Number(earlier.at(-1)?.[2] ?? 0)) / 1_000 };
 }

@@ -1,11 +1,11 @@
 /** `--only crash`: all members are killed and started again. How long until a write succeeds? */
-import { pause } from '../../../server/process/clock.js';
 import { log } from '../attempts.js';
 import { startWithEtcdApi } from '../etcd-api.js';
 import { median } from '../measure.js';
 import type { BenchOptions } from '../options.js';
 import { inShort, table } from '../markdown.js';
 import { type Cluster, perform, type System } from '../system.js';
+import { until } from '../../support/until.js';
 
 type Members = Pick<Cluster, 'target' | 'members' | 'kill' | 'start' | 'stop'>;
 
@@ -84,13 +84,12 @@ async function timeCrash(cluster: Members): Promise<number> {
 
 /** Resolves with the time of the first put that succeeds. */
 async function firstWrite(url: string): Promise<number> {
-  const deadline_ms = performance.now() + START_MAX_MS;
   const body = JSON.stringify({ key: btoa('first'), value: btoa('write') });
-  while (performance.now() < deadline_ms) {
+  const put = async () => {
     const signal = AbortSignal.timeout(PUT_MAX_MS);
     const answer = await fetch(`${url}/v3/kv/put`, { method: 'POST', body, signal }).catch(() => undefined);
-    if (answer?.ok) return performance.now();
-    await pause(POLL_MS);
-  }
-  throw new Error(`${url} has taken no write after ${START_MAX_MS} ms`);
+    return answer?.ok;
+  };
+  await until(`${url} takes a write`, put, { max_ms: START_MAX_MS, every_ms: POLL_MS });
+  return performance.now();
 }

@@ -1,12 +1,11 @@
 /** The floor: what a replicated, synced put costs on Node.js and NATS with nothing else. */
 import { type ChildProcess, fork } from 'node:child_process';
-import { rmSync } from 'node:fs';
 import { endChild } from '../../../server/process/process-control.js';
 import { startNatsServer } from '../../process/support/nats-server.js';
 import { freePorts } from '../../process/support/ports.js';
 import { endWithThisProcess } from '../../process/support/processes.js';
-import { makeRealDirectory } from '../../process/support/real-directory.js';
 import type { Cluster } from '../system.js';
+import { directoryOnDisk, removeDirectory } from '../../support/directories.js';
 
 const STOP_MAX_MS = 10_000;
 const members = ['0', '1', '2'];
@@ -14,7 +13,7 @@ const members = ['0', '1', '2'];
 export async function startFloor(): Promise<Cluster> {
   const nats = await startNatsServer();
   const ports = await freePorts(members.length);
-  const directory = makeRealDirectory('quorate-bench-floor-');
+  const directory = directoryOnDisk();
   const program = new URL('floor-member.js', import.meta.url);
   const children = members.map((id, at) =>
     endWithThisProcess(fork(program, [id, nats.url, String(ports[at]), directory])),
@@ -22,7 +21,7 @@ export async function startFloor(): Promise<Cluster> {
   const stop = async (): Promise<void> => {
     await Promise.all(children.map((child) => endChild(child, STOP_MAX_MS)));
     await nats.stop();
-    rmSync(directory, { recursive: true, force: true });
+    removeDirectory(directory);
   };
   try {
     await Promise.all(children.map(untilReady));

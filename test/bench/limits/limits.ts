@@ -1,9 +1,8 @@
 /** `--only limits`: what counting and rules cost, and what one tenant's flood costs another tenant. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '../../../client/index.js';
-import { freePorts } from '../../process/support/ports.js';
+import { freeUrls } from '../../process/support/ports.js';
 import type { Measured } from '../cases.js';
 import { findEtcdApi } from '../etcd-api.js';
 import { median } from '../measure.js';
@@ -12,6 +11,7 @@ import { processorSeconds } from '../quorate-load/watching.js';
 import { findQuorate, startQuorate } from '../quorate.js';
 import { type Cluster, perform, type System } from '../system.js';
 import type { Target } from '../tasks.js';
+import { removeDirectory, temporaryDirectory } from '../../support/directories.js';
 import { countingCost } from './counting-cost.js';
 import { rulesCost } from './rules-cost.js';
 
@@ -26,10 +26,10 @@ const SPARE_SECONDS = 1;
 export async function benchLimits(options: BenchOptions): Promise<string> {
   const etcdApi = await findEtcdApi();
   if (etcdApi === undefined) throw new Error("etcd's Go client cannot be built");
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-limits-'));
+  const directory = temporaryDirectory();
   const file = join(directory, 'limits.yaml');
   writeFileSync(file, LIMITS);
-  const urls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
+  const urls = await freeUrls(3);
   const urlOf = (name: string): string => urls[Number(name.slice(1)) - 1] ?? '';
   const flags = (name: string) => ({ 'listen-client-urls': urlOf(name), 'limits-file': file });
   const cluster = await startQuorate({ nodes: 3, clusterName: 'bench', flags });
@@ -55,7 +55,7 @@ export async function benchLimits(options: BenchOptions): Promise<string> {
     ].join('\n');
   } finally {
     await cluster.stop();
-    rmSync(directory, { recursive: true });
+    removeDirectory(directory);
   }
 }
 

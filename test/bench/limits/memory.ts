@@ -6,7 +6,7 @@ import { watcherBytes } from '../../../common/api/memory.js';
 import { EMPTY } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
 import { startTestCluster, type TestCluster } from '../../process/support/cluster.js';
-import { freePorts } from '../../process/support/ports.js';
+import { freeUrl } from '../../process/support/ports.js';
 import { inShort, table } from '../markdown.js';
 
 const MiB = 1024 * 1024;
@@ -50,7 +50,7 @@ export async function benchMemory(count: number): Promise<string> {
 }
 
 async function withNode<T>(measure: (node: Node) => Promise<T>): Promise<T> {
-  const url = `http://127.0.0.1:${(await freePorts(1)).join()}`;
+  const url = await freeUrl();
   const reporter = `--import=data:text/javascript,${encodeURIComponent(REPORTER)}`;
   const runtimeFlags = ['--max-semi-space-size=8', '--expose-gc', reporter];
   const cluster = await startTestCluster({ nodes: 1, flags: { 'listen-client-urls': url }, runtimeFlags });

@@ -69,9 +69,9 @@ test('with users on, only root sees what the reports say', async () => {
   for (const command of ['user add root:r00t', 'user add ann:ann', 'auth enable']) {
     assert.equal((await as('admin').ctl(...command.split(' '), '--command-timeout=20s')).code, 0);
   }
-  await root.until(({ facts }) => /authentication on/.test(facts.join()), 'the reports');
+  await root.untilFound(({ facts }) => /authentication on/.test(facts.join()), 'the reports');
   for (const caller of [as('admin'), as('admin', '--user', 'ann:ann'), as('app')]) {
-    const found = await caller.until(({ facts }) => LIMITED.test(facts.join()), 'a limited diagnosis');
+    const found = await caller.untilFound(({ facts }) => LIMITED.test(facts.join()), 'a limited diagnosis');
     assert.doesNotMatch(found.facts.join(), /authentication on|compaction|backup/);
     assert.deepEqual(kindsOf(found), []);
   }

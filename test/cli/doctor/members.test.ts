@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { pause, realClock } from '../../../server/process/clock.js';
+import { realClock } from '../../../server/process/clock.js';
 import { examine } from '../../../doctor/examine.js';
 import { diagnose } from '../../../doctor/rules/diagnose.js';
 import { connectLink } from '../../../transport/nats/link.js';
@@ -12,6 +12,7 @@ import { DISCOVERY_SUBJECT } from '../../../transport/wire/member-info.js';
 import { leaderOf } from '../../process/support/cluster.js';
 import { startLoad } from '../../process/support/load.js';
 import { withCluster } from '../../process/support/with-cluster.js';
+import { until } from '../../support/until.js';
 import { doctorOf, kindsOf } from './doctor.js';
 import { bySize } from '../../size.js';
 
@@ -19,7 +20,7 @@ const cluster = await withCluster();
 const client = await cluster.connect({ timeoutMs: 20_000 });
 const link = await connectLink({ servers: cluster.servers }, realClock);
 cluster.beforeStop(() => link.close());
-const { ctl, finds, clears, follow, until } = doctorOf(cluster);
+const { ctl, finds, clears, follow, untilFound } = doctorOf(cluster);
 const examined = (servers = cluster.servers.join(',')) =>
   examine(link, { cluster: cluster.clusterName, servers, timeout_ms: 30_000 });
 
@@ -91,8 +92,9 @@ test('a member that was started on an empty directory is replaced by the printed
   await atN3.finds('emptied-member', remedy);
   assert.doesNotMatch(JSON.stringify((await atN3.diagnosis()).findings), /start all initial|n3 is stopped/i);
   await follow(emptied);
-  await until((found) => kindsOf(found).length === 0 && /3 members|is up, but/.test(found.verdict), 'the new n3');
-  while ((await client.cluster.memberList()).members.some(({ isLearner }) => isLearner)) await pause(100);
+  await untilFound((found) => kindsOf(found).length === 0 && /3 members|is up, but/.test(found.verdict), 'the new n3');
+  const areAllVoters = async () => !(await client.cluster.memberList()).members.some(({ isLearner }) => isLearner);
+  await until('no learner is left', areAllVoters);
 });
 
 test('a member that was announced and never started is removed by the printed command', async () => {

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { createMutex, openSession } from '../../../client/index.js';
 import { LimitRules, type LimitValues } from '../../../common/api/limit-rules.js';
+import { enableAuthWithRoot } from '../../support/root-user.js';
 import { patient, textOf } from './in-memory.js';
 
 const KiB = 1024;
@@ -217,9 +218,7 @@ test('long-lock-wait: nothing is revoked for a queue that moves, and a newer key
 
 test('login-failed: the password is corrected', async (t) => {
   const { client, run, finds, diagnosis } = await patient(t);
-  await run(client.auth.userAdd('root', 'secret'));
-  await run(client.auth.userGrantRole('root', 'root'));
-  await run(client.auth.enable());
+  await run(enableAuthWithRoot(client.auth, 'secret'));
   await finds('login-failed', /Check --user and --password/, { login: { name: 'root', password: 'wrong' } });
   await finds('login-failed', /invalid auth token.*--auth-jwt-token/, { token: 'has.ended.long-ago' });
   const { findings, facts } = await diagnosis({ login: { name: 'root', password: 'secret' } });

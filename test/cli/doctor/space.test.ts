@@ -13,7 +13,7 @@ import { doctorOf } from './doctor.js';
 const MiB = 1024 * 1024;
 const cluster = await withCluster({ nodes: 1, flags: { 'quota-backend-bytes': String(4 * MiB) } });
 const client = await cluster.connect({ timeoutMs: 20_000 });
-const { finds, clears, follow, until } = doctorOf(cluster);
+const { finds, clears, follow, untilFound } = doctorOf(cluster);
 const value = new Uint8Array(64 * 1024).map(() => Math.floor(Math.random() * 256));
 
 async function fill(keyOf: (number: number) => string): Promise<void> {
@@ -34,7 +34,7 @@ test('history that grows and then fills the quota is dropped by the printed comm
   for (let count = 0; count < 40; count++) await client.kv.put('one', value);
   await finds('no-compaction', /quoratectl compaction 41/);
   await fill(() => 'one');
-  await until(({ logged }) => /write rejected: database quota/.test(String(logged)), 'the line of the log');
+  await untilFound(({ logged }) => /write rejected: database quota/.test(String(logged)), 'the line of the log');
   await follow(await finds('quota', /puts are rejected.*About (9\d|100) % of it is history/));
   await clears('quota', 'no-compaction');
   await client.kv.put('one', value);

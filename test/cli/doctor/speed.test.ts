@@ -12,7 +12,7 @@ import { doctorOf } from './doctor.js';
 const program = fileURLToPath(new URL('../../process/support/frail-node.js', import.meta.url));
 const cluster = await withCluster({ program, flags: (name) => ({ 'max-txn-ops': name === 'n2' ? '9' : '128' }) });
 const client = await cluster.connect({ timeoutMs: 20_000 });
-const { ctl, finds, clears, until } = doctorOf(cluster);
+const { ctl, finds, clears, untilFound } = doctorOf(cluster);
 
 async function leadFromN1(): Promise<void> {
   if ((await leaderOf(client, cluster.names)) !== 'n1') await client.maintenance.moveLeader('n1');
@@ -77,7 +77,7 @@ test('disks of a majority that stand still are named as the cause of the outage'
   for (const name of ['n2', 'n3']) cluster.send(name, 'stall');
   const writing = client.kv.put('key', 'value').catch(() => undefined);
   try {
-    await until(
+    await untilFound(
       ({ verdict }) => /^Cluster "test" accepts no writes\. The disk of n\d has been stalled/.test(verdict),
       'an outage',
     );
@@ -101,7 +101,10 @@ test('a far NATS server is named, with the round trips that it causes', async ()
   await leadFromN1();
   const { members } = await finds('far-nats-server', RegExp(`${new URL(servers).host}\\)?, \\d+ m?s away`));
   assert.ok(members.includes('n3'));
-  await until(({ facts }) => facts.some((fact) => /^n\d uses the NATS .* from the leader$/.test(fact)), 'a round trip');
+  await untilFound(
+    ({ facts }) => facts.some((fact) => /^n\d uses the NATS .* from the leader$/.test(fact)),
+    'a round trip',
+  );
   await restart('n3');
   await clears('far-nats-server', 'silent-member');
 });

@@ -1,11 +1,9 @@
 /** The objects of an installed chart, in memory, behind the API server's merge patches and resource versions. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { TestContext } from 'node:test';
 import { kubernetesOf, type Send } from '../../../cli/pod/kubernetes.js';
 import type { Pod } from '../../../cli/pod/stateful-set.js';
 import { openLogger } from '../../../server/process/logger.js';
+import { temporaryDirectory } from '../../support/directories.js';
 
 export interface ApiObject {
   readonly metadata: { readonly resourceVersion?: string };
@@ -30,14 +28,12 @@ export function pretendedApi() {
   return { api, send, kubernetes: kubernetesOf(send, 'q') };
 }
 
-export function installed(t: TestContext) {
-  const volumes = mkdtempSync(join(tmpdir(), 'quorate-pods-'));
-  t.after(() => rmSync(volumes, { recursive: true }));
+export function installed() {
   const { api, kubernetes } = pretendedApi();
   const logger = openLogger('pods', 'error');
   /** Each call gives the pod a new, empty volume. */
   const emptyPod = (name: string): Pod => {
-    const directory = join(mkdtempSync(join(volumes, 'volume-')), name);
+    const directory = join(temporaryDirectory(), name);
     return { name, set: 'q', namespace: 'prod', directory, kubernetes, logger };
   };
   return { api, kubernetes, emptyPod };

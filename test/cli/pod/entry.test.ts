@@ -24,8 +24,8 @@ function withData(pod: Pod): Pod {
   return pod;
 }
 
-test('only the first volume of pod 0 founds, even before a leader has recorded the cluster', async (t) => {
-  const { emptyPod } = installed(t);
+test('only the first volume of pod 0 founds, even before a leader has recorded the cluster', async () => {
+  const { emptyPod } = installed();
   const first = emptyPod('q-0');
   assert.equal(await founds(first), true);
   assert.equal(await founds(emptyPod('q-1')), true);
@@ -33,19 +33,19 @@ test('only the first volume of pod 0 founds, even before a leader has recorded t
   assert.equal(await founds(first), true, 'a restart does not end the founding');
 });
 
-test('of two volumes that claim the founding at once, one gets it', async (t) => {
-  const { emptyPod } = installed(t);
+test('of two volumes that claim the founding at once, one gets it', async () => {
+  const { emptyPod } = installed();
   assert.deepEqual((await Promise.all(['q-0', 'q-0'].map(emptyPod).map(claimFounding))).sort(), [false, true]);
 });
 
-test('one volume from before the installation keeps all others from founding', async (t) => {
-  const { emptyPod } = installed(t);
+test('one volume from before the installation keeps all others from founding', async () => {
+  const { emptyPod } = installed();
   assert.equal(await founds(withData(emptyPod('q-2'))), false);
   for (const name of ['q-0', 'q-1', 'q-2']) assert.equal(await founds(emptyPod(name)), false);
 });
 
-test('without its state in Kubernetes, a member starts and an empty pod does not', async (t) => {
-  const { api, emptyPod } = installed(t);
+test('without its state in Kubernetes, a member starts and an empty pod does not', async () => {
+  const { api, emptyPod } = installed();
   const [member, empty] = [withData(emptyPod('q-1')), emptyPod('q-0')];
   await Promise.all([member, empty].map(start));
   for (api.status of [403, 404, 503]) {
@@ -54,15 +54,15 @@ test('without its state in Kubernetes, a member starts and an empty pod does not
   }
 });
 
-test('a starting pod withdraws what its last volume has asked for', async (t) => {
-  const { kubernetes, emptyPod } = installed(t);
+test('a starting pod withdraws what its last volume has asked for', async () => {
+  const { kubernetes, emptyPod } = installed();
   await kubernetes.state.update(() => ({ 'waiting.q-1': '1', 'waiting.q-2': '2' }));
   await start(emptyPod('q-1'));
   assert.deepEqual(await kubernetes.state.read(), { 'waiting.q-2': '2' });
 });
 
-test('pods that start at once get one key, which also survives an emptied Secret', async (t) => {
-  const { api, kubernetes, emptyPod } = installed(t);
+test('pods that start at once get one key, which also survives an emptied Secret', async () => {
+  const { api, kubernetes, emptyPod } = installed();
   const [one, other] = [emptyPod('q-0'), emptyPod('q-1')];
   await Promise.all([one, other].map(start));
   assert.equal(keyOf(one), keyOf(other));
@@ -71,8 +71,8 @@ test('pods that start at once get one key, which also survives an emptied Secret
   assert.deepEqual(await kubernetes.peerKey.read(), { 'peer.key': keyOf(other) });
 });
 
-test("a removed member's data are set aside, and its pod starts only when the set has grown again", async (t) => {
-  const { api, emptyPod } = installed(t);
+test("a removed member's data are set aside, and its pod starts only when the set has grown again", async () => {
+  const { api, emptyPod } = installed();
   const pod = withData(emptyPod('q-3'));
   await setRemovedAside(pod);
   writeFileSync(join(pod.directory, 'REMOVED'), '');

@@ -18,8 +18,8 @@ for (const [title, replicas, state, expected] of [
   ['a member whose pod has another directory is removed', 3, { 'waiting.q-1': 'ff' }, [1n]],
   ['members that have just joined or replaced another stay', 3, { 'waiting.q-1': '01', 'waiting.q-2': 'd2' }, []],
 ] as const) {
-  test(title, async (t) => {
-    const { api, kubernetes, emptyPod } = installed(t);
+  test(title, async () => {
+    const { api, kubernetes, emptyPod } = installed();
     api.replicas = replicas;
     await kubernetes.state.update(() => state);
     const tried: MemberId[] = [];

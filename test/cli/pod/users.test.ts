@@ -6,7 +6,7 @@ import { testCluster } from '../../../test-kit/testing/index.js';
 import { installed } from './api-server.js';
 
 test('users are made, kept, changed and deleted, and those made by hand stay', async (t) => {
-  const { kubernetes } = installed(t);
+  const { kubernetes } = installed();
   await kubernetes.users.update(() => ({ root: 'r' }));
   const cluster = await testCluster();
   t.after(() => cluster.close());

@@ -42,18 +42,18 @@ function withData(pod: Pod, cluster = OLD, more = {}): Pod {
   return pod;
 }
 
-test('a volume of 0.2.0 gets its record at the first start', async (t) => {
-  const pod = withData(installed(t).emptyPod('q-1'));
+test('a volume of 0.2.0 gets its record at the first start', async () => {
+  const pod = withData(installed().emptyPod('q-1'));
   await start(pod);
   const record: unknown = JSON.parse(readFileSync(`${pod.directory}.owner`, 'utf8'));
   assert.deepEqual(record, { namespace: 'prod', set: 'q', pod: 'q-1', cluster: OLD });
 });
 
 for (const hasRecord of [true, false]) {
-  test(`a copied volume ${hasRecord ? 'with' : 'without'} a record writes nothing until it is moved`, async (t) => {
-    const original = withData(installed(t).emptyPod('q-1'));
+  test(`a copied volume ${hasRecord ? 'with' : 'without'} a record writes nothing until it is moved`, async () => {
+    const original = withData(installed().emptyPod('q-1'));
     if (hasRecord) await start(original);
-    const { api, kubernetes } = installed(t);
+    const { api, kubernetes } = installed();
     const copy = { ...original, namespace: 'copy', kubernetes };
     const files = filesOf(copy);
     for (api.status of [503, 200]) await assert.rejects(start(copy), /belongs to the namespace prod, not to copy/);
@@ -66,16 +66,16 @@ for (const hasRecord of [true, false]) {
   });
 }
 
-test("an empty pod beside a copy of the objects does not take the original's key", async (t) => {
-  const { emptyPod } = installed(t);
+test("an empty pod beside a copy of the objects does not take the original's key", async () => {
+  const { emptyPod } = installed();
   await start(withData(emptyPod('q-1')));
   const empty = { ...emptyPod('q-0'), namespace: 'copy' };
   await assert.rejects(start(empty), /the recorded cluster belongs to the namespace prod/);
   assert.equal(existsSync(`${empty.directory}.key`), false);
 });
 
-test('a pod dials no pod of its set in another namespace', (t) => {
-  const pod = installed(t).emptyPod('q-0');
+test('a pod dials no pod of its set in another namespace', () => {
+  const pod = installed().emptyPod('q-0');
   const hosts = [
     'q-1.q.old.svc',
     'q-1.q.old.svc.cluster.local',
@@ -87,8 +87,8 @@ test('a pod dials no pod of its set in another namespace', (t) => {
   assert.deepEqual(found, hosts.slice(0, 2));
 });
 
-test("a pod on another member's volume waits, and leaves it as it is", async (t) => {
-  const { api, emptyPod } = installed(t);
+test("a pod on another member's volume waits, and leaves it as it is", async () => {
+  const { api, emptyPod } = installed();
   const volume = dirname(withData(emptyPod('q-1')).directory);
   for (const name of ['q-0', 'shop-1']) {
     const pod = { ...emptyPod(name), directory: join(volume, name) };
@@ -98,16 +98,16 @@ test("a pod on another member's volume waits, and leaves it as it is", async (t)
   }
 });
 
-test('a member of another cluster than the recorded one waits, unless it was forced from that one', async (t) => {
-  const { kubernetes, emptyPod } = installed(t);
+test('a member of another cluster than the recorded one waits, unless it was forced from that one', async () => {
+  const { kubernetes, emptyPod } = installed();
   await start(withData(emptyPod('q-0')));
   await assert.rejects(start(withData(emptyPod('q-1'), NEW)), new RegExp(`cluster ${NEW}, but the recorded .* ${OLD}`));
   await start(withData(emptyPod('q-2'), NEW, { format: 2, predecessors: [OLD] }));
   assert.equal((await kubernetes.state.read())['cluster'], OLD);
 });
 
-test('the record outlives the installation and either of its objects, but not the claims', async (t) => {
-  const { api, kubernetes, emptyPod } = installed(t);
+test('the record outlives the installation and either of its objects, but not the claims', async () => {
+  const { api, kubernetes, emptyPod } = installed();
   const member = withData(emptyPod('q-1'));
   for (const lost of [KEPT, STATE]) {
     await start(member);
@@ -124,15 +124,15 @@ test('the record outlives the installation and either of its objects, but not th
   assert.deepEqual(Object.keys(await kubernetes.state.read()).sort(), ['cluster', 'founder']);
 });
 
-test('the key that an uninstalled chart of 0.2.0 has left counts as a cluster', async (t) => {
-  const { kubernetes, emptyPod } = installed(t);
+test('the key that an uninstalled chart of 0.2.0 has left counts as a cluster', async () => {
+  const { kubernetes, emptyPod } = installed();
   await kubernetes.peerKey.update(() => ({ 'peer.key': 'left over' }));
   assert.equal(await founds(emptyPod('q-0')), false);
   assert.equal(await founds({ ...emptyPod('q-0'), replaces: 'unknown' }), true);
 });
 
-test('pods found and refuse as before under the chart of 0.2.0, which lacks the kept Secret', async (t) => {
-  const { api, emptyPod } = installed(t);
+test('pods found and refuse as before under the chart of 0.2.0, which lacks the kept Secret', async () => {
+  const { api, emptyPod } = installed();
   api.forbidden.add(KEPT);
   assert.equal(await founds(emptyPod('q-1')), true);
   assert.equal(await founds(emptyPod('q-0')), true);
@@ -140,8 +140,8 @@ test('pods found and refuse as before under the chart of 0.2.0, which lacks the 
   assert.equal(await founds(emptyPod('q-1')), false);
 });
 
-test('an empty pod draws no second key, and a member keeps its own', async (t) => {
-  const { api, kubernetes, emptyPod } = installed(t);
+test('an empty pod draws no second key, and a member keeps its own', async () => {
+  const { api, kubernetes, emptyPod } = installed();
   const member = withData(emptyPod('q-1'));
   await start(member);
   api.objects.delete('secrets/q-peer-key');
@@ -159,8 +159,8 @@ test('an empty pod draws no second key, and a member keeps its own', async (t) =
   assert.equal(await keyAfter(true), 'the key on the volume');
 });
 
-test('a replaced cluster is set aside, and comes back when the restore is withdrawn', async (t) => {
-  const { emptyPod } = installed(t);
+test('a replaced cluster is set aside, and comes back when the restore is withdrawn', async () => {
+  const { emptyPod } = installed();
   const pod = withData(emptyPod('q-0'));
   const replacing = { ...pod, replaces: OLD };
   const aside = `${pod.directory}.replaced-${OLD}`;
@@ -173,8 +173,8 @@ test('a replaced cluster is set aside, and comes back when the restore is withdr
   assert.deepEqual([clusterIn(pod.directory), ownerOf(pod).cluster], [OLD, OLD]);
 });
 
-test('restore.replaces works once, and the old data go only with the other asides', async (t) => {
-  const { emptyPod } = installed(t);
+test('restore.replaces works once, and the old data go only with the other asides', async () => {
+  const { emptyPod } = installed();
   const pod = withData(emptyPod('q-0'));
   await start(pod);
   assert.equal(await founds({ ...pod, replaces: OLD }, restoring), true);
@@ -186,8 +186,8 @@ test('restore.replaces works once, and the old data go only with the other aside
   assert.deepEqual(readdirSync(dirname(pod.directory)).sort(), ['q-0', 'q-0.founder', 'q-0.key', 'q-0.owner']);
 });
 
-test('the pods of a restored cluster start after an uninstall, although no leader has recorded it', async (t) => {
-  const { api, emptyPod } = installed(t);
+test('the pods of a restored cluster start after an uninstall, although no leader has recorded it', async () => {
+  const { api, emptyPod } = installed();
   await start(withData(emptyPod('q-0')));
   api.objects.delete(STATE);
   const restored = withData(emptyPod('q-1'), NEW);
@@ -196,16 +196,16 @@ test('the pods of a restored cluster start after an uninstall, although no leade
   assert.equal((await start(restored)).recorded, NEW);
 });
 
-test('a disk of the replaced cluster that comes back keeps its data, although restore is still set', async (t) => {
-  const { emptyPod } = installed(t);
+test('a disk of the replaced cluster that comes back keeps its data, although restore is still set', async () => {
+  const { emptyPod } = installed();
   await start(withData(emptyPod('q-0'), NEW));
   const pod = { ...withData(emptyPod('q-1')), replaces: OLD };
   await assert.rejects(start(pod, restoring), new RegExp(`cluster ${OLD}, but the recorded cluster is ${NEW}`));
   assert.equal(clusterIn(pod.directory), OLD);
 });
 
-test("a copy of a pod's own directory on its volume is not another member's data", async (t) => {
-  const pod = withData(installed(t).emptyPod('q-1'));
+test("a copy of a pod's own directory on its volume is not another member's data", async () => {
+  const pod = withData(installed().emptyPod('q-1'));
   cpSync(pod.directory, `${pod.directory}-20261224`, { recursive: true });
   await start(pod);
   assert.equal(ownerOf(pod).cluster, OLD);

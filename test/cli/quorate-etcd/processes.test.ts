@@ -1,51 +1,39 @@
 /** `quorate-etcd` as real processes, started through a link named `etcd`. */
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, readFileSync, symlinkSync } from 'node:fs';
 import http from 'node:http';
 import http2 from 'node:http2';
 import https from 'node:https';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { after, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
-import { pause } from '../../../server/process/clock.js';
-import { commandLineOf, endChild, hasEnded } from '../../../server/process/process-control.js';
+import { commandLineOf, hasEnded } from '../../../server/process/process-control.js';
 import { freePorts } from '../../process/support/ports.js';
 import { whatIsMissing } from '../../interop/etcd-process.js';
 import { listProcesses } from '../../process/support/processes.js';
+import { projectRoot, temporaryDirectory } from '../../support/directories.js';
+import { Program } from '../../support/programs.js';
+import { until } from '../../support/until.js';
 import * as users from './users.js';
 
-const bin = fileURLToPath(new URL('../../../../deploy/bin', import.meta.url));
-const root = mkdtempSync(join(tmpdir(), 'quorate-etcd-'));
+const bin = join(projectRoot, 'deploy', 'bin');
+const root = temporaryDirectory();
 const link = join(root, 'etcd');
 symlinkSync(join(bin, 'quorate-etcd'), link);
-const children: ChildProcess[] = [];
-after(async () => {
-  await Promise.all(children.map((child) => endChild(child, 10_000)));
-  rmSync(root, { recursive: true });
-});
+const programs: Program[] = [];
+after(() => Promise.all(programs.map((program) => program.stop())));
 
 async function newPlace(): Promise<users.Place> {
   const [client = 0, peer = 0, metrics = 0] = await freePorts(3);
-  return { directory: mkdtempSync(join(root, 'd')), client, peer, metrics };
+  return { directory: temporaryDirectory(), client, peer, metrics };
 }
 
 function launch({ directory }: users.Place, { words, variables }: users.Start, program = link) {
-  const child = spawn(program, words, { cwd: directory, env: { PATH: process.env['PATH'], ...variables } });
-  children.push(child);
-  let output = '';
-  const ready = new Promise<void>((resolve, reject) => {
-    const add = (chunk: Buffer): void => {
-      output += chunk.toString();
-      if (/^ready: |ready to serve client/m.test(output)) resolve();
-    };
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', add);
-    child.once('close', (code) => reject(new Error(`exit code ${code}: ${output}`)));
-  });
-  return { child, ready, output: () => output, stop: () => endChild(child, 20_000) };
+  const node = new Program(program, words, { cwd: directory, wholeEnv: { PATH: process.env['PATH'], ...variables } });
+  programs.push(node);
+  return Object.assign(node, { ready: node.printed(/^ready: |ready to serve client/m) });
 }
 
 const at = (port: number) => ({ host: '127.0.0.1', port });
@@ -91,7 +79,7 @@ test("Kubernetes' tests: a socket in the data directory, and nothing is left aft
   assert.deepEqual(processesIn(other.directory), []);
 
   first.child.kill('SIGKILL');
-  while (!hasEnded(first.child) || processesIn(place.directory).length > 0) await pause(20);
+  await until('all its processes have ended', () => hasEnded(first.child) && processesIn(place.directory).length === 0);
   assert.ok(existsSync(to.socketPath));
   const second = launch(place, start);
   await second.ready;
@@ -251,12 +239,12 @@ test("Patroni's variables give a cluster of three, a survivor can force a new on
   await hasKey(at(added.client));
 
   // The script of Bitnami's image waits for one of these lines at each restart.
-  for (const node of nodes) assert.match(node.output(), /established TCP streaming connection with remote peer/);
+  for (const node of nodes) assert.match(node.output, /established TCP streaming connection with remote peer/);
   const ID = (await members(first)).find(({ name }) => name === 'etcd2')?.ID;
   const ended = once(joiner.child, 'close');
   await call(first, '/v3/cluster/member/remove', { ID });
   await ended;
-  assert.match(joiner.output(), /the member has been permanently removed from the cluster/);
+  assert.match(joiner.output, /the member has been permanently removed from the cluster/);
   await survivor.stop();
 });
 

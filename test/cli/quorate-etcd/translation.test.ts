@@ -1,9 +1,9 @@
 /** What `quorate serve` makes of etcd's flags, variables and files. Nothing listens here. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { hostname, tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { etcdApiListeners } from '../../../server/options/listeners.js';
 import { readCommandLine } from '../../../cli/quorate-etcd/settings.js';
 import { translate } from '../../../cli/quorate-etcd/translate.js';
@@ -11,10 +11,11 @@ import { helpText, versionText } from '../../../cli/quorate-etcd/usage.js';
 import { collectTexts, resolveOptions } from '../../../server/config/config.js';
 import { nodeSettings, serveOptions } from '../../../server/options/node-options.js';
 import { planOwnNats } from '../../../server/options/own-nats-options.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { wordsOf } from '../../support/words.js';
 import * as users from './users.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-etcd-flags-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 const place = { directory, client: 1001, peer: 1002, metrics: 1003 };
 
 /** Goes through the checks that `serve` makes before it opens anything. */
@@ -28,7 +29,7 @@ function outcome({ words, variables = {} }: users.Start) {
 }
 type Outcome = ReturnType<typeof outcome>;
 
-const line = (text: string, variables = {}): users.Start => ({ words: text.split(' ').filter(Boolean), variables });
+const line = (text: string, variables = {}): users.Start => ({ words: wordsOf(text), variables });
 
 function file(text: string): users.Start {
   const path = join(directory, 'etcd.yaml');

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { newAuthority } from '../../access/certificates.js';
+import { wordsOf } from '../../support/words.js';
 
 export interface Start {
   readonly words: readonly string[];
@@ -15,10 +16,6 @@ export interface Place {
   readonly peer: number;
   readonly metrics: number;
 }
-
-/** Splits at the template's own spaces, and not at those of a path in it. */
-const wordsOf = (texts: TemplateStringsArray, ...values: unknown[]): string[] =>
-  String.raw({ raw: texts.map((text) => text.replace(/\s+/g, '\0')) }, ...values).split('\0');
 
 export function writeCertificates(directory: string) {
   const authority = newAuthority('etcd-ca');
@@ -34,27 +31,27 @@ export function kubeadm({ directory, client, peer, metrics }: Place): Start {
   const { ca, cert, key } = writeCertificates(directory);
   const name = 'ip-10-0-12-34.eu-central-1.compute.internal';
   return {
-    words: wordsOf`--advertise-client-urls=https://127.0.0.1:${client} --cert-file=${cert} --client-cert-auth=true
+    words: wordsOf(`--advertise-client-urls=https://127.0.0.1:${client} --cert-file=${cert} --client-cert-auth=true
       --data-dir=${directory}/data --feature-gates=InitialCorruptCheck=true
       --initial-advertise-peer-urls=https://127.0.0.1:${peer} --initial-cluster=${name}=https://127.0.0.1:${peer}
       --key-file=${key} --listen-client-urls=https://127.0.0.1:${client},https://127.0.0.1:${client}
       --listen-metrics-urls=http://127.0.0.1:${metrics} --listen-peer-urls=https://127.0.0.1:${peer} --name=${name}
       --peer-cert-file=${cert} --peer-client-cert-auth=true --peer-key-file=${key} --peer-trusted-ca-file=${ca}
-      --snapshot-count=10000 --trusted-ca-file=${ca} --watch-progress-notify-interval=5s`,
+      --snapshot-count=10000 --trusted-ca-file=${ca} --watch-progress-notify-interval=5s`),
   };
 }
 
 export const envtest = ({ directory, client }: Place): Start => ({
-  words: wordsOf`--advertise-client-urls=http://127.0.0.1:${client} --data-dir=${directory}/data
-    --listen-client-urls=http://127.0.0.1:${client} --listen-peer-urls=http://localhost:0 --unsafe-no-fsync=true`,
+  words: wordsOf(`--advertise-client-urls=http://127.0.0.1:${client} --data-dir=${directory}/data
+    --listen-client-urls=http://127.0.0.1:${client} --listen-peer-urls=http://localhost:0 --unsafe-no-fsync=true`),
 });
 
 export const kwok = ({ directory, client, peer }: Place): Start => ({
-  words: wordsOf`--name=node0 --auto-compaction-retention=1 --quota-backend-bytes=8589934592
-    --data-dir=${directory}/data
+  words:
+    wordsOf(`--name=node0 --auto-compaction-retention=1 --quota-backend-bytes=8589934592 --data-dir=${directory}/data
     --initial-advertise-peer-urls=http://0.0.0.0:${peer} --listen-peer-urls=http://0.0.0.0:${peer}
     --advertise-client-urls=http://0.0.0.0:${client} --listen-client-urls=http://0.0.0.0:${client}
-    --initial-cluster=node0=http://0.0.0.0:${peer}`,
+    --initial-cluster=node0=http://0.0.0.0:${peer}`),
 });
 
 export function k3s({ directory, client, peer, metrics }: Place): Start {
@@ -89,7 +86,7 @@ snapshot-count: 10000
 export function patroni(places: readonly Place[], at: number, host = '127.0.0.1'): Start {
   const { client, peer } = places[at] as Place;
   return {
-    words: wordsOf`--name etcd${at + 1} --initial-advertise-peer-urls http://127.0.0.1:${peer}`,
+    words: wordsOf(`--name etcd${at + 1} --initial-advertise-peer-urls http://127.0.0.1:${peer}`),
     variables: {
       ETCD_LISTEN_PEER_URLS: `http://${host}:${peer}`,
       ETCD_LISTEN_CLIENT_URLS: `http://${host}:${client}`,
@@ -102,8 +99,8 @@ export function patroni(places: readonly Place[], at: number, host = '127.0.0.1'
 }
 
 export const milvus = ({ directory, client }: Place): Start => ({
-  words: wordsOf`-advertise-client-urls=http://etcd:${client} -listen-client-urls http://0.0.0.0:${client}
-    --data-dir ${directory}/data`,
+  words: wordsOf(`-advertise-client-urls=http://etcd:${client} -listen-client-urls http://0.0.0.0:${client}
+    --data-dir ${directory}/data`),
   variables: {
     ETCD_AUTO_COMPACTION_MODE: 'revision',
     ETCD_AUTO_COMPACTION_RETENTION: '1000',
@@ -127,7 +124,7 @@ const BITNAMI_EMPTY = `NAME INITIAL_CLUSTER INITIAL_CLUSTER_STATE INITIAL_CLUSTE
 export const bitnami = ({ directory, client }: Place): Start => ({
   words: [],
   variables: {
-    ...Object.fromEntries(BITNAMI_EMPTY.split(/\s+/).map((name) => [`ETCD_${name}`, ''])),
+    ...Object.fromEntries(wordsOf(BITNAMI_EMPTY).map((name) => [`ETCD_${name}`, ''])),
     ETCD_DATA_DIR: `${directory}/data`,
     ETCD_LOG_LEVEL: 'info',
     ETCD_LISTEN_CLIENT_URLS: `http://0.0.0.0:${client}`,
@@ -141,7 +138,7 @@ export const bitnami = ({ directory, client }: Place): Start => ({
 });
 
 export const kubernetesTests = ({ directory }: Place): Start => ({
-  words: wordsOf`--data-dir ${directory}/data --listen-client-urls unix://${directory}/data/etcd.sock
+  words: wordsOf(`--data-dir ${directory}/data --listen-client-urls unix://${directory}/data/etcd.sock
     --advertise-client-urls http://127.0.0.111:0 --listen-peer-urls http://127.0.0.1:0 -log-level warn
-    --quota-backend-bytes 8589934592`,
+    --quota-backend-bytes 8589934592`),
 });

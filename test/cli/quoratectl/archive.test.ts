@@ -1,17 +1,17 @@
 /** `archive list` and `archive status`, on the sample of archive format 1. */
 import assert from 'node:assert/strict';
-import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { runCommandLine } from '../../../cli/quoratectl/run.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { accountsAt } from '../../../store/archive/accounts.js';
 import { Archive } from '../../../store/archive/archive.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
 import { writeSeedFile } from '../../bench/backup/seed-file.js';
-import { scriptedTerminal } from './scripted-terminal.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { wordsOf } from '../../support/words.js';
+import { runCtl } from './fake-cluster.js';
 
 const sample = fileURLToPath(new URL('../../../../test/formats/archive-1', import.meta.url));
 const LINES = [
@@ -22,15 +22,11 @@ const LINES = [
   '5  2026-12-25 14:05:00Z at the latest  -  deleted "line\\nbreak" (lease expired)\n',
 ];
 
-async function archive(line: string, directory = sample) {
-  const terminal = scriptedTerminal();
-  const code = await runCommandLine(['archive', ...line.split(' '), directory], {
-    terminal,
+const archive = (line: string, directory = sample) =>
+  runCtl(['archive', ...wordsOf(line), directory], {
     environment: { QUORATECTL_USER: 'login:secret', QUORATE_CONTEXT: 'missing' },
     connect: () => assert.fail('it needs no cluster'),
   });
-  return { stdout: terminal.stdout().toString(), stderr: terminal.stderr(), code };
-}
 
 test('the sample keeps its changes, values and leases', async () => {
   assert.equal((await archive('list')).stdout, LINES.join(''));
@@ -69,10 +65,9 @@ test('list filters by prefix, user, time and revision', async () => {
   }
 });
 
-test('status counts revisions as restorable only from a backup on', async (t) => {
+test('status counts revisions as restorable only from a backup on', async () => {
   assert.match((await archive('status')).stdout, /^restorable: nothing/m);
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-archive-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory();
   await cp(sample, directory, { recursive: true });
   const backup = join(directory, '2026-12-25T140310Z-0000000000c0ffee-n1-r3.db');
   await writeSeedFile(backup, 2, 1);

@@ -2,28 +2,22 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { test, type TestContext } from 'node:test';
-import { fileURLToPath } from 'node:url';
+import { test } from 'node:test';
 import { openCodeCache } from '../../../cli/quoratectl/launch/code-cache.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { outputOf, quoratectl } from '../../support/programs.js';
 
 const user = process.geteuid?.() ?? 0;
 const [source, code] = [Buffer.from('source 1'), Buffer.from('compiled code')];
-
-function newHome(t: TestContext): string {
-  const home = fs.mkdtempSync(join(tmpdir(), 'quorate-code-cache-'));
-  t.after(() => fs.rmSync(home, { recursive: true }));
-  return home;
-}
 
 function cachedFiles(home: string): string[] {
   const directory = join(home, '.cache', 'quoratectl');
   return fs.readdirSync(directory).map((name) => join(directory, name));
 }
 
-function filled(t: TestContext) {
-  const HOME = newHome(t);
+function filled() {
+  const HOME = temporaryDirectory();
   const cache = openCodeCache({ HOME }, user);
   assert.ok(cache !== undefined);
   cache.write('main.cjs', source, code);
@@ -31,8 +25,8 @@ function filled(t: TestContext) {
   return { HOME, cache, file: cachedFiles(HOME)[0] ?? '' };
 }
 
-test('the code of another source of the same length is not used', (t) => {
-  assert.equal(filled(t).cache.read('main.cjs', Buffer.from('source 2')), undefined);
+test('the code of another source of the same length is not used', () => {
+  assert.equal(filled().cache.read('main.cjs', Buffer.from('source 2')), undefined);
 });
 
 const faults: Record<string, (file: string) => void> = {
@@ -53,8 +47,8 @@ const faults: Record<string, (file: string) => void> = {
 };
 
 for (const [name, spoil] of Object.entries(faults)) {
-  test(`a file that is ${name} is not used, and is replaced`, (t) => {
-    const { cache, file } = filled(t);
+  test(`a file that is ${name} is not used, and is replaced`, () => {
+    const { cache, file } = filled();
     spoil(file);
     assert.equal(cache.read('main.cjs', source), undefined);
     cache.write('main.cjs', source, code);
@@ -62,15 +56,15 @@ for (const [name, spoil] of Object.entries(faults)) {
   });
 }
 
-test('a directory that another user owns or can write is not used', (t) => {
-  const { HOME, file } = filled(t);
+test('a directory that another user owns or can write is not used', () => {
+  const { HOME, file } = filled();
   assert.equal(openCodeCache({ HOME }, user + 1), undefined);
   fs.chmodSync(dirname(file), 0o777);
   assert.equal(openCodeCache({ HOME }, user), undefined);
 });
 
-test("nothing is created in another user's home, without a home, or when turned off", (t) => {
-  const HOME = newHome(t);
+test("nothing is created in another user's home, without a home, or when turned off", () => {
+  const HOME = temporaryDirectory();
   assert.equal(openCodeCache({ HOME }, user + 1), undefined);
   assert.equal(openCodeCache({}, user), undefined);
   assert.equal(openCodeCache({ HOME: join(HOME, 'missing') }, user), undefined);
@@ -78,18 +72,16 @@ test("nothing is created in another user's home, without a home, or when turned 
   assert.deepEqual(fs.readdirSync(HOME), []);
 });
 
-test('quoratectl writes its code once, and again after it was torn', (t) => {
-  const HOME = newHome(t);
-  const program = fileURLToPath(new URL('../../../../deploy/bin/quoratectl', import.meta.url));
-  const run = (): number[] => {
-    const output = execFileSync(process.execPath, [program, 'version'], { env: { HOME }, encoding: 'utf8' });
-    assert.match(output, /^quoratectl version/);
+test('quoratectl writes its code cache once, and again after the cache was truncated', async () => {
+  const HOME = temporaryDirectory();
+  const run = async (): Promise<number[]> => {
+    assert.match(await outputOf(quoratectl(['version'], { wholeEnv: { HOME } })), /^quoratectl version/);
     return cachedFiles(HOME).map((file) => fs.statSync(file).ino);
   };
-  const written = run();
+  const written = await run();
   assert.ok(written.length > 0);
-  assert.deepEqual(run(), written);
+  assert.deepEqual(await run(), written);
   for (const file of cachedFiles(HOME)) fs.truncateSync(file, 100);
-  run();
+  await run();
   for (const file of cachedFiles(HOME)) assert.ok(fs.statSync(file).size > 100);
 });

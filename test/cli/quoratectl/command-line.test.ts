@@ -1,14 +1,13 @@
 /** Global flags, environment variables, refused flags, help and completion. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { version as ownVersion } from '../../../server/process/version.js';
 import { connectCluster, connectOptions } from '../../../cli/quoratectl/cluster/connect.js';
 import type { Globals } from '../../../cli/quoratectl/globals.js';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
+import { quoratectl } from '../../support/programs.js';
 import { fakeCluster, header, runCtl } from './fake-cluster.js';
 import { scriptedTerminal } from './scripted-terminal.js';
 
@@ -171,20 +170,16 @@ test("PowerShell's completion script has the commands and flags in it", async ()
   assert.match((await runCtl(['completion'])).stderr, /^Error: accepts 1 arg\(s\), received 0; it takes bash, zsh/);
 });
 
-const main = fileURLToPath(new URL('../../../cli/quoratectl/main.js', import.meta.url));
-
-test('as a process: answers on stdout, errors on stderr, the exit code', () => {
-  const run = (words: readonly string[], input = '') =>
-    spawnSync(process.execPath, [main, ...words], { input, encoding: 'utf8' });
-  const version = run(['version']);
+test('as a process, it prints results on stdout and errors on stderr, and sets the exit code', async () => {
+  const version = await quoratectl(['version']);
   assert.equal(version.stdout, `quoratectl version: ${ownVersion}\nAPI version: 3.6\n`);
-  assert.equal(version.status, 0);
-  const unreachable = run(['get', 'a', '--servers=nats://127.0.0.1:1', '--dial-timeout=500ms']);
+  assert.equal(version.code, 0);
+  const unreachable = await quoratectl(['get', 'a', '--servers=nats://127.0.0.1:1', '--dial-timeout=500ms']);
   assert.equal(unreachable.stdout, '');
   assert.match(unreachable.stderr, /^Error: cannot connect to the NATS servers nats:\/\/127\.0\.0\.1:1: /);
-  assert.equal(unreachable.status, 2);
-  const broken = run(['txn', '-i'], 'mod("a") > "0"\n\nput a\n');
+  assert.equal(unreachable.code, 2);
+  const broken = await quoratectl(['txn', '-i'], { stdin: 'mod("a") > "0"\n\nput a\n' });
   assert.equal(broken.stdout, 'compares:\nsuccess requests (get, put, del):\n');
   assert.match(broken.stderr, /^Error: put command needs 1 argument and input from stdin or 2 arguments; it takes/);
-  assert.equal(broken.status, 128);
+  assert.equal(broken.code, 128);
 });

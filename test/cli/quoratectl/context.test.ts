@@ -1,18 +1,16 @@
 /** Saved contexts: what is kept and shown, which settings are in force, and what is said of one that is not usable. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, beforeEach, describe, test } from 'node:test';
+import { beforeEach, describe, test } from 'node:test';
 import { connectOptions } from '../../../cli/quoratectl/cluster/connect.js';
 import type { Globals } from '../../../cli/quoratectl/globals.js';
-import { runCommandLine } from '../../../cli/quoratectl/run.js';
-import { fakeCluster, header } from './fake-cluster.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { wordsOf } from '../../support/words.js';
+import { fakeCluster, header, runCtl } from './fake-cluster.js';
 import type { CtlResult } from './fake-cluster.js';
-import { scriptedTerminal } from './scripted-terminal.js';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-contexts-'));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = temporaryDirectory();
 beforeEach(() => rmSync(root, { recursive: true, force: true }));
 
 const fileOf = (name: string): string => join(root, 'quorate', 'context', `${name}.yaml`);
@@ -25,17 +23,15 @@ interface Done extends CtlResult {
 }
 
 async function run(line: string, environment: Environment = {}): Promise<Done> {
-  const terminal = scriptedTerminal();
   let globals: Globals | undefined;
-  const code = await runCommandLine(line.split(' '), {
-    terminal,
+  const result = await runCtl(wordsOf(line), {
     environment: { XDG_CONFIG_HOME: root, ...environment },
     connect: async (settings) => {
       globals = settings;
       return fakeCluster({ compact: async () => ({ header }) });
     },
   });
-  return { stdout: terminal.stdout().toString(), stderr: terminal.stderr(), code, globals };
+  return { ...result, globals };
 }
 
 /** Where a command goes, and as whom. */

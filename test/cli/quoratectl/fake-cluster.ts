@@ -9,8 +9,8 @@ import type {
   StatusResponse,
 } from '../../../client/types.js';
 import type { Connection } from '../../../cli/quoratectl/cluster/connect.js';
-import { runCommandLine } from '../../../cli/quoratectl/run.js';
-import { scriptedTerminal } from './scripted-terminal.js';
+import { runCommandLine, type RunOptions } from '../../../cli/quoratectl/run.js';
+import { type ScriptedTerminal, scriptedTerminal } from './scripted-terminal.js';
 import { only } from '../../model/replace.js';
 
 export const header: ResponseHeader = {
@@ -81,16 +81,16 @@ export interface CtlResult {
 export interface CtlSetup {
   readonly cluster?: Partial<Answers>;
   readonly stdin?: string | Buffer;
-  readonly environment?: Readonly<Record<string, string>>;
+  readonly environment?: RunOptions['environment'];
+  /** In place of the fake cluster. */
+  readonly connect?: RunOptions['connect'];
+  readonly terminal?: ScriptedTerminal;
 }
 
-/** Runs a command line against a fake cluster. */
+/** Runs a command line in this process, by default against a fake cluster. */
 export async function runCtl(words: readonly string[], setup: CtlSetup = {}): Promise<CtlResult> {
-  const terminal = scriptedTerminal(setup.stdin);
-  const code = await runCommandLine(words, {
-    terminal,
-    environment: setup.environment ?? {},
-    connect: async () => fakeCluster(setup.cluster),
-  });
+  const { terminal = scriptedTerminal(setup.stdin), environment = {} } = setup;
+  const connect = setup.connect ?? (async () => fakeCluster(setup.cluster));
+  const code = await runCommandLine(words, { terminal, environment, connect });
   return { stdout: terminal.stdout().toString(), stderr: terminal.stderr(), code };
 }

@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KeepAlive, KeepAliveResponse, Leases } from '../../../client/lease-types.js';
 import { decodeFields } from './decode-protobuf.js';
-import { runCommandLine } from '../../../cli/quoratectl/run.js';
-import { fakeCluster, header, runCtl } from './fake-cluster.js';
+import { header, runCtl } from './fake-cluster.js';
 import { scriptedTerminal } from './scripted-terminal.js';
 import { only } from '../../model/replace.js';
 
@@ -73,11 +72,7 @@ test('every answer about leases is a whole message in protobuf', async () => {
   });
   const printed = async (...words: readonly string[]) => {
     const terminal = scriptedTerminal();
-    await runCommandLine([...words, '-w', 'protobuf'], {
-      terminal,
-      environment: {},
-      connect: async () => fakeCluster(cluster),
-    });
+    await runCtl([...words, '-w', 'protobuf'], { terminal, cluster });
     return decodeFields(terminal.stdout());
   };
   assert.deepEqual([...(await printed('lease', 'timetolive', '1')).keys()], [1, 2, 3, 4, 5]);

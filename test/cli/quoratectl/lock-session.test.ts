@@ -3,9 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import type { Held } from '../../../cli/quoratectl/cluster/lock-session.js';
-import { runCommandLine } from '../../../cli/quoratectl/run.js';
 import type { Terminal } from '../../../cli/quoratectl/terminal/terminal.js';
-import { type Answers, fakeCluster, header, runCtl } from './fake-cluster.js';
+import { type Answers, header, runCtl } from './fake-cluster.js';
 import { scriptedTerminal } from './scripted-terminal.js';
 
 const kv = {
@@ -42,8 +41,7 @@ async function interrupted(words: readonly string[], cluster: Partial<Answers>, 
     ...scripted,
     flush: () => (scripted.stdout().length > 0 ? scripted.interrupt(signal) : undefined),
   };
-  const code = await runCommandLine(words, { terminal, environment: {}, connect: async () => fakeCluster(cluster) });
-  return { stdout: scripted.stdout().toString(), stderr: scripted.stderr(), code };
+  return runCtl(words, { terminal, cluster });
 }
 
 test('a lock is held until a signal, and then released', async () => {
@@ -71,11 +69,8 @@ test('a program that runs is asked to end by SIGTERM, and when the lock is lost'
     scripted.interrupt('SIGTERM');
     return running;
   };
-  const code = await runCommandLine(['lock', 'l', '--', 'sleep', '60'], {
-    terminal: { ...scripted, run },
-    environment: {},
-    connect: async () => fakeCluster(stopped.cluster),
-  });
+  const terminal = { ...scripted, run };
+  const { code } = await runCtl(['lock', 'l', '--', 'sleep', '60'], { terminal, cluster: stopped.cluster });
   assert.deepEqual([scripted.stderr(), code, stopped.released], ['Error: signal: terminated\n', 255, ['l']]);
   const { released, cluster } = holding(Promise.resolve(new Error('over')));
   const result = await runCtl(['lock', 'l', '--', 'sleep', '60'], { cluster });
@@ -131,11 +126,7 @@ test('an interrupted wait is reported', async () => {
     scripted.interrupt('SIGINT');
     throw new Error('etcdserver: request canceled');
   };
-  const code = await runCommandLine(['lock', 'l'], {
-    terminal: scripted,
-    environment: {},
-    connect: async () => fakeCluster({ lock }),
-  });
+  const { code } = await runCtl(['lock', 'l'], { terminal: scripted, cluster: { lock } });
   assert.deepEqual([scripted.stderr(), code], ['Error: context canceled\n', 1]);
 });
 

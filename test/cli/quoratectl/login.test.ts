@@ -1,28 +1,23 @@
 /** Which user and password quoratectl connects with, and that it shows no password. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { after, test } from 'node:test';
-import { runCommandLine } from '../../../cli/quoratectl/run.js';
-import { fakeCluster } from './fake-cluster.js';
-import { scriptedTerminal } from './scripted-terminal.js';
+import { test } from 'node:test';
+import { temporaryDirectory } from '../../support/directories.js';
+import { wordsOf } from '../../support/words.js';
+import { fakeCluster, runCtl } from './fake-cluster.js';
 
-const HOME = mkdtempSync(join(tmpdir(), 'quorate-login-'));
-after(() => rmSync(HOME, { recursive: true }));
+const HOME = temporaryDirectory();
 
 async function run(line: string, stdin = '') {
-  const terminal = scriptedTerminal(stdin);
   const logins: string[] = [];
-  await runCommandLine(line.split(' '), {
-    terminal,
+  const { stdout, stderr } = await runCtl(wordsOf(line), {
+    stdin,
     environment: { HOME },
     connect: async ({ user, password, asNatsUser, authJwtToken }) => {
       logins.push([user, password, asNatsUser + authJwtToken].join('|'));
       return fakeCluster({ get: () => Promise.reject(new Error('far enough')) });
     },
   });
-  return { logins, shown: terminal.stdout().toString() + terminal.stderr() };
+  return { logins, shown: stdout + stderr };
 }
 
 test("a context's password goes only with its user, and is never shown", async () => {

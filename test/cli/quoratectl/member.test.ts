@@ -4,8 +4,7 @@ import { test } from 'node:test';
 import type { Member, MemberProgress } from '../../../client/types.js';
 import { errorOf } from '../../../common/api/errors.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
-import { runCommandLine } from '../../../cli/quoratectl/run.js';
-import { type Answers, fakeCluster, header, runCtl, status } from './fake-cluster.js';
+import { type Answers, header, runCtl, status } from './fake-cluster.js';
 import { scriptedTerminal } from './scripted-terminal.js';
 
 const voter = (id: bigint, name: string): Member => ({
@@ -97,8 +96,7 @@ test("JSON and protobuf are etcd's responses", async () => {
   const types = { add: 'Add', replace: 'Add', remove: 'Remove', promote: 'Promote', 'update --peer-urls=x': 'Update' };
   for (const [command, type] of Object.entries(types)) {
     const terminal = scriptedTerminal();
-    const connect = async () => fakeCluster(cluster);
-    await runCommandLine(`member ${command} n1 -w protobuf`.split(' '), { terminal, environment: {}, connect });
+    await runCtl(`member ${command} n1 -w protobuf`.split(' '), { terminal, cluster });
     const message = messageType(`etcdserverpb.Member${type}Response`).decode(terminal.stdout());
     assert.match(JSON.stringify(message), /"members":\[\{"ID":"161","name":"n1"/);
   }

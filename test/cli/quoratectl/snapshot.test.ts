@@ -1,20 +1,19 @@
 /** `snapshot save` and `status` with real files, and a member that sends what the test chooses. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import type { Maintenance, Snapshot } from '../../../client/index.js';
 import { errorOf } from '../../../common/api/errors.js';
 import { createPartFile } from '../../../store/backup/copy-file.js';
 import { boltBytes, withHash } from '../../store/etcd-file/files.js';
+import { temporaryDirectory } from '../../support/directories.js';
 import { runCtl } from './fake-cluster.js';
 
 const whole = withHash(boltBytes({ key: [], meta: [] }));
 
-function scratch(t: TestContext) {
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-snapshot-'));
-  t.after(() => rmSync(directory, { recursive: true }));
+function scratch() {
+  const directory = temporaryDirectory();
   return { directory, path: join(directory, 'a.db') };
 }
 
@@ -39,8 +38,8 @@ const sending =
 const save = (path: string, snapshot: Maintenance['snapshot'], ...flags: string[]) =>
   runCtl(['snapshot', 'save', path, ...flags], { cluster: { snapshot } });
 
-test('save replaces the file and a leftover part with a private file, which status checks', async (t) => {
-  const { directory, path } = scratch(t);
+test('save replaces the file and a leftover part with a private file, which status checks', async () => {
+  const { directory, path } = scratch();
   for (const name of [path, `${path}.part`]) writeFileSync(name, Buffer.alloc(100_000), { mode: 0o644 });
   assert.equal((await save(path, sending([whole]))).stdout, `Snapshot saved at ${path}\n`);
   assert.deepEqual([readFileSync(path), statSync(path).mode & 0o777, readdirSync(directory)], [whole, 0o600, ['a.db']]);
@@ -50,8 +49,8 @@ test('save replaces the file and a leftover part with a private file, which stat
   assert.deepEqual([(await status()).code, (await status('--skip-hash-check')).code], [1, 0]);
 });
 
-test('a download that is cut off or damaged leaves the earlier file, and nothing else', async (t) => {
-  const { directory, path } = scratch(t);
+test('a download that is cut off or damaged leaves the earlier file, and nothing else', async () => {
+  const { directory, path } = scratch();
   writeFileSync(path, 'earlier');
   for (const at of [0, 1, 4096, 8192 + 32, whole.length - 33, whole.length - 32, whole.length - 1]) {
     const head = whole.subarray(0, at);
@@ -63,8 +62,8 @@ test('a download that is cut off or damaged leaves the earlier file, and nothing
   }
 });
 
-test('save starts again at another member, from an empty file', async (t) => {
-  const { path } = scratch(t);
+test('save starts again at another member, from an empty file', async () => {
+  const { path } = scratch();
   const { stderr } = await save(path, (options) =>
     (options?.avoid?.includes('n1') ? sending([whole], { member: 'n2' }) : sending([whole, whole, errorOf('Timeout')]))(
       options,
@@ -74,15 +73,15 @@ test('save starts again at another member, from an empty file', async (t) => {
   assert.deepEqual(readFileSync(path), whole);
 });
 
-test('a snapshot that does not fit the disk is not fetched', async (t) => {
-  const { directory, path } = scratch(t);
+test('a snapshot that does not fit the disk is not fetched', async () => {
+  const { directory, path } = scratch();
   const { code, stderr } = await save(path, sending([], { sizeBytes: 2 ** 62 }));
   assert.match(stderr, /the snapshot needs 4.0 EiB, but the disk has only .* free/);
   assert.deepEqual([code, readdirSync(directory)], [6, []]);
 });
 
-test("of two writers to one path, neither publishes or removes the other's unfinished file", async (t) => {
-  const { path } = scratch(t);
+test("of two writers to one path, neither publishes or removes the other's unfinished file", async () => {
+  const { path } = scratch();
   const [first, second] = [await createPartFile(path), await createPartFile(path)];
   await assert.rejects(first.publish(), /another save/);
   await first.close();
@@ -92,8 +91,8 @@ test("of two writers to one path, neither publishes or removes the other's unfin
   assert.deepEqual(readFileSync(path), whole);
 });
 
-test('mistakes are refused before the cluster is asked', async (t) => {
-  const { directory, path } = scratch(t);
+test('mistakes are refused before the cluster is asked', async () => {
+  const { directory, path } = scratch();
   symlinkSync(path, join(directory, 'link'));
   const mistakes: readonly (readonly [readonly string[], number, RegExp])[] = [
     [['save'], 128, /expects one argument/],

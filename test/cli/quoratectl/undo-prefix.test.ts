@@ -1,10 +1,8 @@
 /** `undo --prefix` against a real store. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { runCommandLine } from '../../../cli/quoratectl/run.js';
 import type { TxnBuilder } from '../../../client/types.js';
 import { detailedError, errorOf } from '../../../common/api/errors.js';
 import { fromText, hex16, toText } from '../../../common/base/bytes.js';
@@ -14,7 +12,9 @@ import { archiveName } from '../../../store/archive/names.js';
 import { encodeRecord, tombstoneOf } from '../../../store/state/revision-record.js';
 import { writeSeedFile } from '../../bench/backup/seed-file.js';
 import { openStoreNode } from '../../conformance/store-node.js';
-import { fakeCluster } from './fake-cluster.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { wordsOf } from '../../support/words.js';
+import { fakeCluster, runCtl } from './fake-cluster.js';
 import { scriptedTerminal } from './scripted-terminal.js';
 
 /** Writes `count` keys below `a/`. Each function in `events` runs before one transaction of the command. */
@@ -32,9 +32,9 @@ async function withKeys(t: TestContext, count: number) {
   const connect = async () => ({ ...fakeCluster(), kv: { ...kv, txn }, lease });
   const undo = async (line: string, expectedCode = 0, typed?: string): Promise<string> => {
     const terminal = { ...scriptedTerminal(typed), isInteractive: () => typed !== undefined };
-    const code = await runCommandLine(`undo ${line}`.split(' '), { terminal, environment: {}, connect });
-    assert.equal(code, expectedCode, `${line}: ${terminal.stderr()}`);
-    return terminal.stdout().toString() + terminal.stderr();
+    const { code, stdout, stderr } = await runCtl(wordsOf(`undo ${line}`), { terminal, connect });
+    assert.equal(code, expectedCode, `${line}: ${stderr}`);
+    return stdout + stderr;
   };
   const state = async () =>
     (await kv.get('a/', { prefix: true })).kvs.map((pair) => [toText(pair.key), toText(pair.value), pair.lease]);
@@ -145,8 +145,7 @@ test('an undo that runs out of space does not advise a compaction', async (t) =>
 test('[safety] undo reads a compacted revision only from files of its cluster that cover it', async (t) => {
   const { kv, undo, state } = await withKeys(t, 6);
   const { header } = await kv.compact(7);
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-undo-'));
-  t.after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory();
   const start_ms = Date.parse('2020-01-01T00:00Z');
   const revisions = ['a/z', 'a/1', 'b'].map((key, n) => {
     const pair = { ...tombstoneOf(fromText(key), n + 3), value: fromText('kept'), create_revision: n + 3, version: 1 };

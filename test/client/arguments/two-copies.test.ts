@@ -1,20 +1,18 @@
 /** A second copy of the client, as `quorate-client` is, on a client of `quorate/testing`. */
 import assert from 'node:assert/strict';
-import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test, type TestContext } from 'node:test';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { test, type TestContext } from 'node:test';
+import { pathToFileURL } from 'node:url';
 import * as first from '../../../client/index.js';
 import { testCluster } from '../../../test-kit/testing/index.js';
 import { compile } from '../../examples/documents.js';
+import { projectRoot, temporaryDirectory } from '../../support/directories.js';
 
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
-const folder = mkdtempSync(join(tmpdir(), 'quorate-copy-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryDirectory();
 for (const part of ['package.json', 'dist/client', 'dist/common', 'dist/machines', 'dist/transport'])
-  cpSync(join(root, part), join(folder, part), { recursive: true, filter: (path) => !path.endsWith('.map') });
-symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
+  cpSync(join(projectRoot, part), join(folder, part), { recursive: true, filter: (path) => !path.endsWith('.map') });
+symlinkSync(join(projectRoot, 'node_modules'), join(folder, 'node_modules'));
 const second = (await import(pathToFileURL(join(folder, 'dist/client/index.js')).href)) as typeof first;
 
 const LONG = { timeoutMs: 10_000 };

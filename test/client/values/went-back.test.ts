@@ -7,13 +7,13 @@ import { watchResponse } from '../../../common/api/watch-types.js';
 import { toText } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
 import { mirror } from '../../../client/values/mirror.js';
-import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { MvccStore } from '../../../store/mvcc.js';
 import type { Answer, Request, Result } from '../../../transport/ports/client-api.js';
 import { LinkError } from '../../../transport/ports/link.js';
-import { beginTimeline, bytesOf, compact, Driver, eagerClock, put, remove, type Step } from '../../store/kv-steps.js';
+import { beginTimeline, bytesOf, compact, Driver, put, remove, type Step } from '../../store/kv-steps.js';
 import { benchOf } from '../client-of.js';
 import { noAnswer, okAnswer, type Sent } from '../scripted-link.js';
+import { memoryStore } from '../../support/memory-store.js';
 
 const MISMATCH = errors.ClusterIDMismatch.message;
 /** Up to the copy of the data directory, and from there to revision 5. */
@@ -25,8 +25,7 @@ const PUT_BACK = [...COPIED, beginTimeline(3), put('z'), put('z'), put('z'), put
 const RANGES = [{ key: bytesOf('f/'), range_end: bytesOf('f0') }];
 
 async function storeAfter(steps: readonly Step[]): Promise<MvccStore> {
-  const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
-  await kv.open('state');
+  const kv = await memoryStore();
   await new Driver(kv).run(...steps);
   return kv;
 }

@@ -1,7 +1,5 @@
 /** The pages, the examples and the tools work with the files of `quorate init`, and the permissions that these give. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
@@ -15,39 +13,29 @@ import { kindsOf } from '../../cli/doctor/doctor.js';
 import { blocks } from '../../examples/blocks.js';
 import { promisedBy, read, root } from '../../examples/documents.js';
 import { buildGo, python, pythonEnvironment, withGo, withPython } from '../../interop/nats/programs.js';
-import { until } from '../../process/chaos/patience.js';
-import { endWithThisProcess } from '../../process/support/processes.js';
+import { outputOf, Program } from '../../support/programs.js';
+import { until } from '../../support/until.js';
 import { appFile, env, home, names, shell, startInitialized, startQuorate } from './initialized.js';
 
 const nodes = await startInitialized();
-await until('the first backup is written', () => nodes.some(({ output }) => output().includes('backup written')));
+await until('the first backup is written', () => nodes.some(({ output }) => output.includes('backup written')));
 await shell('sh prod/setup.sh');
 const ctl = (words: string): Promise<string> => shell(`quoratectl --context prod ${words}`);
 const options = JSON.parse(readFileSync(appFile, 'utf8')) as ConnectOptions;
 
 function start(t: TestContext, command: string, ...args: readonly string[]) {
-  const child = spawn(command, args, { cwd: home, env: { ...pythonEnvironment, ...env, QUORATE_APP_FILE: appFile } });
-  endWithThisProcess(child);
-  t.after(() => child.kill('SIGKILL'));
-  const printed = { out: '', error: '' };
-  child.stdout.on('data', (text) => (printed.out += String(text)));
-  child.stderr.on('data', (text) => (printed.error += String(text)));
-  const closed = once(child, 'close');
+  const wholeEnv = { ...pythonEnvironment, ...env, QUORATE_APP_FILE: appFile };
+  const program = new Program(command, args, { cwd: home, wholeEnv });
+  t.after(() => program.child.kill('SIGKILL'));
   const end = async (): Promise<string> => {
-    assert.deepEqual(await closed, [0, null], printed.error);
-    assert.doesNotMatch(printed.out + printed.error, /denied|violation|warning/i);
-    return printed.out;
+    const stdout = await outputOf(program.ended);
+    assert.doesNotMatch(program.output, /denied|violation|warning/i);
+    return stdout;
   };
   return {
     end,
-    async prints(pattern: RegExp): Promise<void> {
-      await until(`it prints ${pattern}`, () => pattern.test(printed.out) || child.exitCode !== null);
-      assert.match(printed.out, pattern, printed.error);
-    },
-    stop(): Promise<string> {
-      child.kill('SIGTERM');
-      return end();
-    },
+    prints: (pattern: RegExp) => program.printed(pattern, 'stdout'),
+    stop: () => program.stop().then(end),
   };
 }
 
@@ -180,7 +168,7 @@ test("each member's newest backup has the users, and restore says so", async () 
 
 test('the inspector takes the servers and the login from a context', async () => {
   const inspector = await startQuorate(['inspect', '--context', 'prod', '--port', '0'], /token=.* /);
-  const [, url, token = ''] = /(http:\S+)\/#cluster\?token=(\S+)/.exec(inspector.output()) ?? [];
+  const [, url, token = ''] = /(http:\S+)\/#cluster\?token=(\S+)/.exec(inspector.output) ?? [];
   const headers = { 'x-quorate-inspect': '1', 'x-quorate-token': token };
   const response = await fetch(`${url}/keys/list`, {
     method: 'POST',
@@ -195,7 +183,7 @@ test('the inspector takes the servers and the login from a context', async () =>
 describe("doctor on a node's machine", () => {
   /** From another directory than the node's, and without a context. */
   async function doctor(flags = ''): Promise<Diagnosis> {
-    const words = `doctor -w json --data-dir ${home}/data/n1 --command-timeout 10s ${flags}`;
+    const words = `doctor -w json --data-dir '${home}/data/n1' --command-timeout 10s ${flags}`;
     return JSON.parse(await shell(`cd /; HOME= quoratectl ${words} || true`)) as Diagnosis;
   }
 
@@ -210,7 +198,7 @@ describe("doctor on a node's machine", () => {
   });
 
   test("sends the node's credentials to no other address", async () => {
-    const tls = `--cacert ${home}/ca.crt --cert ${home}/n1.crt --key ${home}/n1.key`;
+    const tls = `--cacert '${home}/ca.crt' --cert '${home}/n1.crt' --key '${home}/n1.key'`;
     assert.deepEqual(
       kindsOf(await doctor(`--servers ${String(options.servers).replace('127.0.0.1', 'localhost')} ${tls}`)),
       ['nats-refuses'],

@@ -1,20 +1,18 @@
 /** A cluster from `quorate init` on this machine, with three nodes and a NATS server that verifies certificates. */
-import { execFile, spawn } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after } from 'node:test';
 import { promisify } from 'node:util';
 import { program } from '../../../cli/up/node-process.js';
-import { endChild } from '../../../server/process/process-control.js';
-import { newAuthority } from '../../access/certificates.js';
-import { until } from '../../process/chaos/patience.js';
+import { newAuthority, writeCertificates } from '../../access/certificates.js';
 import { startNatsServer } from '../../process/support/nats-server.js';
-import { endWithThisProcess } from '../../process/support/processes.js';
-import { makeRealDirectory } from '../../process/support/real-directory.js';
 import { shortLivedFlags } from '../../process/support/with-cluster.js';
+import { directoryOnDisk } from '../../support/directories.js';
+import { Program } from '../../support/programs.js';
 
 export const names = ['n1', 'n2', 'n3'];
-export const home = makeRealDirectory('quorate-applications-');
+export const home = directoryOnDisk();
 export const appFile = join(home, 'prod/apps/orders.json');
 const patience = { QUORATECTL_DIAL_TIMEOUT: '20s', QUORATECTL_COMMAND_TIMEOUT: '30s' };
 export const env = {
@@ -29,33 +27,14 @@ export const shell = async (command: string): Promise<string> =>
 
 /** Starts `quorate`, and resolves when its output matches. It ends with the test file. */
 export async function startQuorate(words: readonly string[], ready: RegExp) {
-  const child = spawn(process.execPath, [...shortLivedFlags, program, ...words], { cwd: home, env });
-  endWithThisProcess(child);
-  const stop = () => endChild(child, 10_000);
-  cleanUps.push(stop);
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += String(text)));
-  const isReady = (): boolean => ready.test(output);
-  await until(`quorate ${words.join(' ')} is ready`, () => isReady() || child.exitCode !== null);
-  if (!isReady()) throw new Error(output);
-  return { stop, output: () => output };
+  const started = new Program(process.execPath, [...shortLivedFlags, program, ...words], { cwd: home, wholeEnv: env });
+  cleanUps.push(() => started.stop());
+  await started.printed(ready);
+  return started;
 }
 
 const cleanUps: (() => unknown)[] = [];
-after(async () => {
-  await Promise.all(cleanUps.map((cleanUp) => cleanUp()));
-  rmSync(home, { recursive: true, force: true });
-});
-
-function writeCertificates(): void {
-  const authority = newAuthority('authority');
-  writeFileSync(join(home, 'ca.crt'), authority.certificate);
-  for (const name of ['nats', 'admin', 'orders', ...names]) {
-    const { certificate, key } = authority.issue(name, ['127.0.0.1', 'localhost']);
-    writeFileSync(join(home, `${name}.crt`), certificate);
-    writeFileSync(join(home, `${name}.key`), key);
-  }
-}
+after(() => Promise.all(cleanUps.map((cleanUp) => cleanUp())));
 
 /** In place of `install.sh`, it points the node's file at this folder, with relative paths. */
 function startNode(name: string) {
@@ -71,7 +50,8 @@ function startNode(name: string) {
 
 /** Steps 1 to 4 of docs/running.md. */
 export async function startInitialized() {
-  writeCertificates();
+  const holders = ['nats', 'admin', 'orders', ...names];
+  writeCertificates(home, newAuthority('authority'), holders, ['127.0.0.1', 'localhost']);
   const nats = await startNatsServer();
   cleanUps.push(() => nats.stop());
   await shell(

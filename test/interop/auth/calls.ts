@@ -4,6 +4,7 @@ import { on } from 'node:events';
 import { type ChannelCredentials, Client, credentials, Metadata } from '@grpc/grpc-js';
 import { prefixEnd } from '../../../common/base/bytes.js';
 import { methodsOf } from '../../../transport/etcd-api/schema.js';
+import { until } from '../../support/until.js';
 
 /** The fields of etcd's responses that the tests read. */
 export interface Response {
@@ -140,9 +141,9 @@ export async function postJson(endpoint: string, path: string, body: object, tok
 
 /** The index of the endpoint whose member leads. */
 export async function leaderAmong(user: Caller, endpoints: readonly string[]): Promise<number> {
-  for (;;) {
+  const found = await until('a member leads', async () => {
     const statuses = await Promise.all(endpoints.map((endpoint) => user.at(endpoint).call('Status')));
-    const index = statuses.findIndex(({ leader, header }) => leader === header.member_id);
-    if (index >= 0) return index;
-  }
+    return endpoints[statuses.findIndex(({ leader, header }) => leader === header.member_id)];
+  });
+  return endpoints.indexOf(found);
 }

@@ -1,19 +1,18 @@
 /** The common name of a client's certificate as its user, at the etcd API of a node. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { join } from 'node:path';
-import { after, test, type TestContext } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { credentials } from '@grpc/grpc-js';
 import { newAuthority } from '../../access/certificates.js';
-import { makeRealDirectory } from '../../process/support/real-directory.js';
 import { startEtcdApis } from '../served.js';
+import { directoryOnDisk } from '../../support/directories.js';
 import { below, bytes, Caller, DENIED, enableAuth, INVALID, NOBODY } from './calls.js';
 
-const directory = makeRealDirectory('quorate-common-names-');
-after(() => rmSync(directory, { recursive: true, force: true }));
+const directory = directoryOnDisk();
 const authority = newAuthority('authority');
 const key = bytes('app/a');
 

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { pause } from '../../../server/process/clock.js';
 import { gatewayBefore, startGateway } from '../../transport/etcd-api/gateway-process.js';
 import { startEtcdApis } from '../served.js';
+import { until } from '../../support/until.js';
 import { below, bytes, Caller, enableAuth, INVALID, leaderAmong } from './calls.js';
 
 const TTL_S = 10;
@@ -61,7 +62,7 @@ test('a token ends only when it is unused', async (t) => {
     await served.kill(leader);
     for (const { reader, renewals, ID, held, locked } of users) {
       // An election may take longer than one call waits.
-      while (/^14 /.test(await reader.outcome('Range', { key })));
+      await until('the member is available', async () => !/^14 /.test(await reader.outcome('Range', { key })));
       await reader.call('Put', { key, value: bytes('late') });
       for (const { events } of users) assert.equal(String((await events.next()).events[0]?.kv.value), 'late');
       renewals.send({ ID });

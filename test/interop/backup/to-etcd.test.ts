@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test, type TestContext } from 'node:test';
 import { withCluster } from '../../process/support/with-cluster.js';
+import { freeUrls } from '../../process/support/ports.js';
 import { contentsOf, continueHistory, keysAt, writeHistory } from './history.js';
 import { call, compact, remove, revisionOf, stream } from './json-api.js';
-import { freeUrls, newPath, saveWithEtcdctl, withEtcd } from './servers.js';
-import { etcdctl, etcdMinor, etcdutl, missingTools, quoratectl } from './tools.js';
+import { newPath, saveWithEtcdctl, withEtcd } from './servers.js';
+import { etcdctl, etcdMinor, etcdutl, missingTools, ctl } from './tools.js';
 
 test(`from Quorate to etcd 3.${etcdMinor}`, { skip: missingTools(), timeout: 300_000 }, async (t) => {
   const urls = await freeUrls(2);
@@ -30,9 +31,9 @@ test(`from Quorate to etcd 3.${etcdMinor}`, { skip: missingTools(), timeout: 300
   await t.test('a compacted history, saved by quoratectl; both tools report the same status', async (t) => {
     await compact(url, middle);
     const file = newPath('snapshot.db');
-    await quoratectl(cluster, 'snapshot', 'save', file);
+    await ctl(cluster, 'snapshot', 'save', file);
     const status = ['snapshot', 'status', file, '-w', 'json'];
-    const ours = JSON.parse(await quoratectl(cluster, ...status)) as Record<string, unknown>;
+    const ours = JSON.parse(await ctl(cluster, ...status)) as Record<string, unknown>;
     const theirs = JSON.parse(await etcdutl(...status)) as Record<string, unknown>;
     assert.deepEqual([ours['revision'], ours['totalKey']], [await revisionOf(url), (await keysAt(url)).length]);
     for (const field of ['hash', 'revision', 'totalSize']) assert.equal(ours[field], theirs[field], field);

@@ -3,11 +3,8 @@ import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
 import { program } from '../../../cli/up/node-process.js';
 import type { TestCluster } from '../../process/support/cluster.js';
-
-/** Node 20 parses the extra certificates at every start. etcd's variables could name another cluster. */
-export const toolEnvironment = Object.fromEntries(
-  Object.entries(process.env).filter(([name]) => !/^(ETCD|QUORATE_|NODE_EXTRA_CA_CERTS)/.test(name)),
-);
+import { toolEnvironment } from '../../support/etcd.js';
+import { flagsFor, outputOf, quoratectl } from '../../support/programs.js';
 
 /** Resolves with the standard output. A failure has `code` and `stderr`. */
 const run = async (file: string, args: readonly string[]): Promise<string> =>
@@ -36,5 +33,5 @@ export const etcdutl = (...args: readonly string[]): Promise<string> => run(file
 
 export const quorate = (...args: readonly string[]): Promise<string> => run(process.execPath, [program, ...args]);
 
-export const quoratectl = ({ servers, clusterName }: TestCluster, ...args: readonly string[]): Promise<string> =>
-  run(process.execPath, [`${program}ctl`, `--servers=${servers.join(',')}`, `--cluster-name=${clusterName}`, ...args]);
+export const ctl = (cluster: TestCluster, ...args: readonly string[]): Promise<string> =>
+  outputOf(quoratectl([...flagsFor(cluster), ...args], { wholeEnv: toolEnvironment }));

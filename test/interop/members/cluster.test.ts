@@ -1,17 +1,15 @@
 /** etcd's Go client and etcdctl change the members of a real etcd and of Quorate, and print the same. */
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { execFile } from 'node:child_process';
 import { test, type TestContext } from 'node:test';
 import { promisify } from 'node:util';
 import { pause } from '../../../server/process/clock.js';
-import { endChild } from '../../../server/process/process-control.js';
 import { freePorts } from '../../process/support/ports.js';
-import { makeRealDirectory } from '../../process/support/real-directory.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { buildGoProgram, hasGoClient } from '../go-program.js';
 import { startEtcds } from '../served.js';
 import { missing } from '../side-by-side.js';
+import { Etcd } from '../../support/etcd.js';
 
 const skip =
   missing('etcd', 'etcdctl', 'go') || (!hasGoClient() && "the sources of etcd's Go client are not installed here");
@@ -31,20 +29,12 @@ async function etcdSide(t: TestContext): Promise<Side> {
   const served = await startEtcds();
   t.after(() => served.stop());
   const start: Side['start'] = async (url, variables) => {
-    const peerUrl = variables['ETCD_INITIAL_ADVERTISE_PEER_URLS'];
+    const { ETCD_NAME: name = '', ETCD_INITIAL_ADVERTISE_PEER_URLS: peerUrl = '' } = variables;
     // The newcomer checks its variables against any member's list, so all must have applied the addition.
     for (const each of served.endpoints) await output('etcdctl', `--endpoints=${each}`, 'get', 'a');
-    const directory = makeRealDirectory('quorate-etcd-');
-    const urls = [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`, `--listen-peer-urls=${peerUrl}`];
-    const child = spawn('etcd', [`--data-dir=${directory}`, ...urls], {
-      env: { ...process.env, ...variables },
-      stdio: 'ignore',
-    });
-    t.after(() => endChild(child, 1_000).then(() => rmSync(directory, { recursive: true })));
-    while (!(await fetch(`${url}/version`).catch(() => undefined))) {
-      assert.equal(child.exitCode, null);
-      await pause(100);
-    }
+    const etcd = new Etcd(name, url, peerUrl, variables['ETCD_INITIAL_CLUSTER']);
+    t.after(() => etcd.stop());
+    await etcd.start([`--initial-cluster-state=${variables['ETCD_INITIAL_CLUSTER_STATE']}`]);
   };
   return { system: 'etcd', endpoints: served.endpoints, start };
 }

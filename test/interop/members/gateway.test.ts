@@ -2,14 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { exitCodes } from '../../../server/process/exit-codes.js';
-import { freePorts } from '../../process/support/ports.js';
+import { freeUrl } from '../../process/support/ports.js';
 import { ctl } from '../../access/people.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { gatewayBefore, startGateway } from '../../transport/etcd-api/gateway-process.js';
 import { beginEtcdctl } from '../running-etcdctl.js';
 import { missing } from '../side-by-side.js';
-
-const freeUrl = async () => `http://127.0.0.1:${(await freePorts(1)).join()}`;
 
 async function post(url: string, path: string, body: object = {}): Promise<string> {
   const response = await fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) });

@@ -1,14 +1,14 @@
 /** docs/reference/asyncapi.json agrees with a real cluster. Each operation needs a successful call here. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { after, test } from 'node:test';
-import { connect, createInbox } from 'nats';
+import { test } from 'node:test';
+import { createInbox } from 'nats';
 import { pause } from '../../../server/process/clock.js';
 import { withCluster } from '../../process/support/with-cluster.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { until } from '../../support/until.js';
 import { type Body, DescribedClient, errorsOf, subjectOf } from './described-client.js';
 
-const backups = await mkdtemp(`${tmpdir()}/quorate-archive-`);
+const backups = temporaryDirectory();
 const flags = (name: string) => ({
   'event-feed': 'true',
   'backup-dir': backups,
@@ -17,9 +17,7 @@ const flags = (name: string) => ({
   ...(name !== 'n1' && { 'initial-cluster-state': 'existing' }),
 });
 const cluster = await withCluster({ nodes: 1, steadyLeader: true, flags });
-after(() => rm(backups, { recursive: true, force: true, maxRetries: 5 }));
-const nats = await connect({ servers: [...cluster.servers] });
-cluster.beforeStop(() => nats.close());
+const nats = await cluster.connectNats();
 const client = new DescribedClient(nats);
 const { call } = client;
 const key = 'k';
@@ -105,7 +103,7 @@ test('maintenance and snapshots', async () => {
   await call('maintenance.hashkv');
   await call('maintenance.defragment');
   const { id } = await call('snapshot.begin');
-  while ((await call('snapshot.read', { id }))['phase'] !== 'ready');
+  await until('the snapshot is ready', async () => (await call('snapshot.read', { id }))['phase'] === 'ready');
   await call('snapshot.end', { id });
 });
 

@@ -7,16 +7,15 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test, type TestContext } from 'node:test';
-import { fileURLToPath } from 'node:url';
-import { connect } from 'nats';
 import { blocks } from '../../examples/blocks.js';
-import { insist, inTime, until } from '../../process/chaos/patience.js';
+import { insist } from '../../process/chaos/patience.js';
 import { leaderOf } from '../../process/support/cluster.js';
 import { endWithThisProcess } from '../../process/support/processes.js';
 import { withCluster } from '../../process/support/with-cluster.js';
+import { projectRoot } from '../../support/directories.js';
+import { Program } from '../../support/programs.js';
+import { inTime, until } from '../../support/until.js';
 import { buildGo, python, pythonEnvironment, withGo, withPython } from './programs.js';
-
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
 
 async function runThroughFaults(t: TestContext, program: string, ...args: string[]): Promise<void> {
   const cluster = await withCluster({ clusterName: 'quorate' }, t);
@@ -102,26 +101,21 @@ async function runOnFullStore(t: TestContext, program: string, ...args: string[]
   quota = '4MiB';
   await cluster.kill('n1', 'SIGTERM');
   await cluster.start('n1');
-  const spy = await connect({ servers: [...cluster.servers] });
-  cluster.beforeStop(() => spy.close());
+  const spy = await cluster.connectNats();
   const timeouts = new Set<string | undefined>();
   spy.subscribe('quorate.kv.put', { callback: (_, { headers }) => timeouts.add(headers?.get('Quorate-Timeout-Ms')) });
   await spy.flush();
 
   const env = { ...pythonEnvironment, QUORATE_SERVERS: cluster.servers.join() };
-  const child = spawn(program, [...args, 'a'], { env });
-  endWithThisProcess(child);
-  cluster.beforeStop(() => child.kill('SIGKILL'));
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text: Buffer) => (output += text.toString()));
-  const untilShown = (pattern: RegExp) => until(`it shows ${pattern}`, () => pattern.test(output));
-  await untilShown(/kv.put failed: .*space exceeded/);
-  await untilShown(/election.campaign failed: .*space exceeded/);
-  await untilShown(/config .*full/);
+  const running = new Program(program, [...args, 'a'], { wholeEnv: env });
+  cluster.beforeStop(() => running.child.kill('SIGKILL'));
+  await running.printed(/kv.put failed: .*space exceeded/);
+  await running.printed(/election.campaign failed: .*space exceeded/);
+  await running.printed(/config .*full/);
 
   const { header } = await client.kv.delete('filler/', { prefix: true });
   await client.kv.compact(header.revision, { physical: true });
-  await untilShown(/leading with token/);
+  await running.printed(/leading with token/);
   await until('it is registered', async () => (await client.kv.get('services/a')).count === 1);
   assert.deepEqual([...timeouts], ['3000']);
 }
@@ -133,7 +127,7 @@ test('Go', withGo, async (t) => runThroughFaults(t, await buildGo()));
 test('Go outlives a full store', withGo, async (t) => runOnFullStore(t, await buildGo()));
 
 test("the guide's code is that of the Python program", () => {
-  const quoted = blocks(readFileSync(join(root, 'docs', 'other-languages.md'), 'utf8'), 'python');
+  const quoted = blocks(readFileSync(join(projectRoot, 'docs', 'other-languages.md'), 'utf8'), 'python');
   assert.ok(quoted.length > 0);
   for (const block of quoted) assert.ok(readFileSync(python, 'utf8').includes(block), block);
 });

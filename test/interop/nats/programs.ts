@@ -1,13 +1,11 @@
 /** How tests run the Go and Python programs of examples/, and when they skip them. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { buildGoProgram, hasGoPackage } from '../go-program.js';
+import { projectRoot } from '../../support/directories.js';
 
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
-
-export const python = join(root, 'examples', 'python', 'main.py');
-export const pythonEnvironment = { ...process.env, PYTHONPATH: join(root, '.cache', 'python') };
+export const python = join(projectRoot, 'examples', 'python', 'main.py');
+export const pythonEnvironment = { ...process.env, PYTHONPATH: join(projectRoot, '.cache', 'python') };
 const lacksPython = spawnSync('python3', ['-c', 'import nats.aio'], { env: pythonEnvironment }).status !== 0;
 export const withPython = { skip: lacksPython && "Python's NATS client is not installed here (nats-py)" };
 

@@ -1,20 +1,21 @@
 /** A real replica serves plain NATS clients, the TypeScript client and quoratectl. The tests build on each other. */
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { connect, headers } from 'nats';
-import { connect as connectClient, createMutex, openSession, openView, type Watcher } from '../../../client/index.js';
-import { toText } from '../../../common/base/bytes.js';
+import { headers } from 'nats';
+import { connect as connectClient, createMutex, openSession, openView } from '../../../client/index.js';
 import { pause, realClock } from '../../../server/process/clock.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import { discoverMembers } from '../../../transport/wire/member-info.js';
 import { discoverReplicas } from '../../../transport/wire/replica-status.js';
 import { endWithThisProcess } from '../../process/support/processes.js';
 import { withCluster } from '../../process/support/with-cluster.js';
+import { outputOf, quoratectl } from '../../support/programs.js';
+import { until } from '../../support/until.js';
+import { keysOf } from '../../access/watched-keys.js';
 import { type Body, errorsOf } from './described-client.js';
 
 const program = (name: string): string => fileURLToPath(new URL(`../../../../deploy/bin/${name}`, import.meta.url));
@@ -33,8 +34,7 @@ const exited = once(endWithThisProcess(replica), 'exit');
 cluster.beforeStop(() => replica.kill('SIGKILL') && exited);
 await Promise.race([once(replica.stdout, 'data'), exited]);
 const client = await cluster.connect({ ...root, replica: 'shop.1' });
-const nats = await connect({ servers: [...cluster.servers] });
-cluster.beforeStop(() => nats.close());
+const nats = await cluster.connectNats();
 const AT = 'test.replica.shop~1';
 
 async function request(subject: string, body: Body = {}, given: Record<string, string> = {}): Promise<Body> {
@@ -44,13 +44,7 @@ async function request(subject: string, body: Body = {}, given: Record<string, s
 }
 
 async function untilState(state: string): Promise<void> {
-  while ((await request(`${AT}.status`))['state'] !== state) await pause(50);
-}
-
-async function keysOf(watcher: Watcher, count: number): Promise<readonly unknown[]> {
-  const keys = [];
-  for await (const { events } of watcher) if (keys.push(...events.map(({ kv }) => toText(kv.key))) >= count) break;
-  return keys;
+  await until(`the replica is ${state}`, async () => (await request(`${AT}.status`))['state'] === state);
 }
 
 test('only answers from the copy have an age, also within one batch', async () => {
@@ -80,7 +74,7 @@ test('it is found as a replica, and not as a member', async (t) => {
   const link = await connectLink({ servers: cluster.servers }, realClock);
   t.after(() => link.close());
   assert.deepEqual(errorsOf('replicas.answer', await request('test.replicas')), []);
-  while ((await discoverReplicas(link, 'test', 200))?.[0]?.name !== 'shop.1');
+  await until('the replica is listed', async () => (await discoverReplicas(link, 'test', 200))?.[0]?.name === 'shop.1');
   assert.deepEqual(await discoverReplicas(link, 'other', 60_000), []);
   const members: unknown[] = [];
   await assert.rejects(discoverMembers(link, 200, ({ member }) => (members.push(member), 'more')));
@@ -155,9 +149,8 @@ test('a wrong name or a NATS user is refused, and an absent replica is named', a
   await assert.rejects(connectClient({ servers, replica: 'a.>' }), /replica is "a.>"/);
   await assert.rejects(connectClient({ servers, replica: 'a', natsUser: 'b' }), /replica cannot be used with natsUser/);
   const lost = await cluster.connect({ replica: 'nobody', timeoutMs: 500 });
-  while (
-    !(await lost.kv.get('in/a').then(() => assert.fail('answered'), String)).includes('no replica named "nobody"')
-  );
+  const refusal = () => lost.kv.get('in/a').then(() => assert.fail('answered'), String);
+  await until('the refusal names the replica', async () => (await refusal()).includes('no replica named "nobody"'));
 });
 
 test("what is passed on has the caller's login, and not the replica's", async () => {
@@ -189,7 +182,7 @@ test('its reads are linearizable with a user who may read only its prefixes', as
 
 test('while it is cut off, clients connect and read, writes are refused, and watchers wait', async () => {
   await using view = await openView(client, 'in/a');
-  while (view.stale) await pause(50);
+  await until('the view is current', () => !view.stale);
   await cluster.kill('n1', 'SIGKILL');
   await untilState('cutOff');
   const late = await cluster.connect({ ...root, replica: 'shop.1', timeoutMs: 3_600_000 });
@@ -201,15 +194,15 @@ test('while it is cut off, clients connect and read, writes are refused, and wat
   await assert.rejects(late.kv.put('in/refused', ''), refusal);
   await assert.rejects(late.kv.get('in/a'), refusal);
   await assert.rejects(request('test.kv.range', { key: 'in/a', serializable: true }), { code: '503' });
-  while (!view.stale) await pause(50);
+  await until('the view is stale', () => view.stale);
   const get = ['--replica', 'shop.1', 'get', 'in/a', '--consistency', 's', '-w', 'json', '--dial-timeout', '60s'];
-  assert.match((await promisify(execFile)(program('quoratectl'), [...access, ...get])).stdout, /"age_ms":\d+/);
+  assert.match(await outputOf(quoratectl([...access, ...get])), /"age_ms":\d+/);
 
   await cluster.start('n1');
   await untilState('following');
   for (const key of keys) await late.kv.put(key, '');
   assert.deepEqual((await Promise.all(watched)).flat(), keys);
-  while (view.stale || !view.has('in/after')) await pause(50);
+  await until('the view has the new key', () => !view.stale && view.has('in/after'));
   assert.equal((await late.kv.get('in/refused')).count, 0);
 });
 

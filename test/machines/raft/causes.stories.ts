@@ -1,15 +1,14 @@
 /** The cause that a member announces with its role, for the operator's log. */
 import assert from 'node:assert/strict';
 import type { Effect, Entry } from '../../../common/raft-types.js';
-import { index, term } from '../../../common/raft-types.js';
+import { term } from '../../../common/raft-types.js';
+import { append, changeAt, mark } from './events.js';
 import { effectsOf, members, n1, n2, n3, storybook } from './stage.js';
 import type { Stage } from './stage.js';
 import { messages } from './states.js';
 
 const { story, stories } = storybook();
 export { stories as causesStories };
-
-const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 
 /** One line for each status report: the role, the cause, and the member that caused it. */
 const causesOf = (effects: readonly Effect[]): readonly string[] =>
@@ -102,31 +101,25 @@ story('a member that campaigns on timeoutNow reports that as the cause', ({ foll
   assert.deepEqual(causesOf(stage.send(asked)), ['candidate: timeoutNow 2']);
 });
 
-const changed = (configuration: ReturnType<typeof members>): Entry => ({
-  ...mark(2, 1),
-  kind: 'configuration',
-  configuration,
-});
-const append = (stage: Stage, entry: Entry, commit: number) =>
-  stage.send({
-    type: 'appendEntries',
-    from: n2,
-    term: stage.context.hardState.currentTerm,
-    prevLog: mark(1, 1),
-    entries: [entry],
-    leaderCommit: index(commit),
-  });
+const replicate = (stage: Stage, entry: Entry, commit: number) =>
+  stage.send(append(mark(1, 1), [entry], commit, stage.context.hardState.currentTerm));
 
 story('a role change that follows from a membership change is reported with that cause', ({ raftOn, followerOn }) => {
   const learning = raftOn({ configuration: members([n2, n3], [n1]) });
   assert.deepEqual(causesOf(learning.take()), ['learner: membershipChanged -']);
   // Sets another cause first, so that the check below cannot pass on the old one.
   learning.send(messages['heartbeat'](learning, n2, 5));
-  assert.equal(causesOf(append(learning, changed(members([n1, n2, n3])), 1))[0], 'follower: membershipChanged -');
+  assert.equal(
+    causesOf(replicate(learning, changeAt(2, members([n1, n2, n3])), 1))[0],
+    'follower: membershipChanged -',
+  );
   const demoted = followerOn();
-  assert.equal(causesOf(append(demoted, changed(members([n2, n3], [n1])), 1))[0], 'learner: membershipChanged -');
+  assert.equal(
+    causesOf(replicate(demoted, changeAt(2, members([n2, n3], [n1])), 1))[0],
+    'learner: membershipChanged -',
+  );
   const removed = followerOn();
-  assert.equal(causesOf(append(removed, changed(members([n2, n3])), 2)).at(-1), 'removed: removalCommitted -');
+  assert.equal(causesOf(replicate(removed, changeAt(2, members([n2, n3])), 2)).at(-1), 'removed: removalCommitted -');
 });
 
 story('a learner that is promoted while it knows no leader also reports the membership change', ({ raftOn }) => {

@@ -3,19 +3,17 @@ import assert from 'node:assert/strict';
 import type { ConfigurationChange, Entry, ProposalId, ReadId, Round } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
 import { limits } from '../../../common/limits.js';
+import { accepted, mark, elect } from './events.js';
 import { command, effectsOf, members, n1, n2, n3, n4, n5, promised, sent, storybook } from './stage.js';
 import type { Stage, StageOptions, Stages } from './stage.js';
 
 const { story, stories } = storybook();
 export { stories as cornersStories };
 
-const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 const heartbeat = (inTerm: number) =>
   ({ type: 'heartbeat', from: n2, term: term(inTerm), leaderCommit: index(0), round: 3 as Round }) as const;
 const preAsked = { type: 'preVote', from: n3, term: term(9), lastLog: mark(99, 9), campaign: 7 } as const;
 const asked = { ...preAsked, type: 'requestVote', leaderTransfer: false } as const;
-const accepted = (from: typeof n1, upTo: number, inTerm = 2) =>
-  ({ type: 'appendEntriesResponse', from, term: term(inTerm), matchIndex: index(upTo) }) as const;
 const proposed = (id: number, bytes = 1) =>
   ({ type: 'propose', term: term(2), batch: [{ id: id as ProposalId, data: new Uint8Array(bytes) }] }) as const;
 
@@ -198,10 +196,7 @@ story('a commit frees exactly its own bytes of the limit on uncommitted entries'
 /** A member that has just won its election. Its first entry is neither written nor acknowledged yet. */
 function elected({ raftOn }: Stages, options: StageOptions = {}): Stage {
   const raft = raftOn(options);
-  raft.campaign();
-  raft.send({ type: 'preVoteResponse', from: n2, term: term(2), campaign: 1, voteGranted: true });
-  raft.write();
-  raft.send({ type: 'requestVoteResponse', from: n2, term: term(2), campaign: 2, voteGranted: true });
+  elect(raft);
   assert.equal(raft.state, 'leader.committingNoOp');
   return raft;
 }
@@ -322,10 +317,7 @@ story('leadership is transferred to the reachable voter with the longest log', (
 /** Leads a log of 3,001 entries; n2 holds all of it. */
 function longLog({ raftOn }: Stages, options: StageOptions = {}): Stage {
   const raft = raftOn({ terms: Array.from({ length: 3000 }, () => 1), commit: 3000, applied: 3000, ...options });
-  raft.campaign();
-  raft.send({ type: 'preVoteResponse', from: n2, term: term(2), campaign: 1, voteGranted: true });
-  raft.write();
-  raft.send({ type: 'requestVoteResponse', from: n2, term: term(2), campaign: 2, voteGranted: true });
+  elect(raft);
   raft.write();
   raft.send(accepted(n2, 3001));
   assert.equal(raft.state, 'leader.serving');

@@ -2,13 +2,12 @@
 import assert from 'node:assert/strict';
 import type { MemberId, Round } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
+import { mark } from './events.js';
 import { members, n1, n2, n3, sent, storybook } from './stage.js';
 import type { Stage } from './stage.js';
 
 const { story, stories } = storybook();
 export { stories as earlyElectionStories };
-
-const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 
 /** Another member sends a pre-vote request, with a log that ends at `last`. */
 const seeks = (raft: Stage, from: MemberId, last = mark(1, 1)) =>

@@ -1,12 +1,12 @@
 /** Elections, event by event (Raft §5.2, §5.4.1; thesis §9.6). */
 import assert from 'node:assert/strict';
 import { index, term, type MemberId, type Round } from '../../../common/raft-types.js';
+import { mark } from './events.js';
 import { effectsOf, members, n1, n2, n3, n4, promised, sent, storybook } from './stage.js';
 
 const { story, stories } = storybook();
 export { stories as electionStories };
 
-const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 const asked = (inTerm: number, last = mark(1, 1), transfer = false) =>
   ({
     type: 'requestVote',

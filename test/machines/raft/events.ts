@@ -47,8 +47,8 @@ export const proposed = (count = 1, bytes = 33) => {
   return { type: 'propose', term: term(2), batch } as const;
 };
 
-export const accepted = (from: MemberId, upTo: number) =>
-  ({ type: 'appendEntriesResponse', from, term: term(2), matchIndex: index(upTo) }) as const;
+export const accepted = (from: MemberId, upTo: number, inTerm = 2) =>
+  ({ type: 'appendEntriesResponse', from, term: term(inTerm), matchIndex: index(upTo) }) as const;
 
 export const rejected = (from: MemberId, previous: number, hint: LogPosition) =>
   ({

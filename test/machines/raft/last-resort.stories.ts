@@ -1,7 +1,8 @@
 /** A member that lost its store leads if no other member can, until an intact member has its log. */
 import assert from 'node:assert/strict';
 import type { Effect, MemberId, ProposalId, ReadId } from '../../../common/raft-types.js';
-import { index, term } from '../../../common/raft-types.js';
+import { term } from '../../../common/raft-types.js';
+import { accepted, mark, rejected } from './events.js';
 import { effectsOf, members, n1, n2, n3, n4, n5, sent, storybook } from './stage.js';
 import type { Stage, StageOptions, Stages } from './stage.js';
 import { messages, snapshot, stagesByState } from './states.js';
@@ -9,19 +10,9 @@ import { messages, snapshot, stagesByState } from './states.js';
 const { story, stories } = storybook();
 export { stories as lastResortStories };
 
-const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 const five = members([n1, n2, n3, n4, n5]);
-const accepted = (from: MemberId, upTo: number) =>
-  ({ type: 'appendEntriesResponse', from, term: term(2), matchIndex: index(upTo) }) as const;
 const refused = (from: MemberId, previous: number, hint: number, needsSnapshot: boolean) =>
-  ({
-    type: 'appendEntriesRejection',
-    from,
-    term: term(2),
-    prevLogIndex: index(previous),
-    hint: mark(hint, 1),
-    needsSnapshot,
-  }) as const;
+  ({ ...rejected(from, previous, mark(hint, 1)), needsSnapshot }) as const;
 const invited = (effects: readonly Effect[]): readonly MemberId[] =>
   effectsOf(effects, 'send').flatMap(({ messages: all }) =>
     all.flatMap(({ to, message }) => (message.type === 'timeoutNow' && to !== 'self' ? [to] : [])),

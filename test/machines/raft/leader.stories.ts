@@ -2,13 +2,12 @@
 import assert from 'node:assert/strict';
 import type { ProposalId, ReadId, Round, MemberId } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
+import { mark, read, elect } from './events.js';
 import { command, effectsOf, members, n1, n2, n3, n4, promised, sent, storybook } from './stage.js';
 
 const { story, stories } = storybook();
 export { stories as leaderStories };
 
-const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
-const read = (id: number) => ({ type: 'clientRead', id: id as ReadId }) as const;
 const answer = (from: typeof n1, round: number, inTerm = 2) =>
   ({ type: 'heartbeatResponse', from, term: term(inTerm), round: round as Round }) as const;
 const answered = (effects: Parameters<typeof effectsOf>[0]) =>
@@ -16,10 +15,7 @@ const answered = (effects: Parameters<typeof effectsOf>[0]) =>
 
 story('a leader gives no read index until its first entry is committed', ({ raftOn }) => {
   const raft = raftOn();
-  raft.campaign();
-  raft.send({ type: 'preVoteResponse', from: n2, term: term(2), campaign: 1, voteGranted: true });
-  raft.write();
-  raft.send({ type: 'requestVoteResponse', from: n2, term: term(2), campaign: 2, voteGranted: true });
+  elect(raft);
   assert.equal(raft.state, 'leader.committingNoOp');
   assert.deepEqual(effectsOf(raft.send(read(1)), 'cancelReads')[0]?.ids, [1]);
   const [relayed] = sent(raft.send({ type: 'readIndex', from: n3, term: term(2), id: 4 as ReadId }));

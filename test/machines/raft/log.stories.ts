@@ -1,37 +1,25 @@
 /** The log, event by event: appending, persisting, committing, applying and trimming (Raft §5.3, §5.4). */
 import assert from 'node:assert/strict';
-import type { Entry, ProposalId, MemberId, Round } from '../../../common/raft-types.js';
+import type { ProposalId, MemberId, Round } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
 import { limits } from '../../../common/limits.js';
 import { lastIndex } from '../../../machines/raft/unstable-log.js';
-import { appendsTo, elect, rejected } from './events.js';
+import { appendsTo, elect, rejected, accepted, mark, append } from './events.js';
 import { command, effectsOf, members, n1, n2, n3, n4, promised, sent, storybook } from './stage.js';
 
 const { story, stories } = storybook();
 export { stories as logStories };
 
-const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
-const append = (inTerm: number, previous: ReturnType<typeof mark>, entries: readonly Entry[], commit = 1) =>
-  ({
-    type: 'appendEntries',
-    from: n2,
-    term: term(inTerm),
-    prevLog: previous,
-    entries,
-    leaderCommit: index(commit),
-  }) as const;
 const proposed = (inTerm: number, ...ids: number[]) =>
   ({
     type: 'propose',
     term: term(inTerm),
     batch: ids.map((id) => ({ id: id as ProposalId, data: Uint8Array.of(id) })),
   }) as const;
-const accepted = (from: typeof n1, inTerm: number, upTo: number) =>
-  ({ type: 'appendEntriesResponse', from, term: term(inTerm), matchIndex: index(upTo) }) as const;
 
 story('an append is acknowledged only once it is persisted, even if the leader repeats it', ({ followerOn }) => {
   const raft = followerOn();
-  const message = append(1, mark(1, 1), [command(2, 1)]);
+  const message = append(mark(1, 1), [command(2, 1)]);
   const first = raft.send(message);
   assert.deepEqual(sent(first), []);
   assert.deepEqual(promised(first), [{ type: 'appendEntriesResponse', from: n1, term: 1, matchIndex: 2 }]);
@@ -44,13 +32,13 @@ story('an append is acknowledged only once it is persisted, even if the leader r
 
 story('a late append whose entries are already in the log truncates nothing', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 1, 1, 1], term: 1 });
-  raft.send(append(1, mark(1, 1), [command(2, 1)]));
+  raft.send(append(mark(1, 1), [command(2, 1)]));
   assert.equal(lastIndex(raft.context), 4);
 });
 
 story('a conflicting append overwrites the log from there on, and lowers the persisted index', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 2, 2, 2], term: 3 });
-  const effects = raft.send(append(3, mark(2, 2), [command(3, 3)]));
+  const effects = raft.send(append(mark(2, 2), [command(3, 3)], 1, 3));
   assert.deepEqual(
     effectsOf(effects, 'persist')[0]?.entries.map((entry) => entry.index),
     [3],
@@ -61,10 +49,10 @@ story('a conflicting append overwrites the log from there on, and lowers the per
 
 story('an append after a gap or a conflict is rejected with a hint of where the logs may match', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 2, 2, 2], term: 5 });
-  const [gap] = sent(raft.send(append(5, mark(9, 5), [])));
+  const [gap] = sent(raft.send(append(mark(9, 5), [], 1, 5)));
   assert.ok(gap?.type === 'appendEntriesRejection');
   assert.deepEqual(gap.hint, mark(4, 2));
-  const [conflict] = sent(raft.send(append(5, mark(4, 1), [])));
+  const [conflict] = sent(raft.send(append(mark(4, 1), [], 1, 5)));
   assert.ok(conflict?.type === 'appendEntriesRejection');
   assert.deepEqual(conflict.hint, mark(1, 1), 'all of term 2 is skipped at once');
 });
@@ -77,13 +65,13 @@ story('an append that is read from the stored log stops before entries not yet r
 
 story('a follower commits only up to the last entry that the append has matched', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 1, 1, 1], term: 1 });
-  raft.send(append(1, mark(1, 1), [command(2, 1)], 4));
+  raft.send(append(mark(1, 1), [command(2, 1)], 4));
   assert.equal(raft.context.hardState.commitIndex, 2);
 });
 
 story('a committed entry is applied only after the local log has persisted it', ({ followerOn }) => {
   const raft = followerOn();
-  const effects = raft.send(append(1, mark(1, 1), [command(2, 1)], 2));
+  const effects = raft.send(append(mark(1, 1), [command(2, 1)], 2));
   assert.equal(raft.context.hardState.commitIndex, 2);
   assert.deepEqual(effectsOf(effects, 'apply'), []);
   raft.write();
@@ -95,7 +83,7 @@ story('a committed entry is applied only after the local log has persisted it', 
 
 story('log.persisted is ignored if it has an older term or names an entry that is not in the log', ({ followerOn }) => {
   const raft = followerOn();
-  raft.send(append(1, mark(1, 1), [command(2, 1)]));
+  raft.send(append(mark(1, 1), [command(2, 1)]));
   assert.deepEqual(raft.send({ type: 'log.persisted', term: term(1), lastLog: mark(2, 9) }), []);
   assert.equal(raft.context.persistedIndex, 1);
   raft.send({ type: 'heartbeat', from: n2, term: term(2), leaderCommit: index(0), round: 1 as Round });
@@ -121,11 +109,11 @@ story('an entry is committed only when a quorum of distinct voters has persisted
   const raft = leaderOn({ configuration: members([n1, n2, n3, n4, 5n as MemberId]) });
   raft.send(proposed(2, 1));
   const before = raft.context.hardState.commitIndex;
-  raft.send(accepted(n2, 2, 3));
-  raft.send(accepted(n2, 2, 3));
-  raft.send(accepted(n2, 2, 3));
+  raft.send(accepted(n2, 3));
+  raft.send(accepted(n2, 3));
+  raft.send(accepted(n2, 3));
   assert.equal(raft.context.hardState.commitIndex, before, 'a repeated acknowledgement counts once');
-  raft.send(accepted(n3, 2, 3));
+  raft.send(accepted(n3, 3));
   assert.equal(raft.context.hardState.commitIndex, before, 'the own log is not written yet');
   raft.write();
   assert.equal(raft.context.hardState.commitIndex, 3);
@@ -133,16 +121,13 @@ story('an entry is committed only when a quorum of distinct voters has persisted
 
 story('an entry of an older term is not committed by counting replicas (figure 8)', ({ raftOn }) => {
   const raft = raftOn({ terms: [1, 2, 2], term: 2 });
-  raft.campaign();
-  raft.send({ type: 'preVoteResponse', from: n2, term: term(3), campaign: 1, voteGranted: true });
-  raft.write();
-  raft.send({ type: 'requestVoteResponse', from: n2, term: term(3), campaign: 2, voteGranted: true });
+  elect(raft);
   assert.equal(raft.context.noOpIndex, 4);
   raft.send(accepted(n2, 3, 3));
   raft.send(accepted(n3, 3, 3));
   assert.equal(raft.context.hardState.commitIndex, 1, 'entry 3 is on all members, and of term 2');
   raft.write();
-  raft.send(accepted(n2, 3, 4));
+  raft.send(accepted(n2, 4, 3));
   assert.equal(raft.context.hardState.commitIndex, 4);
 });
 
@@ -163,7 +148,7 @@ story('a slow follower is sent no more appends than its window allows', ({ leade
   for (let i = 0; i < limits.appends_in_flight_max + 50; i++) raft.send(proposed(2, i));
   const row = raft.context.progress.get(n2);
   assert.equal(row?.inflights.length, limits.appends_in_flight_max);
-  const effects = raft.send(accepted(n2, 2, 10));
+  const effects = raft.send(accepted(n2, 10));
   assert.ok(sent(effects).length > 0, 'an acknowledgement lets the next appends go');
 });
 
@@ -185,7 +170,7 @@ story('a heartbeat’s commit index is capped at what the follower has acknowled
   const raft = leaderOn();
   raft.send(proposed(2, 1));
   raft.write();
-  raft.send(accepted(n2, 2, 3));
+  raft.send(accepted(n2, 3));
   assert.equal(raft.context.hardState.commitIndex, 3);
   const beats = sent(raft.tick(2)).flatMap((m) => (m.type === 'heartbeat' ? [m.leaderCommit] : []));
   assert.deepEqual(beats, [3, 2]);
@@ -193,7 +178,7 @@ story('a heartbeat’s commit index is capped at what the follower has acknowled
 
 story('an acknowledgement beyond the leader’s log stops the leader with an invariant error', ({ leaderOn }) => {
   const raft = leaderOn();
-  raft.send(accepted(n2, 2, 99));
+  raft.send(accepted(n2, 99));
   assert.match(String(raft.error), /nobody acknowledges what its leader does not hold/);
 });
 
@@ -219,7 +204,7 @@ story('a leader keeps entries for a slow follower only until the log reaches its
     for (let id = 0; id < count; id++) {
       raft.send({ type: 'propose', term: term(2), batch: [{ id: id as ProposalId, data }] });
       raft.write();
-      raft.send(accepted(n2, 2, raft.log.last));
+      raft.send(accepted(n2, raft.log.last));
     }
     const [trim] = effectsOf(raft.send({ type: 'state.flushed', index: raft.log.last }), 'trimLog');
     assert.ok(trim);

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Entry, EventOf, ProposalId, ReadId, Round, MemberId } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
+import { append, mark } from './events.js';
 import { effectsOf, members, n1, n2, n3, promised, sent, storybook } from './stage.js';
 import type { Stage, Stages } from './stage.js';
 import { messages, pending, snapshot, stagesByState } from './states.js';
@@ -9,7 +10,6 @@ import { messages, pending, snapshot, stagesByState } from './states.js';
 const { story, stories } = storybook();
 export { stories as rolesStories };
 
-const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 const on = (stages: Stages, name: string): Stage => {
   const setUp = stagesByState[name];
   if (setUp === undefined) throw new Error(`no state is called ${name}`);
@@ -340,14 +340,7 @@ story('a request to transfer leadership to the leader itself, a learner or a non
 
 const removal: Entry = { ...mark(4, 3), kind: 'configuration', configuration: members([n2, n3]) };
 const removing = (stage: Stage, commit: number) =>
-  stage.send({
-    type: 'appendEntries',
-    from: n2,
-    term: stage.context.hardState.currentTerm,
-    prevLog: mark(3, 3),
-    entries: [removal],
-    leaderCommit: index(commit),
-  });
+  stage.send(append(mark(3, 3), [removal], commit, stage.context.hardState.currentTerm));
 
 story('a member leaves the cluster and reports it once its removal is committed', (stages) => {
   for (const configuration of [members([n1, n2, n3]), members([n2, n3], [n1])]) {

@@ -17,8 +17,9 @@ import { type Ending, leaderOf, startTestCluster, type TestCluster } from '../su
 import { startNatsCluster, type TestNatsCluster, type TestNatsServer } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
 import { mount, unmount } from '../support/small-disk.js';
+import { inTime, until } from '../../support/until.js';
 import { type Link, Links } from './links.js';
-import { inTime, insist, until } from './patience.js';
+import { insist } from './patience.js';
 import { APPS, DOCUMENTS, KEYS, WITNESSED } from './record.js';
 
 /** The commit of version 0.2.0. */
@@ -154,7 +155,7 @@ export class Deployment {
     }
     const started = this.startMembers();
     // A run that is interrupted leaves no files. This comes after the listener that kills the members.
-    process.once('exit', this.#removeFiles);
+    process.prependOnceListener('exit', this.#removeFiles);
     await started;
     this.#operator = await this.connect('root');
     await this.#addUsers();

@@ -4,7 +4,8 @@
  */
 import type { Client, KeyValue, Watcher, WatchEvent } from '../../../client/index.js';
 import type { ModelKv } from '../../simulation/checks/model.js';
-import { insist, until } from './patience.js';
+import { until } from '../../support/until.js';
+import { insist } from './patience.js';
 import { type Change, now_ms, type RoundRecord, type Snapshot } from './record.js';
 
 const decoder = new TextDecoder();

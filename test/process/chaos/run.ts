@@ -4,6 +4,7 @@
  */
 import { pause } from '../../../server/process/clock.js';
 import { type Chance, createChance } from '../../../test-kit/testing/simulated/random.js';
+import { inTime, PATIENCE_MS } from '../../support/until.js';
 import { callers } from './callers/all.js';
 import { KeyCallers } from './callers/keys.js';
 import { untilAllWork } from './callers/repeat.js';
@@ -15,7 +16,7 @@ import { Deployment } from './deployment.js';
 import { type FaultName, faultOf } from './faults/all.js';
 import { recoveries, type RecoveryName, rehearseRestores } from './faults/recoveries.js';
 import { Ledger, modelKv, readAll } from './ledger.js';
-import { hasWaitedInVain, inTime, insist, PATIENCE_MS } from './patience.js';
+import { hasWaitedInVain, insist } from './patience.js';
 import type { Plan } from './plans.js';
 import { DOCUMENTS, emptyRecord, KEYS, type Measurement, now_ms, RECIPES, type RoundRecord } from './record.js';
 import { errorLines, type Failure, keepFailure, newFailureDirectory, roundText } from './report.js';
@@ -163,7 +164,9 @@ class Run {
     await Promise.race([working, Promise.all([round.keyCallers.allWrite(), untilAllWork(round)])]);
     await pause(CALM_MS);
     this.#ending.abort();
-    const endings = [...started].map(([name, caller]) => inTime(`the caller "${name}" ends`, caller, STEP_MS_MAX));
+    const endings = [...started].map(([name, caller]) =>
+      inTime(`the caller "${name}" ends`, caller, { max_ms: STEP_MS_MAX }),
+    );
     await Promise.all([working, ...endings]);
 
     await round.witnesses.measureReconnect(record);
@@ -201,21 +204,21 @@ class Run {
     };
     record.faults.push(struck);
     this.#log(`${name} …`);
-    await inTime(`"${name}" has healed`, run(round), STEP_MS_MAX);
+    await inTime(`"${name}" has healed`, run(round), { max_ms: STEP_MS_MAX });
     struck.ended_ms = now_ms();
     struck.lastRevision = ledger.revision;
     this.#log(`${name}: healed`);
   }
 
   async #rehearse(round: Round): Promise<void> {
-    await inTime('the restores are rehearsed', rehearseRestores(withOwnChance(round)), STEP_MS_MAX);
+    await inTime('the restores are rehearsed', rehearseRestores(withOwnChance(round)), { max_ms: STEP_MS_MAX });
   }
 
   async #recover(name: RecoveryName, round: Round): Promise<void> {
     const { run, beside } = recoveries[name];
     const striking = this.#schedule.beside(beside).map((fault) => this.#strike(fault, withOwnChance(round)));
     this.#log(`${name} …`);
-    await allEnded([inTime(`"${name}" is done`, run(withOwnChance(round)), STEP_MS_MAX), ...striking]);
+    await allEnded([inTime(`"${name}" is done`, run(withOwnChance(round)), { max_ms: STEP_MS_MAX }), ...striking]);
     await round.witnesses.showWrite();
     round.witnesses.collect(round.record);
     round.record.recovery = name;

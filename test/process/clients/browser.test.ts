@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
@@ -15,17 +15,16 @@ import { freePorts } from '../support/ports.js';
 import { findBrowser, startBrowser } from '../support/browser.js';
 import { plainEnvironment as env, run } from '../support/installing.js';
 import { startNatsServer } from '../support/nats-server.js';
-import { makeRealDirectory } from '../support/real-directory.js';
 import { withCluster } from '../support/with-cluster.js';
+import { directoryOnDisk } from '../../support/directories.js';
 
 const GZIP_BYTES_MAX = 117_000;
 const project = process.cwd();
-const root = makeRealDirectory('quorate-browser-');
+const root = directoryOnDisk();
 const [port] = await freePorts(1);
 const server = await startNatsServer({ config: `websocket { listen: "127.0.0.1:${port}", no_tls: true }` });
 const cluster = await withCluster({ nodes: 1, clusterName: 'quorate', servers: [server.url] });
 after(() => server.stop());
-after(() => rmSync(root, { recursive: true, force: true }));
 await install();
 
 /** Unpacks the package, and links the project's copies of the others: no registry is needed. */

@@ -1,17 +1,17 @@
 /** The member list names every member's client URLs, at every member: etcd clients find their endpoints there. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { pause } from '../../../server/process/clock.js';
-import { freePorts } from '../support/ports.js';
+import { freeUrls } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
+import { flagsFor, outputOf, quoratectl } from '../../support/programs.js';
+import { eventually } from '../../support/until.js';
 
 const names = ['n1', 'n2', 'n3'];
 const urlsByName = new Map<string, readonly string[]>();
 
-const urls = (await freePorts(4)).map((port) => `http://127.0.0.1:${port}`);
+const urls = await freeUrls(4);
 for (const [index, name] of names.entries()) urlsByName.set(name, urls.slice(index, index + 1));
 const spare = urls[3] ?? '';
 const flags = (name: string): Record<string, string> => {
@@ -27,24 +27,15 @@ async function listAt(member: string): Promise<unknown> {
   return Object.fromEntries(members.map(({ name, clientUrls }) => [name, clientUrls]));
 }
 
-/** Within seconds; a test that waits for ever tells nothing. */
 async function shownAt(members: readonly string[]): Promise<void> {
   for (const member of members) {
-    for (let times = 0; times < 200; times++) {
-      if (JSON.stringify(await listAt(member)) === JSON.stringify(expected())) break;
-      await pause(100);
-    }
-    assert.deepEqual(await listAt(member), expected(), `at ${member}`);
+    await eventually(`${member} lists all URLs`, async () => assert.deepEqual(await listAt(member), expected()));
   }
 }
 
 test('every member shows the client URLs of all', async () => {
   await shownAt(names);
-  const program = join(process.cwd(), 'deploy', 'bin', 'quoratectl');
-  const where = ['--servers', cluster.servers.join(','), '--cluster-name', cluster.clusterName];
-  const reported = execFileSync(process.execPath, [program, ...where, 'member', 'list', '-w', 'json'], {
-    encoding: 'utf8',
-  });
+  const reported = await outputOf(quoratectl([...flagsFor(cluster), 'member', 'list', '-w', 'json']));
   const { members } = JSON.parse(reported) as { members: readonly { name: string; clientURLs: readonly string[] }[] };
   assert.deepEqual(Object.fromEntries(members.map(({ name, clientURLs }) => [name, clientURLs])), expected());
 });

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { connect as connectNats } from 'nats';
 import { type Client, connect, ConnectError } from '../../../client/index.js';
 import { leaderOf } from '../support/cluster.js';
-import { startNatsServer } from '../support/nats-server.js';
+import { withNatsServer } from '../support/nats-server.js';
 import { withCluster } from '../support/with-cluster.js';
 
 const cluster = await withCluster({ nodes: 2, clusterName: 'quorate' });
@@ -24,8 +24,7 @@ test('an address, a URL, a list of them and a NATS connection all lead to the cl
 });
 
 test('errors of connect have a class and a code, and keep their name and reason', async (t) => {
-  const server = await startNatsServer({ config: 'authorization { token: right }' });
-  t.after(() => server.stop());
+  const server = await withNatsServer(t, { config: 'authorization { token: right }' });
   const refused = { constructor: ConnectError, name: 'LinkError', code: 'Unauthenticated', reason: 'refused' };
   await assert.rejects(connect(server.url, { token: 'wrong' }), refused);
   await server.stop();

@@ -6,6 +6,7 @@ import { freePorts } from '../support/ports.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
 import { answerOf, framed, openSession } from '../../transport/etcd-api/raw-client.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const message = (type: string, fields: object): Buffer => framed(messageType(type).encode(fields).finish());
 
@@ -21,7 +22,7 @@ test('after SIGTERM an open put succeeds, and waiters leave their queue with an 
   const answer = answerOf(put);
   const name = message('v3lockpb.LockRequest', { name: Buffer.from('held') });
   const waiters = ['/v3lockpb.Lock/Lock', '/v3electionpb.Election/Campaign'].map((path) => session.say(path, name));
-  while ((await queued()) < 3);
+  await until('three are queued', async () => (await queued()) >= 3);
 
   const killed = cluster.kill('n1', 'SIGTERM');
   await cluster.logged('n1', /stopping/);

@@ -1,22 +1,22 @@
 /** The etcd API's TLS files while a server runs: renewal, intermediate authorities, and what the log says. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { connect } from 'node:tls';
-import { pause } from '../../../server/process/clock.js';
 import { freePorts } from '../support/ports.js';
 import { newAuthority } from '../../access/certificates.js';
 import type { Authority, Certified } from '../../access/certificates.js';
 import { gatewayBefore, startGateway } from '../../transport/etcd-api/gateway-process.js';
 import { withCluster } from '../support/with-cluster.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { until } from '../../support/until.js';
 
 const root = newAuthority('root');
 const [issuing, sibling] = [root.delegate('issuing'), root.delegate('sibling')];
-const directory = mkdtempSync(join(tmpdir(), 'quorate-tls-'));
+const directory = temporaryDirectory();
 const pathOf = (flag: string): string => join(directory, 'data', flag);
 
 /** As kubelet updates a mounted secret: the files are behind a link, which is replaced. */
@@ -44,7 +44,6 @@ const cluster = await withCluster({
 });
 const gateway = await startGateway({ ...gatewayBefore(cluster), ...flagsAt(gatewayPort) });
 cluster.beforeStop(() => gateway.stop());
-after(() => rmSync(directory, { recursive: true }));
 
 const clientOf = (authority: Authority): Certified => {
   const { certificate, key } = authority.issue('client', []);
@@ -62,16 +61,13 @@ async function shownTo({ certificate, key }: Certified, port = gatewayPort): Pro
 
 const logged = (pattern: RegExp): string[] => gateway.said.filter((line) => pattern.test(line));
 
-async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await isDone())) await pause(20);
-}
-
 test('an intermediate authority admits its own clients, and a refusal is logged once with its reason', async () => {
   assert.equal(await shownTo(issuing.issue('client', [])), 'first');
   assert.equal(await shownTo(clientOf(issuing)), 'first');
   for (let times = 0; times < 5; times++) assert.equal(await shownTo(clientOf(sibling)), 'refused');
   await assert.rejects(fetch(`http://127.0.0.1:${gatewayPort}`));
-  await until(() => logged(/"address":"127\.0\.0\.1:[1-9]\d+","reason":"http request"/).length > 0);
+  const isLogged = () => logged(/"address":"127\.0\.0\.1:[1-9]\d+","reason":"http request"/).length > 0;
+  await until('the plain request is logged', isLogged);
   const lines = logged(/client certificate rejected/);
   assert.match(lines[0] ?? '', /"address":"127\.0\.0\.1:[1-9]\d+","subject":"CN=client","issuer":"CN=sibling"/);
   assert.ok(lines.length < 5);
@@ -80,7 +76,7 @@ test('an intermediate authority admits its own clients, and a refusal is logged 
 test('a node and a gateway take up renewed files, also those of the authority', async () => {
   mount('second', sibling);
   for (const port of [nodePort, gatewayPort]) {
-    await until(async () => (await shownTo(clientOf(sibling), port)) === 'second');
+    await until('the second certificate is shown', async () => (await shownTo(clientOf(sibling), port)) === 'second');
     assert.equal(await shownTo(clientOf(issuing), port), 'refused');
   }
 });
@@ -89,26 +85,27 @@ test('a certificate waits for its key, and SIGHUP stops nothing', async () => {
   const { certificate, key } = root.issue('third', ['127.0.0.1']);
   writeFileSync(pathOf('cert-file'), certificate);
   process.kill(gateway.pid, 'SIGHUP');
-  await until(() => logged(/does not match --cert-file/).length > 0);
+  await until('the mismatch is logged', () => logged(/does not match --cert-file/).length > 0);
   assert.equal(await shownTo(clientOf(sibling)), 'second');
   writeFileSync(pathOf('key-file'), key);
-  await until(async () => (await shownTo(clientOf(sibling))) === 'third');
+  await until('the third certificate is shown', async () => (await shownTo(clientOf(sibling))) === 'third');
 });
 
 test('an intermediate authority that has expired admits nobody', async () => {
   const expired = root.delegate('expired', -1);
   writeFileSync(pathOf('trusted-ca-file'), expired.certificate + issuing.certificate);
-  await until(async () => (await shownTo(clientOf(issuing))) === 'third');
+  await until('the client is admitted', async () => (await shownTo(clientOf(issuing))) === 'third');
   assert.equal(await shownTo(clientOf(expired)), 'refused');
 });
 
 test('a certificate that is revoked meanwhile is refused at every listener', async () => {
   const client = clientOf(issuing);
   const ports = [nodePort, gatewayPort, metricsPort];
-  for (const port of ports) await until(async () => (await shownTo(client, port)) === 'third');
+  for (const port of ports)
+    await until('the client is admitted', async () => (await shownTo(client, port)) === 'third');
   writeFileSync(revocations, issuing.revoke(client));
   for (const port of ports) {
-    await until(async () => (await shownTo(client, port)) === 'refused');
+    await until('the client is refused', async () => (await shownTo(client, port)) === 'refused');
     assert.equal(await shownTo(clientOf(issuing), port), 'third');
   }
 });

@@ -1,12 +1,9 @@
 /** Starting and stopping the etcd API: on a node, with TLS, and as a gateway. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { once } from 'node:events';
 import { type IncomingMessage, request as requestPlainly } from 'node:http';
 import { connect as connectHttp2 } from 'node:http2';
 import { request } from 'node:https';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
@@ -14,8 +11,7 @@ import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { Client, credentials, status } from '@grpc/grpc-js';
 import { Etcd3 } from 'etcd3';
 import { connect } from '../../../client/index.js';
-import { freePorts } from '../support/ports.js';
-import { program } from '../../../cli/up/node-process.js';
+import { freePorts, freeUrl } from '../support/ports.js';
 import { newAuthority } from '../../access/certificates.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
 import { gatewayBefore, startGateway } from '../../transport/etcd-api/gateway-process.js';
@@ -23,20 +19,16 @@ import { answerOf, framed, openSession } from '../../transport/etcd-api/raw-clie
 import { startTestCluster } from '../support/cluster.js';
 import type { TestCluster } from '../support/cluster.js';
 import { withCluster } from '../support/with-cluster.js';
+import { temporaryFile } from '../../support/directories.js';
+import { quorate } from '../../support/programs.js';
 
 const authority = newAuthority('authority');
 const own = authority.issue('client', []);
-const files = mkdtempSync(join(tmpdir(), 'quorate-etcd-api-'));
-const file = (name: string, content: string): string => {
-  const path = join(files, name);
-  writeFileSync(path, content);
-  return path;
-};
 const server = authority.issue('server', ['127.0.0.1', 'localhost']);
 const tlsFlags = {
-  'cert-file': file('cert.pem', server.certificate),
-  'key-file': file('key.pem', server.key),
-  'trusted-ca-file': file('ca.pem', authority.certificate),
+  'cert-file': temporaryFile('cert.pem', server.certificate),
+  'key-file': temporaryFile('key.pem', server.key),
+  'trusted-ca-file': temporaryFile('ca.pem', authority.certificate),
 };
 
 const [one, two] = await freePorts(2);
@@ -47,7 +39,6 @@ const cluster = await withCluster({
     return name === 'n2' ? { 'listen-client-urls': plain } : {};
   },
 });
-after(() => rmSync(files, { recursive: true, force: true }));
 
 /** A request to the TLS listener with these credentials; the server chooses one of the `offered` protocols. */
 async function askSecurely(
@@ -188,8 +179,7 @@ describe('a node', () => {
   });
 
   test('reports the alarm NOSPACE while there is no space for a put, and no longer', async (t) => {
-    const [port] = await freePorts(1);
-    const url = `http://127.0.0.1:${port}`;
+    const url = await freeUrl();
     const flags = { 'listen-client-urls': url, 'quota-backend-bytes': String(1024 * 1024) };
     await withCluster({ nodes: 1, flags }, t);
     const ask = async (path: string, body: object) => {
@@ -309,31 +299,24 @@ describe('the only node', () => {
 });
 
 describe('a gateway', () => {
-  const run = (...args: readonly string[]) => {
-    const words = [program, 'gateway', ...args];
-    const { status, stderr } = spawnSync(process.execPath, words, { encoding: 'utf8', timeout: 60_000 });
-    return { code: status, stderr };
-  };
+  const run = (...args: readonly string[]) => quorate(['gateway', ...args]);
 
-  test('answers etcd clients from a process of its own, and ends with 0 when it is told to', async () => {
+  test('answers etcd clients from a process of its own, and exits with 0 on SIGTERM', async (t) => {
     const gateway = await startGateway(gatewayBefore(cluster));
     const { url } = gateway;
-    try {
-      assert.equal(gateway.ready, `ready: gateway, cluster ${cluster.clusterName}, ${url}`);
-      const client = new Etcd3({ hosts: url });
-      await client.put('through').value('the gateway');
-      client.close();
-      const direct = await connect({ servers: cluster.servers, clusterName: cluster.clusterName });
-      assert.equal(Buffer.from((await direct.kv.get('through')).kvs[0]?.value ?? []).toString(), 'the gateway');
-      await direct.close();
-      assert.equal(await (await fetch(`${url}/health`)).text(), '{"health":"true","reason":""}');
-      assert.match(await (await fetch(`${url}/version`)).text(), /^{"etcdserver":"3\./);
-      assert.equal((await fetch(`${url}/metrics`)).status, 404);
-      assert.equal((await fetch(`${url}/health`, { method: 'PUT' })).status, 405);
-      assert.deepEqual(await gateway.terminate(), { code: 0, signal: null });
-    } finally {
-      await gateway.stop();
-    }
+    t.after(() => gateway.stop());
+    assert.equal(gateway.ready, `ready: gateway, cluster ${cluster.clusterName}, ${url}`);
+    const client = new Etcd3({ hosts: url });
+    await client.put('through').value('the gateway');
+    client.close();
+    const direct = await connect({ servers: cluster.servers, clusterName: cluster.clusterName });
+    assert.equal(Buffer.from((await direct.kv.get('through')).kvs[0]?.value ?? []).toString(), 'the gateway');
+    await direct.close();
+    assert.equal(await (await fetch(`${url}/health`)).text(), '{"health":"true","reason":""}');
+    assert.match(await (await fetch(`${url}/version`)).text(), /^{"etcdserver":"3\./);
+    assert.equal((await fetch(`${url}/metrics`)).status, 404);
+    assert.equal((await fetch(`${url}/health`, { method: 'PUT' })).status, 405);
+    assert.deepEqual(await gateway.terminate(), { code: 0, signal: null });
   });
 
   const cases: readonly (readonly [readonly string[], RegExp, number])[] = [
@@ -352,16 +335,16 @@ describe('a gateway', () => {
     ],
   ];
   for (const [args, output, code] of cases) {
-    test(`refuses ${args.join(' ')}`, () => {
-      const reported = run(...args);
+    test(`refuses ${args.join(' ')}`, async () => {
+      const reported = await run(...args);
       assert.match(reported.stderr, output);
       assert.equal(reported.code, code);
     });
   }
 
-  test('ends with code 2 where its port is taken', () => {
+  test('ends with code 2 where its port is taken', async () => {
     const where = ['--servers', cluster.servers.join(','), '--cluster-name', cluster.clusterName];
-    const { code, stderr } = run(...where, '--listen-client-urls', plain);
+    const { code, stderr } = await run(...where, '--listen-client-urls', plain);
     assert.match(stderr, /--listen-client-urls: http:\S+ is unavailable: address already in use; choose another/);
     assert.equal(code, 2);
   });

@@ -1,18 +1,14 @@
 /** `quorate gateway` before nodes that etcd clients cannot dial: it names itself, and goes on with a new cluster. */
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
-import { before, test } from 'node:test';
+import { test } from 'node:test';
 import { Etcd3 } from 'etcd3';
 import { gatewayBefore, startGateway } from '../../transport/etcd-api/gateway-process.js';
-import type { GatewayProcess } from '../../transport/etcd-api/gateway-process.js';
 import { withCluster } from '../support/with-cluster.js';
 
-let gateway: GatewayProcess;
 const cluster = await withCluster({ nodes: 2, steadyLeader: true });
 const client = await cluster.connect();
-before(async () => {
-  gateway = await startGateway(gatewayBefore(cluster));
-});
+const gateway = await startGateway(gatewayBefore(cluster));
 cluster.beforeStop(() => gateway.stop());
 
 interface MemberList {
@@ -24,7 +20,7 @@ async function membersAt(url: string): Promise<MemberList['members']> {
   return ((await answer.json()) as MemberList).members;
 }
 
-test('the member list leads clients back to the gateway, by where it listens or what it was given', async () => {
+test('the member list has the URL where the gateway listens, or those that it advertises', async (t) => {
   const members = await membersAt(gateway.url);
   assert.deepEqual(members.map(({ name }) => name).sort(), cluster.names);
   assert.equal(new Set(members.map(({ ID }) => ID)).size, 2);
@@ -32,11 +28,8 @@ test('the member list leads clients back to the gateway, by where it listens or 
 
   const given = 'http://balancer.example:2379,http://other.example:2379';
   const second = await startGateway({ ...gatewayBefore(cluster), 'advertise-client-urls': given });
-  try {
-    for (const { clientURLs } of await membersAt(second.url)) assert.deepEqual(clientURLs, given.split(','));
-  } finally {
-    await second.stop();
-  }
+  t.after(() => second.stop());
+  for (const { clientURLs } of await membersAt(second.url)) assert.deepEqual(clientURLs, given.split(','));
 });
 
 test('a new cluster of the same name is taken up, and what belonged to the old one ends with the reason', async () => {

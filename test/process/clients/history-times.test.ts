@@ -1,18 +1,18 @@
 /** Times and users in a key's history, in a cluster where only one member archives. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { pause } from '../../../server/process/clock.js';
 import { withCluster } from '../support/with-cluster.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { enableAuthWithRoot } from '../../support/root-user.js';
+import { until } from '../../support/until.js';
 
-const backups = await mkdtemp(`${tmpdir()}/quorate-archive-`);
+const backups = temporaryDirectory();
 const flags = (name: string) => ({
   'bcrypt-cost': '4',
   ...(name === 'n1' && { 'backup-dir': backups, archive: '1d' }),
 });
 const cluster = await withCluster({ nodes: 2, steadyLeader: true, flags });
-after(() => rm(backups, { recursive: true, force: true, maxRetries: 5 }));
 
 /** Times are left out while the archive is slow, and a transfer of leadership may time out. */
 async function retried(work: () => Promise<unknown>, attempts = 100): Promise<void> {
@@ -25,15 +25,13 @@ async function retried(work: () => Promise<unknown>, attempts = 100): Promise<vo
 
 test('history has times and users, and takes a time, whichever member leads', async () => {
   const { auth } = await cluster.connect();
-  await auth.userAdd('root', 'secret');
-  await auth.userGrantRole('root', 'root');
-  await auth.enable();
+  await enableAuthWithRoot(auth, 'secret');
   const client = await cluster.connect({ username: 'root', userPassword: 'secret' });
   const { kv } = client.namespace('app/');
   await retried(() => client.maintenance.moveLeader('n1'));
   const { revision } = (await kv.put('k', 'good')).header;
   const between = new Date();
-  while (Date.now() <= between.getTime() + 1) await pause(1);
+  await until('the clock has moved on', () => Date.now() > between.getTime() + 1);
   await kv.delete('k');
 
   const check = async (): Promise<void> => {

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withCluster } from '../support/with-cluster.js';
 import { leaderOf } from '../support/cluster.js';
+import { pause } from '../../../server/process/clock.js';
 
 /** Far above what a slow machine needs for elections and a tick. */
 const LATE_MS = 60_000;
@@ -26,8 +27,6 @@ async function goneAt(key: string): Promise<{ readonly had_ms: number; readonly 
   }
 }
 let begun_ms = 0;
-
-const pause = (delay_ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, delay_ms));
 
 test('a lease that nobody renews is over, not before its TTL, and its keys go in one revision', async () => {
   begun_ms = performance.now();

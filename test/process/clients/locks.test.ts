@@ -1,8 +1,9 @@
 /** Locks and elections as a program in any language uses them: two requests to the services, on real nodes. */
 import assert from 'node:assert/strict';
-import { before, test } from 'node:test';
-import { connect, headers, type NatsConnection } from 'nats';
+import { test } from 'node:test';
+import { headers } from 'nats';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 interface Reply {
   readonly header?: { readonly revision: number };
@@ -14,15 +15,10 @@ interface Reply {
   readonly kv?: { readonly value: string };
 }
 
-let nats: NatsConnection;
-
 // The follower is paused for a moment, and the leader goes on leading.
 const cluster = await withCluster({ nodes: 2, steadyLeader: true });
 const client = await cluster.connect({ timeoutMs: 20_000 });
-before(async () => {
-  nats = await connect({ servers: [...cluster.servers] });
-});
-cluster.beforeStop(() => nats.close());
+const nats = await cluster.connectNats();
 
 async function ask(op: string, body: unknown, timeout_ms = 10_000): Promise<Reply> {
   const given = headers();
@@ -126,7 +122,7 @@ test('[safety] a waiter whose lease ends does not get the lock', async () => {
   const holder = await ask('lock.lock', { name: 'd' });
   const lease = await client.lease.grant(60_000);
   const waiting = ask('lock.lock', { name: 'd', lease: String(lease.id) });
-  while ((await client.kv.get('d/', { prefix: true, countOnly: true })).count < 2);
+  await until('two are queued', async () => (await client.kv.get('d/', { prefix: true, countOnly: true })).count >= 2);
   await client.lease.revoke(lease.id);
   await ask('lock.unlock', { key: holder.key });
   const { error } = await waiting;

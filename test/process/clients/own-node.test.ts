@@ -1,13 +1,13 @@
 /** What a node can serve for its etcd clients never reaches the NATS server. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { Etcd3, type IKeyValue } from 'etcd3';
-import { connect } from 'nats';
 import { freePorts } from '../support/ports.js';
 import { headerNames } from '../../../transport/wire/codec.js';
 import { leaderOf } from '../support/cluster.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const ports = await freePorts(3);
 const urlOf = (name: string) => `http://127.0.0.1:${ports[Number(name.slice(1)) - 1]}`;
@@ -16,8 +16,7 @@ const cluster = await withCluster({
   steadyLeader: true,
   flags: (name) => ({ 'listen-client-urls': urlOf(name) }),
 });
-const nats = await connect({ servers: [...cluster.servers] });
-after(() => nats.close());
+const nats = await cluster.connectNats();
 const leader = await leaderOf(await cluster.connect(), cluster.names);
 const follower = cluster.names.find((name) => name !== leader) ?? '';
 
@@ -58,7 +57,7 @@ test('at the leader: writes, reads, watches, leases and contended locks', async 
     const queue = await client.watch().prefix('l/').create();
     const held = (await post('lock/lock', { name: 'bA==' })) as { key: string };
     const waiting = post('lock/lock', { name: 'bA==' });
-    while ((await client.getAll().prefix('l/').count()) < 2);
+    await until('two are queued', async () => (await client.getAll().prefix('l/').count()) >= 2);
     await post('lock/unlock', { key: held.key });
     assert.notEqual(((await waiting) as { key?: string }).key ?? held.key, held.key);
     await queue.cancel();

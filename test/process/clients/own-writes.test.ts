@@ -10,6 +10,7 @@ import { connectLink } from '../../../transport/nats/link.js';
 import { memberSubject } from '../../../transport/subjects.js';
 import { framed, openSession, type RawSession } from '../../transport/etcd-api/raw-client.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const key = Buffer.from('k');
 /** Of a member that does not lead, and is cut off from the others. */
@@ -31,7 +32,7 @@ async function cutOffFollower(): Promise<number> {
     const answer = await fetch(`http://127.0.0.1:${port}/v3/maintenance/status`, { method: 'POST' });
     const { header, leader } = (await answer.json()) as { header: { member_id: string }; leader: string };
     // Until it has applied the first put, an old value would be none.
-    while ((await readAt(port)) !== 'old');
+    await until('the first put is applied', async () => (await readAt(port)) === 'old');
     if (leader === header.member_id) continue;
     const link = await connectLink({ servers: cluster.servers }, realClock);
     const subject = memberSubject(cluster.clusterName, name, 'drill.isolate');

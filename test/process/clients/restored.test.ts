@@ -6,10 +6,11 @@ import { writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as pause } from 'node:timers/promises';
 import * as quorate from '../../../client/index.js';
 import { program } from '../../../cli/up/node-process.js';
 import { withCluster } from '../support/with-cluster.js';
+import { enableAuthWithRoot } from '../../support/root-user.js';
+import { until } from '../../support/until.js';
 
 const cluster = await withCluster({
   nodes: 0,
@@ -21,9 +22,7 @@ await cluster.start('old');
 const login = () => cluster.connect({ username: 'root', userPassword: 'secret', timeoutMs: 30_000 });
 
 async function prepareRestore(client: quorate.Client): Promise<void> {
-  await client.auth.userAdd('root', 'secret');
-  await client.auth.userGrantRole('root', 'root');
-  await client.auth.enable();
+  await enableAuthWithRoot(client.auth, 'secret');
   await client.json().put('v/settings', 'of the backup');
   await quorate.createBarrier(client, 'barrier').hold();
   const file = join(cluster.directory, 'backup.db');
@@ -39,10 +38,7 @@ async function prepareRestore(client: quorate.Client): Promise<void> {
   ]);
 }
 
-test('views, configurations, observers, consumers and jobs outlast a restore', { timeout: 120_000 }, async (t) => {
-  const until = async (isSo: () => boolean): Promise<void> => {
-    while (!isSo()) await pause(20, undefined, { signal: t.signal });
-  };
+test('views, configurations, observers, consumers and jobs outlast a restore', { timeout: 120_000 }, async () => {
   // The reader learns of the restore from its watches alone.
   const [client, reader] = [await login(), await login()];
   await prepareRestore(client);
@@ -73,10 +69,11 @@ test('views, configurations, observers, consumers and jobs outlast a restore', {
 
   const writer = await login();
   await writer.json().put('v/settings', 'afterwards');
-  await until(() => config.current === 'afterwards' && counts.leads > 0 && counts.ticks > 0 && registration.here);
+  const areWorking = () => config.current === 'afterwards' && counts.leads > 0 && counts.ticks > 0 && registration.here;
+  await until('all recipes work again', areWorking);
   await view.reached(await reader.json().put('v/new', 2));
   assert.deepEqual(Object.fromEntries(view), { 'v/settings': 'afterwards', 'v/new': 2 });
-  await until(() => !view.stale);
+  await until('the view is current', () => !view.stale);
   assert.deepEqual((await busyConsumer.next()).value, [{ id: 'a', address: 'a:80' }]);
   await quorate.createElection(await quorate.openSession(writer), 'election').campaign('me');
   await quorate.createQueue(writer, 'queue').enqueue('item');

@@ -3,14 +3,15 @@
  * holds, or waits for, is not lost when another gives up.
  */
 import assert from 'node:assert/strict';
-import { before, test } from 'node:test';
+import { test } from 'node:test';
 import { Client, credentials } from '@grpc/grpc-js';
-import { connect as connectNats, headers, type NatsConnection, NatsError } from 'nats';
+import { headers, NatsError } from 'nats';
 import { createElection, createMutex, openSession } from '../../../client/index.js';
 import { methodsOf } from '../../../transport/etcd-api/schema.js';
-import { startTestEtcdApi, type TestEtcdApi } from '../support/etcd-api.js';
+import { startTestEtcdApi } from '../support/etcd-api.js';
 import { keysUnder } from '../support/keys-under.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 type Kind = 'lock' | 'election';
 /** Resolves when it is won, and rejects when that took longer than `patience_ms`. */
@@ -18,16 +19,11 @@ type Acquire = (kind: Kind, name: string, lease: bigint, patience_ms: number) =>
 
 const LONG_MS = 60_000;
 
-let nats: NatsConnection;
-let etcdApi: TestEtcdApi;
-
 const cluster = await withCluster({ nodes: 1 });
 const client = await cluster.connect();
-before(async () => {
-  nats = await connectNats({ servers: [...cluster.servers] });
-  etcdApi = await startTestEtcdApi(cluster);
-});
-cluster.beforeStop(() => Promise.all([nats.close(), etcdApi.close()]));
+const nats = await cluster.connectNats();
+const etcdApi = await startTestEtcdApi(cluster);
+cluster.beforeStop(() => etcdApi.close());
 
 const overGrpc: Acquire = (kind, name, lease, patience_ms) => {
   const service = kind === 'lock' ? 'v3lockpb.Lock' : 'v3electionpb.Election';
@@ -54,14 +50,11 @@ const overGrpc: Acquire = (kind, name, lease, patience_ms) => {
 };
 
 /** Nobody answers while there is no leader. */
-async function whenServed<T>(request: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await request();
-    } catch (error) {
-      if (!(error instanceof NatsError) || error.code !== '503') throw error;
-    }
-  }
+function whenServed<T extends object>(request: () => Promise<T>): Promise<T> {
+  const unanswered = (error: unknown): undefined => {
+    if (!(error instanceof NatsError) || error.code !== '503') throw error;
+  };
+  return until('a member answers', () => request().catch(unanswered));
 }
 
 const apis: Readonly<Record<string, Acquire>> = {

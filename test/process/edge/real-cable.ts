@@ -5,14 +5,14 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { findNatsServer } from '../../../server/nats-server/program.js';
-import { startNatsServer } from '../support/nats-server.js';
+import { withNatsServer } from '../support/nats-server.js';
 import { endWithThisProcess } from '../support/processes.js';
-import { makeRealDirectory } from '../support/real-directory.js';
 import { shortLivedFlags, withCluster } from '../support/with-cluster.js';
+import { directoryOnDisk } from '../../support/directories.js';
 import { ReplicaProcess } from './replica-process.js';
 import { fill } from './sites.js';
 
@@ -24,16 +24,13 @@ const run = (line: string): void => void execFileSync('sh', ['-c', line]);
 
 /** Returns a function that runs a command in the hub's namespace. */
 async function startHub(t: TestContext): Promise<(line: string) => void> {
-  const directory = makeRealDirectory('quorate-hub-');
+  const directory = directoryOnDisk();
   const file = join(directory, 'nats.conf');
   writeFileSync(file, 'listen: "10.0.0.2:4222"\nleafnodes { listen: "10.0.1.2:7422" }');
   const script = ['sh', '-c', 'echo; read plugged; exec "$0" -c "$1" 2>/dev/null', findNatsServer().path, file];
   const hub = spawn('unshare', ['-n', ...script]);
   endWithThisProcess(hub);
-  t.after(() => {
-    hub.kill('SIGKILL');
-    rmSync(directory, { recursive: true });
-  });
+  t.after(() => hub.kill('SIGKILL'));
   await once(hub.stdout, 'data');
   const atHub = (line: string): void => run(`nsenter -n -t ${hub.pid} ${line}`);
   for (const [net, cable] of ['lan', 'wan'].entries()) {
@@ -50,8 +47,7 @@ test('a replica copies over 2 Mbit/s, and serves while its cable is pulled', asy
   run('ip link set dev lo up');
   const atHub = await startHub(t);
   atHub('tc qdisc add dev wan root tbf rate 2mbit burst 16kb latency 200ms');
-  const leaf = await startNatsServer({ config: 'leafnodes { remotes: [{ url: "nats://10.0.1.2:7422" }] }' });
-  t.after(() => leaf.stop());
+  const leaf = await withNatsServer(t, { config: 'leafnodes { remotes: [{ url: "nats://10.0.1.2:7422" }] }' });
   const cluster = await withCluster({ nodes: 1, servers: ['nats://10.0.0.2:4222'] }, t);
   const center = await cluster.connect({ timeoutMs: 30_000 });
   const flags = ['--name=ship', '--cluster-name=test', `--servers=${leaf.url}`];

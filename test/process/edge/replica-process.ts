@@ -3,11 +3,9 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { program } from '../../../cli/up/node-process.js';
-import { pause } from '../../../server/process/clock.js';
 import { hasEnded } from '../../../server/process/process-control.js';
 import { endWithThisProcess } from '../support/processes.js';
-
-const wait_max_ms = 120_000;
+import { until } from '../../support/until.js';
 
 interface Answer {
   readonly message?: string;
@@ -51,13 +49,12 @@ export class ReplicaProcess {
 
   /** A condition that throws does not hold yet. */
   async until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-    const end_ms = performance.now() + wait_max_ms;
-    for (;;) {
-      const outcome = await Promise.resolve(condition()).catch(String);
-      if (outcome === true) return;
-      assert.ok(performance.now() < end_ms, `waited in vain until ${what} (${outcome}):\n${this.output}`);
-      await pause(50);
-    }
+    let outcome: unknown;
+    const holds = async () => {
+      outcome = await Promise.resolve(condition()).catch(String);
+      return outcome === true;
+    };
+    await until(what, holds, { every_ms: 50, details: () => `${String(outcome)}\n${this.output}` });
   }
 
   logged(wanted: RegExp): Promise<void> {

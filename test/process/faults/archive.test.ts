@@ -4,7 +4,6 @@ import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { program } from '../../../cli/up/node-process.js';
 import { type Client, op } from '../../../client/index.js';
@@ -12,6 +11,8 @@ import { hex16 } from '../../../common/base/bytes.js';
 import { Archive } from '../../../store/archive/archive.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
 import { withCluster } from '../support/with-cluster.js';
+import { enableAuthWithRoot } from '../../support/root-user.js';
+import { until } from '../../support/until.js';
 
 const MEMBERS = ['n1', 'n2', 'n3'];
 const cluster = await withCluster({
@@ -51,16 +52,18 @@ async function write(client: Client, round: number): Promise<Moment> {
 }
 
 /** Gives the flag that names the cluster. */
-async function untilArchived(member: string, { revision }: Moment, signal: AbortSignal): Promise<string> {
+function untilArchived(member: string, { revision }: Moment): Promise<string> {
   const archive = new Archive(new FileDisk('.'), [shared, separate]);
-  for (; ; await pause(100, undefined, { signal })) {
+  const find = async () => {
     for (const { cluster: id } of await archive.clusters()) {
       const { restorable } = await archive.survey(id);
       const isReached = restorable.some(({ last }) => last >= revision);
       if (isReached && ((await archive.ends(id)).members.get(member)?.revision ?? 0) >= revision)
         return `--cluster-id=${hex16(id)}`;
     }
-  }
+    return undefined;
+  };
+  return until(`${member} has archived revision ${revision}`, find, { every_ms: 100 });
 }
 
 async function lose(name: string): Promise<void> {
@@ -84,17 +87,15 @@ async function assertRestores(moment: Moment, ...flags: string[]): Promise<void>
 test(
   'a lost cluster is restored to each recorded moment, or the restore is refused',
   { timeout: 300_000 },
-  async ({ signal }) => {
+  async () => {
     await Promise.all(MEMBERS.map((name) => cluster.start(name)));
     await cluster.untilOutput(() => MEMBERS.some((name) => cluster.output(name).includes('scheduled backup written')));
     const client = await login();
-    await client.auth.userAdd('root', 'secret');
-    await client.auth.userGrantRole('root', 'root');
-    await client.auth.enable();
+    await enableAuthWithRoot(client.auth, 'secret');
     const early = await write(client, 1);
 
     // n3 misses revisions that are compacted, and reads the later ones from the snapshot that it installs.
-    await untilArchived('n3', early, signal);
+    await untilArchived('n3', early);
     await cluster.kill('n3');
     const compacted = await write(client, 2);
     for (let turn = 0; turn < 20; turn++)
@@ -106,7 +107,7 @@ test(
     await Promise.all([write(client, 4), cluster.kill('n1')]);
     await cluster.start('n1');
     const last = await write(client, 5);
-    const [first = ''] = await Promise.all(MEMBERS.map((name) => untilArchived(name, last, signal)));
+    const [first = ''] = await Promise.all(MEMBERS.map((name) => untilArchived(name, last)));
     await Promise.all(MEMBERS.map(lose));
 
     await assertRestores(early, `--to-time=${early.time}`);
@@ -118,7 +119,7 @@ test(
     const next = await cluster.connect({ timeoutMs: 60_000 });
     assert.deepEqual((await read(next)).keys, missed.keys);
     const later = await write(next, 6);
-    const second = await untilArchived('next', later, signal);
+    const second = await untilArchived('next', later);
     await lose('next');
     await assert.rejects(restore('reader'), /files of 2 clusters/);
     await assertRestores(later, second);

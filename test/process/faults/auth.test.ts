@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { Client } from '../../../client/index.js';
-import { pause } from '../../../server/process/clock.js';
 import { exitCodes } from '../../../server/process/exit-codes.js';
 import { program } from '../../../cli/up/node-process.js';
 import { hex16 } from '../../../common/base/bytes.js';
 import { leaderOf } from '../support/cluster.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const flags: Record<string, Record<string, string>> = { n3: { join: 'true' }, n4: { join: 'true' } };
 // Such a node takes itself for current, so it must see an older peer, or it would begin a timeline as the leader.
@@ -50,7 +50,7 @@ test('beside older members, nodes join and keys are written, but auth writes wai
     await cluster.start(name);
   }
   // The last report may still be on its way.
-  while (await client.auth.roleAdd('app').then(() => false, isNotCapable)) await pause(50);
+  await until('a role can be added', async () => !(await client.auth.roleAdd('app').then(() => false, isNotCapable)));
 });
 
 function isNotCapable(error: unknown): true {

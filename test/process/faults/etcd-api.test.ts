@@ -1,29 +1,24 @@
 /** The etcd API without a leader or without NATS: it answers with etcd's status codes, and then recovers. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { before, test } from 'node:test';
+import { test } from 'node:test';
 import { Etcd3, type IKeyValue } from 'etcd3';
 import { status } from '@grpc/grpc-js';
 import { connect } from '../../../client/index.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
 import { answerOf, cut, framed, openSession, type RawSession } from '../../transport/etcd-api/raw-client.js';
-import { startTestEtcdApi, type TestEtcdApi } from '../support/etcd-api.js';
+import { startTestEtcdApi } from '../support/etcd-api.js';
 import { withCluster } from '../support/with-cluster.js';
 import { freePorts } from '../support/ports.js';
+import { until } from '../../support/until.js';
 
-let etcdApi: TestEtcdApi;
-let session: RawSession;
 const ports = await freePorts(3);
 const urlOf = (name: string) => `http://127.0.0.1:${ports[Number(name.slice(1)) - 1]}`;
 const cluster = await withCluster({ flags: (name) => ({ 'listen-client-urls': urlOf(name) }) });
-before(async () => {
-  etcdApi = await startTestEtcdApi(cluster);
-  session = await openSession(etcdApi.port);
-});
-cluster.beforeStop(async () => {
-  session.close();
-  await etcdApi.close();
-});
+const etcdApi = await startTestEtcdApi(cluster);
+cluster.beforeStop(() => etcdApi.close());
+const session = await openSession(etcdApi.port);
+cluster.beforeStop(() => session.close());
 
 const message = (type: string, fields: object): Buffer =>
   framed(Buffer.from(messageType(`etcdserverpb.${type}`).encode(fields).finish()));
@@ -134,10 +129,11 @@ interface WatchResponse {
 
 /** A member that has just lost its leader counts on it for an election timeout. */
 async function untilLeaderless(member: string): Promise<void> {
-  for (let leader: string | undefined = 'some'; (leader ?? '0') !== '0';) {
+  await until(`${member} has no leader`, async () => {
     const answer = await fetch(`${urlOf(member)}/v3/maintenance/status`, { method: 'POST', body: '{}' });
-    ({ leader } = (await answer.json()) as { readonly leader?: string });
-  }
+    const { leader = '0' } = (await answer.json()) as { readonly leader?: string };
+    return leader === '0';
+  });
 }
 
 /** What a watch from the beginning delivers first, at the API server of a node. */
@@ -157,11 +153,11 @@ test('without NATS calls end in time, and are served again when it is back', asy
   assert.match(text, /^etcdserver: request timed out/);
   await cluster.startNats();
   const client = new Etcd3({ hosts: etcdApi.url });
-  for (;;) {
-    const served = await outcomeOf(session.say(PUT, put()));
-    if (served[0] === status.OK) break;
-    assert.equal(served[0], status.UNAVAILABLE, served[1]);
-  }
+  await until('a put succeeds', async () => {
+    const [outcome, reason] = await outcomeOf(session.say(PUT, put()));
+    assert.ok(outcome === status.OK || outcome === status.UNAVAILABLE, reason);
+    return outcome === status.OK;
+  });
   assert.equal(await client.get('k').string(), 'v');
   client.close();
 });

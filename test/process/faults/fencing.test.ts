@@ -15,6 +15,7 @@ import { type Acknowledged, COUNTER, judgeFencing, LOOSE } from '../support/fenc
 import type { ContenderNews, ContenderTask } from '../support/lock-contender.js';
 import { type Seen, follow } from '../support/watch-checker.js';
 import { shortLivedFlags, withCluster } from '../support/with-cluster.js';
+import { Changes } from '../../support/until.js';
 
 const program = fileURLToPath(new URL('../support/lock-contender.js', import.meta.url));
 const TTL_MS = 1_000;
@@ -48,10 +49,7 @@ interface Stage {
 
 async function openStage(cluster: TestCluster, client: Client): Promise<Stage> {
   const contenders: Contender[] = [];
-  const listeners = new Set<() => void>();
-  const until = async (condition: () => boolean): Promise<void> => {
-    while (!condition()) await new Promise<void>((resolve) => listeners.add(resolve));
-  };
+  const changes = new Changes();
   const start = (by: By, who: string): void => {
     const { servers, clusterName } = cluster;
     const task: ContenderTask = { servers, clusterName, by, who, ttl_ms: TTL_MS };
@@ -61,9 +59,7 @@ async function openStage(cluster: TestCluster, client: Client): Promise<Stage> {
     const news: ContenderNews[] = [];
     child.on('message', (each) => {
       news.push(each as ContenderNews);
-      const woken = [...listeners];
-      listeners.clear();
-      for (const resolve of woken) resolve();
+      changes.announce();
     });
     contenders.push({ by, child, news });
   };
@@ -80,7 +76,7 @@ async function openStage(cluster: TestCluster, client: Client): Promise<Stage> {
     seen: follow(watcher),
     untilReported: async (contender, type, since, fits = () => true) => {
       let found: News<typeof type> | undefined;
-      await until(() => {
+      await changes.until('a contender holds the lock', () => {
         found = contender.news
           .slice(since)
           .find((each): each is News<typeof type> => each.type === type && fits(each as News<typeof type>));
@@ -88,7 +84,9 @@ async function openStage(cluster: TestCluster, client: Client): Promise<Stage> {
       });
       return found as News<typeof type>;
     },
-    passes: (token) => until(() => contenders.some(({ news }) => news.some(isAfter(token)))),
+    passes: async (token) => {
+      await changes.until('a later holder writes', () => contenders.some(({ news }) => news.some(isAfter(token))));
+    },
   };
 }
 

@@ -1,31 +1,22 @@
 /** A disk that stands still, and a sync that fails: what the node that has it does, and what its operator sees. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { test } from 'node:test';
-import { pause } from '../../../server/process/clock.js';
 import { leaderOf, type TestCluster } from '../support/cluster.js';
 import type { DiskOrder } from '../support/frail-node.js';
 import { assertKept, assertSameState, startLoad } from '../support/load.js';
 import { withCluster } from '../support/with-cluster.js';
+import { flagsFor, quoratectl } from '../../support/programs.js';
+import { until } from '../../support/until.js';
 
 const frailNode = fileURLToPath(new URL('../support/frail-node.js', import.meta.url));
-const quoratectl = fileURLToPath(new URL('../../../../deploy/bin/quoratectl', import.meta.url));
 
 const cluster = await withCluster({ program: frailNode });
 const client = await cluster.connect();
 
 const order = (name: string, what: DiskOrder): void => cluster.send(name, what);
 
-/** Not synchronous: that would hold up the test's writers until their calls time out. */
-function endpointHealth({ servers, clusterName }: TestCluster) {
-  const args = [quoratectl, `--servers=${servers.join(',')}`, `--cluster-name=${clusterName}`, 'endpoint', 'health'];
-  return new Promise<{ stdout: string; stderr: string; code: number | null }>((resolve) => {
-    const child = execFile(process.execPath, args, { timeout: 60_000 }, (_error, stdout, stderr) =>
-      resolve({ stdout, stderr, code: child.exitCode }),
-    );
-  });
-}
+const endpointHealth = (cluster: TestCluster) => quoratectl([...flagsFor(cluster), 'endpoint', 'health']);
 
 test('a stalled log write turns health red, the leader steps down, and no call fails; then it recovers', async () => {
   const load = startLoad(client);
@@ -50,7 +41,7 @@ test('a stalled log write turns health red, the leader steps down, and no call f
   assert.equal(red.code, 1);
 
   order(stalled, 'resume');
-  while ((await client.maintenance.status(stalled)).errors.length > 0) await pause(50);
+  await until('its errors are gone', async () => (await client.maintenance.status(stalled)).errors.length === 0);
   await load.more(80);
   assert.deepEqual((await endpointHealth(cluster)).code, 0);
   await load.stop();

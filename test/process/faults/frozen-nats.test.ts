@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';
 import { connect as connectNats } from 'nats';
 import type { Client } from '../../../client/index.js';
-import { pause } from '../../../server/process/clock.js';
 import { leaderOf } from '../support/cluster.js';
 import { startNatsCluster } from '../support/nats-server.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const nats = await startNatsCluster(3);
 // Each is given one server, and learns of the others from it. No election may hide what a moved leader loses.
@@ -19,11 +19,11 @@ const leader = await leaderOf(await cluster.connect(), cluster.names);
 
 /** Waits until the member is on one server only: a thawed one lists closed connections for a moment. */
 async function serverOf(member: string): Promise<number> {
-  for (;;) {
+  const { place } = await until(`${member} is at one server`, async () => {
     const [place, ...others] = new Set(await nats.placesOf(`${cluster.clusterName} ${member} `));
-    if (place !== undefined && others.length === 0) return place;
-    await pause(20);
-  }
+    return place !== undefined && others.length === 0 && { place };
+  });
+  return place;
 }
 
 async function clientAt(t: TestContext, server: number): Promise<Client> {

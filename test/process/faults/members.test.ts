@@ -7,11 +7,11 @@ import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { createMutex, openSession } from '../../../client/index.js';
 import { exitCodes } from '../../../server/process/exit-codes.js';
-import { freePorts } from '../support/ports.js';
+import { freeUrl } from '../support/ports.js';
 import { assertKept, assertSameState, startLoad } from '../support/load.js';
 import { withCluster } from '../support/with-cluster.js';
 
-const url = `http://127.0.0.1:${String((await freePorts(1))[0])}`;
+const url = await freeUrl();
 const flags = (name: string) => ({
   join: 'true',
   'snapshot-count': '100',

@@ -14,6 +14,7 @@ import { memberSubject } from '../../../transport/subjects.js';
 import { decodeWatchMessage } from '../../../transport/wire/watch-responses.js';
 import { follow, type Seen } from '../support/watch-checker.js';
 import { withCluster } from '../support/with-cluster.js';
+import { Changes } from '../../support/until.js';
 
 let link: ClientLink;
 /** Of the last write that a quorum took. */
@@ -33,25 +34,17 @@ interface Stream {
 /** A stream that stays with one member, as any program can have it. */
 function watchAt(member: string, create: Readonly<Record<string, unknown>>): Stream {
   const messages: WatchMessage[] = [];
-  let wake = (): void => undefined;
+  const changes = new Changes();
   const body = new TextEncoder().encode(JSON.stringify(create));
   link.stream(memberSubject(cluster.clusterName, member, 'watch.create'), body, new Map(), {
     message: (message) => {
       messages.push(decodeWatchMessage(message.body));
-      wake();
+      changes.announce();
     },
     // With the connection, when all is over.
     ended: () => undefined,
   });
-  return {
-    said: async (fits) => {
-      for (;;) {
-        const found = messages.find(fits);
-        if (found !== undefined) return found;
-        await new Promise<void>((resolve) => (wake = resolve));
-      }
-    },
-  };
+  return { said: (fits) => changes.until(`${member} sends the expected message`, () => messages.find(fits)) };
 }
 
 const created = ({ responses }: WatchMessage): boolean => responses.some((response) => response.created);

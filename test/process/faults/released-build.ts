@@ -2,8 +2,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import type { connect } from '../../../client/index.js';
+import { projectRoot } from '../../support/directories.js';
 
 const foldersOfFirst = ['machines', 'store', 'transport', 'actors', 'client', 'deploy'];
 
@@ -21,10 +22,9 @@ const releases = {
     entries: ['cli/main.ts', 'cli/quorate-etcd/main.ts', 'server/auth/bcrypt-worker.ts'],
   },
 };
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
 
 export const hasCommit = (commit: keyof typeof releases): boolean =>
-  spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status === 0;
+  spawnSync('git', ['cat-file', '-e', commit], { cwd: projectRoot }).status === 0;
 
 /** For a test's `skip`. */
 export const releasedIsMissing = hasCommit('87e2d17') ? false : 'not a clone with 87e2d17';
@@ -38,18 +38,18 @@ interface Released {
 /** It runs with this clone's packages. */
 export async function buildReleased(commit: keyof typeof releases = '87e2d17'): Promise<Released> {
   const { folders, entries } = releases[commit];
-  const built = join(root, '.cache', `released-${commit}`);
+  const built = join(projectRoot, '.cache', `released-${commit}`);
   if (!existsSync(built)) {
-    mkdirSync(join(root, '.cache'), { recursive: true });
+    mkdirSync(join(projectRoot, '.cache'), { recursive: true });
     // A build that is cut short must not be taken for a whole one.
     const cwd = mkdtempSync(`${built}-`);
-    execFileSync('git', ['archive', '-o', join(cwd, 'source.tar'), commit, ...folders, '*.json'], { cwd: root });
+    execFileSync('git', ['archive', '-o', join(cwd, 'source.tar'), commit, ...folders, '*.json'], { cwd: projectRoot });
     execFileSync('tar', ['-xf', 'source.tar'], { cwd });
     const compilerOptions = { noCheck: true, declaration: false, sourceMap: false };
     const files = [...entries, 'client/index.ts'];
     const project = { extends: './tsconfig.json', compilerOptions, files, include: [] };
     writeFileSync(join(cwd, 'quick.json'), JSON.stringify(project));
-    execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'quick.json'], { cwd });
+    execFileSync(process.execPath, [join(projectRoot, 'node_modules/typescript/bin/tsc'), '-p', 'quick.json'], { cwd });
     // Another test file may have built it meanwhile.
     if (existsSync(built)) rmSync(cwd, { recursive: true });
     else renameSync(cwd, built);

@@ -1,17 +1,15 @@
 /** A rolling restart of the nodes, the leader among them, and of three NATS servers, while everything is asked. */
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { endChild } from '../../../server/process/process-control.js';
 import { startNatsServers } from '../../../cli/up/nats-server.js';
 import { freePorts } from '../support/ports.js';
 import { assertKept, startLoad } from '../support/load.js';
 import { startMixedLoad } from '../support/mixed-load.js';
-import { makeRealDirectory } from '../support/real-directory.js';
 import { withCluster } from '../support/with-cluster.js';
 import { leaderOf } from '../support/cluster.js';
+import { directoryOnDisk } from '../../support/directories.js';
 
 test('SIGTERM of each node, the leader twice, under calls of every kind: none fails, no write is lost', async (t) => {
   const cluster = await withCluster({}, t);
@@ -37,22 +35,18 @@ test('SIGTERM of each node, the leader twice, under calls of every kind: none fa
 });
 
 test('a restart of three NATS servers, one after the other, under calls of every kind: none fails', async (t) => {
-  const directory = makeRealDirectory('quorate-rolling-nats-');
+  const directory = directoryOnDisk();
   const [port = 0] = await freePorts(3);
   const servers = await startNatsServers(directory, 3, port);
   const processes: ChildProcess[] = servers.map((server) => server.process);
   const cluster = await withCluster({ servers: servers.map(({ url }) => url) }, t);
-  t.after(async () => {
-    await Promise.all(processes.map((each) => endChild(each, 20_000)));
-    rmSync(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
-  });
+  t.after(() => Promise.all(processes.map((each) => endChild(each, 20_000))));
   const load = await startMixedLoad(cluster);
-  for (const [at, { command }] of servers.entries()) {
+  for (const [at, server] of servers.entries()) {
     await load.more(5);
     await load.during(endChild(processes[at] as ChildProcess, 20_000));
     await load.more(5);
-    const [program = '', ...args] = command.split(' ');
-    processes[at] = spawn(program, args, { stdio: 'ignore' });
+    processes[at] = server.launch();
     await load.more(20);
   }
   assert.deepEqual(await load.stop(), []);

@@ -6,10 +6,10 @@ import assert from 'node:assert/strict';
 import { cpSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
-import { pause } from '../../../server/process/clock.js';
 import type { Ending } from '../support/cluster.js';
 import { assertKept, assertSameState, startLoad } from '../support/load.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const cluster = await withCluster();
 const client = await cluster.connect({ timeoutMs: 20_000 });
@@ -60,11 +60,11 @@ async function serves(as: string): Promise<void> {
   let running = true;
   void cluster.ended(as).then(() => (running = false));
   const { header } = await client.kv.get('x');
-  while (running) {
+  await until('n3 has caught up or ended', async () => {
+    if (!running) return true;
     const status = await client.maintenance.status('n3').catch(() => undefined);
-    if (status !== undefined && status.revision >= header.revision) return;
-    await pause(50);
-  }
+    return status !== undefined && status.revision >= header.revision;
+  });
   await new Promise(() => undefined);
 }
 

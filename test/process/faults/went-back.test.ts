@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { setTimeout as pause } from 'node:timers/promises';
 import { type Client, createMutex, openConfig, openSession, openView, type Watcher } from '../../../client/index.js';
 import { SiteLink } from '../edge/link.js';
 import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const MISMATCH = 'etcdserver: cluster ID mismatch';
 const cluster = await withCluster({ nodes: 1, flags: { 'heartbeat-interval': '20', 'election-timeout': '200' } });
@@ -39,10 +39,7 @@ function follow(watcher: Watcher) {
   return seen;
 }
 
-test('[safety] watchers, views and locks notice a history that went back', { timeout: 120_000 }, async (t) => {
-  const until = async (isSo: () => boolean): Promise<void> => {
-    while (!isSo()) await pause(20, undefined, { signal: t.signal });
-  };
+test('[safety] watchers, views and locks notice a history that went back', { timeout: 120_000 }, async () => {
   // A finding ends all work of its client, so each has a client of its own.
   const [writer, holder] = [await cluster.connect({ timeoutMs: 30_000 }), await connectOverLink()];
   const session = await openSession(holder, { ttlMs: 600_000 });
@@ -61,7 +58,7 @@ test('[safety] watchers, views and locks notice a history that went back', { tim
   const last = await plain.lock();
   const view = await openView((await connectOverLink()).namespace('v/'), '', { as: 'text' });
   const config = await openConfig(await connectOverLink(), 'v/b', String);
-  await until(() => busy.keys.length === 2 && idle.revision >= last);
+  await until('the watchers have caught up', () => busy.keys.length === 2 && idle.revision >= last);
   assert.deepEqual([busy.error, idleSeen.error, plain.held], ['', '', true], 'a plain restart ends nothing');
 
   link.cut();
@@ -73,9 +70,10 @@ test('[safety] watchers, views and locks notice a history that went back', { tim
   const later = await cluster.connect({ timeoutMs: 30_000 });
   await putAll(later, { 'v/a': 'real', 'v/b': '2', idle: 'real', x: '', y: '', 'v/c': 'real' });
   link.mend();
-  await until(() => busy.error !== '' && idleSeen.error !== '' && signal.aborted);
+  const haveEnded = () => busy.error !== '' && idleSeen.error !== '' && signal.aborted;
+  await until('the watchers and the lock have ended', haveEnded);
   assert.deepEqual([busy.error, idleSeen.error], [MISMATCH, MISMATCH]);
   assert.deepEqual(busy.keys, ['v/a', 'v/b'], 'no event of the other history is delivered');
-  await until(() => view.has('c') && config.current === '2');
+  await until('the view and the configuration are current', () => view.has('c') && config.current === '2');
   assert.deepEqual(Object.fromEntries(view), { a: 'real', b: '2', c: 'real' });
 });

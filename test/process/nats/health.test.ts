@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { after, test } from 'node:test';
-import { pause } from '../../../server/process/clock.js';
 import { doctorOf } from '../../cli/doctor/doctor.js';
 import { ReplicaProcess } from '../edge/replica-process.js';
 import { startNatsServer } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
 import { shortLivedFlags, withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const denying = (subject: string) => ({
   config: `authorization { users: [{ user: u, password: p, permissions: { subscribe: { deny: "${subject}" } } }] }`,
@@ -22,12 +22,12 @@ after(() => server.stop());
 
 /** Resolves with the page once it has this status. */
 async function page(path: string, status: number, at = url): Promise<string> {
-  for (;;) {
+  const { text } = await until(`${path} has status ${status}`, async () => {
     const response = await fetch(`${at}/${path}`);
     const text = await response.text();
-    if (response.status === status) return text;
-    await pause(50);
-  }
+    return response.status === status && { text };
+  });
+  return text;
 }
 
 test("health checks and doctor fail while the etcd API's connection is of no use", { timeout: 120_000 }, async () => {

@@ -1,10 +1,10 @@
 /** One of three NATS servers runs, but has lost its routes to the others. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { pause } from '../../../server/process/clock.js';
 import { doctorOf, kindsOf } from '../../cli/doctor/doctor.js';
 import { startNatsCluster } from '../support/nats-server.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const nats = await startNatsCluster(3);
 const [first = '', second = '', third = ''] = nats.urls;
@@ -31,7 +31,10 @@ test('its clients move to a server that reaches the cluster, and doctor names it
     const address = new URL(third).host;
     // It begins at a random server.
     for (let run = 0; run < 6; run++) {
-      const found = await doctorOf(cluster).until((each) => kindsOf(each).includes('cut-off-server'), 'the server');
+      const found = await doctorOf(cluster).untilFound(
+        (each) => kindsOf(each).includes('cut-off-server'),
+        'the server',
+      );
       assert.deepEqual(kindsOf(found), ['cut-off-server']);
       assert.ok(found.findings.some(({ what }) => what === `The NATS server ${address} is cut off from the cluster.`));
     }
@@ -45,7 +48,8 @@ test('its member moves too', async () => {
   const client = await cluster.connect({ servers: [first], ...patient });
   await nats.whileCutOff(1, async () => {
     const { header } = await client.kv.put('key', 'while cut off');
-    while ((await client.maintenance.status('n3')).header.revision < header.revision) await pause(50);
+    const hasCaughtUp = async () => (await client.maintenance.status('n3')).header.revision >= header.revision;
+    await until('n3 has caught up', hasCaughtUp);
     assert.ok(!(await nats.placesOf(`${cluster.clusterName} n3 `)).includes(1));
   });
 });

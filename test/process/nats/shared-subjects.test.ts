@@ -1,7 +1,6 @@
 /** Other programs subscribe to the cluster's subjects and inboxes: they answer requests, or repeat messages. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { rmSync } from 'node:fs';
 import { after, test, type TestContext } from 'node:test';
 import { connect as connectNats, headers, type Msg } from 'nats';
 import { runtimeFlags } from '../../../cli/up/node-process.js';
@@ -9,17 +8,16 @@ import { doctorOf, kindsOf } from '../../cli/doctor/doctor.js';
 import { ReplicaProcess } from '../edge/replica-process.js';
 import { startNatsServer } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
-import { makeRealDirectory } from '../support/real-directory.js';
 import { withCluster } from '../support/with-cluster.js';
+import { directoryOnDisk } from '../../support/directories.js';
 
-const store = makeRealDirectory('quorate-jetstream-');
+const store = directoryOnDisk();
 const server = await startNatsServer({ config: `jetstream { store_dir: "${store}" }` });
 const cluster = await withCluster({ servers: [server.url], steadyLeader: true, nodes: 1 });
 const other = await connectNats({ servers: server.url });
 after(async () => {
   await other.close();
   await server.stop();
-  rmSync(store, { recursive: true, force: true });
 });
 const doctor = doctorOf(cluster);
 

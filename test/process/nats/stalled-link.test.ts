@@ -1,16 +1,14 @@
 /** The link to a NATS server stalls in the middle of a command of `quoratectl`, or of a server's start. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
-import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { program } from '../../../cli/up/node-process.js';
 import { replicasSubject } from '../../../transport/subjects.js';
 import { doctorOf } from '../../cli/doctor/doctor.js';
 import { SiteLink } from '../edge/link.js';
 import { ReplicaProcess } from '../edge/replica-process.js';
 import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
+import { Program, quoratePath } from '../../support/programs.js';
 
 const cluster = await withCluster({ nodes: 1 });
 
@@ -69,7 +67,7 @@ test('a replica whose login stalls stops without waiting for NATS', async (t) =>
 test('a node whose login stalls stops without opening its etcd API', async (t) => {
   const [server] = await stallingAt('CONNECT', 1, (link) => {
     link.stall();
-    node.kill('SIGTERM');
+    node.child.kill('SIGTERM');
   });
   const [port] = await freePorts(1);
   const flags = [
@@ -77,11 +75,11 @@ test('a node whose login stalls stops without opening its etcd API', async (t) =
     `--data-dir=${cluster.dataDirectory('late')}`,
     `--listen-client-urls=http://127.0.0.1:${port}`,
   ];
-  const node = spawn(process.execPath, [program, 'serve', '--name=late', ...flags], { env: {} });
-  t.after(() => node.kill('SIGKILL'));
-  const [log] = await Promise.all([text(node.stderr), once(node, 'close')]);
-  assert.equal(node.exitCode, 0, log);
-  assert.match(log, /stopping.*\n$/);
+  const node = new Program(process.execPath, [quoratePath, 'serve', '--name=late', ...flags], { wholeEnv: {} });
+  t.after(() => node.stop('SIGKILL'));
+  const { code, stderr } = await node.ended;
+  assert.equal(code, 0, stderr);
+  assert.match(stderr, /stopping.*\n$/);
 });
 
 test('replica list believes a server that says late that there is no replica', async () => {

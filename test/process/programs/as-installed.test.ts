@@ -1,20 +1,20 @@
 /** What installers and load balancers bring: host names as members' names, 0.0.0.0, and their kinds of probes. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
-import { networkInterfaces, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { networkInterfaces } from 'node:os';
 import { text } from 'node:stream/consumers';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { checkListenable, listenAt } from '../../../server/process/listen.js';
 import { freePorts } from '../support/ports.js';
 import { memberSubject } from '../../../transport/subjects.js';
 import { withCluster } from '../support/with-cluster.js';
+import { temporaryDirectory } from '../../support/directories.js';
 
 const names = { n1: 'ip-10-0-1-5.ec2.internal', n2: `${'a.'.repeat(126)}a` };
 const [api = 0, metrics = 0, spare = 0] = await freePorts(3);
-const backups = mkdtempSync(join(tmpdir(), 'quorate-named-'));
+const backups = temporaryDirectory();
 const cluster = await withCluster({
   nodes: 2,
   flags: (node) => ({
@@ -25,7 +25,6 @@ const cluster = await withCluster({
       : { 'backup-dir': backups }),
   }),
 });
-after(() => rmSync(backups, { recursive: true }));
 const client = await cluster.connect();
 
 test('members that are named after their hosts are listed, asked by name, and write backups', async () => {

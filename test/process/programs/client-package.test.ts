@@ -1,11 +1,11 @@
 /** The client alone, as others install it: small, with types, and all that its README's program needs. */
 import assert from 'node:assert/strict';
-import { lstatSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { lstatSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { before, describe, test } from 'node:test';
 import { plainEnvironment as env, quietly, run } from '../support/installing.js';
-import { makeRealDirectory } from '../support/real-directory.js';
 import { withCluster } from '../support/with-cluster.js';
+import { directoryOnDisk } from '../../support/directories.js';
 
 const root = process.cwd();
 const packages_max = 6;
@@ -14,7 +14,7 @@ const installed_bytes_max = 8 * 1024 * 1024;
 const skip = process.env.TEST_INSTALL === undefined && 'run by npm run test:install';
 
 describe('quorate-client', { skip }, () => {
-  const cwd = makeRealDirectory('quorate-client-test-');
+  const cwd = directoryOnDisk();
   const installed = join(cwd, 'node_modules');
   let readme: string;
   before(async () => {
@@ -25,7 +25,6 @@ describe('quorate-client', { skip }, () => {
     readme = readFileSync(join(installed, 'quorate-client', 'README.md'), 'utf8');
     assert.ok(readme.includes(`npm install ./${tarball} `), 'the README names the tarball');
   });
-  after(() => rmSync(cwd, { recursive: true, force: true }));
 
   test('brings few packages, none of the servers, nothing native, and few bytes', () => {
     const lock = JSON.parse(readFileSync(join(installed, '.package-lock.json'), 'utf8')) as { packages: object };

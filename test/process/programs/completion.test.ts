@@ -1,21 +1,18 @@
 /** Tab in real shells, with keys that a shell must quote. What is completed is run: it must find that very key. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
+import { symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { freePorts } from '../support/ports.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { withListener } from '../../support/listener.js';
+import { quoratectlPath } from '../../support/programs.js';
 import { openShell, shellNames, whatIsMissing } from './typed-shell.js';
 import type { TypedShell } from './typed-shell.js';
 import { withCluster } from '../support/with-cluster.js';
 
-const quoratectl = fileURLToPath(new URL('../../../../deploy/bin/quoratectl', import.meta.url));
-const home = mkdtempSync(join(tmpdir(), 'quorate-shell-'));
+const home = temporaryDirectory();
 
 /** What shells give a meaning of their own, beside the colon, at which bash begins a new word. */
 const special = 'all "$HOME` !x \'{a,b}*[c]?;&|<>(d)#~\\ü☃𝄞';
@@ -44,16 +41,15 @@ const environment = (): NodeJS.ProcessEnv => ({
 
 const cluster = await withCluster({ clusterName: 'shell', nodes: 1 });
 before(async () => {
-  symlinkSync(quoratectl, join(home, 'quoratectl'));
+  symlinkSync(quoratectlPath, join(home, 'quoratectl'));
   const client = await cluster.connect();
   for (const key of new Set([...keys.map(([, key]) => key), 'many/8/a'])) await client.kv.put(key, `<${key}>`);
 });
-after(() => rmSync(home, { recursive: true, force: true }));
 
 /** As the scripts ask, but with an answer that no shell has read. */
 const offers = (words: readonly string[], more: NodeJS.ProcessEnv = {}) => {
   const asked = ['__complete', 'fish', 'quoratectl', ...words];
-  const { stdout, stderr, status } = spawnSync(quoratectl, asked, {
+  const { stdout, stderr, status } = spawnSync(quoratectlPath, asked, {
     encoding: 'utf8',
     env: { ...environment(), ...more },
   });
@@ -70,18 +66,13 @@ test('many keys are offered as far as their next slash, and all of them where th
   assert.ok(offers(['get', '']).offered.includes('lots/'));
 });
 
-test('without a cluster nothing is offered, and nothing is said', async () => {
-  const silent = createServer().listen(0, '127.0.0.1');
-  await once(silent, 'listening');
+test('without a cluster, completion offers nothing and prints no error', async (t) => {
+  const silent = await withListener(t);
   const [gone] = await freePorts(1);
-  try {
-    for (const port of [gone, (silent.address() as AddressInfo).port]) {
-      const words = ['--servers', `nats://127.0.0.1:${port}`, 'get', 'a'];
-      const answer = offers(words, { QUORATECTL_COMPLETION_TIMEOUT: '' });
-      assert.deepEqual(answer, { offered: ['words', ''], stderr: '', status: 0 });
-    }
-  } finally {
-    silent.close();
+  for (const port of [gone, silent.port]) {
+    const words = ['--servers', `nats://127.0.0.1:${port}`, 'get', 'a'];
+    const answer = offers(words, { QUORATECTL_COMPLETION_TIMEOUT: '' });
+    assert.deepEqual(answer, { offered: ['words', ''], stderr: '', status: 0 });
   }
 });
 

@@ -3,21 +3,17 @@
  * the newest Node. Each git URL builds the last commit anew, so this is a step of its own: `npm run test:install`.
  */
 import assert from 'node:assert/strict';
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { after, before, describe, test } from 'node:test';
+import { before, describe, test } from 'node:test';
 import { freePorts } from '../support/ports.js';
-import { endChild } from '../../../server/process/process-control.js';
 import { plainEnvironment, quietly, run } from '../support/installing.js';
-import { makeRealDirectory } from '../support/real-directory.js';
 import { bySize, leftToNightly } from '../../size.js';
+import { directoryOnDisk, temporaryDirectory } from '../../support/directories.js';
+import { Program } from '../../support/programs.js';
 
 const root = process.cwd();
-const directory = makeRealDirectory('quorate-installed-');
-after(() => rmSync(directory, { recursive: true, force: true }));
+const directory = directoryOnDisk();
 
 /** A new release of these must not fail an unrelated change, so only the nightly run takes the latest. */
 const newestNode = bySize('26.15.1', 'latest');
@@ -64,7 +60,7 @@ async function install(
   sources: readonly string[],
   env: NodeJS.ProcessEnv,
 ): Promise<Installation> {
-  const prefix = mkdtempSync(join(directory, `${scope}-`));
+  const prefix = temporaryDirectory(directory);
   const isGlobal = scope === 'global';
   if (!isGlobal) writeFileSync(join(prefix, 'package.json'), '{"private":true,"type":"module"}');
   const flags = isGlobal ? ['--global', '--prefix', prefix] : [];
@@ -77,17 +73,6 @@ async function install(
   return { cwd, folder: join(cwd, 'node_modules', 'quorate'), programs, env };
 }
 
-/** Resolves with the lines of its standard error, which go on growing. */
-async function untilReady(child: ChildProcessWithoutNullStreams): Promise<readonly string[]> {
-  const reported: string[] = [];
-  createInterface({ input: child.stderr }).on('line', (line) => reported.push(line));
-  const ready = once(createInterface({ input: child.stdout }), 'line');
-  const ended = once(child, 'exit').then(() => assert.fail(`${child.spawnfile} has ended:\n${reported.join('\n')}`));
-  await Promise.race([ready, ended]);
-  ended.catch(() => undefined);
-  return reported;
-}
-
 /** Starts a node on the packed NATS server, with nothing but Node.js on PATH. */
 async function tryOwnServer({ cwd, programs, env }: Installation): Promise<void> {
   const server = join(cwd, 'node_modules', 'quorate-nats-linux-x64');
@@ -98,18 +83,15 @@ async function tryOwnServer({ cwd, programs, env }: Installation): Promise<void>
   const [client, peer] = await freePorts(2);
   const flags = [`--listen-client-urls=http://127.0.0.1:${client}`, `--listen-peer-urls=http://127.0.0.1:${peer}`];
   const onlyNode = { ...env, PATH: env.PATH?.split(delimiter)[0] };
-  const node = spawn(join(programs, 'quorate-etcd'), ['--data-dir=own', ...flags], { cwd, env: onlyNode });
+  const node = new Program(join(programs, 'quorate-etcd'), ['--data-dir=own', ...flags], { cwd, wholeEnv: onlyNode });
   try {
-    const log = await untilReady(node);
+    await node.printed(/\n/, 'stdout');
     const put = await fetch(`http://127.0.0.1:${client}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}' });
     assert.equal(put.status, 200, await put.text());
     // The system's server is found without PATH too, so only the log shows which one runs.
-    assert.ok(
-      log.some((line) => line.includes(join(server, 'nats-server'))),
-      log.join('\n'),
-    );
+    assert.ok(node.output.includes(join(server, 'nats-server')), node.output);
   } finally {
-    await endChild(node, 30_000);
+    await node.stop();
   }
 }
 
@@ -120,9 +102,10 @@ async function tryOut({ cwd, folder, programs, env }: Installation): Promise<voi
   const [port] = await freePorts(1);
   const servers = `nats://127.0.0.1:${port}`;
   const bin = (program: string) => join(programs, program);
-  const up = spawn(bin('quorate'), ['up', '--data-dir', 'data', '--nats-port', String(port)], { cwd, env });
+  const words = ['up', '--data-dir', 'data', '--nats-port', String(port)];
+  const up = new Program(bin('quorate'), words, { cwd, wholeEnv: env });
   try {
-    await untilReady(up);
+    await up.printed(/\n/, 'stdout');
     assert.equal(
       (await run(bin('quoratectl'), ['--servers', servers, 'put', 'foo', 'bar'], { cwd, env })).stdout,
       'OK\n',
@@ -133,7 +116,7 @@ async function tryOut({ cwd, folder, programs, env }: Installation): Promise<voi
       await client.close();`;
     assert.equal((await run('node', ['--input-type=module', '-e', script], { cwd, env })).stdout, 'bar\n');
   } finally {
-    await endChild(up, 30_000);
+    await up.stop();
   }
 }
 

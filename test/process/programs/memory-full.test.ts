@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { op } from '../../../client/index.js';
-import { freePorts } from '../support/ports.js';
+import { freeUrl } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
 
-const url = `http://127.0.0.1:${(await freePorts(1)).join()}`;
+const url = await freeUrl();
 // A heap of 160 MiB leaves 20 MiB for data.
 const cluster = await withCluster({
   nodes: 1,

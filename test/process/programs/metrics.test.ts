@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { pause } from '../../../server/process/clock.js';
 import { freePorts } from '../support/ports.js';
-import { startEtcd, whatIsMissing } from '../../interop/etcd-process.js';
+import { startComparableEtcd, whatIsMissing } from '../../interop/etcd-process.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const names = ['n1', 'n2', 'n3'];
 const origins = new Map<string, string>();
@@ -137,21 +137,21 @@ test('traffic is counted by member, and a leader sees all others', async () => {
 test('what etcd has too has its type, and its pages answer alike', async (t) => {
   const missing = whatIsMissing();
   if (missing !== false) return t.skip(missing);
-  const etcd = await startEtcd();
+  const etcd = await startComparableEtcd();
   try {
-    const theirs = typesOf((await get(etcd.address, '/metrics')).body);
+    const theirs = typesOf((await get(etcd.url, '/metrics')).body);
     const ours = typesOf((await of('n1', '/metrics')).body);
     const shared = [...ours.keys()].filter((name) => theirs.has(name) && !String(name).startsWith('process_'));
     assert.ok(shared.length >= 35, `${shared.length} shared: ${shared.join()}`);
     for (const name of shared) assert.equal(ours.get(name), theirs.get(name), name);
     for (const path of ['/health', '/version', '/nope', '/health/x']) {
       for (const method of ['GET', 'POST']) {
-        const [their, our] = [await get(etcd.address, path, method), await get(origins.get('n1') ?? '', path, method)];
+        const [their, our] = [await get(etcd.url, path, method), await get(origins.get('n1') ?? '', path, method)];
         assert.equal(our.status, their.status, `${method} ${path}`);
         if (their.status !== 200) assert.equal(our.body, their.body, `${method} ${path}`);
       }
     }
-    const health = JSON.parse((await get(etcd.address, '/health')).body) as { readonly health: string };
+    const health = JSON.parse((await get(etcd.url, '/health')).body) as { readonly health: string };
     assert.equal(health.health, (JSON.parse((await of('n1', '/health')).body) as typeof health).health);
   } finally {
     await etcd.stop();
@@ -170,7 +170,7 @@ test('without its NATS server no node is ready, and each says why; with it they 
     assert.equal((await scrape(name)).get('quorate_nats_connected{connection="door"}'), 0);
   }
   await cluster.startNats();
-  for (const name of names) while ((await of(name, '/readyz')).status !== 200) await pause(50);
+  for (const name of names) await until(`${name} is ready`, async () => (await of(name, '/readyz')).status === 200);
   for (const name of names) {
     await cluster.logged(name, /NATS is reachable again/);
     assert.deepEqual(cluster.output(name).match(/NATS (is unreachable|refused)/g), ['NATS is unreachable']);

@@ -1,16 +1,12 @@
 /** `quoratectl make-mirror` through outages of both clusters, as processes: it ends equal, or says why it does not. */
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { type Client, op } from '../../../client/index.js';
 import type { TestCluster } from '../support/cluster.js';
 import { startLoad } from '../support/load.js';
 import { follow } from '../support/watch-checker.js';
 import { withCluster } from '../support/with-cluster.js';
-
-const main = fileURLToPath(new URL('../../../../deploy/bin/quoratectl', import.meta.url));
+import { flagsFor, Program, quoratectlPath } from '../../support/programs.js';
 
 interface Side {
   readonly cluster: TestCluster;
@@ -24,21 +20,10 @@ async function startSide(flags: Readonly<Record<string, string>> = {}): Promise<
 
 const [source, mirror] = await Promise.all([startSide(), startSide({ 'max-txn-ops': '3' })]);
 
-interface Running {
-  readonly child: ChildProcess;
-  /** What it ended with, once it has. */
-  readonly ended: Promise<{ readonly code: number | null; readonly stderr: string }>;
-}
-
-function makeMirror(...words: readonly string[]): Running {
-  const [from = '', to = ''] = [source, mirror].map(({ cluster }) => cluster.servers.join(','));
-  const where = ['--servers', from, '--cluster-name', source.cluster.clusterName];
-  const args = [main, ...where, 'make-mirror', '--dest-servers', to, ...words];
-  const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'] });
-  process.once('exit', () => child.kill('SIGKILL'));
-  let stderr = '';
-  child.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
-  return { child, ended: once(child, 'close').then(() => ({ code: child.exitCode, stderr })) };
+function makeMirror(...words: readonly string[]) {
+  const where = [...flagsFor(source.cluster), 'make-mirror', '--dest-servers', mirror.cluster.servers.join(',')];
+  const { child, ended } = new Program(process.execPath, [quoratectlPath, ...where, ...words]);
+  return { child, ended: ended.then(({ code, stderr }) => ({ code, stderr })) };
 }
 
 async function pairsOf({ client }: Side, prefix: string): Promise<readonly string[]> {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { connect } from '../../../client/index.js';
-import { freePorts } from '../support/ports.js';
+import { freeUrls } from '../support/ports.js';
 import { startTestCluster } from '../support/cluster.js';
 import type { TestCluster } from '../support/cluster.js';
 import { startNatsServer } from '../support/nats-server.js';
@@ -36,7 +36,7 @@ describe('a cluster whose NATS server comes last', () => {
   const pages: string[] = [];
   before(async () => {
     await begin();
-    pages.push(...(await freePorts(2)).map((port) => `http://127.0.0.1:${port}`));
+    pages.push(...(await freeUrls(2)));
     const [metrics = '', clients = ''] = pages;
     for (const name of names) {
       const listening = name === 'n1' ? { 'listen-metrics-urls': metrics, 'listen-client-urls': clients } : {};

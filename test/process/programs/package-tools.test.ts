@@ -1,12 +1,12 @@
 /** The packed packages in a CommonJS project, with the tools that applications use, against a real cluster. */
 import assert from 'node:assert/strict';
-import { rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { before, describe, test } from 'node:test';
 import { plainEnvironment, quietly, run } from '../support/installing.js';
-import { makeRealDirectory } from '../support/real-directory.js';
 import { withCluster } from '../support/with-cluster.js';
 import { leftToNightly } from '../../size.js';
+import { directoryOnDisk } from '../../support/directories.js';
 
 const skip = process.env.TEST_INSTALL === undefined ? 'run by npm run test:install' : leftToNightly;
 
@@ -48,8 +48,7 @@ const jestTests = `${roundTrip}
   }, 60_000);`;
 
 describe('in a CommonJS project', { skip }, async () => {
-  const cwd = makeRealDirectory('quorate-tools-test-');
-  after(() => rmSync(cwd, { recursive: true, force: true }));
+  const cwd = directoryOnDisk();
   const [server] = (await withCluster({ nodes: 1, clusterName: 'quorate' })).servers;
   const env = { ...plainEnvironment, SERVER: server };
   const write = (name: string, text: string): void => writeFileSync(join(cwd, name), text);

@@ -1,49 +1,18 @@
 /** `quoratectl` as processes that live for a while: what signals do to them, and what they leave behind. */
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { withCluster } from '../support/with-cluster.js';
-
-const main = fileURLToPath(new URL('../../../../deploy/bin/quoratectl', import.meta.url));
+import { flagsFor, Program, quoratectlPath } from '../../support/programs.js';
 
 const cluster = await withCluster({ clusterName: 'ctl', nodes: 1 });
 const client = await cluster.connect();
 
-interface Running {
-  readonly child: ChildProcess;
-  /** Resolves with its output, once that has this text. */
-  said(text: string): Promise<string>;
-  ended(): Promise<{ readonly code: number | null; readonly stdout: string; readonly stderr: string }>;
-}
-
-const quoratectl = [main, '--servers', cluster.servers.join(','), '--cluster-name', 'ctl'];
-const run = (...words: readonly string[]): Running => start(process.execPath, [...quoratectl, ...words]);
-
 /** In a session of its own, so without the terminal of the tests. */
-function start(program: string, words: readonly string[]): Running {
-  const child = spawn(program, words, { detached: true });
-  let [stdout, stderr] = ['', ''];
-  child.stdout.on('data', (chunk: Buffer) => (stdout += chunk.toString()));
-  child.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
-  const closed = once(child, 'close');
-  return {
-    child,
-    said: async (text) => {
-      while (!stdout.includes(text)) {
-        const ended = await Promise.race([once(child.stdout, 'data').then(() => false), closed.then(() => true)]);
-        assert.ok(!ended, `it ended: ${stdout}${stderr}`);
-      }
-      return stdout;
-    },
-    ended: async () => {
-      await closed;
-      return { code: child.exitCode, stdout, stderr };
-    },
-  };
-}
+const start = (file: string, words: readonly string[]) => new Program(file, words, { detached: true });
+const quoratectl = [quoratectlPath, ...flagsFor(cluster)];
+const run = (...words: readonly string[]) => start(process.execPath, [...quoratectl, ...words]);
 
 async function nothingLeft(): Promise<void> {
   assert.deepEqual((await client.lease.list()).leases, []);
@@ -57,10 +26,9 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
       ['elect', 'l', 'me'],
     ]) {
       const running = run(...words);
-      await running.said('l/');
+      await running.printed(/l\//, 'stdout');
       assert.equal((await client.kv.get('l/', { prefix: true })).kvs.length, 1);
-      running.child.kill(signal);
-      assert.deepEqual({ ...(await running.ended()), stdout: '' }, { code: 0, stdout: '', stderr: '' });
+      assert.deepEqual({ ...(await running.stop(signal)), stdout: '' }, { code: 0, stdout: '', stderr: '' });
       await nothingLeft();
     }
   });
@@ -68,7 +36,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
 
 test('a waiter for a lock gives up at a signal; the next gets it when the holder has ended', async () => {
   const holder = run('lock', 'l', '--', 'sh', '-c', 'echo mine; exec sleep 600');
-  await holder.said('mine');
+  await holder.printed(/mine/, 'stdout');
   const waiting = run('lock', 'l');
   const next = run('lock', 'l', '--', 'echo', 'mine now');
   const watcher = client.watch('l/', { prefix: true, initialState: true });
@@ -77,17 +45,19 @@ test('a waiter for a lock gives up at a signal; the next gets it when the holder
     for (const { kv } of events) keys.add(Buffer.from(kv.key).toString());
     if (keys.size === 3) break;
   }
-  waiting.child.kill('SIGINT');
-  assert.deepEqual(await waiting.ended(), { code: 1, stdout: '', stderr: 'Error: context canceled\n' });
-  holder.child.kill('SIGTERM');
-  assert.deepEqual(await holder.ended(), { code: 255, stdout: 'mine\n', stderr: 'Error: signal: terminated\n' });
-  assert.deepEqual(await next.ended(), { code: 0, stdout: 'mine now\n', stderr: '' });
+  assert.deepEqual(await waiting.stop('SIGINT'), { code: 1, stdout: '', stderr: 'Error: context canceled\n' });
+  assert.deepEqual(await holder.stop('SIGTERM'), {
+    code: 255,
+    stdout: 'mine\n',
+    stderr: 'Error: signal: terminated\n',
+  });
+  assert.deepEqual(await next.ended, { code: 0, stdout: 'mine now\n', stderr: '' });
   await nothingLeft();
 });
 
 /** Prints its pid, and ignores the signals that ask it to end. */
 const stubborn = `sh -c 'trap "" TERM INT HUP; echo $$.; exec sleep 600'`;
-const pidOf = async (running: Running): Promise<number> => parseInt(await running.said('.'), 10);
+const pidOf = async (running: Program): Promise<number> => Number((await running.printed(/^(\d+)\./, 'stdout'))[1]);
 /** Succeeds if the process has ended, also if nobody has reaped it yet. */
 const hasEnded = (pid: number): string[] => ['sh', '-c', `! ps -o stat= -p ${pid} | grep -v Z`];
 
@@ -105,10 +75,10 @@ describe('the next holder begins after all processes of the last one have ended'
       const holder = run('lock', name, '--ttl=5', '--kill-after=1', '--', 'sh', '-c', script);
       const pid = await pidOf(holder);
       if (signal !== undefined) holder.child.kill(signal);
-      const next = await run('lock', name, '--', ...hasEnded(pid)).ended();
+      const next = await run('lock', name, '--', ...hasEnded(pid)).ended;
       holder.child.kill('SIGCONT');
       assert.deepEqual(next, { code: 0, stdout: '', stderr: '' });
-      await holder.ended();
+      await holder.ended;
     });
   }
 });
@@ -116,16 +86,15 @@ describe('the next holder begins after all processes of the last one have ended'
 test('a command may clean up under its lock', async () => {
   const step = `trap "sleep 1.2 && echo clean; exit" TERM; echo working; while :; do sleep 0.1; done`;
   const holder = run('lock', 'l', '--', 'sh', '-c', `sh -c '${step}'; echo next step`);
-  await holder.said('working');
-  holder.child.kill('SIGTERM');
-  assert.equal((await holder.ended()).stdout, 'working\nclean\n');
+  await holder.printed(/working/, 'stdout');
+  assert.equal((await holder.stop('SIGTERM')).stdout, 'working\nclean\n');
 });
 
 test('a command is ended when the key of its lock is deleted', async () => {
   const holder = run('lock', 'l', '--', 'sh', '-c', `${stubborn}; :`);
   await pidOf(holder);
   await client.kv.delete('l/', { prefix: true });
-  const { code, stderr } = await holder.ended();
+  const { code, stderr } = await holder.ended;
   assert.deepEqual([code, stderr], [1, 'Error: session expired\n']);
   await nothingLeft();
 });
@@ -136,11 +105,11 @@ test('the command of a lock reads the terminal, and gets Ctrl-C', { skip: noScri
   const job = `trap "echo caught; exit 7" INT; echo asking; read a </dev/tty; echo got $a; read a </dev/tty`;
   const line = [process.execPath, ...quoratectl, 'lock', 'l', '--', 'sh', '-c', job].map((word) => `'${word}'`);
   const terminal = start('script', ['-qec', `exec ${line.join(' ')}`, '/dev/null']);
-  await terminal.said('asking');
-  terminal.child.stdin?.write('yes\n');
-  await terminal.said('got yes');
-  terminal.child.stdin?.write('\x03');
-  const { code, stdout } = await terminal.ended();
+  await terminal.printed(/asking/, 'stdout');
+  terminal.child.stdin.write('yes\n');
+  await terminal.printed(/got yes/, 'stdout');
+  terminal.child.stdin.write('\x03');
+  const { code, stdout } = await terminal.ended;
   assert.deepEqual([code, stdout.match(/caught/g)], [7, ['caught']]);
   await nothingLeft();
 });
@@ -148,35 +117,34 @@ test('the command of a lock reads the terminal, and gets Ctrl-C', { skip: noScri
 test('the program that a watch runs ends with it', async () => {
   await client.kv.put('w', '0');
   const running = run('watch', 'w', '--initial-state', '--', 'sh', '-c', `sh -c 'echo running; exec sleep 600'; :`);
-  await running.said('running');
+  await running.printed(/running/, 'stdout');
   running.child.kill('SIGTERM');
-  await running.ended(); // the program has the same output, which closes only with it
+  await running.ended; // the program has the same output, which closes only with it
   await client.kv.delete('w');
 });
 
 test('a watch shows each event as it comes, and ends at once at a signal', async () => {
   const running = run('watch', 'w', '--initial-state', '-w', 'json');
   await client.kv.put('w', '1');
-  await running.said('"value":"MQ=="');
+  await running.printed(/"value":"MQ=="/, 'stdout');
   await client.kv.delete('w');
-  await running.said('"type":1');
-  running.child.kill('SIGINT');
-  assert.equal((await running.ended()).code, 5);
+  await running.printed(/"type":1/, 'stdout');
+  assert.equal((await running.stop('SIGINT')).code, 5);
 });
 
 test('keep-alive prints each renewal, and that the lease is gone', async () => {
   // The next renewal, which finds it gone, comes after a third of the TTL.
   const { id } = await client.lease.grant(24_000);
   const running = run('lease', 'keep-alive', id.toString(16));
-  await running.said('keepalived with TTL(24)\n');
+  await running.printed(/keepalived with TTL\(24\)\n/, 'stdout');
   await client.lease.revoke(id);
-  const { code, stdout } = await running.ended();
+  const { code, stdout } = await running.ended;
   assert.match(stdout, /expired or revoked\.\n$/);
   assert.equal(code, 0);
 });
 
 test('a cluster that is not there is named, with those that are', async () => {
-  const { code, stdout, stderr } = await run('--cluster-name=ctrl', 'get', 'k').ended();
+  const { code, stdout, stderr } = await run('--cluster-name=ctrl', 'get', 'k').ended;
   const absent = `no cluster "ctrl" answers at ${cluster.servers.join(',')}; clusters found there: ctl`;
   assert.equal(stderr, `${absent}. Waiting in case it is starting\nError: ${absent}\n`);
   assert.deepEqual([code, stdout], [1, '']);
@@ -184,8 +152,8 @@ test('a cluster that is not there is named, with those that are', async () => {
 
 test('a cluster that is being started beside another is waited for', async (t) => {
   const put = run('--cluster-name=late', '--command-timeout=2m', 'put', 'k', 'v');
-  await once(put.child.stderr ?? put.child, 'data'); // it has looked, and found only the other one
+  await once(put.child.stderr, 'data'); // it has looked, and found only the other one
   await withCluster({ clusterName: 'late', nodes: 1, servers: cluster.servers }, t);
-  const { code, stdout } = await put.ended();
+  const { code, stdout } = await put.ended;
   assert.deepEqual([code, stdout], [0, 'OK\n']);
 });

@@ -1,16 +1,16 @@
 /** What `quorate serve` refuses to start with, and what it says then: exit code 2. */
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { existsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { freePorts } from '../support/ports.js';
 import { program } from '../../../cli/up/node-process.js';
 import { startTestCluster } from '../support/cluster.js';
 import type { TestCluster } from '../support/cluster.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { Program } from '../../support/programs.js';
 
 function run(...args: readonly string[]): { readonly code: number | null; readonly stderr: string } {
   const { status, stderr } = spawnSync(process.execPath, [program, ...args], { encoding: 'utf8', timeout: 60_000 });
@@ -80,33 +80,20 @@ describe('a command line that is not usable', () => {
 
 test('what may not be meant is started all the same, with a warning', async (t) => {
   if (!existsSync('/dev/shm')) return t.skip('no file system in memory at hand');
-  const directory = mkdtempSync(join('/dev/shm', 'quorate-warnings-'));
+  const directory = temporaryDirectory('/dev/shm');
   const [port] = await freePorts(1);
   const where = ['--name', 'n1', '--data-dir', directory, '--initial-members', 'n1,n2', '--log-format', 'json'];
   // This machine, and not by one of the names by which it is known.
   const servers = ['--servers', `nats://localhost:${port},nats://[::ffff:127.0.0.1]:${port}`];
-  const environment = { ...process.env, QUORATE_HARTBEAT_INTERVAL: '100', QUORATE_NODES: '3' };
-  const child = spawn(process.execPath, [program, 'serve', ...where, ...servers], {
-    env: environment,
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  const ended = once(child, 'exit');
-  try {
-    let reported = '';
-    for await (const line of createInterface({ input: child.stderr })) {
-      reported += `${line}\n`;
-      if (line.includes('waiting for a NATS server')) break;
-    }
-    assert.match(reported, /"warn".*the NATS servers require no credentials/);
-    assert.match(reported, /"warn".*peer traffic is not authenticated/);
-    assert.match(reported, /"warn".*2 tolerates no more failures than a cluster of 1.*an even number of members/);
-    assert.match(reported, /"warn".*the data directory is in memory/);
-    assert.match(reported, /"warn".*"variables":\["QUORATE_HARTBEAT_INTERVAL"\]/);
-  } finally {
-    child.kill('SIGKILL');
-    await ended;
-    rmSync(directory, { recursive: true, force: true });
-  }
+  const env = { QUORATE_HARTBEAT_INTERVAL: '100', QUORATE_NODES: '3' };
+  const node = new Program(process.execPath, [program, 'serve', ...where, ...servers], { env });
+  t.after(() => node.stop('SIGKILL'));
+  const [reported] = await node.printed(/^.*?waiting for a NATS server/s, 'stderr');
+  assert.match(reported, /"warn".*the NATS servers require no credentials/);
+  assert.match(reported, /"warn".*peer traffic is not authenticated/);
+  assert.match(reported, /"warn".*2 tolerates no more failures than a cluster of 1.*an even number of members/);
+  assert.match(reported, /"warn".*the data directory is in memory/);
+  assert.match(reported, /"warn".*"variables":\["QUORATE_HARTBEAT_INTERVAL"\]/);
 });
 
 describe('a data directory that is not usable', () => {

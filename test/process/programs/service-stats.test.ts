@@ -1,24 +1,13 @@
 /** What a stock NATS client sees of the nodes, also of one that drains. */
 import assert from 'node:assert/strict';
-import { before, test } from 'node:test';
-import {
-  connect as connectNats,
-  RequestStrategy,
-  type NatsConnection,
-  type ServiceInfo,
-  type ServiceStats,
-} from 'nats';
+import { test } from 'node:test';
+import { RequestStrategy, type ServiceInfo, type ServiceStats } from 'nats';
 import { withCluster } from '../support/with-cluster.js';
-
-let nats: NatsConnection;
 
 // A leader that is paused for a moment is still the leader.
 const cluster = await withCluster({ steadyLeader: true, flags: { 'log-format': 'json' } });
 const client = await cluster.connect();
-before(async () => {
-  nats = await connectNats({ servers: [...cluster.servers] });
-});
-cluster.beforeStop(() => nats.close());
+const nats = await cluster.connectNats();
 
 async function all<T>(found: Promise<AsyncIterable<T>>): Promise<readonly T[]> {
   const list: T[] = [];

@@ -1,22 +1,21 @@
 /** The `bytes` and `keys` of `--limits-file` in a real cluster, and how their use is shown. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { toText } from '../../../common/base/bytes.js';
 import { leaderOf } from '../support/cluster.js';
-import { freePorts } from '../support/ports.js';
+import { freeUrl } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
 import { ctl } from '../../access/people.js';
+import { temporaryDirectory } from '../../support/directories.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-limits-'));
-test.after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 const file = join(directory, 'limits.yaml');
 const allowKeys = (keys: number) =>
   writeFileSync(file, `prefixes: { /t/*/: { keys: ${keys} }, /b/: { bytes: 10KiB } }`);
 allowKeys(20);
-const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+const url = await freeUrl();
 const cluster = await withCluster({
   nodes: 2,
   steadyLeader: true,

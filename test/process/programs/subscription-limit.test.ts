@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../support/ports.js';
+import { freeUrl } from '../support/ports.js';
 import { startNatsServer } from '../support/nats-server.js';
 import { withCluster } from '../support/with-cluster.js';
 
@@ -10,7 +10,7 @@ test('it is neither ready nor healthy, says why, and serves once the limit is ra
   const nats = await startNatsServer({ config: 'max_subscriptions: 20' });
   const cluster = await withCluster({ nodes: 0, servers: [nats.url] }, t);
   t.after(() => nats.stop());
-  const url = `http://127.0.0.1:${(await freePorts(1)).join()}`;
+  const url = await freeUrl();
   const flags = { 'initial-members': 'n1', 'data-dir': join(cluster.directory, 'n1'), 'listen-metrics-urls': url };
   cluster.launch('n1', 'n1', flags);
   await cluster.logged('n1', /maximum subscriptions exceeded; a node needs \d+/);

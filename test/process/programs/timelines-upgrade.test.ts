@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect as connectToNats } from 'nats';
 import { op } from '../../../client/index.js';
-import { pause } from '../../../server/process/clock.js';
 import { exitCodes } from '../../../server/process/exit-codes.js';
 import { buildReleased, hasCommit } from '../faults/released-build.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const RELEASE = 'e5f54671';
 const skip = hasCommit(RELEASE) ? false : `not a clone with ${RELEASE}`;
@@ -52,7 +52,7 @@ test('[safety] timelines wait for the last member, and then keep the released ve
     assert.equal(await timeline(), undefined);
   }
   await restart('n3', 'current');
-  while ((await timeline()) === undefined) await pause(20);
+  await until('it has a timeline', async () => (await timeline()) !== undefined);
   const first = await timeline();
   await restart('n1', 'current');
   assert.notEqual(await timeline(), first);

@@ -1,7 +1,7 @@
 /** A shell on a terminal, into which a test types as people do. */
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { spawnSync } from 'node:child_process';
 import { endChild } from '../../../server/process/process-control.js';
+import { Program } from '../../support/programs.js';
 
 export interface TypedShell {
   /** Types a command line, and returns all that the terminal shows until it is done. */
@@ -28,20 +28,16 @@ export const whatIsMissing = (shell: ShellName): string | undefined =>
 
 export async function openShell(shell: ShellName, environment: NodeJS.ProcessEnv): Promise<TypedShell> {
   const { begin, completes } = shells[shell];
-  const child = spawn('script', ['-qec', begin, '/dev/null'], { env: environment, stdio: ['pipe', 'pipe', 'inherit'] });
-  let shown = '';
-  child.stdout.on('data', (chunk: Buffer) => (shown += chunk.toString()));
-  const ended = once(child, 'exit').then(() => Promise.reject(new Error(`${shell} has ended:\n${shown}`)));
-  ended.catch(() => undefined);
+  const terminal = new Program('script', ['-qec', begin, '/dev/null'], { wholeEnv: environment });
   let count = 0;
   const type = async (keys: string): Promise<string> => {
     const mark = `typed-${++count}.`;
-    const from = shown.length;
+    const from = terminal.output.length;
     // The quotes keep the mark from being seen before the line has run.
-    child.stdin.write(`${keys}; echo 'typed'-'${count}.'\r`);
-    while (!shown.slice(from).includes(mark)) await Promise.race([once(child.stdout, 'data'), ended]);
-    return shown.slice(from);
+    terminal.child.stdin.write(`${keys}; echo 'typed'-'${count}.'\r`);
+    await terminal.until(`${shell} has run ${keys}`, () => terminal.output.includes(mark, from));
+    return terminal.output.slice(from);
   };
   await type(completes);
-  return { type, close: () => endChild(child, 10_000) };
+  return { type, close: () => endChild(terminal.child, 10_000) };
 }

@@ -1,17 +1,14 @@
 /** `quoratectl undo` where it meets the limits of a real node, and commands whose output is closed. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { planUndo } from '../../../client/index.js';
 import { withCluster } from '../support/with-cluster.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { flagsFor, Program, quoratectlPath } from '../../support/programs.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-undo-'));
-test.after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 const limitsFile = join(directory, 'limits.yaml');
 writeFileSync(limitsFile, 'prefixes: { /bytes/*/: { bytes: 100KiB }, /keys/: { keys: 3 } }');
 const cluster = await withCluster({
@@ -31,12 +28,12 @@ async function fillAndDelete(prefix: string, keys: number, value_bytes: number):
 
 /** Runs quoratectl with both of its outputs closed. */
 async function exitCodeUnread(...words: readonly string[]): Promise<unknown> {
-  const program = fileURLToPath(new URL('../../../../deploy/bin/quoratectl', import.meta.url));
-  const flags = ['--servers', cluster.servers.join(','), '--cluster-name', 'undo', '--command-timeout', '60s'];
-  const child = spawn(process.execPath, [program, ...flags, ...words], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const flags = [...flagsFor(cluster), '--command-timeout', '60s'];
+  const { child, ended } = new Program(process.execPath, [quoratectlPath, ...flags, ...words]);
+  child.stdin.end();
   child.stdout.destroy();
   child.stderr.destroy();
-  return (await once(child, 'exit'))[0];
+  return (await ended).code;
 }
 
 test('a command whose output is closed finishes its work, or does not report success', async () => {

@@ -4,9 +4,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { findNatsServer } from '../../../server/nats-server/program.js';
-import { pause } from '../../../server/process/clock.js';
 import type { Message } from '../../../transport/etcd-api/schema.js';
 import { CHANNEL_OPTIONS, methodOf } from '../support/grpc.js';
+import { until } from '../../support/until.js';
 import { hostOf, type SiteNetwork, sitesUpTo } from './network.js';
 
 /** Quorate has a NATS server at each site: an external one, or the node's own. */
@@ -51,7 +51,7 @@ export class SiteCluster {
   /** Resolves when every member knows a leader. */
   async start(): Promise<void> {
     for (const site of this.sites) this.#startSite(site);
-    for (const site of this.sites) await this.#until(site, 'has no leader', ({ leader }) => leader !== '0');
+    for (const site of this.sites) await this.#until(site, 'has a leader', ({ leader }) => leader !== '0');
   }
 
   /** Starts one more member, at the next site, and resolves when it has all that was written before. */
@@ -66,11 +66,11 @@ export class SiteCluster {
   async caughtUp(sites = this.sites, wait_ms_max = WAIT_MS_MAX): Promise<void> {
     const revision = Math.max(...(await this.#statuses()).map(({ header }) => Number(header.revision)));
     for (const site of sites)
-      await this.#until(site, 'has not caught up', ({ header }) => Number(header.revision) >= revision, wait_ms_max);
+      await this.#until(site, 'has caught up', ({ header }) => Number(header.revision) >= revision, wait_ms_max);
   }
 
   async siteOf(role: 'leader' | 'follower'): Promise<number> {
-    const { leader } = await this.#until(1, 'has no leader', (status) => status.leader !== '0');
+    const { leader } = await this.#until(1, 'has a leader', (status) => status.leader !== '0');
     const ids = (await this.#statuses()).map(({ header }) => header.member_id);
     return 1 + ids.findIndex((id) => (role === 'leader' ? id === leader : id !== leader));
   }
@@ -88,22 +88,21 @@ export class SiteCluster {
   }
 
   #statuses(): Promise<Status[]> {
-    return Promise.all(this.sites.map((site) => this.#until(site, 'does not respond', () => true)));
+    return Promise.all(this.sites.map((site) => this.#until(site, 'responds', () => true)));
   }
 
   async #until(
     site: number,
-    problem: string,
+    what: string,
     holds: (status: Status) => boolean,
     wait_ms_max = WAIT_MS_MAX,
   ): Promise<Status> {
-    const until_ms = performance.now() + wait_ms_max;
-    while (performance.now() < until_ms) {
+    const look = async () => {
       const status = await this.#call<Status>(site, 'Maintenance', 'Status', {}).catch(() => undefined);
-      if (status !== undefined && holds(status)) return status;
-      await pause(POLL_MS);
-    }
-    throw new Error(`n${site} ${problem}. Its log ends with:\n${this.network.logOf(`n${site}`).slice(-1_500)}`);
+      return status !== undefined && holds(status) && status;
+    };
+    const details = () => this.network.logOf(`n${site}`).slice(-1_500);
+    return until(`n${site} ${what}`, look, { max_ms: wait_ms_max, every_ms: POLL_MS, details });
   }
 
   #call<Response>(site: number, service: string, name: string, request: Message): Promise<Response> {

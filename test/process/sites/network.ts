@@ -4,12 +4,12 @@
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { hasEnded } from '../../../server/process/process-control.js';
 import { buildGoProgram } from '../../interop/go-program.js';
+import { removeDirectory, temporaryDirectory } from '../../support/directories.js';
 
 export interface Link {
   readonly round_trip_ms: number;
@@ -60,12 +60,12 @@ type Request = (line: string) => Promise<string>;
 
 /** A process can have one at a time. */
 export class SiteNetwork {
-  readonly directory = mkdtempSync(join(tmpdir(), 'quorate-sites-'));
+  readonly directory = temporaryDirectory();
   readonly #children: ChildProcess[] = [];
   #wire: Request | undefined;
 
   constructor(private readonly sites: readonly number[]) {
-    process.once('exit', this.#remove);
+    process.prependOnceListener('exit', this.#remove);
     for (const signal of STOP_SIGNALS) process.on(signal, exit);
   }
 
@@ -127,6 +127,6 @@ export class SiteNetwork {
   readonly #remove = (): void => {
     for (const child of this.#children) child.kill('SIGKILL');
     this.sites.forEach(removeNamespace);
-    rmSync(this.directory, { recursive: true, force: true, maxRetries: 10 });
+    removeDirectory(this.directory);
   };
 }

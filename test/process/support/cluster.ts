@@ -3,18 +3,19 @@
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Client } from '../../../client/index.js';
-import { pause, within } from '../../../server/process/clock.js';
+import { within } from '../../../server/process/clock.js';
 import { startNatsServers } from '../../../cli/up/nats-server.js';
+import { directoryOnDisk, removeDirectory } from '../../support/directories.js';
+import { Changes, type UntilOptions, until } from '../../support/until.js';
 import { freePorts } from './ports.js';
 import type { NatsServer } from '../../../cli/up/nats-server.js';
 import { program, runtimeFlags } from '../../../cli/up/node-process.js';
 import { endChild, hasEnded } from '../../../server/process/process-control.js';
 import { endWithThisProcess } from './processes.js';
-import { makeRealDirectory } from './real-directory.js';
 
 const ready_max_ms = 120_000;
 const drain_max_ms = 15_000;
@@ -68,9 +69,9 @@ export interface TestCluster {
   /** Of the NATS server that was started for this cluster. */
   readonly natsPid: number;
   /** Resolves once a node has printed a match, before or after a restart. */
-  logged(name: string, wanted: RegExp): Promise<void>;
+  logged(name: string, wanted: RegExp, options?: UntilOptions): Promise<void>;
   /** Resolves once this holds; checked whenever a node prints a line. */
-  untilOutput(condition: () => boolean): Promise<void>;
+  untilOutput(condition: () => boolean, options?: UntilOptions): Promise<void>;
   /** What a node has printed so far, over all restarts. */
   output(name: string): string;
   /** The NATS server alone: ends it, or pauses it and lets it go on. */
@@ -100,18 +101,19 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
 
 /** The first of these members to say that it leads. Waits out an election, and passes over those that do not answer. */
 export async function leaderOf(client: Client, names: readonly string[]): Promise<string> {
-  for (;;) {
+  const find = async () => {
     for (const name of names) {
       const status = await client.maintenance.status(name, { timeoutMs: 1_000 }).catch(() => undefined);
       if (status?.role === 'leader') return name;
     }
-    await pause(50);
-  }
+    return undefined;
+  };
+  return until(`one of ${names.join(', ')} leads`, find, { every_ms: 50 });
 }
 
 /** Like `startTestCluster`, with no node started. */
 async function layOut(options: TestClusterOptions = {}): Promise<TestCluster> {
-  const directory = makeRealDirectory('quorate-test-');
+  const directory = directoryOnDisk();
   const names = Array.from({ length: options.nodes ?? 3 }, (_, index) => `n${index + 1}`);
   const clusterName = options.clusterName ?? 'test';
   const nats = options.servers === undefined ? await ownNats(join(directory, 'nats'), options) : undefined;
@@ -119,12 +121,7 @@ async function layOut(options: TestClusterOptions = {}): Promise<TestCluster> {
   const keyFile = join(directory, 'peer.key');
   writeFileSync(keyFile, 'a key that only this test cluster has');
   const processes = new Map<string, NodeProcess>();
-  const listeners = new Set<() => void>();
-  const wake = (): void => {
-    const waiting = [...listeners];
-    listeners.clear();
-    for (const listener of waiting) listener();
-  };
+  const changes = new Changes();
 
   const launch = (name: string, as = name, own: Readonly<Record<string, string>> = {}): NodeProcess => {
     const flags = {
@@ -137,12 +134,9 @@ async function layOut(options: TestClusterOptions = {}): Promise<TestCluster> {
       ...(typeof options.flags === 'function' ? options.flags(name) : options.flags),
       ...own,
     };
-    const node = spawnNode(options, flags, join(directory, `${as}.output`), wake);
+    const node = spawnNode(options, flags, join(directory, `${as}.output`), () => changes.announce());
     processes.set(as, node);
     return node;
-  };
-  const untilOutput = async (condition: () => boolean): Promise<void> => {
-    while (!condition()) await new Promise<void>((resolve) => listeners.add(resolve));
   };
   const processOf = (name: string): NodeProcess => {
     const node = processes.get(name);
@@ -176,8 +170,13 @@ async function layOut(options: TestClusterOptions = {}): Promise<TestCluster> {
     },
     ended: (name) => processOf(name).ended,
     send: (name, message) => void processOf(name).child.send(message),
-    logged: (name, wanted) => untilOutput(() => wanted.test(output(name))),
-    untilOutput,
+    logged: async (name, wanted, options) => {
+      const details = () => output(name).slice(-4_000);
+      await changes.until(`${name} logs ${wanted}`, () => wanted.test(output(name)), { details, ...options });
+    },
+    untilOutput: async (condition, options) => {
+      await changes.until(`this holds: ${String(condition)}`, condition, options);
+    },
     pid: (name) => processOf(name).child.pid ?? 0,
     get natsPid() {
       return nats?.pid ?? 0;
@@ -192,7 +191,7 @@ async function layOut(options: TestClusterOptions = {}): Promise<TestCluster> {
       await Promise.all(running.map(({ child }) => endChild(child, drain_max_ms)));
       await within(drain_max_ms, Promise.all(running.map(({ ended }) => ended)));
       await nats?.stop('SIGKILL');
-      rmSync(directory, { recursive: true, force: true });
+      removeDirectory(directory);
     },
   };
 }

@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Msg } from 'nats';
+import { Changes } from '../../support/until.js';
 
 interface Pair {
   readonly key: string;
@@ -38,9 +39,9 @@ export interface Follower {
   /** Why the history was asked. */
   readonly asked: readonly string[];
   /** Resolves once it knows everything up to this revision. */
-  reaches(revision: number): Promise<void>;
+  reaches(revision: number): Promise<unknown>;
   /** Resolves once it has asked for the history for this reason. */
-  hasAsked(why: string): Promise<void>;
+  hasAsked(why: string): Promise<unknown>;
   close(): Promise<void>;
 }
 
@@ -65,13 +66,7 @@ export async function follow({ servers, cluster, prefix, loses }: FollowOptions)
   const tokens = prefix.split('/').slice(0, -1);
   const events: string[] = [];
   const asked: string[] = [];
-  const waiting: (() => void)[] = [];
-  const wake = (): void => {
-    for (const resolve of waiting.splice(0)) resolve();
-  };
-  const until = async (condition: () => boolean): Promise<void> => {
-    while (!condition()) await new Promise<void>((resolve) => waiting.push(resolve));
-  };
+  const changes = new Changes();
   /** Everything up to here is known: a revision whose last event was seen may have had more. */
   let complete = 0;
   let seen = new Set<string>();
@@ -89,13 +84,13 @@ export async function follow({ servers, cluster, prefix, loses }: FollowOptions)
     if (revision <= complete) return;
     complete = revision;
     seen = new Set([...seen].filter((event) => Number(event.split(' ')[2]) > complete));
-    wake();
+    changes.announce();
   };
 
   /** All there is from the first revision on that is not known as a whole. */
   const fill = async (why: string): Promise<void> => {
     asked.push(why);
-    wake();
+    changes.announce();
     while (!connection.isClosed()) {
       const range = { key: prefix, range_end: `${prefix.slice(0, -1)}0`, start_revision: complete + 1 };
       const answer = await connection
@@ -153,8 +148,8 @@ export async function follow({ servers, cluster, prefix, loses }: FollowOptions)
   return {
     events,
     asked,
-    reaches: (revision) => until(() => complete >= revision),
-    hasAsked: (why) => until(() => asked.includes(why)),
+    reaches: (revision) => changes.until(`the follower reaches revision ${revision}`, () => complete >= revision),
+    hasAsked: (why) => changes.until(`the follower has asked because of ${why}`, () => asked.includes(why)),
     close: () => connection.close(),
   };
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Client } from '../../../client/index.js';
 import { pause } from '../../../server/process/clock.js';
+import { until } from '../../support/until.js';
 
 const full_speed_ms = 300;
 const rest_ms = 200;
@@ -80,7 +81,8 @@ export async function assertSameState(client: Client, names: readonly string[]):
   const { header } = await client.kv.get('x');
   const hashes = new Map<string, number>();
   for (const name of names) {
-    while ((await client.maintenance.status(name)).revision < header.revision) await pause(50);
+    const hasCaughtUp = async () => (await client.maintenance.status(name)).revision >= header.revision;
+    await until(`${name} has caught up`, hasCaughtUp);
     hashes.set(name, (await client.maintenance.hashKv(name, header.revision)).hash);
   }
   assert.equal(

@@ -1,12 +1,12 @@
 /** A NATS server of a test's own: on a free port of the loopback interface, gone when the test is. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { rmSync } from 'node:fs';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { TestContext } from 'node:test';
 import { findNatsServer } from '../../../server/nats-server/program.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { Program } from '../../support/programs.js';
+import { until } from '../../support/until.js';
 import { freePorts } from './ports.js';
-import { pause } from '../../../server/process/clock.js';
 
 export interface NatsServerOptions {
   readonly max_payload?: number;
@@ -29,54 +29,41 @@ export interface TestNatsServer {
 /** Resolves when it accepts connections. */
 export async function startNatsServer(options: NatsServerOptions = {}): Promise<TestNatsServer> {
   const [port = 0] = await freePorts(1);
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-nats-'));
-  let child = await start(directory, port, options);
-  const stop = async () => {
-    await end(child);
-    await rm(directory, { recursive: true, force: true });
-  };
+  const directory = temporaryDirectory();
+  let server = await start(directory, port, options);
   return {
     url: `nats://127.0.0.1:${port}`,
     port,
     get pid() {
-      return child.pid ?? 0;
+      return server.child.pid ?? 0;
     },
-    stop,
+    stop: async () => void (await server.stop('SIGKILL')),
     restart: async (changed = options) => {
-      await end(child);
-      await mkdir(directory, { recursive: true });
-      child = await start(directory, port, changed);
+      await server.stop('SIGKILL');
+      server = await start(directory, port, changed);
     },
     reload: async (changed) => {
       await configure(directory, port, changed);
-      const running = child;
-      await new Promise<void>((resolve) => {
-        const onData = (bytes: Buffer) => {
-          if (!bytes.includes('Reloaded server configuration')) return;
-          running.stderr?.off('data', onData);
-          resolve();
-        };
-        running.stderr?.on('data', onData);
-        running.kill('SIGHUP');
-      });
+      const from = server.output.length;
+      server.child.kill('SIGHUP');
+      await server.until('NATS has reloaded', () => server.output.includes('Reloaded server configuration', from));
     },
   };
 }
 
-async function start(directory: string, port: number, options: NatsServerOptions): Promise<ChildProcess> {
+/** A server that stops after the test. */
+export async function withNatsServer(t: TestContext, options?: NatsServerOptions): Promise<TestNatsServer> {
+  const server = await startNatsServer(options);
+  t.after(() => server.stop());
+  return server;
+}
+
+async function start(directory: string, port: number, options: NatsServerOptions): Promise<Program> {
   const file = await configure(directory, port, options);
-  const child = spawn(findNatsServer().path, ['-c', file], { stdio: ['ignore', 'ignore', 'pipe'] });
-  child.stderr?.resume();
-  // A test that dies takes its server along, also when its runner ends it.
-  const endWithTest = () => {
-    child.kill('SIGKILL');
-    rmSync(directory, { recursive: true, force: true });
-  };
-  const endedByRunner = () => process.exit(143);
-  process.once('exit', endWithTest).once('SIGTERM', endedByRunner);
-  child.once('exit', () => process.removeListener('exit', endWithTest).removeListener('SIGTERM', endedByRunner));
-  await untilReady(child);
-  return child;
+  const server = new Program(findNatsServer().path, ['-c', file]);
+  // A trial connection would count against `max_connections` for a moment.
+  await server.printed(/Server is ready/);
+  return server;
 }
 
 async function configure(directory: string, port: number, options: NatsServerOptions): Promise<string> {
@@ -88,28 +75,6 @@ async function configure(directory: string, port: number, options: NatsServerOpt
   ];
   await writeFile(file, lines.join('\n'));
   return file;
-}
-
-/** It reads the log, because a trial connection would count against `max_connections` for a moment. */
-function untilReady(child: ChildProcess): Promise<void> {
-  let log = '';
-  return new Promise((resolve, reject) => {
-    const onData = (bytes: Buffer): void => {
-      log += bytes.toString();
-      if (!log.includes('Server is ready')) return;
-      child.stderr?.off('data', onData);
-      resolve();
-    };
-    child.stderr?.on('data', onData);
-    child.once('close', (code) => reject(new Error(`nats-server ended with exit code ${code}: ${log}`)));
-  });
-}
-
-async function end(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  const gone = new Promise((resolve) => child.once('exit', resolve));
-  child.kill('SIGKILL');
-  await gone;
 }
 
 export interface TestNatsCluster {
@@ -163,7 +128,7 @@ export async function startNatsCluster(count: number, options: NatsClusterOption
       ({ routes = [] }) => new Set(routes.map(({ remote_id }) => remote_id)).size,
     );
   const meshed = async (): Promise<void> => {
-    while ((await routeCounts()).some((routes) => routes !== count - 1)) await pause(20);
+    await until('NATS has all routes', async () => (await routeCounts()).every((routes) => routes === count - 1));
   };
   /** When both ends have dialled at once, NATS 2.9 can keep the incoming route despite a new password. */
   const hangUpOn = async (index: number): Promise<void> => {

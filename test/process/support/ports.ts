@@ -32,3 +32,8 @@ export async function freePorts(count: number): Promise<readonly number[]> {
     if ((await Promise.all(ports.map(reservePort))).every(Boolean)) return ports;
   }
 }
+
+export const freeUrl = async (): Promise<string> => (await freeUrls(1)).join();
+
+export const freeUrls = async (count: number): Promise<string[]> =>
+  (await freePorts(count)).map((port) => `http://${host}:${port}`);

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { Client, WatchEvent, Watcher, WatchResponse } from '../../../client/index.js';
+import { Changes } from '../../support/until.js';
 
 export interface Seen {
   readonly responses: readonly WatchResponse[];
@@ -18,32 +19,26 @@ export interface Seen {
 /** Reads a watcher to its end, in the background. */
 export function follow(watcher: Watcher): Seen {
   const responses: WatchResponse[] = [];
-  let waiting: (() => void)[] = [];
+  const changes = new Changes();
   const seen = { responses, error: undefined as Error | undefined, over: false };
-  const wake = (): void => {
-    const woken = waiting;
-    waiting = [];
-    for (const resolve of woken) resolve();
-  };
   const read = async (): Promise<void> => {
     for await (const response of watcher) {
       responses.push(response);
-      wake();
+      changes.announce();
     }
   };
   const end = (error?: Error): void => {
     seen.error = error;
     seen.over = true;
-    wake();
+    changes.announce();
   };
   read().then(() => end(), end);
   return Object.assign(seen, {
-    more: () => new Promise<void>((resolve) => waiting.push(resolve)),
+    more: () => changes.next(),
     upTo: async (revision: number): Promise<void> => {
-      while ((responses.at(-1)?.header.revision ?? 0) < revision) {
-        if (seen.over) throw new Error(`the watcher ended before revision ${revision}`, { cause: seen.error });
-        await new Promise<void>((resolve) => waiting.push(resolve));
-      }
+      const isReached = () => (responses.at(-1)?.header.revision ?? 0) >= revision;
+      await changes.until(`the watcher reaches revision ${revision}`, () => isReached() || seen.over);
+      if (!isReached()) throw new Error(`the watcher ended before revision ${revision}`, { cause: seen.error });
     },
   });
 }

@@ -1,5 +1,6 @@
 /** A cluster that lasts as long as a test file or one test, and the clean-up of what uses it. */
 import { after, type TestContext } from 'node:test';
+import { connect as connectNats, type NatsConnection } from 'nats';
 import { type Client, connect, type ConnectOptions } from '../../../client/index.js';
 import { startTestCluster, type TestCluster, type TestClusterOptions } from './cluster.js';
 
@@ -9,6 +10,8 @@ export const shortLivedFlags = ['--no-opt'];
 export interface ScopedCluster extends TestCluster {
   /** Connects a client, which is closed before the cluster stops. */
   connect(options?: Partial<ConnectOptions>): Promise<Client>;
+  /** The same for a plain NATS connection. */
+  connectNats(): Promise<NatsConnection>;
   /** Runs `cleanUp` while the cluster still serves; the last one registered runs first. */
   beforeStop(cleanUp: () => unknown): void;
 }
@@ -32,6 +35,11 @@ export async function withCluster(options: TestClusterOptions = {}, t?: TestCont
 
   return Object.assign(cluster, {
     beforeStop: (cleanUp: () => unknown) => void cleanUps.push(cleanUp),
+    connectNats: async () => {
+      const nats = await connectNats({ servers: [...cluster.servers] });
+      cleanUps.push(() => nats.close());
+      return nats;
+    },
     connect: async (own: Partial<ConnectOptions> = {}) => {
       try {
         const client = await connect({ servers: cluster.servers, clusterName: cluster.clusterName, ...own });

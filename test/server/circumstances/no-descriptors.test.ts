@@ -5,7 +5,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { OwnNodes, until } from '../own-nats/nodes.js';
+import { OwnNodes } from '../own-nats/nodes.js';
+import { until } from '../../support/until.js';
 
 const skip = spawnSync('prlimit', ['--version']).error !== undefined && 'no prlimit on PATH';
 const DESCRIPTORS = 256;

@@ -1,15 +1,14 @@
 /** After a start as root, the usual user is told which command makes the directory usable again. */
 import assert from 'node:assert/strict';
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { program } from '../../../cli/up/node-process.js';
 import { findNatsServer } from '../../../server/nats-server/program.js';
-import { endWithThisProcess } from '../../process/support/processes.js';
 import { shortLivedFlags, withCluster } from '../../process/support/with-cluster.js';
 import { OwnNodes } from '../own-nats/nodes.js';
+import { Program } from '../../support/programs.js';
 
 const USER = 65_534;
 const canRun = (...[command = '', ...words]: readonly string[]): boolean =>
@@ -20,17 +19,10 @@ const skip =
 
 /** Runs the program as `uid`, and sends it `signal` once it is ready. */
 async function run(uid: number, words: readonly string[], signal: NodeJS.Signals = 'SIGTERM') {
-  const child = spawn(process.execPath, [...shortLivedFlags, program, ...words], { uid, gid: uid });
-  endWithThisProcess(child);
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on('data', (text) => {
-      output += String(text);
-      if (/^ready: /m.test(output) && !child.killed) child.kill(signal);
-    });
-  }
-  const [code] = (await once(child, 'close')) as [number | null];
-  return { code, output };
+  const node = new Program(process.execPath, [...shortLivedFlags, program, ...words], { uid, gid: uid });
+  await Promise.race([node.ended, node.printed(/^ready: /m)]);
+  const { code } = await node.stop(signal);
+  return { code, output: node.output };
 }
 
 /** A new data volume that belongs to the unprivileged user. */

@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { exitCodes } from '../../../server/process/exit-codes.js';
 import { leaderOf } from '../../process/support/cluster.js';
 import { assertKept, assertSameState, startLoad } from '../../process/support/load.js';
-import { isRunning, type OwnNode, OwnNodes, startAll, until } from './nodes.js';
+import { until } from '../../support/until.js';
+import { isRunning, type OwnNode, OwnNodes, startAll } from './nodes.js';
 
 const killServer = (node: OwnNode, signal: NodeJS.Signals): void => void process.kill(node.serverPid(), signal);
 

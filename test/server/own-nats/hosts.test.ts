@@ -1,9 +1,8 @@
 /** Starts the tests that need several hosts, each in a network namespace of its own. */
-import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { outputOf, Program } from '../../support/programs.js';
 
 const env = { ...process.env, PATH: `${process.env.PATH ?? ''}:/usr/sbin:/sbin`, NODE_TEST_CONTEXT: undefined };
 const trial = [
@@ -16,10 +15,7 @@ const skip = spawnSync('unshare', ['-rn', 'sh', '-c', trial], { env }).status !=
 
 async function runInside(file: string): Promise<void> {
   const inside = fileURLToPath(new URL(file, import.meta.url));
-  const child = spawn('unshare', ['-rn', process.execPath, '--test-reporter=spec', inside], { env });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += String(text)));
-  assert.deepEqual(await once(child, 'close'), [0, null], output);
+  await outputOf(new Program('unshare', ['-rn', process.execPath, '--test-reporter=spec', inside], { env }).ended);
 }
 
 test('a cluster on three hosts survives a partition and a slow link', { skip }, () => runInside('three-hosts.js'));

@@ -8,7 +8,8 @@ import { program } from '../../../cli/up/node-process.js';
 import { hex16 } from '../../../common/base/bytes.js';
 import { assertSameState } from '../../process/support/load.js';
 import { startInspect } from '../../process/support/inspecting.js';
-import { isRunning, listOf, type OwnNode, OwnNodes, startAll, until } from './nodes.js';
+import { until } from '../../support/until.js';
+import { isRunning, listOf, type OwnNode, OwnNodes, startAll } from './nodes.js';
 
 const dials = (node: OwnNode, url: string): boolean => node.config().includes(url.replace('https', 'nats-route'));
 

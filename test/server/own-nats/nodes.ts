@@ -6,13 +6,13 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { type Client, connect, type ConnectOptions } from '../../../client/index.js';
-import { pause } from '../../../server/process/clock.js';
 import { type ClientAccess, filesIn, type OwnNatsFiles } from '../../../server/own-nats/files.js';
 import { commandLineOf, hasEnded } from '../../../server/process/process-control.js';
 import { freePorts } from '../../process/support/ports.js';
 import { program } from '../../../cli/up/node-process.js';
-import { makeRealDirectory } from '../../process/support/real-directory.js';
 import { shortLivedFlags } from '../../process/support/with-cluster.js';
+import { directoryOnDisk, removeDirectory } from '../../support/directories.js';
+import { until } from '../../support/until.js';
 
 /** `undefined` leaves a flag out. */
 export type Flags = Record<string, string | undefined>;
@@ -20,16 +20,6 @@ export type Flags = Record<string, string | undefined>;
 export const drawing = { 'peer-key-file': undefined, 'auto-peer-key': 'true' };
 export const existing = { 'initial-cluster-state': 'existing' };
 export const FOREIGN = /belongs to another cluster.*its route was rejected/;
-
-const WAIT_MS_MAX = 45_000;
-
-export async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline_ms = performance.now() + WAIT_MS_MAX;
-  while (!(await condition())) {
-    assert.ok(performance.now() < deadline_ms, `never happened: ${what}`);
-    await pause(25);
-  }
-}
 
 /** A process that has ended and is not yet reaped has no command line. */
 export const isRunning = (pid: number): boolean => commandLineOf(pid).trim() !== '';
@@ -73,8 +63,9 @@ export class OwnNode {
 
   async logged(wanted: RegExp): Promise<void> {
     const isOver = (): boolean => this.#child?.stderr?.closed === true && this.#child.stdout?.closed === true;
-    await until('', () => wanted.test(this.output) || isOver()).catch(() => undefined);
-    assert.ok(wanted.test(this.output), `${this.name} did not log ${String(wanted)}:\n${this.output.slice(-4_000)}`);
+    const details = () => this.output.slice(-4_000);
+    await until(`${this.name} logs ${wanted}`, () => wanted.test(this.output) || isOver(), { details });
+    assert.ok(wanted.test(this.output), `${this.name} ended without logging ${wanted}:\n${details()}`);
   }
 
   ready = (): Promise<void> => this.logged(/^ready: /m);
@@ -97,7 +88,7 @@ export class OwnNode {
 }
 
 export class OwnNodes {
-  readonly directory = makeRealDirectory('quorate-own-');
+  readonly directory = directoryOnDisk();
   readonly keyFile = this.file('peer.key', 'a key that only this test cluster has');
   readonly #nodes: OwnNode[] = [];
   readonly #clients: Client[] = [];
@@ -107,7 +98,7 @@ export class OwnNodes {
     t.after(async () => {
       await Promise.all(this.#clients.map((client) => client.close()));
       await Promise.all(this.#nodes.map((node) => node.stop('SIGKILL')));
-      rmSync(this.directory, { recursive: true, force: true });
+      removeDirectory(this.directory);
     });
   }
 

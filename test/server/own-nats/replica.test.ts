@@ -1,15 +1,10 @@
 /** A node's own NATS server has a user for replicas, and passes no request to them. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { connect as connectNats } from 'nats';
 import { connect } from '../../../client/index.js';
-import { endChild } from '../../../server/process/process-control.js';
+import { Program, quoratePath } from '../../support/programs.js';
 import { OwnNodes, startAll } from './nodes.js';
-
-const program = fileURLToPath(new URL('../../../../deploy/bin/quorate', import.meta.url));
 
 test('a replica is listed, but no NATS user can read from it, and `app` cannot impersonate it', async (t) => {
   const nodes = new OwnNodes(t);
@@ -20,10 +15,10 @@ test('a replica is listed, but no NATS user can read from it, and `app` cannot i
     ...['--name', 'shop', '--data-dir', `${nodes.directory}/shop`, '--servers', url, '--cluster-name', cluster_name],
     ...['--nats-user', 'replica', '--inbox-prefix', inbox_prefix],
   ];
-  const env = { ...process.env, QUORATE_NATS_PASSWORD: replica_password };
-  const replica = spawn(program, ['replica', ...flags], { env, stdio: ['ignore', 'pipe', 'inherit'] });
+  const env = { QUORATE_NATS_PASSWORD: replica_password };
+  const replica = new Program(quoratePath, ['replica', ...flags], { env });
   try {
-    await Promise.race([once(replica.stdout, 'data'), once(replica, 'exit')]);
+    await replica.printed(/^ready: /, 'stdout');
     for (const login of [
       { user, password },
       { user: 'replica', password: replica_password },
@@ -39,7 +34,7 @@ test('a replica is listed, but no NATS user can read from it, and `app` cannot i
     const listed = await lister.request(`${cluster_name}.replicas`, '', { timeout: 60_000 });
     assert.equal(listed.json<{ name: string }>().name, 'shop');
   } finally {
-    await endChild(replica, 5_000);
+    await replica.stop();
   }
 
   await assert.rejects(connectNats({ servers: url, user: 'replica', pass: password }), /Authorization/);

@@ -11,7 +11,9 @@ import { commandLineOf } from '../../../server/process/process-control.js';
 import { realClock } from '../../../server/process/clock.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import { type Authority, newAuthority } from '../../access/certificates.js';
-import { listOf, OwnNodes, startAll, until } from './nodes.js';
+import { enableAuthWithRoot } from '../../support/root-user.js';
+import { until } from '../../support/until.js';
+import { listOf, OwnNodes, startAll } from './nodes.js';
 
 const ANOTHER_KEY = /a peer has a different peer key.*127\.0\.0\.1:\d+.*the same peer key/;
 
@@ -48,7 +50,7 @@ test('a node’s own NATS server with a peer key', async (t) => {
     assert.equal(statSync(n1.files.directory).mode & 0o777, 0o700);
     assert.equal(texts.join().match(/BEGIN PRIVATE KEY/g)?.length, 1, "the authority's key is not written down");
     assert.ok(!texts.join().includes(readFileSync(nodes.keyFile, 'utf8')));
-    assert.match(commandLineOf(n1.serverPid()).trim(), /nats-server -c \S+server\.conf$/);
+    assert.ok(commandLineOf(n1.serverPid()).trim().endsWith(`nats-server -c ${n1.files.config}`));
     assert.doesNotMatch(n1.output, /[\da-f]{32}/);
     assert.doesNotMatch(n1.config(), /http|jetstream/);
   });
@@ -80,9 +82,7 @@ test('a node’s own NATS server with a peer key', async (t) => {
   });
 
   await t.test('a Quorate user can log in once authentication is enabled', async () => {
-    await client.auth.userAdd('root', 'secret');
-    await client.auth.userGrantRole('root', 'root');
-    await client.auth.enable();
+    await enableAuthWithRoot(client.auth, 'secret');
     await assert.rejects(client.kv.get('key'), /user name is empty/);
     const root = await nodes.connect(n1, { username: 'root', userPassword: 'secret' });
     assert.equal((await root.kv.get('key')).count, 1);

@@ -8,7 +8,8 @@ import { exitCodes } from '../../../server/process/exit-codes.js';
 import { findNatsServer } from '../../../server/nats-server/program.js';
 import { endChild, hasEnded } from '../../../server/process/process-control.js';
 import { greets } from '../../../cli/up/nats-server.js';
-import { isRunning, OwnNodes, startAll, until } from './nodes.js';
+import { until } from '../../support/until.js';
+import { isRunning, OwnNodes, startAll } from './nodes.js';
 
 const { path: nats } = findNatsServer();
 

@@ -1,14 +1,10 @@
 /** `quorate test-server` in a process of its own, and small clients of its control requests and its etcd API. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { on, once } from 'node:events';
-import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
+import { on } from 'node:events';
 import type { listLeases, stateOf } from '../../../test-kit/test-server/state.js';
 import { methodsOf } from '../../../transport/etcd-api/schema.js';
 import { answerOf, bodiesOf, framed, openSession } from '../../transport/etcd-api/raw-client.js';
-
-const program = fileURLToPath(new URL('../../../../deploy/bin/quorate', import.meta.url));
+import { Program, quoratePath } from '../../support/programs.js';
 
 type State = ReturnType<typeof stateOf> & { readonly leases: Awaited<ReturnType<typeof listLeases>> };
 type Answer = State & Readonly<Record<'url' | 'target' | 'lease', string>>;
@@ -26,13 +22,9 @@ interface EtcdResponse {
 }
 
 export async function startServer(...flags: string[]) {
-  const child = spawn(process.execPath, [program, 'test-server', '--stop-with-stdin', ...flags]);
-  let errors = '';
-  child.stderr.on('data', (text: Buffer) => (errors += text.toString()));
-  const ended = once(child, 'close').then(([code]) => `exit code ${String(code)}: ${errors}`);
-  const first = await Promise.race([once(createInterface(child.stdout), 'line'), ended]);
-  if (typeof first === 'string') throw new Error(first);
-  const ready = JSON.parse(first[0] as string) as { endpoint: string; control: string; seed: number };
+  const server = new Program(process.execPath, [quoratePath, 'test-server', '--stop-with-stdin', ...flags]);
+  const [line] = await server.printed(/.*\n/, 'stdout');
+  const ready = JSON.parse(line) as { endpoint: string; control: string; seed: number };
   const request = async (method: string, path: string, body: string | null): Promise<Answer> => {
     const response = await fetch(`${ready.control}/${path}`, { method, body });
     const answer = (await response.json()) as Answer & { error: string };
@@ -41,8 +33,8 @@ export async function startServer(...flags: string[]) {
   };
   return {
     ...ready,
-    child,
-    ended,
+    child: server.child,
+    ended: server.ended.then(({ code, stderr }) => `exit code ${code}: ${stderr}`),
     post: (path: string, body: string | null = null) => request('POST', path, body),
     state: (): Promise<State> => request('GET', 'state', null),
   };

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { after, test } from 'node:test';
 import { readOptions } from '../../../test-kit/test-server/options.js';
+import { until } from '../../support/until.js';
 import { callJson, openStream, startServer } from './running-server.js';
 
 const server = await startServer('--seed=7');
@@ -162,7 +163,7 @@ scenario('a reset interrupts an advance and leaves nothing, and a seed repeats t
   await put(endpoint);
   const a = await session('a');
   const interrupted = assert.rejects(post('advance?by=365d'), /409 the cluster was reset/);
-  while ((await state()).now_ms === 0);
+  await until('its clock runs', async () => (await state()).now_ms !== 0);
   assert.deepEqual(await post('reset?seed=5'), fresh);
   await Promise.all([interrupted, a.ended]);
   assert.equal(await grant(endpoint), id);

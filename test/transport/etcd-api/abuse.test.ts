@@ -1,24 +1,18 @@
 /** The etcd API survives misbehaving clients and leaks nothing. main.ts runs the same for longer. */
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { test } from 'node:test';
 import { status } from '@grpc/grpc-js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
-import { startTestCluster, type TestCluster } from '../../process/support/cluster.js';
 import { createChance } from '../../../test-kit/testing/simulated/random.js';
+import { runtimeFlags } from '../../../cli/up/node-process.js';
+import { withCluster } from '../../process/support/with-cluster.js';
 import { abuseInEveryWay } from './abuse.js';
-import { gatewayBefore, type GatewayProcess, startGateway } from './gateway-process.js';
+import { gatewayBefore, startGateway } from './gateway-process.js';
 import { answerOf, cut, framed, openSession } from './raw-client.js';
 
-let cluster: TestCluster;
-let gateway: GatewayProcess;
-before(async () => {
-  cluster = await startTestCluster({ nodes: 1 });
-  gateway = await startGateway(gatewayBefore(cluster));
-});
-after(async () => {
-  await gateway.stop();
-  await cluster.stop();
-});
+const cluster = await withCluster({ nodes: 1, runtimeFlags });
+const gateway = await startGateway(gatewayBefore(cluster));
+cluster.beforeStop(() => gateway.stop());
 
 const encode = (type: string, message: object): Buffer => Buffer.from(messageType(type).encode(message).finish());
 const put = (key: string, value = 'v') =>

@@ -1,11 +1,9 @@
 /** `quorate gateway` as a process, and what it holds. */
-import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
-import { createInterface } from 'node:readline';
 import { freePorts } from '../../process/support/ports.js';
-import { program } from '../../../cli/up/node-process.js';
 import { endChild, hasEnded } from '../../../server/process/process-control.js';
 import type { TestCluster } from '../../process/support/cluster.js';
+import { Program, quoratePath } from '../../support/programs.js';
 
 export interface GatewayProcess {
   readonly pid: number;
@@ -32,22 +30,17 @@ export async function startGateway(
   const url = `http://127.0.0.1:${port}`;
   const given = Object.entries({ 'listen-client-urls': url, 'log-format': 'json', ...flags });
   const words = [...command, ...given.map(([flag, text]) => `--${flag}=${text}`)];
-  const child = spawn(process.execPath, [program, ...words], { stdio: ['ignore', 'pipe', 'pipe'] });
-  const said: string[] = [];
-  createInterface({ input: child.stderr }).on('line', (line) => said.push(line));
-  const ended = new Promise<Awaited<ReturnType<GatewayProcess['terminate']>>>((resolve) =>
-    child.once('exit', (code, signal) => resolve({ code, signal })),
-  );
-  const ready = await Promise.race([
-    new Promise<string>((resolve) => createInterface({ input: child.stdout }).once('line', resolve)),
-    ended.then(({ code }) => Promise.reject(new Error(`quorate ${words[0]} ended with ${code}: ${said.join('\n')}`))),
-  ]);
+  const gateway = new Program(process.execPath, [quoratePath, ...words]);
+  const { child } = gateway;
+  const [ready] = await gateway.printed(/.*(?=\n)/, 'stdout');
   return {
     pid: child.pid as number,
     port,
     url,
     ready,
-    said,
+    get said() {
+      return gateway.lines('stderr');
+    },
     get hasEnded() {
       return hasEnded(child);
     },
@@ -56,10 +49,7 @@ export async function startGateway(
       const descriptors = readdirSync(`/proc/${child.pid}/fd`).length;
       return { descriptors, memory_MiB: Number(kilobytes) / 1024 };
     },
-    terminate: () => {
-      child.kill('SIGTERM');
-      return ended;
-    },
+    terminate: () => gateway.stop().then(({ code }) => ({ code, signal: child.signalCode })),
     stop: () => endChild(child, 15_000),
   };
 }

@@ -19,6 +19,7 @@ import { Status } from '../../../transport/grpc/status.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import { startTestEtcdApi } from '../../process/support/etcd-api.js';
 import { withCluster } from '../../process/support/with-cluster.js';
+import { until } from '../../support/until.js';
 import { answerOf, framed, openSession } from './raw-client.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 
@@ -248,7 +249,7 @@ test('over HTTP/1.1, each message of a JSON watch is one chunk, and the connecti
   let received = '';
   socket.on('data', (more: string) => (received += more));
   const receiveUntil = async (end: string): Promise<void> => {
-    while (!received.endsWith(end)) await once(socket, 'data');
+    await until(`the response ends with ${end}`, () => received.endsWith(end));
   };
   const send = (body: object): void => {
     const json = JSON.stringify(body);
@@ -270,5 +271,5 @@ test('over HTTP/1.1, each message of a JSON watch is one chunk, and the connecti
   assert.equal(messages[1]?.result?.events?.length, 3);
   assert.match(String(messages.at(-1)?.error?.['message']), /watch_id is "wrong"/);
   socket.write('POST /v3/none HTTP/1.1\r\nHost: localhost\r\n\r\n');
-  while (!received.includes('HTTP/1.1 404')) await once(socket, 'data');
+  await until('the 404 arrives', () => received.includes('HTTP/1.1 404'));
 });

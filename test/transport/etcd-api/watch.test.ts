@@ -18,6 +18,7 @@ import { watchService } from '../../../transport/etcd-api/services/watch.js';
 import { turn } from '../../client/manual-clock.js';
 import { type Opened, type ScriptedLink, scriptedLink } from '../../client/scripted-link.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
+import { until } from '../../support/until.js';
 
 const type = () => messageType('etcdserverpb.WatchResponse');
 
@@ -87,7 +88,7 @@ const requestProgress = (): void => ask({ progress_request: {} });
 
 /** The stream that the service opens, for the `count`th time. */
 async function memberOf(count = 1): Promise<Opened> {
-  while (link.opened.length < count) await turn();
+  await until(`${count} streams are open`, () => link.opened.length >= count);
   return link.opened[count - 1] as Opened;
 }
 
@@ -160,7 +161,7 @@ test('[safety] progress on a stream without watchers waits for one that is creat
   create(2);
   const member = await memberOf();
   const readOf = () => link.sent.find(({ requests }) => requests.some(({ request }) => request.op === 'kv.range'));
-  while (readOf() === undefined) await turn();
+  await until('the read is sent', () => readOf() !== undefined);
   readOf()?.answerAll();
   await turn();
   member.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 5, { created: true })] });
@@ -202,7 +203,7 @@ test('[safety] fragments of a lost member are dropped, and later responses wait 
     watchResponse([1], 9, { events: [putAt(9)] }),
   ];
   second.send({ number: 1, heartbeat: null, responses });
-  while (sent.length < 3) await turn();
+  await until('three responses are sent', () => sent.length >= 3);
   assert.deepEqual(sent, ['0 created@9', '0 [8,8]@8', '0 [9]@9']);
 });
 

@@ -1,17 +1,16 @@
 /** The server on real sockets: the acceptor's bounds, TLS, and grpc-js as a client. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, type Server, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { Client, credentials } from '@grpc/grpc-js';
 import { createAcceptor } from '../../../transport/http2/acceptor.js';
 import { newAuthority } from '../../access/certificates.js';
 import { turn } from '../../client/manual-clock.js';
+import { outputOf, Program } from '../../support/programs.js';
 import { fixture } from './fixture.js';
 import { times } from './wire.js';
 
@@ -42,13 +41,13 @@ test('a connection beyond the bound is closed; TLS connections count, and give t
 
 test('connections take at most half of the file descriptors', { skip: process.platform !== 'linux' }, async (t) => {
   const script = fileURLToPath(new URL('acceptor-main.js', import.meta.url));
-  const run = promisify(execFile)('sh', ['-c', 'ulimit -n 100 && exec "$0" "$1"', process.execPath, script]);
-  const port = Number((await once(run.child.stdout ?? assert.fail(), 'data'))[0]);
+  const acceptor = new Program('sh', ['-c', 'ulimit -n 100 && exec "$0" "$1"', process.execPath, script]);
+  const port = Number((await acceptor.printed(/\d+/, 'stdout'))[0]);
   const sockets = times(60, () => connect(port, host));
   t.after(async () => {
     for (const socket of sockets) socket.destroy();
-    run.child.stdin?.end();
-    await run;
+    acceptor.child.stdin.end();
+    await outputOf(acceptor.ended);
   });
   await Promise.all(sockets.map((socket) => once(socket, 'readable')));
   assert.equal(sockets.filter((socket) => socket.bytesRead > 0).length, 50);

@@ -6,13 +6,12 @@ import { basename } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { hasEnded } from '../../../../server/process/process-control.js';
 import { until } from '../../../kubernetes/processes.js';
+import { outputOf, quoratectl } from '../../../support/programs.js';
 import { ALL, HOSTS, installed, Release, SCRATCH } from './release.js';
 
 const BACKUPS = `${SCRATCH}/backups`;
 const archiving = [`--backup-dir=${BACKUPS}`, '--archive=7d'];
 
-const ctl = (release: Release, ...words: string[]): string =>
-  execFileSync(process.execPath, ['deploy/bin/quoratectl', `--data-dir=${release.directory(1)}`, ...words]).toString();
 const dialled = (release: Release): string =>
   ALL.map((ordinal) => readFileSync(`${release.directory(ordinal)}/nats/server.conf`, 'utf8')).join();
 
@@ -86,7 +85,7 @@ async function emptyObjects(): Promise<void> {
 async function reinstall(): Promise<void> {
   const prod = await installed('prod');
   const backup = `${SCRATCH}/old.db`;
-  ctl(prod, 'snapshot', 'save', backup);
+  await outputOf(quoratectl([`--data-dir=${prod.directory(1)}`, 'snapshot', 'save', backup]));
   await prod.put('after the backup');
   await prod.uninstall();
   prod.loseVolume(0);

@@ -1,11 +1,9 @@
 /** `export` against a real store, and what happens when the output cannot be written. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { temporaryDirectory } from '../../../support/directories.js';
 import { numbered, pass, withStore } from './store.js';
 
 test('an export has a line for each key, and leaves out the keys with a lease', async (t) => {
@@ -80,9 +78,8 @@ test('[safety] the prompt for a password does not get into an export or a listin
   assert.match((await ctl('import - --user alice', '[]', 128)).stderr, /set QUORATECTL_PASSWORD/);
 });
 
-test('[safety] output that a file takes only in part gives exit code 6', (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-output-'));
-  t.after(() => rmSync(directory, { recursive: true }));
+test('[safety] output that a file takes only in part gives exit code 6', () => {
+  const directory = temporaryDirectory();
   const main = fileURLToPath(new URL('../../../../cli/quoratectl/main.js', import.meta.url));
   const script = 'ulimit -f 1; exec "$0" "$1" help > help.txt';
   const { status, stderr } = spawnSync('sh', ['-c', script, process.execPath, main], { cwd: directory });

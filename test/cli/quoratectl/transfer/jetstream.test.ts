@@ -1,19 +1,17 @@
 /** `import --from-jetstream` from a real JetStream, at its own server and at a leaf node. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { connect } from 'nats';
 import { realClock } from '../../../../server/process/clock.js';
 import { connectLink } from '../../../../transport/nats/link.js';
 import { consumeLatest } from '../../../../transport/nats/jetstream/consumer.js';
-import { until } from '../../../process/chaos/patience.js';
 import { freePorts } from '../../../process/support/ports.js';
 import { startNatsServer } from '../../../process/support/nats-server.js';
+import { temporaryDirectory } from '../../../support/directories.js';
+import { until } from '../../../support/until.js';
 import { numbered, withStore } from './store.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-jetstream-'));
+const directory = temporaryDirectory();
 const [leafPort] = await freePorts(1);
 const MAX_PAYLOAD = 20_000;
 const hub = await startNatsServer({
@@ -36,7 +34,6 @@ const { streams, consumers } = await nats.jetstreamManager();
 after(async () => {
   await nats.close();
   await Promise.all([leaf.stop(), hub.stop()]);
-  rmSync(directory, { recursive: true });
 });
 
 const WITH_CONSUMER = { servers: [hub.url] };

@@ -1,10 +1,8 @@
 /** `ls` against a real store. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runCommandLine } from '../../../../cli/quoratectl/run.js';
 import { testCluster } from '../../../../test-kit/testing/index.js';
-import { fakeCluster } from '../fake-cluster.js';
-import { scriptedTerminal } from '../scripted-terminal.js';
+import { fakeCluster, runCtl } from '../fake-cluster.js';
 import { numbered, withStore } from './store.js';
 
 test('ls shows one level with the counts of its folders, and escapes what a terminal would obey', async (t) => {
@@ -60,10 +58,9 @@ test('a user with narrow permissions lists what it may read, but neither exports
     const alice = await cluster.client({ username: 'alice', userPassword: 'secret' });
     const connect = async () => ({ ...fakeCluster(), kv: alice.kv, auth: alice.auth });
     const ctl = async (line: string, stdin = '') => {
-      const terminal = scriptedTerminal(stdin);
       const words = `--user alice:secret ${line}`.split(' ');
-      const code = await runCommandLine(words, { terminal, environment: {}, connect });
-      return `${code} ${terminal.stdout().toString()}${terminal.stderr()}`;
+      const { code, stdout, stderr } = await runCtl(words, { stdin, connect });
+      return `${code} ${stdout}${stderr}`;
     };
     assert.equal(await ctl('ls app/'), '0 app/mine/  (2 keys)\nShowing only the keys that user "alice" may read.\n');
     assert.match(await ctl('ls app/other/'), /^1 Error: etcdserver: permission denied/);

@@ -2,13 +2,12 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Connection } from '../../../../cli/quoratectl/cluster/connect.js';
-import { runCommandLine } from '../../../../cli/quoratectl/run.js';
 import type { Kv, TxnBuilder } from '../../../../client/types.js';
 import { op } from '../../../../client/txn.js';
 import { grouped } from '../../../../common/api/sizes.js';
 import { openStoreNode } from '../../../conformance/store-node.js';
-import { fakeCluster } from '../fake-cluster.js';
-import { scriptedTerminal } from '../scripted-terminal.js';
+import { fakeCluster, runCtl } from '../fake-cluster.js';
+import { wordsOf } from '../../../support/words.js';
 
 /** Each function in `beforeGet` and `beforeTxn` runs before one such request of a command. */
 export async function withStore(t: TestContext, parts: Partial<Connection> = {}) {
@@ -32,10 +31,9 @@ export async function withStore(t: TestContext, parts: Partial<Connection> = {})
   };
   const connect = async () => ({ ...fakeCluster(), kv: { ...kv, get, txn }, ...parts });
   const ctl = async (line: string, stdin: string | Buffer = '', expectedCode = 0) => {
-    const terminal = scriptedTerminal(stdin);
-    const code = await runCommandLine(line.split(' '), { terminal, environment: {}, connect });
-    assert.equal(code, expectedCode, `${line}: ${terminal.stderr()}`);
-    return { stdout: terminal.stdout().toString(), stderr: terminal.stderr() };
+    const { code, stdout, stderr } = await runCtl(wordsOf(line), { stdin, connect });
+    assert.equal(code, expectedCode, `${line}: ${stderr}`);
+    return { stdout, stderr };
   };
   /** All keys and values, with a character for each byte. */
   const state = async (): Promise<Record<string, string>> => {

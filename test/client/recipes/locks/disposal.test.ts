@@ -1,18 +1,17 @@
 /** `await using` needs no particular `lib`, no Node.js types, and no `Symbol.asyncDispose` of the runtime. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { runInNewContext } from 'node:vm';
 import ts from 'typescript';
+import { temporaryDirectory } from '../../../support/directories.js';
 
 const built = (name: string): string => fileURLToPath(new URL(`../../../../client/${name}.js`, import.meta.url));
 
-test('a program compiles with an older lib and without Node’s types', (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-disposal-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+test('a program compiles with an older lib and without Node’s types', () => {
+  const folder = temporaryDirectory();
   const file = join(folder, 'program.mts');
   writeFileSync(
     file,

@@ -3,8 +3,9 @@ import { QuorateError } from '../../../../client/index.js';
 import { pause } from '../../../../server/process/clock.js';
 import type { Chance } from '../../../../test-kit/testing/simulated/random.js';
 import { type Input, isRead, type ModelKv, type Output } from '../../../simulation/checks/model.js';
-import { PAUSE_AFTER_FAILURE_MS, until } from '../patience.js';
+import { PAUSE_AFTER_FAILURE_MS } from '../patience.js';
 import { type KeyCalls, now_ms } from '../record.js';
+import { until } from '../../../support/until.js';
 
 const PLAIN_KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
 export const COUNTER_KEYS = ['counter/1', 'counter/2'];
@@ -43,9 +44,9 @@ export class KeyCallers {
   }
 
   /** Resolves when one caller had a write acknowledged that it began after this. */
-  oneWrites(): Promise<void> {
+  async oneWrites(): Promise<void> {
     const from = this.calls.history.length;
-    return until('a write is acknowledged', () => [...this.#lastWrites.values()].some((id) => id >= from));
+    await until('a write is acknowledged', () => [...this.#lastWrites.values()].some((id) => id >= from));
   }
 
   /** Resolves when every caller had a write acknowledged that it began after this. */

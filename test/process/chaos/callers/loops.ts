@@ -7,9 +7,10 @@ import type { ModelKv } from '../../../simulation/checks/model.js';
 import { COUNTER, LOCK, type Written } from '../../support/fencing-judge.js';
 import { PASSWORD, type Site } from '../deployment.js';
 import { changeOf } from '../ledger.js';
-import { insist, until } from '../patience.js';
+import { insist } from '../patience.js';
 import { type Change, DOCUMENTS, type Lease, now_ms, RECIPES, type Watch } from '../record.js';
 import type { Round } from '../round.js';
+import { until } from '../../../support/until.js';
 import { keepWorking } from './repeat.js';
 
 const TTL_MS = 3_000;

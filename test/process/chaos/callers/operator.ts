@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { momentText } from '../../../../common/text/moments.js';
 import type { Diagnosis } from '../../../../doctor/rules/examination.js';
 import { parseArchiveName, parseBackupName } from '../../../../store/archive/names.js';
-import { PATIENCE_MS } from '../patience.js';
 import { DOCUMENTS, now_ms, type Resource } from '../record.js';
 import type { Round } from '../round.js';
+import { PATIENCE_MS } from '../../../support/until.js';
 import { repeat } from './repeat.js';
 
 const HEALTH_BY_EXIT_CODE = ['healthy', 'warning', 'down'];

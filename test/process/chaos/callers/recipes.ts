@@ -3,9 +3,10 @@ import { type Client, createMutex, createQueue, op, openSession, QuorateError } 
 import { toText } from '../../../../common/base/bytes.js';
 import { pause } from '../../../../server/process/clock.js';
 import { COUNTER, LOCK, type Written } from '../../support/fencing-judge.js';
-import { insist, until } from '../patience.js';
+import { insist } from '../patience.js';
 import { type Lease, now_ms, RECIPES } from '../record.js';
 import type { Round } from '../round.js';
+import { until } from '../../../support/until.js';
 import { GrpcRecipes, type HeldLease } from './recipes-over-grpc.js';
 import { keepWorking } from './repeat.js';
 

@@ -2,9 +2,10 @@
 import { type Client, QuorateError } from '../../../../client/index.js';
 import { MINUTE_MS } from '../../../../common/text/durations.js';
 import { pause } from '../../../../server/process/clock.js';
-import { PAUSE_AFTER_FAILURE_MS, until } from '../patience.js';
+import { PAUSE_AFTER_FAILURE_MS } from '../patience.js';
 import { now_ms } from '../record.js';
 import type { Round } from '../round.js';
+import { until } from '../../../support/until.js';
 import { isGrpcError } from './grpc.js';
 
 /** On a slow machine, work of many calls may fail for a whole round. */

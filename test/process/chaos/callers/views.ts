@@ -1,9 +1,10 @@
 /** Views of the documents, at the center and at the replicas. They stay open for the whole run, through recoveries. */
 import { openView, type View } from '../../../../client/index.js';
 import type { Deployment } from '../deployment.js';
-import { insist, until } from '../patience.js';
+import { insist } from '../patience.js';
 import { DOCUMENTS, type RoundRecord } from '../record.js';
 import type { Round } from '../round.js';
+import { until } from '../../../support/until.js';
 import { repeat } from './repeat.js';
 
 export class Views {

@@ -2,9 +2,10 @@
 import type { Client } from '../../../../client/index.js';
 import { pause } from '../../../../server/process/clock.js';
 import { changeOf, modelKv } from '../ledger.js';
-import { PAUSE_AFTER_FAILURE_MS, until } from '../patience.js';
+import { PAUSE_AFTER_FAILURE_MS } from '../patience.js';
 import { APPS, DOCUMENTS, type Watch } from '../record.js';
 import type { Round } from '../round.js';
+import { until } from '../../../support/until.js';
 import { endpointsOf, GrpcClient, type GrpcKv, kvOfGrpc, rangeOf, type WithHeader } from './grpc.js';
 
 /** The type `PUT` of an event. */

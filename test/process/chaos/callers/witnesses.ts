@@ -7,8 +7,9 @@ import { pause } from '../../../../server/process/clock.js';
 import { SiteLink } from '../../edge/link.js';
 import { freePorts } from '../../support/ports.js';
 import type { Deployment } from '../deployment.js';
-import { insist, PAUSE_AFTER_FAILURE_MS, until } from '../patience.js';
+import { insist, PAUSE_AFTER_FAILURE_MS } from '../patience.js';
 import { now_ms, type RoundRecord, WITNESSED } from '../record.js';
+import { until } from '../../../support/until.js';
 
 const WATCHERS = 10;
 /** Far more than a reconnect may cost, so that no value can be sent again unnoticed. */

@@ -1,7 +1,7 @@
 /** Faults that make it hard to get back to the cluster: lost routes, slow logins, and a clock that is set back. */
 import { pause } from '../../../../server/process/clock.js';
-import { until } from '../patience.js';
 import type { Round } from '../round.js';
+import { until } from '../../../support/until.js';
 import { anyMember } from './processes.js';
 
 /** It lasts long enough for the server's clients and members to move to another. */

@@ -1,18 +1,17 @@
 /** Faults that leave no space on a disk for some seconds. */
-import { rmSync } from 'node:fs';
 import { pause } from '../../../../server/process/clock.js';
 import { exitCodes } from '../../../../server/process/exit-codes.js';
-import { makeRealDirectory } from '../../support/real-directory.js';
 import { mount, shrinkToFull, unmount } from '../../support/small-disk.js';
 import { DISK_SIZE, SMALL_MEMBER } from '../deployment.js';
-import { until } from '../patience.js';
 import type { Round } from '../round.js';
+import { directoryOnDisk, removeDirectory } from '../../../support/directories.js';
+import { until } from '../../../support/until.js';
 
 export function canFillDisks(): boolean {
-  const directory = makeRealDirectory('quorate-mount-');
+  const directory = directoryOnDisk();
   const isMounted = mount(directory, DISK_SIZE);
   if (isMounted) unmount(directory);
-  rmSync(directory, { recursive: true });
+  removeDirectory(directory);
   return isMounted;
 }
 

@@ -1,9 +1,10 @@
 /** What an operator does to the history while the callers work. */
 import { isError } from '../../../../common/api/errors.js';
 import { pause } from '../../../../server/process/clock.js';
-import { insist, until } from '../patience.js';
+import { insist } from '../patience.js';
 import { DOCUMENTS, type Undo } from '../record.js';
 import type { Round } from '../round.js';
+import { until } from '../../../support/until.js';
 
 /** Leaves no history for watchers, replicas and archives that are behind. */
 export async function compactEverything({ deployment, ledger, chance }: Round): Promise<void> {
@@ -16,7 +17,9 @@ export async function compactEverything({ deployment, ledger, chance }: Round): 
 }
 
 /** Under another fault the command may fail, and says so. It is then run again. */
-export const undoDocuments = (round: Round): Promise<void> => until('an undo succeeds', () => tryUndo(round));
+export async function undoDocuments(round: Round): Promise<void> {
+  await until('an undo succeeds', () => tryUndo(round));
+}
 
 /** A revision that is compacted is read from the archive. */
 async function tryUndo({ deployment, record, ledger, chance, log }: Round): Promise<boolean> {

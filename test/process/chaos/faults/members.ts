@@ -2,8 +2,9 @@
 import { pause, within } from '../../../../server/process/clock.js';
 import { describeEnd, exitCodes } from '../../../../server/process/exit-codes.js';
 import { emptyDirectory, FOUNDERS, MEMBER_NAMES, SMALL_MEMBER } from '../deployment.js';
-import { inTime, insist, until } from '../patience.js';
+import { insist } from '../patience.js';
 import type { Round } from '../round.js';
+import { inTime, until } from '../../../support/until.js';
 
 export async function addMember(round: Round): Promise<void> {
   if (round.deployment.members.length === MEMBER_NAMES.length) await remove(round);

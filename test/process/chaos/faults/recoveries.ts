@@ -15,9 +15,10 @@ import { kvOfGrpc } from '../callers/grpc.js';
 import { readAtReplicas } from '../callers/operator.js';
 import { copyDirectory, type Deployment, emptyDirectory, FOUNDERS, PASSWORD } from '../deployment.js';
 import { changeOf, readAll } from '../ledger.js';
-import { insist, until } from '../patience.js';
+import { insist } from '../patience.js';
 import { DOCUMENTS, now_ms, type Recovered } from '../record.js';
 import type { Round } from '../round.js';
+import { until } from '../../../support/until.js';
 import type { Fault } from './all.js';
 
 const REHEARSAL = 'rehearsal';

@@ -1,0 +1,28 @@
+/** The shared helpers fail with a reason, and leave nothing behind. */
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { test } from 'node:test';
+import { outputOf, Program } from './programs.js';
+import { Changes, eventually, until } from './until.js';
+
+test('a wait that runs out names what it waited for, also if its check hangs', async (t) => {
+  const alive = setInterval(() => undefined, 1_000);
+  t.after(() => clearInterval(alive));
+  const brief = { max_ms: 5, details: () => 'the log' };
+  const waits = [
+    until('it holds', () => false, brief),
+    until('it holds', () => new Promise(() => undefined), brief),
+    eventually('it holds', () => assert.fail(), brief),
+    new Changes().until('it holds', () => false, brief),
+  ];
+  await Promise.all(waits.map((wait) => assert.rejects(wait, /waited 5 ms in vain until it holds:\nthe log/)));
+});
+
+test('a program that fails ends the wait for its output, and its temporary directory is gone', async () => {
+  const script = 'console.log((await import(process.argv[1])).temporaryDirectory()); process.exitCode = 3';
+  const module = import.meta.resolve('./directories.js');
+  const program = new Program(process.execPath, ['--input-type=module', '-e', script, module]);
+  await assert.rejects(program.printed(/^ready/), /ended with exit code 3: .*quorate-test-/);
+  await assert.rejects(outputOf(program.ended), /exit code 3/);
+  assert.deepEqual(program.lines('stdout').map(existsSync), [false]);
+});
