@@ -72,10 +72,11 @@ describe('the next holder begins after all processes of the last one have ended'
   };
   for (const [name, [script, signal]] of Object.entries(endings)) {
     test(name, async () => {
-      const holder = run('lock', name, '--ttl=5', '--kill-after=1', '--', 'sh', '-c', script);
+      const lock = (...words: string[]) => run('--command-timeout=2m', 'lock', name, ...words);
+      const holder = lock('--ttl=5', '--kill-after=1', '--', 'sh', '-c', script);
       const pid = await pidOf(holder);
       if (signal !== undefined) holder.child.kill(signal);
-      const next = await run('lock', name, '--', ...hasEnded(pid)).ended;
+      const next = await lock('--', ...hasEnded(pid)).ended;
       holder.child.kill('SIGCONT');
       assert.deepEqual(next, { code: 0, stdout: '', stderr: '' });
       await holder.ended;

@@ -17,6 +17,7 @@ import { writeAnswer } from '../../../transport/wire/responses.js';
 import { decodeBatchAnswers, encodeBatch } from '../../../transport/wire/batch.js';
 import { encodeAnswer, headerNames } from '../../../transport/wire/codec.js';
 import { turn } from '../../client/manual-clock.js';
+import { Changes } from '../../support/until.js';
 import { collectingInto, idleQueue } from './collecting-handlers.js';
 
 const MiB = 1024 * 1024;
@@ -94,7 +95,7 @@ describe('in slices', () => {
 /** A request handler with one client; `until` checks its condition after each reply. */
 function openHandler(max_payload = MiB) {
   const pending: PendingRequest[] = [];
-  let receive: (() => void) | undefined;
+  const replies = new Changes();
   // Time stands still, so only acknowledgements open the window.
   const handler = new RequestHandler({
     queue: idleQueue(),
@@ -116,16 +117,13 @@ function openHandler(max_payload = MiB) {
       header: (name) => headers[name] ?? '',
       reply: (body, given, reply) => {
         messages.push({ body, headers: given, subject: '', reply });
-        receive?.();
+        replies.announce();
         return true;
       },
     });
     return messages;
   };
-  const until = async (condition: () => boolean): Promise<void> => {
-    while (!condition()) await new Promise<void>((resolve) => (receive = resolve));
-  };
-  return { handler, pending, send, until };
+  return { handler, pending, send, replies };
 }
 
 const get: Request = { op: 'kv.range', body: defaultRange(Uint8Array.of(1)) };
@@ -145,11 +143,11 @@ describe('on their way', () => {
   const pieces = { [headerNames.pieces]: 'yes' };
 
   test("a retry's truncated answer does not overtake the whole one", async () => {
-    const { pending, send, until } = openHandler();
+    const { pending, send, replies } = openHandler();
     const [first, retry] = [send([get], pieces), send([put], pieces)];
     pending[0]?.answer(found(pairs(30_000, 1)));
     pending[1]?.answer({ ok: true, header, truncated: true });
-    await until(() => retry.length > 0);
+    await replies.until('the retry is answered', () => retry.length > 0);
     assert.equal(read(first, [get]).length, 1);
   });
 
@@ -199,11 +197,11 @@ describe('on their way', () => {
   });
 
   test('a client that acknowledges is sent no more than 8 MiB that it has not read', async () => {
-    const { handler, pending, send, until } = openHandler();
+    const { handler, pending, send, replies } = openHandler();
     const messages = send([get], { ...pieces, [headerNames.acknowledges]: 'yes' });
     pending[0]?.answer(found(pairs(30, MiB)));
     for (let read = 0; read === 0 || handler.sessions.size > 0; read++) {
-      await until(() => messages.length > read);
+      await replies.until('the next piece is sent', () => messages.length > read);
       await turn();
       const unread_bytes = messages.slice(read).reduce((sum, { body }) => sum + body.length, 0);
       assert.ok(unread_bytes <= 8 * MiB, `${unread_bytes} bytes`);
@@ -232,10 +230,10 @@ describe('on their way', () => {
   });
 
   test('what nobody reads any more is not sent', async () => {
-    const { handler, pending, send, until } = openHandler();
+    const { handler, pending, send, replies } = openHandler();
     const messages = send([get], { ...pieces, [headerNames.acknowledges]: 'yes' });
     pending[0]?.answer(found(pairs(30, MiB)));
-    await until(() => messages.length === 2);
+    await replies.until('both are answered', () => messages.length === 2);
     handler.sessions.get('session')?.gone();
     await handler.settled();
     assert.equal(messages.length, 2);
