@@ -26,6 +26,7 @@ const standard = [
   'server/peer-key.',
   'simulation/one-seed.',
   'store/',
+  'support/',
   'transport/',
   // Real processes, on NATS and RocksDB.
   'access/logins.',
