@@ -97,8 +97,8 @@ describe('the curves', () => {
     const stretch = { from_ms: 1_000, to_ms: 20_000 };
     const at = (at_ms: number) => graphsOf(eventLog, stretch, at_ms, { width: 100, height: 20 });
     assert.deepEqual(
-      at(3_000).lag.curves.map(({ member, value }) => [member, value]),
-      [['n2', 3]],
+      at(3_000).lag.curves.map(({ member, value, colour }) => [member, value, colour]),
+      [['n2', 3, 1]],
     );
     assert.equal(at(3_000).requests.curves[0]?.value, 50);
     assert.equal(at(1_550).commit.curves[0]?.value, 5);

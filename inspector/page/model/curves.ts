@@ -9,6 +9,8 @@ export interface Stretch {
 }
 export interface Curve {
   readonly member: string;
+  /** Which of the page's colours the member has, the same in all graphs. */
+  readonly colour: number;
   readonly path: string;
   /** At the selected time. Null: it is not known then. */
   readonly value: number | null;
@@ -36,19 +38,19 @@ export function graphsOf(
   size: { width: number; height: number },
 ): Graphs {
   const members = eventLog.members.map((name) => ({ name, history: eventLog.of(name) }));
+  const lag = lags(
+    members.map(({ history }) => history),
+    stretch,
+  );
+  // The leader has no lag, and a member without reports has nothing else.
+  const names = [...new Set([...eventLog.members, ...lag.keys()])];
   const graph = (samples: ReadonlyMap<string, readonly Sample[]>, bottom: number): Graph =>
-    drawGraph(samples, bottom, stretch, at_ms, size);
+    drawGraph(samples, names, bottom, stretch, at_ms, size);
   const commits = new Map(members.map(({ name, history }) => [name, commitOf(history, stretch)]));
   const firsts = [...commits.values()].flatMap((samples) => (samples[0] === undefined ? [] : [samples[0].value]));
   return {
     commit: graph(commits, firsts.length === 0 ? 0 : Math.min(...firsts)),
-    lag: graph(
-      lags(
-        members.map(({ history }) => history),
-        stretch,
-      ),
-      0,
-    ),
+    lag: graph(lag, 0),
     requests: graph(new Map(members.map(({ name, history }) => [name, requestRates(history, stretch)])), 0),
   };
 }
@@ -109,9 +111,12 @@ function firstAfter(points: readonly { readonly at_ms: number }[], at_ms: number
 
 /** A member without a report for this long was silent, and its curve has a gap. */
 const gap_ms = 2_500;
+/** The style sheet has `--curve0` to `--curve4`. */
+const colours = 5;
 
 function drawGraph(
   all: ReadonlyMap<string, readonly Sample[]>,
+  names: readonly string[],
   bottom: number,
   stretch: Stretch,
   at_ms: number,
@@ -121,7 +126,8 @@ function drawGraph(
   const curves = [...all].map(([member, samples]): Curve => {
     const now = samples[firstAfter(samples, at_ms) - 1];
     const value = now !== undefined && at_ms - now.at_ms <= gap_ms ? now.value : null;
-    return { member, value, path: pathOf(samples, bottom, highest, stretch, size) };
+    const colour = names.indexOf(member) % colours;
+    return { member, colour, value, path: pathOf(samples, bottom, highest, stretch, size) };
   });
   return { curves: curves.sort((a, b) => a.member.localeCompare(b.member)), top: highest };
 }

@@ -4,7 +4,7 @@ import { grouped } from '../../../common/text/amounts.js';
 import { hasSpaceForGraphs } from '../browser.js';
 import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
-import { bandsOf, type Curve, type Graph, graphsOf, positionOf, type Stretch } from '../model/curves.js';
+import { bandsOf, type Graph, graphsOf, positionOf, type Stretch } from '../model/curves.js';
 import { agoText, missingTexts, rateText, timeText } from '../model/format.js';
 
 interface Props {
@@ -194,8 +194,8 @@ function GraphLane({ name, why, graph, format }: GraphProps) {
       <span className="lane-name">
         {name}
         <small>
-          {graph.curves.map((curve: Curve, i) => (
-            <span key={curve.member} data-curve={i % 5}>
+          {graph.curves.map((curve) => (
+            <span key={curve.member} data-curve={curve.colour}>
               {curve.member} {curve.value === null ? '–' : format(curve.value)}{' '}
             </span>
           ))}
@@ -207,8 +207,8 @@ function GraphLane({ name, why, graph, format }: GraphProps) {
         role="img"
         aria-label={`${name}: ${why}`}
       >
-        {graph.curves.map((curve, i) => (
-          <path key={curve.member} d={curve.path.replace(/^L/, 'M')} data-curve={i % 5} />
+        {graph.curves.map((curve) => (
+          <path key={curve.member} d={curve.path.replace(/^L/, 'M')} data-curve={curve.colour} />
         ))}
       </svg>
     </div>
