@@ -1,14 +1,13 @@
 /** The built playground in a real browser, as a student uses it. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { takePicture } from '../inspector/pictures.js';
 import { findBrowser, startBrowser } from '../process/support/browser.js';
 import { scenarioNames } from '../scenarios/files.js';
+import { temporaryDirectory } from '../support/directories.js';
 
 const executable = findBrowser();
 const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
@@ -20,17 +19,15 @@ const entry = (page: Page, id: number, state: string) =>
   page.locator(`[data-member="${id}"] [data-state="${state}"]`, { hasText: 'v1' });
 
 describe('the playground', { skip }, () => {
-  let built: string;
+  const built = temporaryDirectory();
   let browser: Browser;
   const errors: Error[] = [];
   before(async () => {
-    built = mkdtempSync(join(tmpdir(), 'quorate-playground-'));
     execFileSync(process.execPath, ['scripts/build-page.mjs', 'playground/page', built]);
     browser = await startBrowser(executable ?? '');
   });
   after(async () => {
     await browser.close();
-    rmSync(built, { recursive: true });
     assert.deepEqual(errors, []);
   });
 

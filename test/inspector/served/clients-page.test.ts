@@ -1,23 +1,21 @@
 /** The Clients view in a real browser, and the doctor's finding about the same limit. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { exclusively } from '../../../client/index.js';
 import { doctorOf } from '../../cli/doctor/doctor.js';
 import { findBrowser, startBrowser } from '../../process/support/browser.js';
 import { startInspect } from '../../process/support/inspecting.js';
 import { withCluster } from '../../process/support/with-cluster.js';
+import { temporaryDirectory } from '../../support/directories.js';
 import { takePicture } from '../pictures.js';
 
 const executable = findBrowser();
 const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
-const directory = mkdtempSync(join(tmpdir(), 'quorate-limits-'));
-const file = join(directory, 'limits.yaml');
+const file = join(temporaryDirectory(), 'limits.yaml');
 writeFileSync(file, 'prefixes:\n  /teams/*/: { keys: 5, bytes: 1MiB }\n');
 const cluster = await withCluster({ nodes: 1, steadyLeader: true, flags: { 'limits-file': file } });
-after(() => rmSync(directory, { recursive: true }));
 
 const MARKUP = '<img src=x>';
 const client = await cluster.connect({ name: MARKUP, timeoutMs: 60_000 });

@@ -9,6 +9,7 @@ import type { Inspected, InspectionFrame } from '../../../common/api/inspection.
 import { type Inspecting, spawnInspect, startInspect } from '../../process/support/inspecting.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { leaderOf } from '../../process/support/cluster.js';
+import { until } from '../../support/until.js';
 
 const SECRET = 'correct-horse-battery-staple';
 
@@ -24,25 +25,16 @@ cluster.beforeStop(() => nats.close());
 function look(member: string) {
   const texts: string[] = [];
   const events: Inspected[] = [];
-  let wake = (): void => undefined;
   const inbox = nats.subscribe(`look.${member}.${texts.length}.${Math.random()}`, {
     callback: (_, message) => {
       const text = message.string();
       texts.push(text);
       events.push(...(JSON.parse(text) as InspectionFrame).events);
-      wake();
     },
   });
   const subject = `${cluster.clusterName}.member.${member}.inspect.start`;
   nats.publish(subject, JSON.stringify({ filter: { per_second: 10_000 } }), { reply: inbox.getSubject() });
-  return {
-    events,
-    text: () => texts.join('\n'),
-    until: async (holds: () => boolean): Promise<void> => {
-      while (!holds()) await new Promise<void>((resolve) => (wake = resolve));
-    },
-    close: () => inbox.unsubscribe(),
-  };
+  return { events, text: () => texts.join('\n'), close: () => inbox.unsubscribe() };
 }
 
 /** The outermost states that a member's raft chart was in, one after another. */
@@ -60,13 +52,13 @@ test('every actor is reported, a put can be followed through them, and its value
   const looks = cluster.names.map(look);
   const has = (each: ReturnType<typeof look>, name: string) =>
     each.events.some((event) => event.type === '@xstate.actor' && event.name === name);
-  for (const each of looks) await each.until(() => has(each, 'raft') && has(each, 'beat'));
+  for (const each of looks) await until('the actors are reported', () => has(each, 'raft') && has(each, 'beat'));
   const actors = looks[0]?.events.flatMap((event) => (event.type === '@xstate.actor' ? [event.name] : []));
   for (const actor of ['node', 'log', 'apply', 'state', 'requests', 'peers', 'watchHub', 'leaseTicker', 'snapshot']) {
     assert.ok(actors?.includes(actor), `${actor} is not among ${actors?.join(', ')}`);
   }
   for (const name of ['nats.control', 'nats.bulk', 'nats.snapshot', 'nats.clients']) {
-    for (const each of looks) await each.until(() => has(each, name));
+    for (const each of looks) await until(`${name} is reported`, () => has(each, name));
     const report = looks[0]?.events.find((event) => event.type === '@xstate.actor' && event.name === name);
     assert.match(JSON.stringify(report), /natsConnection.*"value":\{"open"/);
   }
@@ -90,7 +82,7 @@ test('every actor is reported, a put can be followed through them, and its value
     'state.flushed',
   ];
   const isWhole = (each: ReturnType<typeof look>) => route.every((type) => messages(each).includes(type));
-  await Promise.any(looks.map((each) => each.until(() => isWhole(each))));
+  await until('a member reports the whole put', () => looks.some(isWhole));
   const all = looks.map((each) => each.text()).join('\n');
   assert.ok(all.includes('looked/at'), 'keys are told');
   assert.ok(!all.includes(SECRET), 'a value was told');
@@ -102,13 +94,12 @@ test('every actor is reported, a put can be followed through them, and its value
 test('a leader that is killed: another chart goes follower, preCandidate, candidate, leader', async () => {
   const leader = await leaderOf(client, cluster.names);
   const looks = cluster.names.filter((name) => name !== leader).map(look);
-  for (const each of looks) await each.until(() => each.events.length > 0);
+  for (const each of looks) await until('the feed begins', () => each.events.length > 0);
   await cluster.kill(leader);
   const path = ['preCandidate', 'candidate', 'leader'];
   const led = (each: ReturnType<typeof look>) => path.every((state) => pathOf(each.events).includes(state));
-  await Promise.any(looks.map((each) => each.until(() => led(each))));
-  const winner = looks.find(led);
-  assert.deepEqual(pathOf(winner?.events ?? []).slice(-3), path);
+  const winner = await until('a member wins', () => looks.find(led));
+  assert.deepEqual(pathOf(winner.events).slice(-3), path);
   const granted = looks.flatMap(({ events }) =>
     events.filter((event) => event.type === 'quorate.letter' && event.message.type === 'vote.answered'),
   );
@@ -140,7 +131,7 @@ describe('quorate inspect', () => {
             each.frame.member === name &&
             each.frame.events.some((event) => event.type === '@xstate.actor' && event.name === 'raft'),
         );
-      await feed.until(() => cluster.names.every(reported));
+      await until('all members report', () => cluster.names.every(reported));
       const members = feed.reported.filter((each) => each.kind === 'members').at(-1);
       assert.deepEqual(
         members?.members.map(({ name, drill }) => [name, drill]),
@@ -159,7 +150,7 @@ describe('quorate inspect', () => {
       said: 'transferring leadership',
     });
     const leads = (event: Inspected) => event.type === 'quorate.standing' && event.role === 'leader';
-    await feed.until(() =>
+    await until('another member leads', () =>
       feed.reported.some(
         (each) => each.kind === 'frame' && each.frame.member !== leader && each.frame.events.some(leads),
       ),
@@ -177,21 +168,21 @@ describe('quorate inspect', () => {
         .filter((each) => each.kind === 'members')
         .at(-1)
         ?.members.find((member) => member.name === name)?.heard;
-    await feed.until(() => received() === true);
+    await until('it reports', () => received() === true);
     assert.equal((await drill(url, { member: name, drill: 'pause', for_ms: 4_000 }))['ok'], true);
-    await feed.until(() => received() === false);
-    await feed.until(() => received() === true);
+    await until('the pause silences it', () => received() === false);
+    await until('it reports again', () => received() === true);
     const ended = cluster.ended(name);
     let isOver = false;
     void ended.then(() => (isOver = true));
     // A member that stood still dials NATS anew: for a moment its drills have no responder, and the error says so.
-    while (!isOver) {
+    await until('the member accepts the drill', async () => {
       const { ok, error } = await drill(url, { member: name, drill: 'stop' });
-      if (ok === true) break;
-      assert.match(String(error), /no responders|no answer from/);
-    }
+      if (ok !== true) assert.match(String(error), /no responders|no answer from/);
+      return ok === true || isOver;
+    });
     assert.equal((await ended).code, 0);
-    await feed.until(() => received() === false);
+    await until('the stop silences it', () => received() === false);
     feed.close();
     await cluster.start(name);
   });
@@ -255,7 +246,6 @@ async function drill(url: string, order: Record<string, unknown>): Promise<Recor
 
 function openFeed(url: string) {
   const reported: FeedMessage[] = [];
-  let wake = (): void => undefined;
   const { hostname, port } = new URL(url);
   const asked = httpRequest({ hostname, port, path: '/feed' }, (response) => {
     const lines = createInterface({ input: response });
@@ -263,16 +253,9 @@ function openFeed(url: string) {
     lines.on('error', () => undefined);
     lines.on('line', (line) => {
       if (line.startsWith('data: ')) reported.push(JSON.parse(line.slice(6)) as FeedMessage);
-      wake();
     });
   });
   asked.on('error', () => undefined);
   asked.end();
-  return {
-    reported,
-    until: async (holds: () => boolean): Promise<void> => {
-      while (!holds()) await new Promise<void>((resolve) => (wake = resolve));
-    },
-    close: () => asked.destroy(),
-  };
+  return { reported, close: () => asked.destroy() };
 }

@@ -8,6 +8,7 @@ import type { FeedMessage } from '../../../inspector/feed.js';
 import type { CallName, KeyAnswer, ResultOf } from '../../../inspector/keys/protocol.js';
 import { type Inspecting, spawnInspect, startInspect } from '../../process/support/inspecting.js';
 import { withCluster } from '../../process/support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const cluster = await withCluster({ nodes: 1, flags: { 'bcrypt-cost': '4' } });
 const { auth, kv } = await cluster.connect({ username: 'root', userPassword: 'r', timeoutMs: 60_000 });
@@ -43,19 +44,14 @@ async function call<Name extends CallName>({ url }: Inspecting, token: string, n
 async function openFeed({ url }: Inspecting) {
   const response = await new Promise<IncomingMessage>((resolve) => get(`${url}/feed`, resolve));
   const lines = createInterface(response)[Symbol.asyncIterator]();
-  return async (notice?: RegExp): Promise<void> => {
-    for (;;) {
-      const line = (await lines.next()).value as string;
-      if (line === '') continue;
-      const message = JSON.parse(line.slice('data: '.length)) as FeedMessage;
-      if (
-        notice === undefined
-          ? message.kind === 'frame' && message.frame.ended === ''
-          : message.kind === 'trouble' && notice.test(message.text)
-      )
-        return;
-    }
+  const nextFits = async (notice?: RegExp): Promise<boolean> => {
+    const line = (await lines.next()).value as string;
+    if (line === '') return false;
+    const message = JSON.parse(line.slice('data: '.length)) as FeedMessage;
+    if (notice === undefined) return message.kind === 'frame' && message.frame.ended === '';
+    return message.kind === 'trouble' && notice.test(message.text);
   };
+  return (notice?: RegExp) => until(`the feed has ${notice ?? 'a frame'}`, () => nextFits(notice), { every_ms: 0 });
 }
 
 // It starts before auth is enabled, so its first read has no token yet.
@@ -96,19 +92,19 @@ test('a confined user browses what it may read, and only with the token', async 
 
 test('the feed follows the role root, and gets a fresh token by itself', { timeout: 120_000 }, async () => {
   const page = await inspector('--user', 'app', '--password', 'a');
-  const until = await openFeed(page);
-  await until(/require the root role, which user "app" lacks/);
+  const skipTo = await openFeed(page);
+  await skipTo(/require the root role, which user "app" lacks/);
   await auth.userGrantRole('app', 'root');
-  await until();
+  await skipTo();
   const put = await fetch(`${page.url}/put`, { method: 'POST', headers: { 'x-quorate-inspect': '1' } });
   assert.match(await put.text(), /"ok":true/);
   await auth.userChangePassword('app', 'a');
-  await until(/invalid auth token: logging in again/);
-  await until();
+  await skipTo(/invalid auth token: logging in again/);
+  await skipTo();
   await auth.userRevokeRole('app', 'root');
-  await until(/lacks/);
+  await skipTo(/lacks/);
   await auth.userChangePassword('app', 'b');
-  await until(/authentication failed.* Restart quorate inspect with the current password/);
+  await skipTo(/authentication failed.* Restart quorate inspect with the current password/);
 });
 
 test(
