@@ -2,10 +2,11 @@
 import ELK from 'elkjs/lib/elk-api.js';
 import layoutWorker from 'elkjs/lib/elk-worker.min.js?url';
 import type { PageStore } from './store.js';
-import { type Chart, readChart } from './model/chart.js';
+import { type Chart, readChart } from './model/chart/chart.js';
 import { readMessage } from './model/feed.js';
-import { type Drawing, drawingOf, type ElkBox, labelledLayoutInput, layoutInput } from './model/layout.js';
+import { type Drawing, drawingOf, type ElkBox, labelledLayoutInput, layoutInput } from './model/chart/layout.js';
 import { createLineCutter } from './model/lines.js';
+import { raftDrawing } from './model/chart/raft-layout.js';
 
 /** The page is redrawn this often even without messages, so that the ages on it keep growing. */
 const passing_ms = 250;
@@ -47,20 +48,19 @@ export function drawChart(
   const key = `${unfolded} ${isLabelled} ${definition}`;
   const known = drawn.get(key);
   if (known !== undefined) return known;
-  engine ??= new ELK({ workerUrl: layoutWorker });
   const chart = readChart(definition);
-  const drawing =
-    chart === null
-      ? Promise.resolve(null)
-      : engine
-          .layout(
-            (isLabelled ? labelledLayoutInput(chart) : layoutInput(chart, unfolded)) as Parameters<
-              typeof engine.layout
-            >[0],
-          )
-          .then((laid) => ({ chart, drawing: drawingOf(chart, laid as ElkBox) }));
+  const drawing = chart === null ? Promise.resolve(null) : layOut(chart, unfolded, isLabelled);
   drawn.set(key, drawing);
   return drawing;
+}
+
+async function layOut(chart: Chart, unfolded: string | undefined, isLabelled: boolean): Promise<DrawnChart> {
+  const fixed = isLabelled ? raftDrawing(chart) : undefined;
+  if (fixed !== undefined) return { chart, drawing: fixed };
+  engine ??= new ELK({ workerUrl: layoutWorker });
+  const input = isLabelled ? labelledLayoutInput(chart) : layoutInput(chart, unfolded);
+  const laid = await engine.layout(input as Parameters<typeof engine.layout>[0]);
+  return { chart, drawing: drawingOf(chart, laid as ElkBox) };
 }
 
 /** Downloads the whole recording as a file, with one frame per line. */

@@ -9,7 +9,7 @@ export function Title({ current }: { readonly current: Route['view'] }) {
   return (
     <>
       <h1>
-        Quorate <span>inspector</span>
+        Quorate <span className="if-wide">inspector</span>
       </h1>
       <nav aria-label="Views">
         <a href="#cluster" aria-current={current === 'cluster' && 'page'}>
@@ -32,9 +32,11 @@ export function Title({ current }: { readonly current: Route['view'] }) {
 /** Shows the cluster's name, and the users that the inspector logs in as. A recording has no caller. */
 export function Names({ cluster, caller }: { readonly cluster: string; readonly caller: Caller | undefined }) {
   const users = [caller?.user && `user “${caller.user}”`, caller?.natsUser && `NATS user “${caller.natsUser}”`];
+  const login = caller === undefined ? '' : ` · ${users.filter(Boolean).join(' · ') || 'no login'}`;
+  const text = `cluster “${cluster}”${login}`;
   return (
-    <span className="cluster">
-      cluster “{cluster}”{caller !== undefined && ` · ${users.filter(Boolean).join(' · ') || 'no login'}`}
+    <span className="cluster" title={text}>
+      {text}
     </span>
   );
 }

@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { raftChart } from '../../machines/raft/raft.machine.js';
-import { activeStates, labelLines, labelText, readChart, valueText, edgeOf } from '../../inspector/page/model/chart.js';
-import { drawingOf, type ElkBox, layoutInput } from '../../inspector/page/model/layout.js';
+import { activeStates, readChart, valueText, edgeOf } from '../../inspector/page/model/chart/chart.js';
+import { anyMessageText, labelLines, labelText } from '../../inspector/page/model/chart/edge-labels.js';
+import { raftDrawing } from '../../inspector/page/model/chart/raft-layout.js';
+import { drawingOf, type ElkBox, layoutInput } from '../../inspector/page/model/chart/layout.js';
 
 const chartOf = (config: unknown) => {
   const chart = readChart(JSON.stringify(config));
@@ -137,12 +139,23 @@ function sortKeys(value: unknown): unknown {
   );
 }
 
-test('a large chart names every event and guard of an arrow, on short lines', () => {
-  for (const label of raft.edges.flatMap(({ labels }) => labels)) {
-    const lines = labelLines(label);
-    const words = lines.flatMap(({ events }) => events.split(/[ ,]+/));
-    for (const event of label.events) assert.ok(words.includes(event), event);
-    assert.equal(lines.at(-1)?.guard, label.guard === '' ? '' : `[${label.guard}]`);
-    for (const { events, guard } of lines) assert.ok((events + guard).length <= 38, events + guard);
+test('a large chart names every guard and event on short lines, or lists a dozen events as "any message"', () => {
+  for (const { labels } of raft.edges) {
+    const words = [...labelLines(labels), anyMessageText(labels), ''].join(' ').split(/[ ,[\]]/);
+    for (const word of labels.flatMap(({ events, guard }) => [...events, guard])) assert.ok(words.includes(word), word);
+    for (const line of labelLines(labels)) assert.ok(line.length <= 32, line);
   }
+  const stepDown = labelLines(raft.edges.find(({ id }) => id === 'raft.leader raft.follower')?.labels ?? []);
+  assert.equal(stepDown.filter((line) => line.includes('newerTerm')).join(), 'any message [newerTerm]');
+});
+
+test('the large Raft chart marks its initial and final states, and no label covers a state or another label', () => {
+  const { states, edges, initialArrows } = raftDrawing(raft) ?? assert.fail('raft-layout.ts lacks a state or an arrow');
+  assert.deepEqual([initialArrows.length, ...raft.finals], [4, 'raft.removed']);
+  const boxes = [...states.filter(({ isBox }) => !isBox), ...edges.flatMap(({ label }) => label ?? [])];
+  for (const a of boxes) {
+    const column = boxes.filter((b) => a.x < b.x + b.width && b.x < a.x + a.width);
+    assert.equal(column.filter((b) => a.y < b.y + b.height && b.y < a.y + a.height).length, 1, JSON.stringify(a));
+  }
+  assert.equal(raftDrawing(chartOf({ id: 'raft', states: { ...raftChart.config.states, witness: {} } })), undefined);
 });

@@ -6,6 +6,7 @@ import { connect, type Client } from '../../client/index.js';
 import { findBrowser, startBrowser } from '../process/support/browser.js';
 import { startTestCluster, type TestCluster } from '../process/support/cluster.js';
 import { type Inspecting, startInspect } from '../process/support/inspecting.js';
+import { eventually } from '../support/until.js';
 import { takePicture } from './pictures.js';
 
 const wait_ms = 60_000;
@@ -36,14 +37,8 @@ const hiddenOf = (selector: string): string => `(() => {
  */
 async function expectOnScreen(page: Page, ...selectors: string[]): Promise<void> {
   const hidden = () => page.evaluate<string[]>(`[${selectors.map(hiddenOf).join()}].flat()`);
-  const deadline_ms = performance.now() + wait_ms;
   // The page's content security policy rules out `waitForFunction`, which needs `eval`.
-  let problems = await hidden();
-  while (problems.length > 0 && performance.now() < deadline_ms) {
-    await page.waitForTimeout(200);
-    problems = await hidden();
-  }
-  assert.deepEqual(problems, []);
+  await eventually('all is on screen', async () => assert.deepEqual(await hidden(), []), { every_ms: 200 });
 }
 
 const charts = ['n1', 'n2', 'n3'].map((name) => `[data-member="${name}"] svg.picture`);
@@ -140,6 +135,17 @@ describe('the page', { skip }, () => {
       await page.close();
     });
   }
+
+  test('the header is one line at 1280×720, and the Raft chart opens whole and legible at 1440×900', async () => {
+    const page = await open({ width: 1280, height: 720 });
+    await page.getByText('Pause view').click();
+    assert.ok((await page.evaluate<number>(`document.querySelector('.head').offsetHeight`)) < 60);
+    await page.setViewportSize({ width: 1440, height: 900 });
+    await page.locator('.enlarge').first().click();
+    await expectOnScreen(page, '.large-chart svg:has(.initial):has(.final)');
+    assert.deepEqual(await page.evaluate(tooSmall), []);
+    await page.close();
+  });
 
   // Would be red if a part kept its desktop width.
   test('on a phone all stands one below the other, and nothing goes sideways', async () => {

@@ -1,8 +1,8 @@
 /** What one actor is doing: its job, its chart if it has one, its summary, and the actors that it has started. */
 import type { BriefSummary } from '../../../common/api/actor-summaries.js';
 import { grouped } from '../../../common/text/amounts.js';
-import { topOf } from '../model/chart.js';
-import { allFolded } from '../model/layout.js';
+import { topOf } from '../model/chart/chart.js';
+import { allFolded } from '../model/chart/layout.js';
 import { ChartView } from '../parts/chart-view.js';
 import { ActorTree } from './actor-tree.js';
 import { ApplyPanel } from './apply-panel.js';

@@ -43,7 +43,7 @@ export function FlowPicture({ member, others, reporting, at_ms, step, chosen, tr
       role="group"
       aria-label={`Main actors of ${member.name}`}
     >
-      <Heads id={heads} />
+      <Heads size={7} id={heads} />
       {arrows.map((arrow) => (
         <ArrowLine
           key={idOf(arrow)}

@@ -1,7 +1,7 @@
 /** The picture of docs/architecture.md: where its boxes and arrows are, and which messages each arrow carries. */
 import { inRaftWords } from '../../../common/compat/feed-names.js';
 import type { ArrowId, End } from '../model/journey-steps.js';
-import type { Point } from '../model/layout.js';
+import type { Point } from '../model/chart/layout.js';
 import { type Member, nameOf } from '../model/member.js';
 import { rateAt } from '../model/rate.js';
 import { actorNamed } from './status.js';

@@ -3,7 +3,7 @@ import type { ActorSummaries, Summary, WatchHubSummary } from '../../../common/a
 import { counted, grouped } from '../../../common/text/amounts.js';
 import { roundTripText } from '../../../common/text/durations.js';
 import { clientRequestsOf, countsHealthChecks, watchersIn } from '../model/activity.js';
-import { valueText } from '../model/chart.js';
+import { valueText } from '../model/chart/chart.js';
 import type { Actor, Member } from '../model/member.js';
 import { infoOf } from './catalog.js';
 import { syncTimeOf } from './problems.js';

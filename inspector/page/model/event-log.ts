@@ -1,6 +1,6 @@
 /** The event log in plain words (campaigns, new leaders, silent members), and each member's roles over time. */
 import type { Inspected, InspectionFrame, MemberSummaryReport } from '../../../common/api/inspection.js';
-import { topOf } from './chart.js';
+import { topOf } from './chart/chart.js';
 import { createFailoverTimer, type Election, type FailoverTimer } from './failover.js';
 import { isRaft } from './member.js';
 import { changesBetween, hasLeft, type ListedMember, type Membership, nextMembership, shortId } from './membership.js';

@@ -10,7 +10,7 @@ import type {
   StateValue,
 } from '../../../common/api/inspection.js';
 import { type Activity, activityAfter, noActivity } from './activity.js';
-import { topOf } from './chart.js';
+import { topOf } from './chart/chart.js';
 import { added, type Rate } from './rate.js';
 
 /** A transition that was taken. */

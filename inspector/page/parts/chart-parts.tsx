@@ -1,9 +1,10 @@
 /** The static parts of a chart's picture: states, arrowheads and the edges' labels. */
 import { memo } from 'react';
-import { type Edge, labelLines } from '../model/chart.js';
-import { type Drawing, type DrawnState, type DrawnEdge, label_line_px } from '../model/layout.js';
+import type { Edge } from '../model/chart/chart.js';
+import { anyMessageText, labelLines } from '../model/chart/edge-labels.js';
+import { type Drawing, type DrawnState, type DrawnEdge, label_line_px } from '../model/chart/layout.js';
 
-export const Heads = memo(function Heads({ id }: { readonly id: string }) {
+export const Heads = memo(function Heads({ id, size }: { readonly id: string; readonly size: number }) {
   return (
     <defs>
       {['plain', 'lit'].map((kind) => (
@@ -14,23 +15,28 @@ export const Heads = memo(function Heads({ id }: { readonly id: string }) {
           viewBox="0 0 8 8"
           refX="7"
           refY="4"
-          markerWidth="7"
-          markerHeight="7"
+          markerWidth={size}
+          markerHeight={size}
           markerUnits="userSpaceOnUse"
           orient="auto"
         >
           <path d="M0 0.5L8 4L0 7.5z" />
         </marker>
       ))}
+      <marker id={`${id}dot`} className="initial-dot" markerUnits="userSpaceOnUse" overflow="visible">
+        <circle r="5" />
+      </marker>
     </defs>
   );
 });
 
 export const States = memo(function States({
   states,
+  finals,
   active,
 }: {
   readonly states: readonly DrawnState[];
+  readonly finals: ReadonlySet<string>;
   readonly active: string;
 }) {
   const lit = new Set(active.split(' '));
@@ -47,6 +53,9 @@ export const States = memo(function States({
       >
         <title>{`${state.key}${state.description === '' ? '' : `: ${state.description}`}`}</title>
         <rect x={x} y={y} width={width} height={height} rx={7} />
+        {finals.has(state.id) && (
+          <rect className="final" x={x + 3} y={y + 3} width={width - 6} height={height - 6} rx={4} />
+        )}
         <text x={x + width / 2} y={isBox ? y + 20 : y + height / 2 + 5} textAnchor="middle">
           {state.key}
         </text>
@@ -66,13 +75,17 @@ export const EdgeText = memo(function EdgeText({ box, edge, isLit }: EdgeTextPro
   if (box === undefined || edge === undefined) return null;
   return (
     <g className={isLit ? 'edge-text lit' : 'edge-text'}>
+      <title>{anyMessageText(edge.labels)}</title>
       <rect {...box} rx={4} />
-      {edge.labels.flatMap(labelLines).map(({ events, guard }, line) => (
-        <text key={line} x={box.x + 5} y={box.y + (line + 1) * label_line_px - 1}>
-          {events}
-          <tspan>{guard}</tspan>
-        </text>
-      ))}
+      {labelLines(edge.labels).map((line, i) => {
+        const [events, guard] = line.split(/(\[.*)/);
+        return (
+          <text key={i} x={box.x + 5} y={box.y + (i + 1) * label_line_px - 1} data-heading={line.endsWith(':')}>
+            {events}
+            <tspan>{guard}</tspan>
+          </text>
+        );
+      })}
     </g>
   );
 });

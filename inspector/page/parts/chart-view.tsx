@@ -2,10 +2,11 @@
  * Draws a chart, with its active states and recent transitions lit. Hovering over an edge shows its events. The chart
  * can be opened large, with the events and guards on all edges.
  */
-import { useEffect, useId, useLayoutEffect, useRef, useState } from 'react';
+import { useEffect, useId, useState } from 'react';
 import { drawChart, type DrawnChart } from '../browser.js';
-import { activeStates, type Chart, labelText, type Edge, edgeOf } from '../model/chart.js';
-import type { DrawnEdge } from '../model/layout.js';
+import { activeStates, type Chart, type Edge, edgeOf } from '../model/chart/chart.js';
+import { labelText } from '../model/chart/edge-labels.js';
+import type { DrawnEdge } from '../model/chart/layout.js';
 import type { Actor, Taken } from '../model/member.js';
 import { timeText } from '../model/format.js';
 import { ChartDialog } from './chart-dialog.js';
@@ -32,14 +33,16 @@ interface Lit {
   readonly strength: number;
 }
 
-export function ChartView({ title = 'Statechart', ...props }: Props) {
+export function ChartView({ title = 'Statechart', unfolded, ...props }: Props) {
   const [isOpen, setOpen] = useState(false);
+  const small = useDrawn(props.actor.definition, unfolded, false);
+  const large = useDrawn(isOpen ? props.actor.definition : undefined, undefined, true);
   return (
     <>
-      <Figure {...props} enlarge={() => setOpen(true)} />
+      <Figure {...props} drawn={small} enlarge={() => setOpen(true)} />
       {isOpen && (
-        <ChartDialog title={title} close={() => setOpen(false)}>
-          <Figure {...props} isLarge isLabelled />
+        <ChartDialog title={title} drawing={large?.drawing} close={() => setOpen(false)}>
+          <Figure {...props} drawn={large} isLarge isLabelled />
         </ChartDialog>
       )}
     </>
@@ -47,26 +50,25 @@ export function ChartView({ title = 'Statechart', ...props }: Props) {
 }
 
 interface FigureProps extends Props {
+  readonly drawn: DrawnChart | null | undefined;
   readonly isLabelled?: boolean;
   readonly enlarge?: () => void;
 }
 
 function Figure(props: FigureProps) {
-  const { actor, at_ms, isLarge = false, isLabelled = false, unfolded, enlarge, whenText = timeText } = props;
-  const drawn = useDrawn(actor.definition, isLabelled ? undefined : unfolded, isLabelled);
-  const figure = useRef<HTMLElement>(null);
-  // A large chart can be higher than the window, so it opens at its innermost active state.
-  useLayoutEffect(() => {
-    if (!isLabelled) return;
-    const states = figure.current?.querySelectorAll('.state.active') ?? [];
-    [...states].at(-1)?.scrollIntoView({ block: 'center' });
-  }, [drawn, isLabelled]);
+  const { actor, at_ms, isLarge = false, isLabelled = false, drawn, enlarge, whenText = timeText } = props;
   if (drawn === undefined) return <p className="quiet">Drawing…</p>;
   if (drawn === null) return <p className="quiet">This actor has no statechart.</p>;
   const active = activeStates(drawn.chart.root.id, actor.value);
   return (
-    <figure ref={figure} className="chart">
-      <Picture drawn={drawn} active={active} lit={litEdges(drawn.chart, actor.taken, at_ms)} isLarge={isLarge} />
+    <figure className="chart">
+      <Picture
+        drawn={drawn}
+        active={active}
+        lit={litEdges(drawn.chart, actor.taken, at_ms)}
+        isLarge={isLarge}
+        isLabelled={isLabelled}
+      />
       {enlarge !== undefined && (
         <button
           type="button"
@@ -145,9 +147,10 @@ interface PictureProps {
   readonly active: readonly string[];
   readonly lit: ReadonlyMap<string, Lit>;
   readonly isLarge: boolean;
+  readonly isLabelled: boolean;
 }
 
-function Picture({ drawn: { chart, drawing }, active, lit, isLarge }: PictureProps) {
+function Picture({ drawn: { chart, drawing }, active, lit, isLarge, isLabelled }: PictureProps) {
   const [pointed, point] = useState<string | null>(null);
   const arrow = useId();
   const edge = chart.edges.find(({ id }) => id === pointed);
@@ -167,8 +170,17 @@ function Picture({ drawn: { chart, drawing }, active, lit, isLarge }: PicturePro
             .join(', ')}`}
           onPointerLeave={() => point(null)}
         >
-          <Heads id={arrow} />
-          <States states={drawing.states} active={active.join(' ')} />
+          <Heads id={arrow} size={isLabelled ? 10 : 7} />
+          <States states={drawing.states} finals={chart.finals} active={active.join(' ')} />
+          {drawing.initialArrows.map((path) => (
+            <path
+              key={path}
+              className="initial"
+              d={path}
+              markerStart={`url(#${arrow}dot)`}
+              markerEnd={`url(#${arrow}plain)`}
+            />
+          ))}
           {drawing.edges.map((drawnEdge) => (
             <EdgeLine
               key={drawnEdge.id}
@@ -191,7 +203,7 @@ function Picture({ drawn: { chart, drawing }, active, lit, isLarge }: PicturePro
           ))}
         </svg>
       </div>
-      {drawn !== undefined && drawn.label === undefined && lines !== undefined && (
+      {drawn !== undefined && !isLabelled && lines !== undefined && (
         <Label drawn={drawn} lines={lines} drawing={drawing} />
       )}
     </div>

@@ -58,7 +58,7 @@ function Moment({ store, view }: Props) {
   return (
     <>
       <span className="moment past" data-moment="past">
-        {agoText(view.span.to_ms - view.at_ms)} ({timeText(view.at_ms)})
+        {agoText(view.span.to_ms - view.at_ms)} <span className="if-wide">({timeText(view.at_ms)})</span>
       </span>
       <button type="button" className="strong" onClick={store.goLive}>
         Back to live
@@ -95,9 +95,9 @@ function Files({ store, view }: Props) {
         type="button"
         disabled={view.bytes === 0}
         onClick={() => saveRecording(store)}
-        title="Download the recorded events as NDJSON"
+        title={`Download the recorded events as NDJSON (${sizeText(view.bytes)})`}
       >
-        Save recording ({sizeText(view.bytes)})
+        Save recording <span className="if-wide">({sizeText(view.bytes)})</span>
       </button>
       <label className="button">
         Open a recording

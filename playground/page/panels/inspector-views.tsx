@@ -1,7 +1,7 @@
 /** Shows a session in the inspector's pictures: the sequence of messages, and each member's statechart. */
 import { useLayoutEffect, useRef, useState } from 'react';
 import type { MemberId } from '../../../common/raft-types.js';
-import { allFolded } from '../../../inspector/page/model/layout.js';
+import { allFolded } from '../../../inspector/page/model/chart/layout.js';
 import type { Taken } from '../../../inspector/page/model/member.js';
 import type { Message } from '../../../inspector/page/model/messages.js';
 import { ChartView } from '../../../inspector/page/parts/chart-view.js';

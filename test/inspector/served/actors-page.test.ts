@@ -100,13 +100,16 @@ describe('the Actors view', { skip }, () => {
     await page.getByRole('dialog').waitFor({ state: 'detached' });
   });
 
-  test('a chart that is higher than the window opens at its active state', async () => {
+  test('a chart that is too large to read whole opens at its active state', async () => {
     await select('raft');
+    await page.setViewportSize({ width: 1440, height: 500 });
     await panel.getByRole('button', { name: 'Enlarge' }).click();
     const active = page.getByRole('dialog').locator('[data-state="raft.leader.serving"]');
     await active.waitFor();
     const { y = Infinity } = (await active.boundingBox()) ?? {};
-    assert.ok(y < 800, `it is at ${y} px`);
+    assert.ok(y < 450, `it is at ${y} px`);
+    await page.getByRole('button', { name: 'Zoom in', pressed: true }).waitFor();
+    await page.setViewportSize({ width: 1440, height: 900 });
     await page.keyboard.press('Escape');
     await select('leaseTicker');
   });

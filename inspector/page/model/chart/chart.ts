@@ -1,6 +1,6 @@
 /** Reads a machine's configuration into the states and edges that the page draws. */
-import { eventsText, guardName } from '../../../machines/chart-labels.js';
-import type { StateValue } from '../../../common/api/inspection.js';
+import { guardName } from '../../../../machines/chart-labels.js';
+import type { StateValue } from '../../../../common/api/inspection.js';
 
 export interface ChartState {
   /** As XState names it: `raft.follower.leaderless`. */
@@ -35,6 +35,8 @@ export interface Chart {
   readonly edges: readonly Edge[];
   readonly byId: ReadonlyMap<string, ChartState>;
   readonly parents: ReadonlyMap<string, string>;
+  /** The ids of the states that are drawn as final. */
+  readonly finals: ReadonlySet<string>;
 }
 
 type Json = Readonly<Record<string, unknown>>;
@@ -56,7 +58,15 @@ export function readChart(definition: string | undefined): Chart | null {
   const root = readState(config, id, id, byId, parents, aliases);
   const stateIndex = { byId, parents, aliases };
   const arrows = [...readArrows(config, id, stateIndex)];
-  return { root, edges: gather(arrows, parents), byId, parents };
+  return { root, edges: gather(arrows, parents), byId, parents, finals: finalsOf(arrows, stateIndex) };
+}
+
+/** A state that no transition leaves counts too: Raft's `removed` is not declared final, since it rejects requests. */
+function finalsOf(arrows: readonly Arrow[], { byId, parents }: StateIndex): ReadonlySet<string> {
+  const canLeave = (id: string): boolean =>
+    arrows.some(({ source, target }) => target !== id && [id, ...ancestors(id, parents)].includes(source));
+  const finals = [...byId.values()].filter(({ id, kind }) => kind === 'final' || (kind === 'atomic' && !canLeave(id)));
+  return new Set(finals.map(({ id }) => id));
 }
 
 interface StateIndex {
@@ -103,8 +113,7 @@ function* readArrows(config: Json, id: string, stateIndex: StateIndex): Generato
       const arrow = typeof one === 'string' ? { target: one } : asObject(one);
       for (const target of asList(arrow?.['target'])) {
         const destination = typeof target === 'string' ? resolve(target, id, stateIndex) : undefined;
-        // Transitions of the whole machine and self-transitions leave no state.
-        if (destination === undefined || destination === id || !stateIndex.parents.has(id)) continue;
+        if (destination === undefined) continue;
         yield { source: id, target: destination, event, guard: guardName(arrow?.['guard'] ?? undefined) };
       }
     }
@@ -211,48 +220,6 @@ export function valueText(value: StateValue | undefined): string {
 
 /** The outermost state's name. */
 export const topOf = (value: StateValue | undefined): string => valueText(value).split(/[.\s]/)[0] ?? '';
-
-/** "tick, if shouldCampaign". */
-export function labelText({ from, guard, events }: EdgeLabel): string {
-  const text = eventsText(events);
-  const when = guard === '' ? text || 'always' : [text, `if ${guard}`].filter((part) => part !== '').join(', ');
-  return from === '' ? when : `${from}: ${when}`;
-}
-
-/** A line of text on an arrow. */
-export interface LabelLine {
-  readonly events: string;
-  /** In brackets, as statecharts write it. */
-  readonly guard: string;
-}
-
-const line_characters_max = 35;
-
-/** "tick [shouldCampaign]". A long label continues on indented lines. */
-export function labelLines({ from, guard, events }: EdgeLabel): readonly LabelLine[] {
-  const when = `${from === '' ? '' : `${from}: `}${events.join(', ') || 'always'}`;
-  const lines = wrapped(guard === '' ? when : `${when} [${guard}]`);
-  return lines.map((line) => {
-    const [text = '', bracketed = ''] = line.split(/(?=\[)/);
-    return { events: text, guard: bracketed };
-  });
-}
-
-/** Breaks the text after a comma, or before the guard. */
-function wrapped(text: string): readonly string[] {
-  const [first = '', ...parts] = text.split(/(?<=,) | (?=\[)/);
-  const lines: string[] = [];
-  let line = first;
-  for (const part of parts) {
-    if (line.length + part.length < line_characters_max) {
-      line += ` ${part}`;
-    } else {
-      lines.push(line);
-      line = `  ${part}`;
-    }
-  }
-  return [...lines, line];
-}
 
 const lastOf = (id: string): string => id.slice(id.lastIndexOf('.') + 1);
 const asList = (value: unknown): readonly unknown[] =>

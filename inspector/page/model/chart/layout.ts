@@ -1,5 +1,6 @@
 /** Builds the layout engine's input for a chart, and turns its result into a drawing. */
-import { type Chart, type ChartState, type Edge, labelLines } from './chart.js';
+import type { Chart, ChartState, Edge, EdgeLabel } from './chart.js';
+import { labelLines } from './edge-labels.js';
 
 /** The part of ELK's graph format that the page uses. */
 export interface ElkBox {
@@ -51,6 +52,8 @@ export interface Drawing {
   readonly height: number;
   readonly states: readonly DrawnState[];
   readonly edges: readonly DrawnEdge[];
+  /** The SVG paths that point at initial states. Only a labelled drawing has them. */
+  readonly initialArrows: readonly string[];
 }
 
 const character_px = 8.3;
@@ -87,33 +90,45 @@ export function layoutInput(chart: Chart, unfolded?: string): ElkBox {
   return unfolded === allFolded ? { ...box, layoutOptions: { ...box.layoutOptions, 'elk.direction': 'RIGHT' } } : box;
 }
 
-/** The whole chart, with space for the events and guards of each arrow. */
+/** The whole chart, with space for the events and guards of each arrow, and for the marks of initial states. */
 export const labelledLayoutInput = (chart: Chart): ElkBox => withLabels(chart, layoutInput(chart));
+
+/** Begins the id of the arrow to an initial state. */
+const initial_prefix = 'initial ';
 
 function withLabels(chart: Chart, box: ElkBox): ElkBox {
   if (box.children === undefined) return box;
-  return {
-    ...box,
-    layoutOptions: { ...box.layoutOptions, 'elk.layered.spacing.nodeNodeBetweenLayers': '10' },
-    children: box.children.map((inner) => withLabels(chart, inner)),
-    edges: (box.edges ?? []).map((edge) => ({ ...edge, labels: [labelBoxOf(chart, edge.id)] })),
-  };
+  const children = box.children.map((inner) => withLabels(chart, inner));
+  const edges = (box.edges ?? []).map((edge): ElkEdge => ({ ...edge, labels: [labelBoxOf(chart, edge.id)] }));
+  const initial = chart.byId.get(box.id)?.initial;
+  if (initial !== undefined) {
+    const dot = { id: `dot ${initial}`, width: 10, height: 4 };
+    children.unshift(dot);
+    edges.push({ id: initial_prefix + initial, sources: [dot.id], targets: [initial] });
+  }
+  // Leaves space for the larger arrowheads.
+  const spacing = { 'elk.layered.spacing.edgeNodeBetweenLayers': '14' };
+  return { ...box, layoutOptions: { ...box.layoutOptions, ...spacing }, children, edges };
 }
 
 function labelBoxOf(chart: Chart, edgeId: string): NonNullable<ElkEdge['labels']>[number] {
-  const lines = chart.edges.find(({ id }) => id === edgeId)?.labels.flatMap(labelLines) ?? [];
-  const characters = Math.max(...lines.map(({ events, guard }) => events.length + guard.length));
   return {
     // ELK ignores a label without text.
     text: edgeId,
-    width: Math.ceil(characters * label_character_px) + 10,
-    height: lines.length * label_line_px + 6,
+    ...labelSize(chart.edges.find(({ id }) => id === edgeId)?.labels ?? []),
     layoutOptions: { 'elk.edgeLabels.inline': 'true' },
   };
 }
 
+export function labelSize(labels: readonly EdgeLabel[]): { readonly width: number; readonly height: number } {
+  const lines = labelLines(labels);
+  const characters = Math.max(...lines.map((line) => line.length));
+  return { width: Math.ceil(characters * label_character_px) + 10, height: lines.length * label_line_px + 6 };
+}
+
 function boxOf(chart: Chart, state: ChartState, isRoot: boolean): ElkBox {
-  const name_px = Math.ceil(state.key.length * character_px) + 20;
+  const padding_px = chart.finals.has(state.id) ? 26 : 20;
+  const name_px = Math.ceil(state.key.length * character_px) + padding_px;
   if (state.states.length === 0) return { id: state.id, width: name_px, height: state_height_px };
   return {
     id: state.id,
@@ -156,6 +171,7 @@ function inOrder({ states, initial }: ChartState, edges: readonly Edge[]): reado
 export function drawingOf(chart: Chart, laid: ElkBox): Drawing {
   const states: DrawnState[] = [];
   const edges: DrawnEdge[] = [];
+  const initialArrows: string[] = [];
   const walk = (box: ElkBox, at: Point, depth: number): void => {
     for (const edge of box.edges ?? []) {
       const points = (edge.sections ?? []).flatMap(({ startPoint, bendPoints, endPoint }) => [
@@ -165,7 +181,9 @@ export function drawingOf(chart: Chart, laid: ElkBox): Drawing {
       ]);
       const moved = points.map(({ x, y }) => ({ x: x + at.x, y: y + at.y }));
       if (moved.length < 2) continue;
-      edges.push({ id: edge.id, path: roundedPath(moved), middle: middleOf(moved), ...labelOf(edge, at) });
+      const path = roundedPath(moved);
+      if (edge.id.startsWith(initial_prefix)) initialArrows.push(path);
+      else edges.push({ id: edge.id, path, middle: middleOf(moved), ...labelOf(edge, at) });
     }
     for (const inner of box.children ?? []) {
       const corner = { x: at.x + (inner.x ?? 0), y: at.y + (inner.y ?? 0) };
@@ -177,7 +195,7 @@ export function drawingOf(chart: Chart, laid: ElkBox): Drawing {
     }
   };
   walk(laid, { x: 0, y: 0 }, 0);
-  return { width: laid.width ?? 0, height: laid.height ?? 0, states, edges };
+  return { width: laid.width ?? 0, height: laid.height ?? 0, states, edges, initialArrows };
 }
 
 function labelOf({ labels }: ElkEdge, corner: Point): Pick<DrawnEdge, 'label'> {
@@ -188,7 +206,7 @@ function labelOf({ labels }: ElkEdge, corner: Point): Pick<DrawnEdge, 'label'> {
 
 const corner_px = 6;
 
-function roundedPath(points: readonly Point[]): string {
+export function roundedPath(points: readonly Point[]): string {
   const [first] = points;
   if (first === undefined) return '';
   const parts = [`M${at(first)}`];
