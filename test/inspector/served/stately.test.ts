@@ -4,9 +4,12 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import type { Browser } from 'playwright-core';
+import type { ActorReport } from '../../../common/api/inspection.js';
+import { StatelyEvents } from '../../../inspector/page/model/stately-events.js';
 import { findBrowser, startBrowser } from '../../process/support/browser.js';
 import { startTestCluster, type TestCluster } from '../../process/support/cluster.js';
 import { type Inspecting, startInspect } from '../../process/support/inspecting.js';
+import { actor, actorMessage, frame as frameOf, snapshot } from '../frames.js';
 
 const executable = findBrowser();
 const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
@@ -19,14 +22,14 @@ const stranger = `<!doctype html><title>stranger</title><script>
   parent.postMessage({ type: '@statelyai.connected' }, '*');
 </script>`;
 
-interface InspectionEvent {
-  readonly type: string;
-  readonly name?: string;
-  readonly sessionId: string;
-  readonly parentId?: string;
-  readonly definition?: string;
-  readonly _version: string;
-}
+test('a snapshot is forwarded after a change of state or real work, but not after a heartbeat', () => {
+  const run = new StatelyEvents();
+  const count = (...events: Parameters<typeof frameOf>[3]) => run.of(frameOf('n1', 1, 0, events), false).length;
+  assert.equal(count(actor('x:1', 'raft'), snapshot('x:1', 1)), 2);
+  assert.equal(count(actorMessage('x:1', 'heartbeat'), snapshot('x:1', 2)), 0);
+  assert.equal(count(actorMessage('x:2', 'apply', 'x:1'), snapshot('x:1', 3)), 2);
+  assert.equal(count(snapshot('x:1', 3, 'done')), 1);
+});
 
 describe('quorate inspect --stately', { skip }, () => {
   let cluster: TestCluster;
@@ -49,19 +52,21 @@ describe('quorate inspect --stately', { skip }, () => {
   });
 
   // Would be red if the policy kept the frame out, or the actors of two members had one id.
-  test('every actor of every member arrives once under a name and an id of its own, with its chart', async () => {
+  test('each load gets every actor once, with its own name, id and chart, and heartbeats only if asked', async () => {
     const opened = await browser.newPage();
     await opened.goto(inspecting.statelyUrl);
     const frame = await (await opened.waitForSelector('iframe')).contentFrame();
     assert.ok(frame !== null);
     const isThere = "['n1 raft', 'n2 raft'].every((name) => (window.told ?? []).some((each) => each.name === name))";
     await frame.waitForFunction(isThere);
+    await frame.goto(frame.url());
+    await frame.waitForFunction(isThere);
     await frame.waitForFunction('window.told.some((each) => each.snapshot?.context?.batches)');
-    const reported = await frame.evaluate<readonly InspectionEvent[]>('window.told');
+    const reported = await frame.evaluate<readonly ActorReport[]>('window.told');
     assert.ok(
       reported.every(({ type, _version }) => /^@xstate\.(actor|event|snapshot)$/.test(type) && _version !== ''),
     );
-    const rafts = reported.filter(({ type, name }) => type === '@xstate.actor' && name?.endsWith(' raft'));
+    const rafts = reported.filter(({ type, name }) => type === '@xstate.actor' && name.endsWith(' raft'));
     assert.deepEqual(
       rafts.map(({ sessionId, parentId }) => [sessionId.split(' ')[0], parentId?.split(' ')[0]]).sort(),
       [
@@ -70,5 +75,9 @@ describe('quorate inspect --stately', { skip }, () => {
       ],
     );
     assert.equal((JSON.parse(rafts[0]?.definition ?? '{}') as { id: string }).id, 'raft');
+    const hasHeartbeat = "window.told.some((each) => each.type === '@xstate.event' && each.event.type === 'heartbeat')";
+    assert.equal(await frame.evaluate(hasHeartbeat), false);
+    await opened.getByLabel('ticks and heartbeats').check();
+    await frame.waitForFunction(hasHeartbeat);
   });
 });
