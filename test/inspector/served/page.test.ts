@@ -24,7 +24,7 @@ describe('the inspector’s page', { skip }, () => {
   before(async () => {
     cluster = await startTestCluster({ flags: { drill: 'true' } });
     inspecting = await startInspect(cluster);
-    client = await connect({ servers: cluster.servers, clusterName: cluster.clusterName });
+    client = await connect({ servers: cluster.servers, clusterName: cluster.clusterName, timeoutMs: wait_ms });
     browser = await startBrowser(executable ?? '');
     page = await browser.newPage({ viewport: { width: 1280, height: 960 }, colorScheme: 'light' });
     page.setDefaultTimeout(wait_ms);
@@ -110,13 +110,11 @@ describe('the inspector’s page', { skip }, () => {
       .click();
     await page.getByText(/Restart failed: .*quorate up/).waitFor();
 
-    const track = await page.locator('.track').boundingBox();
-    assert.ok(track !== null);
-    const y = track.y + track.height / 2;
-    await page.mouse.move(track.x + track.width - 2, y);
+    await page.locator('.timeline').getByRole('button', { name: 'all', exact: true }).click();
+    await page.locator('.track').hover();
     await page.mouse.down();
-    await page.mouse.move(track.x + track.width * 0.6, y, { steps: 4 });
-    await page.mouse.move(track.x + track.width * 0.3, y, { steps: 4 });
+    // The slider lies over the bands.
+    await page.locator(`[data-lane="${old}"] .band[data-role="leader"]`).last().hover({ force: true });
     await page.mouse.up();
     await page.locator('[data-moment="past"]').waitFor();
     await page.locator('[data-verdict="unknown"]', { hasText: 'viewing the past' }).waitFor();
