@@ -36,7 +36,7 @@ import { createLargeRequests, type LargeRequests } from './large-requests.js';
 import { LeaderWaiters } from './leader-waiters.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 import { releasingUnclaimed } from './unclaimed-locks.js';
-import { openWatch } from './watch.js';
+import { openWatch } from './watch/open.js';
 import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { decodeBatch } from '../wire/batch.js';
 import { acknowledgingStream } from '../wire/jetstream-ack.js';

@@ -10,7 +10,7 @@ import { revision } from '../../../common/raft-types.js';
 import type { Sessions } from '../../../transport/client-api/sessions.js';
 import type { RequestHandlerOptions, RequestMessage } from '../../../transport/client-api/types.js';
 import { Outlets } from '../../../transport/client-api/watch/lanes.js';
-import { openWatch } from '../../../transport/client-api/watch.js';
+import { openWatch } from '../../../transport/client-api/watch/open.js';
 import type { WatchStream } from '../../../transport/ports/client-api.js';
 import { headerNames } from '../../../transport/wire/codec.js';
 import { wholeOf } from '../../../transport/wire/piece-headers.js';

@@ -1,15 +1,15 @@
 /** Opens a watch stream, and passes the client's later requests on it to the watch hub. */
-import { errorOf, QuorateError } from '../../common/api/errors.js';
-import type { Principal } from '../../common/api/principal.js';
-import type { WatchRequest } from '../../common/api/watch-types.js';
-import { originsIn, principalIn } from './headers.js';
-import { replyError } from './responses.js';
-import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
-import { openSession, type Sessions } from './sessions.js';
-import type { Outlets } from './watch/lanes.js';
-import { NatsWatchStream } from './watch/stream.js';
-import { decodeOpening, decodeWatchRequest } from '../wire/watch-requests.js';
-import { headerNames } from '../wire/codec.js';
+import { errorOf, QuorateError } from '../../../common/api/errors.js';
+import type { Principal } from '../../../common/api/principal.js';
+import type { WatchRequest } from '../../../common/api/watch-types.js';
+import { originsIn, principalIn } from '../headers.js';
+import { replyError } from '../responses.js';
+import type { RequestHandlerOptions, RequestMessage, SessionMessage } from '../types.js';
+import { openSession, type Sessions } from '../sessions.js';
+import type { Outlets } from './lanes.js';
+import { NatsWatchStream } from './stream.js';
+import { decodeOpening, decodeWatchRequest } from '../../wire/watch-requests.js';
+import { headerNames } from '../../wire/codec.js';
 
 /** Acknowledges no message, but lets the hub resume the watchers that it paused while the stream was congested. */
 const RESUME: WatchRequest = { type: 'acknowledge', number: 0 };
