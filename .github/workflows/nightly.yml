@@ -99,7 +99,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        level: [raft, cluster, members]
+        level: [raft, cluster, members, order]
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:

@@ -220,6 +220,8 @@ function spawnNode(
       createInterface({ input: stream }).on('line', (line) => {
         appendFileSync(outputFile, `${line}\n`);
         onLine();
+        // The node serves on after this line, so nothing else would fail the test or the soak.
+        if (line.includes('assertion-failed')) throw new Error(`${flags['name']} logged ${line}`);
         if (line.startsWith('ready: ')) resolve(true);
       });
     }
