@@ -20,18 +20,14 @@ async function list(engine: Engine, from: string, to: string, page_bytes?: numbe
   return pages;
 }
 
-export function describeEngine(
-  name: string,
-  makeFactory: () => Promise<{ factory: EngineFactory; done: () => Promise<void> }>,
-): void {
+export function describeEngine(name: string, makeFactory: () => EngineFactory): void {
   const run = async (body: (engine: Engine, factory: EngineFactory) => Promise<void>): Promise<void> => {
-    const { factory, done } = await makeFactory();
+    const factory = makeFactory();
     const engine = await factory.open('state/0');
     try {
       await body(engine, factory);
     } finally {
       await engine.close();
-      await done();
     }
   };
 

@@ -13,19 +13,15 @@ import { describeRevisions } from './kv-revisions.suite.js';
 import { describeTransactions } from './kv-transactions.suite.js';
 import { describeWritten } from './kv-written.suite.js';
 
-export function describeKv(
-  name: string,
-  makeFactory: () => Promise<{ factory: EngineFactory; done: () => Promise<void> }>,
-): void {
+export function describeKv(name: string, makeFactory: () => EngineFactory): void {
   const kvTest: KvTest = (title, body) =>
     void test(title, async () => {
-      const { factory, done } = await makeFactory();
+      const factory = makeFactory();
       const fixture = await openKvFixture(factory);
       try {
         await body(fixture, factory);
       } finally {
         await fixture.store.close();
-        await done();
       }
     });
 

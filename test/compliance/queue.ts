@@ -1,14 +1,15 @@
 /** A list that can be waited for. */
+import { Changes } from '../support/until.js';
 export function queue<T>() {
   const items: T[] = [];
-  let wake = (): void => undefined;
+  const changes = new Changes();
   return {
     add: (item: T): void => {
       items.push(item);
-      wake();
+      changes.announce();
     },
     next: async (): Promise<T> => {
-      while (items.length === 0) await new Promise<void>((resolve) => (wake = resolve));
+      await changes.until('the next item arrives', () => items.length > 0);
       return items.shift() as T;
     },
   };

@@ -23,6 +23,7 @@ import type {
   PeerTransport,
   ProgressReport,
 } from '../../transport/ports/peers.js';
+import { Changes } from '../support/until.js';
 
 /** One implementation: transports that can reach each other. */
 export interface TransportWorld {
@@ -72,15 +73,10 @@ export function listener(pieces: PeerHandlers['piece'] = async () => null) {
   const dropped: string[] = [];
   const refused: string[] = [];
   const links: string[] = [];
-  const waiting: { readonly ready: () => boolean; readonly resolve: () => void }[] = [];
-  const look = () => {
-    for (const each of waiting.splice(0))
-      if (each.ready()) each.resolve();
-      else waiting.push(each);
-  };
+  const changes = new Changes();
   const note = <T>(list: T[], value: T) => {
     list.push(value);
-    look();
+    changes.announce();
   };
   const handlers: PeerHandlers = {
     message: (message) => note(messages, message),
@@ -94,11 +90,7 @@ export function listener(pieces: PeerHandlers['piece'] = async () => null) {
     dropped: (reason) => note(dropped, reason),
     refused: (_, reason) => note(refused, reason),
   };
-  const until = (ready: () => boolean): Promise<void> =>
-    new Promise((resolve) => {
-      waiting.push({ ready, resolve });
-      look();
-    });
+  const until = (ready: () => boolean) => changes.until(`this holds: ${String(ready)}`, ready);
   return { messages, bootstraps, backups, hashes, addresses, progress, dropped, refused, links, handlers, until };
 }
 

@@ -16,7 +16,7 @@ import {
 } from '../../transport/subjects.js';
 import { startNatsServer } from '../process/support/nats-server.js';
 import { collectingInto, idleQueue } from '../transport/client-api/collecting-handlers.js';
-import { until } from '../transport/nats/connection/support.js';
+import { until } from '../support/until.js';
 
 const server = await startNatsServer();
 const nats = await connect({ servers: server.url });
@@ -60,7 +60,7 @@ test('[safety] if two replicas serve under one name, each request goes to only o
   await nats.flush();
   await other.drain();
   put(subject, 'last');
-  await until(() => atReplica().includes('last'));
+  await until('the last message arrives', () => atReplica().includes('last'));
   assert.equal(atReplica().length + other.getReceived(), 51);
 });
 

@@ -3,11 +3,11 @@
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { temporaryDirectory } from '../support/directories.js';
 
 const script = new URL('../../../scripts/bind-locally.mjs', import.meta.url);
 const { bindLocally, bindPrebuilds, loadBound } = (await import(script.href)) as {
@@ -21,8 +21,7 @@ const binary = fileURLToPath(
 );
 const isOurs = process.platform === 'linux' && process.arch === 'x64' && existsSync(binary);
 const skip = isOurs ? false : 'no ready-made binary for this machine';
-const directory = mkdtempSync(join(tmpdir(), 'quorate-binding-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 
 const copy = join(directory, 'binding.node');
 const mark = Buffer.from('10000000000000000000000000000000', 'hex');

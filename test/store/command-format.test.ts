@@ -10,15 +10,14 @@ import { decodeCommand } from '../../common/formats/codec.js';
 import type { Author, CommandBody } from '../../common/operations/commands.js';
 import { userBy } from '../../common/api/principal.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { MvccStore } from '../../store/mvcc.js';
 import { numberKey, requestsPrefix } from '../../store/rows/keys.js';
+import { memoryStore } from '../support/memory-store.js';
 import {
   ALL,
   compact,
   compare,
   deleteRequest,
   Driver,
-  eagerClock,
   plain,
   put,
   putRequest,
@@ -107,8 +106,7 @@ const hex = (bytes: Uint8Array = new Uint8Array()): string =>
 test('every command is stored as released builds store it', async (t) => {
   const factory = new MemoryEngineFactory();
   const opened = t.mock.method(factory, 'open');
-  const store = new MvccStore(factory, eagerClock);
-  await store.open('store/0');
+  const store = await memoryStore(factory);
   const engine = await opened.mock.calls[0]?.result;
   const driver = new Driver(store);
   const stored: Record<string, unknown> = {};

@@ -1,21 +1,20 @@
 /** One flipped bit anywhere in the files of a state: it is found, or changes nothing that anybody can read. */
 import assert from 'node:assert/strict';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { before, test } from 'node:test';
 import { CheckedEngineFactory } from '../../store/engine/checked-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { DamagedStateError } from '../../store/errors.js';
 import { createChance } from '../../test-kit/testing/simulated/random.js';
+import { temporaryDirectory } from '../support/directories.js';
 import { ALL, compact, Driver, eagerClock, put, remove } from './kv-steps.js';
 import { rocksIn } from './engine/rocks.js';
 
 const DIRECTORY = 'store/0';
-const root = mkdtempSync(join(tmpdir(), 'quorate-bits-'));
+const root = temporaryDirectory();
 /** What the state was after each entry that it may end at. */
 const hashes = new Map<number, number>();
-after(() => rmSync(root, { recursive: true, force: true }));
 
 const storeIn = (name: string): MvccStore =>
   new MvccStore(new CheckedEngineFactory(rocksIn(join(root, name))), eagerClock);

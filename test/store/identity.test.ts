@@ -1,9 +1,6 @@
 /** A data directory's identity: drawn once, its epoch raised at each start, and locked to one process. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fromText } from '../../common/base/bytes.js';
@@ -12,21 +9,14 @@ import { type DirectoryLock, SocketLock } from '../../store/engine/directory-loc
 import { FileDisk } from '../../store/engine/file-disk.js';
 import { FileIdentity } from '../../store/identity.js';
 import { DamagedError, DirectoryError, DiskError } from '../../store/errors.js';
+import { temporaryDirectory } from '../support/directories.js';
+import { Program } from '../support/programs.js';
 import { memoryDisk, type MemoryDisk } from './engine/memory-disk.js';
 
 const free: DirectoryLock = { acquire: async () => undefined, release: async () => undefined };
 
 function identityOn(disk: MemoryDisk, ...ids: bigint[]): FileIdentity {
   return new FileIdentity(disk, free, () => memberId(ids.shift() ?? 0xfedc_ba98_7654_3210n));
-}
-
-async function temporary(body: (directory: string) => Promise<void>): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-identity-'));
-  try {
-    await body(directory);
-  } finally {
-    await rm(directory, { recursive: true });
-  }
 }
 
 test('[safety] an identity is drawn once, is never 0, and its epoch is raised and synced at each start', async () => {
@@ -94,57 +84,56 @@ test('[safety] a member of a cluster does not start without its log, wherever it
   await assert.rejects(again.join(5n as ClusterId), /another data directory/);
 });
 
-test('[safety] a directory that is in use is refused, and free again when it is closed', () =>
-  temporary(async (directory) => {
-    const open = () => new FileIdentity(new FileDisk(directory), new SocketLock(directory), () => memberId(7n));
-    const holder = open();
-    await holder.open('n1', 'quorate');
-    await assert.rejects(open().open('n1', 'quorate'), /in use by another process/);
-    await assert.rejects(open().open('n1', 'quorate'), DirectoryError);
-    await holder.close();
-    const next = open();
-    assert.equal(bootCount((await next.open('n1', 'quorate')).epoch), 2, 'a refused start counts for nothing');
-    await next.close();
-    assert.deepEqual(await readdir(directory), ['identity.json']);
-  }));
+test('[safety] a directory that is in use is refused, and free again when it is closed', async () => {
+  const directory = temporaryDirectory();
+  const open = () => new FileIdentity(new FileDisk(directory), new SocketLock(directory), () => memberId(7n));
+  const holder = open();
+  await holder.open('n1', 'quorate');
+  await assert.rejects(open().open('n1', 'quorate'), /in use by another process/);
+  await assert.rejects(open().open('n1', 'quorate'), DirectoryError);
+  await holder.close();
+  const next = open();
+  assert.equal(bootCount((await next.open('n1', 'quorate')).epoch), 2, 'a refused start counts for nothing');
+  await next.close();
+  assert.deepEqual(await readdir(directory), ['identity.json']);
+});
 
-test('[safety] a directory whose path is longer than a socket’s address is kept as well', () =>
-  temporary(async (directory) => {
-    const long = join(directory, 'd'.repeat(150));
-    const lock = new SocketLock(long);
-    await lock.acquire();
-    await assert.rejects(new SocketLock(long).acquire(), /in use/);
-    await lock.release();
-    assert.deepEqual(await readdir(long), []);
-  }));
+test('[safety] a directory whose path is longer than a socket’s address is kept as well', async () => {
+  const directory = temporaryDirectory();
+  const long = join(directory, 'd'.repeat(150));
+  const lock = new SocketLock(long);
+  await lock.acquire();
+  await assert.rejects(new SocketLock(long).acquire(), /in use/);
+  await lock.release();
+  assert.deepEqual(await readdir(long), []);
+});
 
-test('[safety] of many that start at once, at most one holds the directory', () =>
-  temporary(async (directory) => {
-    const locks = Array.from({ length: 8 }, () => new SocketLock(directory));
-    const outcomes = await Promise.allSettled(locks.map((lock) => lock.acquire()));
-    assert.ok(outcomes.filter((outcome) => outcome.status === 'fulfilled').length <= 1);
-    await Promise.all(locks.map((lock) => lock.release()));
-    const last = new SocketLock(directory);
-    await last.acquire();
-    await last.release();
-  }));
+test('[safety] of many that start at once, at most one holds the directory', async () => {
+  const directory = temporaryDirectory();
+  const locks = Array.from({ length: 8 }, () => new SocketLock(directory));
+  const outcomes = await Promise.allSettled(locks.map((lock) => lock.acquire()));
+  assert.ok(outcomes.filter((outcome) => outcome.status === 'fulfilled').length <= 1);
+  await Promise.all(locks.map((lock) => lock.release()));
+  const last = new SocketLock(directory);
+  await last.acquire();
+  await last.release();
+});
 
-test('[safety] a process that is stopped still holds its directory; one that was killed does not', () =>
-  temporary(async (directory) => {
-    const lockFile = new URL('../../store/engine/directory-lock.js', import.meta.url).href;
-    const program = `import { SocketLock } from ${JSON.stringify(lockFile)};
+test('[safety] a process that is stopped still holds its directory; one that was killed does not', async () => {
+  const directory = temporaryDirectory();
+  const lockFile = new URL('../../store/engine/directory-lock.js', import.meta.url).href;
+  const program = `import { SocketLock } from ${JSON.stringify(lockFile)};
       await new SocketLock(process.argv[1]).acquire(); console.log('held'); process.stdin.resume();`;
-    const child = spawn(process.execPath, ['--input-type=module', '-e', program, directory]);
-    try {
-      await once(child.stdout, 'data');
-      child.kill('SIGSTOP');
-      await assert.rejects(new SocketLock(directory).acquire(), /in use/);
-    } finally {
-      child.kill('SIGKILL');
-    }
-    await once(child, 'exit');
-    const lock = new SocketLock(directory);
-    await lock.acquire();
-    assert.equal((await readdir(directory)).length, 1, 'the dead one’s socket is removed');
-    await lock.release();
-  }));
+  const holder = new Program(process.execPath, ['--input-type=module', '-e', program, directory]);
+  try {
+    await holder.printed(/held/, 'stdout');
+    holder.child.kill('SIGSTOP');
+    await assert.rejects(new SocketLock(directory).acquire(), /in use/);
+  } finally {
+    await holder.stop('SIGKILL');
+  }
+  const lock = new SocketLock(directory);
+  await lock.acquire();
+  assert.equal((await readdir(directory)).length, 1, 'the dead one’s socket is removed');
+  await lock.release();
+});

@@ -2,16 +2,15 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { MvccStore } from '../../store/mvcc.js';
 import { DamagedStateError } from '../../store/errors.js';
 import { revisionKey } from '../../store/state/revision-record.js';
-import { ALL, bytesOf, compact, Driver, eagerClock, put, remove, txn } from './kv-steps.js';
+import { memoryStore } from '../support/memory-store.js';
+import { ALL, bytesOf, compact, Driver, put, remove, txn } from './kv-steps.js';
 
 async function open(t: TestContext) {
   const engines = new MemoryEngineFactory();
   const opened = t.mock.method(engines, 'open');
-  const store = new MvccStore(engines, eagerClock);
-  await store.open('store/0');
+  const store = await memoryStore(engines);
   const engine = await opened.mock.calls[0]?.result;
   assert.ok(engine);
   t.after(() => store.close());

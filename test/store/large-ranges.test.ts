@@ -2,13 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../common/limits.js';
-import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { MvccStore } from '../../store/mvcc.js';
-import { ALL, compact, Driver, eagerClock, plain, put, rangeRequest, remove, txn } from './kv-steps.js';
+import { memoryStore } from '../support/memory-store.js';
+import { ALL, compact, Driver, plain, put, rangeRequest, remove, txn } from './kv-steps.js';
 
 async function open(): Promise<Driver> {
-  const store = new MvccStore(new MemoryEngineFactory(), eagerClock);
-  await store.open('store/0');
+  const store = await memoryStore();
   return new Driver(store);
 }
 

@@ -6,6 +6,7 @@ import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { FEW_KEYS, makeReadBudget, type Share } from '../../store/state/read-budget.js';
 import type { Engine } from '../../store/engine/ports.js';
+import { memoryStore } from '../support/memory-store.js';
 import { withEngine } from './engine/with-engine.js';
 import { replace } from '../model/replace.js';
 import { ALL, Driver, eagerClock, put, rangeRequest } from './kv-steps.js';
@@ -90,8 +91,7 @@ test('all reads together do one share of work in a turn of the event loop', asyn
 });
 
 test('a range that is too large is refused, and what fits is read: with a limit, or without the values', async () => {
-  const store = new MvccStore(new MemoryEngineFactory(), eagerClock);
-  await store.open('store/0');
+  const store = await memoryStore();
   const driver = new Driver(store);
   const count = Math.ceil(limits.read_bytes_max / limits.request_bytes_max) + 1;
   const value = 'x'.repeat(limits.request_bytes_max);

@@ -1,9 +1,6 @@
 /** A store's size and the part of it in use, and the release of the rest, on RocksDB. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { CheckedEngineFactory } from '../../store/engine/checked-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
@@ -15,17 +12,14 @@ import { compactionKey, encodeJson } from '../../store/state/store-state.js';
 import { emptyPending, writeBatch } from '../../store/state/write-batch.js';
 import { DIRECTORY, type KvFixture, openKvFixture } from '../compliance/kv-fixture.js';
 import { replace } from '../model/replace.js';
+import { temporaryDirectory } from '../support/directories.js';
 import { withEngine } from './engine/with-engine.js';
 import { rocksIn } from './engine/rocks.js';
 import { ALL, clusterOf, compact, Driver, eagerClock, put, remove } from './kv-steps.js';
 
 const MB = 1_000_000;
 
-async function engines(t: TestContext): Promise<EngineFactory> {
-  const root = await mkdtemp(join(tmpdir(), 'quorate-space-'));
-  t.after(() => rm(root, { recursive: true, force: true }));
-  return new CheckedEngineFactory(rocksIn(root));
-}
+const engines = (): EngineFactory => new CheckedEngineFactory(rocksIn(temporaryDirectory()));
 
 const puts = (count: number, bytes: number, keyOf = (n: number) => `key/${n}`) =>
   Array.from({ length: count }, (_, n) => put(keyOf(n), new Uint8Array(bytes)));
@@ -54,8 +48,8 @@ async function withChurn(factory: EngineFactory): Promise<KvFixture> {
   return fixture;
 }
 
-test('the bytes in use are those that a compaction keeps, also after restarts and in a snapshot', async (t) => {
-  const factory = await engines(t);
+test('the bytes in use are those that a compaction keeps, also after restarts and in a snapshot', async () => {
+  const factory = engines();
   let fixture = await withChurn(factory);
   assertInUse(fixture.store, 2 * MB);
   await fixture.run(...puts(3, MB, () => 'large'));
@@ -79,8 +73,8 @@ test('the bytes in use are those that a compaction keeps, also after restarts an
   await fixture.store.close();
 });
 
-test("an earlier version's estimate is replaced by a count, while writes go on", async (t) => {
-  const factory = await engines(t);
+test("an earlier version's estimate is replaced by a count, while writes go on", async () => {
+  const factory = engines();
   await (await withChurn(factory)).store.close();
   const engine = await factory.open(DIRECTORY);
   const state = await recoverState(engine, eagerClock);
@@ -94,8 +88,8 @@ test("an earlier version's estimate is replaced by a count, while writes go on",
   await store.close();
 });
 
-test('reclaim() leaves what is in use, and nothing of compacted keys', async (t) => {
-  const fixture = await openKvFixture(await engines(t));
+test('reclaim() leaves what is in use, and nothing of compacted keys', async () => {
+  const fixture = await openKvFixture(engines());
   const { store, run } = fixture;
   await run({ type: 'lease.grant', id: 1n, ttl_ms: 60_000 });
   await run(...puts(3_000, 1).map(({ put: { key } }) => put(key, '', { lease: 1n })));
@@ -109,8 +103,8 @@ test('reclaim() leaves what is in use, and nothing of compacted keys', async (t)
   await store.close();
 });
 
-test("a store's first reclaim() leaves no deletion marks", async (t) => {
-  const fixture = await openKvFixture(await engines(t));
+test("a store's first reclaim() leaves no deletion marks", async () => {
+  const fixture = await openKvFixture(engines());
   await fixture.run(...puts(3_000, 1, () => 'key'));
   await compactAll(fixture);
   await fixture.store.reclaim();
@@ -118,8 +112,8 @@ test("a store's first reclaim() leaves no deletion marks", async (t) => {
   await fixture.store.close();
 });
 
-test('much free space is released unasked, and a little once the store has the size of its quota', async (t) => {
-  const fixture = await openKvFixture(await engines(t));
+test('much free space is released unasked, and a little once the store has the size of its quota', async () => {
+  const fixture = await openKvFixture(engines());
   const { store, run } = fixture;
   await run(...puts(20, MB, () => 'key'));
   await compactAll(fixture);
@@ -132,9 +126,9 @@ test('much free space is released unasked, and a little once the store has the s
   await store.close();
 });
 
-test('space that a snapshot held during a rewrite is released later', async (t) => {
+test('space that a snapshot held during a rewrite is released later', async () => {
   let now_ms = 0;
-  const store = new MvccStore(await engines(t), { ...eagerClock, now_ms: () => now_ms });
+  const store = new MvccStore(engines(), { ...eagerClock, now_ms: () => now_ms });
   await store.open(DIRECTORY);
   const driver = new Driver(store);
   await driver.run(...puts(20, MB, () => 'key'));
@@ -148,8 +142,8 @@ test('space that a snapshot held during a rewrite is released later', async (t) 
   await store.close();
 });
 
-test('a rewrite for which the disk is too full is refused, and the store goes on', async (t) => {
-  const factory = withEngine(await engines(t), (engine) => replace(engine, { reclaim: () => engine.reclaim(2 ** 60) }));
+test('a rewrite for which the disk is too full is refused, and the store goes on', async () => {
+  const factory = withEngine(engines(), (engine) => replace(engine, { reclaim: () => engine.reclaim(2 ** 60) }));
   const { store, run, rows } = await openKvFixture(factory);
   await assert.rejects(store.reclaim(), /rewriting the store needs \d+ bytes of free disk space, but has only \d+$/);
   await run(put('a', '1'));
@@ -157,8 +151,8 @@ test('a rewrite for which the disk is too full is refused, and the store goes on
   await store.close();
 });
 
-test('closing the store ends the wait for a reclaim(), at any step of it', async (t) => {
-  const factory = await engines(t);
+test('closing the store ends the wait for a reclaim(), at any step of it', async () => {
+  const factory = engines();
   for (let turns = 1; turns < 2_000; turns *= 4) {
     const { store, run } = await openKvFixture(factory);
     await run(put(`key/${turns}`, new Uint8Array(MB)));
@@ -168,8 +162,8 @@ test('closing the store ends the wait for a reclaim(), at any step of it', async
   }
 });
 
-test('keys that are put again after their deletion and its compaction count for their memory again', async (t) => {
-  const fixture = await openKvFixture(await engines(t));
+test('keys that are put again after their deletion and its compaction count for their memory again', async () => {
+  const fixture = await openKvFixture(engines());
   const { store, run } = fixture;
   await run(...puts(100, 1));
   const full = store.memory.memory_in_use;

@@ -3,15 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../common/limits.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { MvccStore } from '../../store/mvcc.js';
 import { StreamReader } from '../../store/snapshot/snapshot-sink.js';
 import { baseKey, decodeJson } from '../../store/state/store-state.js';
-import { beginTimeline, clusterOf, compact, Driver, eagerClock, put, type Step } from './kv-steps.js';
+import { memoryStore } from '../support/memory-store.js';
+import { beginTimeline, clusterOf, compact, Driver, put, type Step } from './kv-steps.js';
 
 async function storeAfter(...steps: Step[]) {
   const engines = new MemoryEngineFactory();
-  const kv = new MvccStore(engines, eagerClock);
-  await kv.open('state');
+  const kv = await memoryStore(engines, 'state');
   const driver = new Driver(kv);
   await driver.run(...steps);
   const judge = (timeline: number, revision: number) => kv.judge({ timeline, revision }).verdict;

@@ -14,6 +14,7 @@ import { MvccStore } from '../../../store/mvcc.js';
 import type { AppliedEntry } from '../../../store/ports.js';
 import { stillVitals } from '../../../test-kit/testing/simulated/still-vitals.js';
 import { Driver, eagerClock, entryOf, memberOf, put, putRequest } from '../../store/kv-steps.js';
+import { memoryStore } from '../../support/memory-store.js';
 
 type Received = MessagesByActor['raft'] | MessagesByActor['requests'] | MessagesByActor['leaseTicker'];
 
@@ -103,8 +104,7 @@ test('the old state is flushed before an installed snapshot replaces it', async 
 });
 
 test('applying waits for the flush of many entries, however few bytes they have', async () => {
-  const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
-  await kv.open('store/0');
+  const kv = await memoryStore();
   let applied = (): void => undefined;
   const system = startActors(kv, (message) => {
     if ('entries' in message) applied();
@@ -129,8 +129,7 @@ test('applying waits for the flush of many entries, however few bytes they have'
 });
 
 test('a large result is kept only for entries of a term in which this member has led', async () => {
-  const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
-  await kv.open('store/0');
+  const kv = await memoryStore();
   let applied = (_type: string | undefined): void => undefined;
   const system = startActors(kv, (message) => {
     if ('entries' in message) applied((message.entries[0] as AppliedEntry).result?.type);

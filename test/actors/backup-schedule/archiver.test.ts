@@ -12,12 +12,11 @@ import { realClock } from '../../../server/process/clock.js';
 import { Archive } from '../../../store/archive/archive.js';
 import type { ArchivedRevision } from '../../../store/archive/types.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
-import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
-import { MvccStore } from '../../../store/mvcc.js';
 import { exportBytes } from '../../store/etcd-file/files.js';
-import { ALL, clusterOf, compact, Driver, eagerClock, put, remove, txn } from '../../store/kv-steps.js';
+import { ALL, clusterOf, compact, Driver, put, remove, txn } from '../../store/kv-steps.js';
 import { temporaryDirectory } from '../../support/directories.js';
 import { until } from '../../support/until.js';
+import { memoryStore } from '../../support/memory-store.js';
 
 const cluster = clusterOf(0xabn);
 const ignore = (): void => undefined;
@@ -25,8 +24,7 @@ const byAlice = (operation: ReturnType<typeof put>) => ({ operation, principal: 
 
 async function setUp(t: TestContext) {
   const directory = temporaryDirectory();
-  const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
-  await kv.open('state');
+  const kv = await memoryStore();
   const world = { now_ms: 0, free_bytes: Promise.resolve(Infinity), corrupt: false, close_wait_ms: 60_000 };
   const setTimeout = (run: () => void, delay_ms: number) =>
     realClock.setTimeout(run, delay_ms < 1_000 ? 2 : world.close_wait_ms);

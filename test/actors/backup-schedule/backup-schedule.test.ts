@@ -15,12 +15,11 @@ import { FIRST_STEP, stepOf } from '../../../common/auth/accounts.js';
 import { type ClusterId, memberId } from '../../../common/raft-types.js';
 import type { BackupReport } from '../../../common/operations/status.js';
 import { FileBackupDirectory } from '../../../store/backup/backup-directory.js';
-import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
-import { MvccStore } from '../../../store/mvcc.js';
 import { exportBytes } from '../../store/etcd-file/files.js';
-import { Driver, eagerClock } from '../../store/kv-steps.js';
+import { Driver } from '../../store/kv-steps.js';
 import { stillVitals } from '../../../test-kit/testing/simulated/still-vitals.js';
 import { temporaryDirectory } from '../../support/directories.js';
+import { memoryStore } from '../../support/memory-store.js';
 
 const HOUR_MS = 3_600_000;
 const own = (hour: string, revision: number): string => `2030-01-02T${hour}0000Z-00000000000000ab-n1-r${revision}.db`;
@@ -190,8 +189,7 @@ test('a change of users during a slow backup gets another, after a rest', async 
 });
 
 test('[safety] a restarted member writes a backup only if its newest file lacks a change of users', async () => {
-  const store = new MvccStore(new MemoryEngineFactory(), eagerClock);
-  await store.open('state');
+  const store = await memoryStore();
   const driver = new Driver(store);
   await driver.run(
     { type: 'auth.useradd', name: 'root', hash: 'secret', no_password: false },

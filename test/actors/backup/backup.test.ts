@@ -10,19 +10,17 @@ import { createPace } from '../../../actors/backup/pace.js';
 import type { System } from '../../../actors/shared/messages/dispatch.js';
 import { limits } from '../../../common/limits.js';
 import type { ResultBody } from '../../../common/operations/registry.js';
-import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
-import { MvccStore } from '../../../store/mvcc.js';
 import type { ExportResult, LogStore } from '../../../store/ports.js';
 import { manualClock, sameChance, turn } from '../../client/manual-clock.js';
 import { MemoryCopyFiles } from '../../../test-kit/testing/simulated/memory-copy-files.js';
-import { compact, Driver, eagerClock, put } from '../../store/kv-steps.js';
+import { compact, Driver, put } from '../../store/kv-steps.js';
+import { memoryStore } from '../../support/memory-store.js';
 
 const MiB = 2 ** 20;
 const nothing = (): undefined => undefined;
 
 async function start(t: TestContext, size_MiB = 0) {
-  const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
-  await kv.open('store/0');
+  const kv = await memoryStore();
   const driver = new Driver(kv);
   await driver.run(put('a'), ...Array.from({ length: size_MiB * 4 }, (_, i) => put(`k${i}`, new Uint8Array(MiB / 4))));
   const clock = manualClock();

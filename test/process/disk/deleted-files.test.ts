@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { pause } from '../../../server/process/clock.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const trimmed = { flags: { 'snapshot-count': '20' } };
 
@@ -33,7 +33,7 @@ test('the only member keeps its keys if the write-ahead log of its store is dele
   const store = join(cluster.dataDirectory('n1'), 'store', '0');
   for (const name of readdirSync(store).filter((each) => each.endsWith('.log'))) rmSync(join(store, name));
   await cluster.logged('n1', /write-ahead log of RocksDB was deleted/);
-  while (!readdirSync(store).some((name) => name.endsWith('.sst'))) await pause(20);
+  await until('a table file is written', () => readdirSync(store).some((name) => name.endsWith('.sst')));
   await cluster.kill('n1', 'SIGTERM');
   await cluster.start('n1');
   assert.equal((await client.kv.get('key/', { prefix: true })).count, 50);

@@ -3,7 +3,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
-import { pause } from '../../../server/process/clock.js';
+import { until } from '../../support/until.js';
 
 const PAGE = 4096;
 
@@ -74,10 +74,7 @@ export class LoopDisk {
 
   async remove(): Promise<void> {
     // The children of a killed program may still have files open.
-    for (let attempt = 1; spawnSync('umount', [this.path]).status !== 0; attempt++) {
-      if (attempt === 100) throw new Error(`${this.path} stays busy`);
-      await pause(100);
-    }
+    await until(`${this.path} is unmounted`, () => spawnSync('umount', [this.path]).status === 0, { every_ms: 100 });
     fs.rmSync(this.#image);
   }
 

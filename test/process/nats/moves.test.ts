@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect as connectNats, headers } from 'nats';
 import { runtimeFlags } from '../../../cli/up/node-process.js';
-import { relay, until } from '../../transport/nats/connection/support.js';
+import { relay } from '../../transport/nats/connection/support.js';
 import { ReplicaProcess } from '../edge/replica-process.js';
 import { startNatsCluster } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const node = `{ user: node, password: secret, permissions: { allow_responses: { max: -1, expires: "10m" }
   publish: ["_quorate.>", "$SRV.>"], subscribe: [">"] } }`;
@@ -44,7 +45,8 @@ test('a leader with allow_responses answers a waiting lock after its move, and a
   near.isOpen = true;
   const places = async () => String(await nats.placesOf(`${cluster.clusterName} n1 door`));
   // Only the login on which the lock waits stays behind.
-  await until(async () => (await nats.placesOf(`${cluster.clusterName} n1 `)).filter((at) => at === 0).length <= 1);
+  const leftBehind = async () => (await nats.placesOf(`${cluster.clusterName} n1 `)).filter((at) => at === 0);
+  await until('at most one login is left behind', async () => (await leftBehind()).length <= 1);
   await client.kv.get('key');
   clearInterval(timer);
   const revisions = await Promise.all(puts);
@@ -54,7 +56,7 @@ test('a leader with allow_responses answers a waiting lock after its move, and a
   );
   await client.kv.delete(key);
   assert.ok((await waiting).key);
-  await until(async () => (await places()) === '1');
+  await until('n1 has moved', async () => (await places()) === '1');
 });
 
 test('a watch follows its client to the nearer server, and misses no event', async (t) => {
@@ -65,7 +67,7 @@ test('a watch follows its client to the nearer server, and misses no event', asy
   await watcher.created;
   quick.isOpen = true;
   let puts = 0;
-  await until(async () => {
+  await until('the client has moved', async () => {
     await client.kv.put('watched', '');
     puts++;
     return String(await nats.placesOf('watching')) === '1';
@@ -93,9 +95,10 @@ test('a replica that moves passes on each write once and in order, and its watch
   const timer = setInterval(() => puts.push(client.text.put('site', String(puts.length + 1))), 20);
   t.after(() => clearInterval(timer));
   quick.isOpen = true;
-  await until(async () => (await nats.placesOf(`${cluster.clusterName} replica edge`)).includes(1));
+  const places = () => nats.placesOf(`${cluster.clusterName} replica edge`);
+  await until('the replica has begun to move', async () => (await places()).includes(1));
   const count = puts.length;
-  await until(() => puts.length > count + 50);
+  await until('50 more puts are sent', () => puts.length > count + 50);
   clearInterval(timer);
   await Promise.all(puts);
   const values: number[] = [];
@@ -104,5 +107,5 @@ test('a replica that moves passes on each write once and in order, and its watch
     if (values.length > puts.length) break;
   }
   assert.deepEqual(values, [...values.keys()]);
-  await until(async () => !(await nats.placesOf(`${cluster.clusterName} replica edge`)).includes(0));
+  await until('the replica has moved', async () => !(await places()).includes(0));
 });

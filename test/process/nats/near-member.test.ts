@@ -1,7 +1,6 @@
 /** A client at the site of n2. The other members reach NATS over a slow link, and n1 leads. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connect } from 'nats';
@@ -12,6 +11,8 @@ import { leaderOf } from '../support/cluster.js';
 import { startNatsCluster } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { until } from '../../support/until.js';
 
 const user = (name: string, denied: string): string =>
   `{ user: ${name}, password: x, permissions: { publish: { deny: [${denied}] } } }`;
@@ -27,8 +28,7 @@ const [near = ''] = nats.urls;
 const [port = 0] = await freePorts(1);
 const wan = new SiteLink();
 await wan.listen(port, nats.servers[1]?.port ?? 0);
-const directory = mkdtempSync(join(tmpdir(), 'quorate-near-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 const limits = join(directory, 'limits.yaml');
 writeFileSync(limits, 'prefixes: { /read/: { reads-per-second: 5 }, /watched/: { watchers: 1 } }');
 const cluster = await withCluster({
@@ -46,7 +46,10 @@ wan.delay_ms = 50;
 
 /** A busy machine may make the near member miss a read, so this repeats. */
 async function untilServedBy(id: bigint, client: Client, serializable = false): Promise<void> {
-  while ((await client.kv.get('key', { serializable })).header.memberId !== id) await pause(20);
+  await until(
+    `member ${id} serves the reads`,
+    async () => (await client.kv.get('key', { serializable })).header.memberId === id,
+  );
 }
 
 const untilAt = (member: string, watcher: Watcher): Promise<void> =>
@@ -138,7 +141,7 @@ test('reads and watchers leave the near member while it is gone, and return', as
   await returned;
   await untilServedBy(n2, client);
   await client.kv.put('moving', 'after');
-  while (!values.includes('after')) await pause(20);
+  await until('the watcher sees the put', () => values.includes('after'));
   assert.deepEqual(values, ['before', 'meanwhile', 'after']);
 });
 

@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect } from 'nats';
-import { relay, until } from '../../transport/nats/connection/support.js';
+import { relay } from '../../transport/nats/connection/support.js';
 import { startNatsCluster, startNatsServer } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
+import { until } from '../../support/until.js';
 
 const [own, other] = await Promise.all([startNatsServer(), startNatsServer()]);
 const ours = await withCluster({ nodes: 1, servers: [own.url] });
@@ -37,7 +38,7 @@ test('a cluster at an announced address is not taken for a restored one, and get
   const route = `, routes: ["nats://127.0.0.1:${routes[1]}"]`;
   const second = await startNatsServer({ config: announced + inCluster(2, route) });
   const plain = await connect({ servers: given.url, reconnect: false });
-  await until(() => plain.info?.connect_urls !== undefined);
+  await until('other servers are announced', () => plain.info?.connect_urls !== undefined);
   await plain.close();
   const real = await withCluster(
     { nodes: 1, servers: [given.url], flags: () => ({ 'ignore-announced-servers': 'true' }) },
@@ -53,7 +54,7 @@ test('a cluster at an announced address is not taken for a restored one, and get
   await user.kv.put('key', 'ours');
   tunnel.isOpen = false;
   tunnel.drop();
-  await until(() => detour.logins > 0);
+  await until('a login takes the detour', () => detour.logins > 0);
   // A cluster at a given address would be followed after three seconds.
   await assert.rejects(user.kv.put('lost', '', { timeoutMs: 4_000 }));
   await assert.rejects(user.kv.put('lost', '', { timeoutMs: 500 }));
@@ -68,7 +69,7 @@ test('a client that has moved to a nearer, announced server follows a restore th
   const old = await withCluster({ nodes: 1, servers: [second] }, t);
   const far = await relay(t, first, 75);
   const user = await old.connect({ servers: far.url, name: 'moving', timeoutMs: 60_000 });
-  await until(async () => {
+  await until('the client has moved', async () => {
     await user.kv.put('key', 'old');
     return String(await servers.placesOf('moving')) === '1';
   });

@@ -39,8 +39,7 @@ test('requests, published writes and requests with an inbox of their own keep th
 
 test('our client names its sender only on a connection of its own', async (t) => {
   const cluster = await withCluster({ nodes: 1 }, t);
-  const nats = await connect({ servers: [...cluster.servers] });
-  cluster.beforeStop(() => nats.close());
+  const nats = await cluster.connectNats();
   const owning = await cluster.connect();
   const borrowing = await cluster.connect({ servers: undefined, nats });
   const batches = nats.subscribe(`${cluster.clusterName}.batch`);

@@ -2,13 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findDivergence, type KnownState } from '../../../store/archive/divergence.js';
-import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
-import { MvccStore } from '../../../store/mvcc.js';
-import { bytesOf, compact, Driver, eagerClock, put, remove, type Step } from '../kv-steps.js';
+import { bytesOf, compact, Driver, put, remove, type Step } from '../kv-steps.js';
+import { memoryStore } from '../../support/memory-store.js';
 
 async function diverges(known: KnownState, ...steps: Step[]): Promise<boolean> {
-  const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
-  await kv.open('state');
+  const kv = await memoryStore();
   await new Driver(kv).run(...steps);
   return (await findDivergence(kv, known)) !== null;
 }

@@ -15,10 +15,7 @@ const put = (key: string, value: string): EngineWrite => ({
   value: Buffer.from(value),
 });
 
-describeEngine('checked', async () => ({
-  factory: new CheckedEngineFactory(new MemoryEngineFactory()),
-  done: async () => {},
-}));
+describeEngine('checked', () => new CheckedEngineFactory(new MemoryEngineFactory()));
 
 async function rowsOf(engine: Engine): Promise<string[]> {
   const rows: string[] = [];

@@ -1,20 +1,16 @@
 /** Which data files are held to their checksums, and from when on. */
 import assert from 'node:assert/strict';
-import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { openChecksums } from '../../../store/engine/file-checksums.js';
 import { DamagedStateError } from '../../../store/errors.js';
+import { temporaryDirectory } from '../../support/directories.js';
 
 const END = Buffer.from('f7cff485b741e288', 'hex');
-const root = mkdtempSync(join(tmpdir(), 'quorate-checksums-'));
-after(() => rmSync(root, { recursive: true, force: true }));
-
-const makeDirectory = (): string => mkdtempSync(join(root, 'd-'));
 
 test('a data file that changes after it was written is damaged', async () => {
-  const directory = makeDirectory();
+  const directory = temporaryDirectory();
   const file = join(directory, '000007.sst');
   writeFileSync(file, Buffer.concat([Buffer.from('rows'), END]));
   await (await openChecksums(directory)).update();
@@ -24,7 +20,7 @@ test('a data file that changes after it was written is damaged', async () => {
 });
 
 test('a data file that is still being written has no checksum yet', async () => {
-  const directory = makeDirectory();
+  const directory = temporaryDirectory();
   const file = join(directory, '000007.sst');
   writeFileSync(file, 'the first rows of many');
   const checksums = await openChecksums(directory);
@@ -37,7 +33,7 @@ test('a data file that is still being written has no checksum yet', async () => 
 });
 
 test('a data file in the place of a lost one of the same name has a checksum of its own', async () => {
-  const directory = makeDirectory();
+  const directory = temporaryDirectory();
   const file = join(directory, '000007.sst');
   writeFileSync(file, Buffer.concat([Buffer.from('lost with the crash'), END]));
   await (await openChecksums(directory)).update();

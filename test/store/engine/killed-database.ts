@@ -1,12 +1,11 @@
 /** Small databases of the real RocksDB, as a kill leaves them, and ways to read and to break them. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after } from 'node:test';
 import { ignoreMissing } from '../../../store/engine/ignore-missing.js';
 import { intactRecords } from '../../../store/engine/opening/record-file.js';
 import type { Engine, EngineFactory, EngineWrite } from '../../../store/engine/ports.js';
+import { temporaryDirectory } from '../../support/directories.js';
 
 export const keyOf = (number: number): Buffer => Buffer.from(`key-${String(number).padStart(3, '0')}`);
 export const put = (number: number, bytes: number): EngineWrite => ({
@@ -50,8 +49,7 @@ export function splitLog(log: string): string {
 }
 
 export function databases(factoryIn: (root: string) => EngineFactory) {
-  const root = fs.mkdtempSync(join(tmpdir(), 'quorate-opening-'));
-  after(() => fs.rmSync(root, { recursive: true, force: true }));
+  const root = temporaryDirectory();
   const factory = factoryIn(root);
   let copies = 0;
 

@@ -5,7 +5,7 @@ import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import type { Engine, EngineWrite } from '../../../store/engine/ports.js';
 import { describeEngine } from '../../compliance/engine.suite.js';
 
-describeEngine('memory', async () => ({ factory: new MemoryEngineFactory(), done: async () => {} }));
+describeEngine('memory', () => new MemoryEngineFactory());
 
 const put = (key: number, value: number): EngineWrite => ({
   type: 'put',

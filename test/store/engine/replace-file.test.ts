@@ -1,19 +1,14 @@
 /** Small files that must last, and the directories that lead to them. */
 import assert from 'node:assert/strict';
-import { chmodSync, fstatSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { chmodSync, fstatSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import { FileDisk, replaceFileAt } from '../../../store/engine/file-disk.js';
 import { replaceFile } from '../../../store/engine/replace-file.js';
+import { temporaryDirectory } from '../../support/directories.js';
 import { memoryDisk } from './memory-disk.js';
-
-function temporary(t: TestContext): string {
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-replace-'));
-  t.after(() => rmSync(directory, { recursive: true }));
-  return directory;
-}
 
 async function handlePrototype(): Promise<FileHandle> {
   const handle = await open(tmpdir());
@@ -34,7 +29,7 @@ test('a failed write or sync leaves the old content, and its leftover does no ha
 });
 
 test('a file is private and synced, with each directory above it, whoever made that', async (t) => {
-  const root = temporary(t);
+  const root = temporaryDirectory();
   mkdirSync(join(root, 'a/b'), { recursive: true });
   const synced: number[] = [];
   const prototype = await handlePrototype();
@@ -51,8 +46,8 @@ test('a file is private and synced, with each directory above it, whoever made t
   assert.deepEqual(synced.slice(-2), ['a/b/c/key', 'a/b/c'].map(inodeOf));
 });
 
-test('a parent that cannot be opened is no obstacle', async (t) => {
-  const root = temporary(t);
+test('a parent that cannot be opened is no obstacle', async () => {
+  const root = temporaryDirectory();
   chmodSync(root, 0o333);
   const isRoot = process.geteuid?.() === 0;
   if (isRoot) process.seteuid?.(65_534);
@@ -66,7 +61,7 @@ test('a parent that cannot be opened is no obstacle', async (t) => {
 });
 
 test('a file system that cannot sync directories is no obstacle, but one that fails is', async (t) => {
-  const file = join(temporary(t), 'file');
+  const file = join(temporaryDirectory(), 'file');
   let code = '';
   t.mock.method(await handlePrototype(), 'sync', () => Promise.reject(Object.assign(new Error(code), { code })));
   for (code of ['EINVAL', 'EPERM', 'ENOTSUP']) await replaceFileAt(file, 'text');
@@ -74,8 +69,8 @@ test('a file system that cannot sync directories is no obstacle, but one that fa
   await assert.rejects(replaceFileAt(file, 'text'), { code });
 });
 
-test('writers that share a file leave the whole content of one', async (t) => {
-  const root = temporary(t);
+test('writers that share a file leave the whole content of one', async () => {
+  const root = temporaryDirectory();
   const texts = ['a', 'bb', 'ccc', 'dddd'];
   await Promise.all(texts.map((text) => replaceFileAt(join(root, 'file'), text, true)));
   assert.ok(texts.includes(readFileSync(join(root, 'file'), 'utf8')));

@@ -1,9 +1,6 @@
 /** RocksDB from each of its npm packages: the common suite, what only a disk can show, and the way between them. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { errorText } from '../../../server/process/error-text.js';
 import { loadRocksdb } from '../../../server/serve/rocksdb-package.js';
@@ -12,12 +9,12 @@ import { RocksEngineFactory } from '../../../store/engine/rocks-factory.js';
 import { DirectoryError } from '../../../store/errors.js';
 import type { Engine, EngineWrite } from '../../../store/engine/ports.js';
 import { describeEngine } from '../../compliance/engine.suite.js';
+import { temporaryDirectory } from '../../support/directories.js';
 import { describeTrial } from './trial.suite.js';
 
-async function makeRoot(rocksdb: RocksPackage) {
-  const root = await mkdtemp(join(tmpdir(), 'quorate-rocks-'));
-  const done = (): Promise<void> => rm(root, { recursive: true, force: true });
-  return { root, factory: new RocksEngineFactory(root, rocksdb), done };
+function makeRoot(rocksdb: RocksPackage) {
+  const root = temporaryDirectory();
+  return { root, factory: new RocksEngineFactory(root, rocksdb) };
 }
 
 /** The package, or why this Node.js does not load it. */
@@ -38,11 +35,11 @@ for (const [name, rocksdb] of Object.entries(packages)) {
     { skip: typeof rocksdb === 'string' && `needs the package ${name}: ${rocksdb}` },
     () => {
       if (typeof rocksdb === 'string') return;
-      describeEngine(name, () => makeRoot(rocksdb));
+      describeEngine(name, () => makeRoot(rocksdb).factory);
       describeTrial(rocksdb);
 
       test('a page holds many pairs, and others have their turn between pages', async () => {
-        const { factory, done } = await makeRoot(rocksdb);
+        const { factory } = makeRoot(rocksdb);
         const engine = await factory.open('a');
         await engine.write(batch(10_000, 100), true);
         let turns = 0;
@@ -63,7 +60,6 @@ for (const [name, rocksdb] of Object.entries(packages)) {
         assert.ok(pages < 40, `${pages} pages`);
         assert.ok(turns >= pages - 1, `${turns} turns of the event loop in ${pages} pages`);
         await engine.close();
-        await done();
       });
     },
   );
@@ -76,7 +72,7 @@ test(
   { skip: !areBothHere && 'needs the package rocksdb-js' },
   async () => {
     if (!areBothHere) return;
-    const { root, factory: older, done } = await makeRoot(rocksdb);
+    const { root, factory: older } = makeRoot(rocksdb);
     const newer = new RocksEngineFactory(root, rocksdbJs);
     const first = await older.open('a');
     await first.write(batch(1_000, 3_000), true);
@@ -92,7 +88,6 @@ test(
     const third = await newer.open('a');
     assert.equal(await countOf(third), 1_001);
     await third.close();
-    await done();
   },
 );
 
@@ -104,9 +99,8 @@ async function countOf(engine: Engine): Promise<number> {
 
 for (const [name, rocksdb] of Object.entries(packages)) {
   if (typeof rocksdb === 'string') continue;
-  test(`${name}: files that only an open iteration keeps do not count for the size`, async (t) => {
-    const { factory, done } = await makeRoot(rocksdb);
-    t.after(done);
+  test(`${name}: files that only an open iteration keeps do not count for the size`, async () => {
+    const { factory } = makeRoot(rocksdb);
     const engine = await factory.open('pinned');
     const fill = async (key: string, bytes: number): Promise<number> => {
       const keys = ['1', '2', '3', '4'].map((digit) => Buffer.from(`key-${digit}${key}`));

@@ -1,18 +1,17 @@
 /** Opening etcd's files: a known one to the byte, what etcd may leave in them, and what is refused. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { BadFileError } from '../../../store/bolt/format.js';
 import { type EtcdFile, openEtcdFile } from '../../../store/etcd-file/etcd-file.js';
 import { encodeRevisionKey } from '../../../store/etcd-file/layout.js';
 import { LiveKeys } from '../../../store/etcd-file/live-keys.js';
 import { statusOf } from '../../../store/etcd-file/status.js';
+import { temporaryDirectory } from '../../support/directories.js';
 import { boltBytes, type Buckets, changesOf, hex, readContents, withHash, workedExample } from './files.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-etcd-file-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 const path = join(directory, 'snapshot.db');
 const example = workedExample();
 

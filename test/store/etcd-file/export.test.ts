@@ -1,8 +1,5 @@
 /** The export of a state as an etcd file: its content, and what may happen to the store or the file meanwhile. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { CommandBody } from '../../../common/operations/commands.js';
@@ -20,6 +17,7 @@ import { DIRECTORY, type KvFixture, openKvFixture } from '../../compliance/kv-fi
 import { rocksIn } from '../engine/rocks.js';
 import { clusterOf, compact, eagerClock, memberOf, put, remove, txn } from '../kv-steps.js';
 import { makeRandom, randomOperation } from '../random-operations.js';
+import { temporaryDirectory } from '../../support/directories.js';
 import { changesOf, exportBytes, MemoryTarget, readBolt, readContents, withHash, workedExample } from './files.js';
 
 const grant = (id: bigint, ttl_ms = 600_000): CommandBody => ({ type: 'lease.grant', id, ttl_ms });
@@ -202,9 +200,8 @@ test('bytes that change on the disk get no hash', async () => {
   }
 });
 
-test('on RocksDB, a cancelled export holds nothing back, and closing the store ends one', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-export-'));
-  t.after(() => rmSync(directory, { recursive: true }));
+test('on RocksDB, a cancelled export holds nothing back, and closing the store ends one', async () => {
+  const directory = temporaryDirectory();
   const { store, run } = await openKvFixture(new CheckedEngineFactory(rocksIn(directory)));
   await run(...puts(600, 'v'.repeat(3000)));
   for (const last of ['counting', 'writing', 'hashing']) {

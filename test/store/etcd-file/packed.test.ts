@@ -1,18 +1,17 @@
 /** Snapshots in gzip and zip: they read as the plain file does, and damage is refused with its cause. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { deflateRawSync, gzipSync } from 'node:zlib';
 import { crc32 } from '@node-rs/crc32';
 import { BadFileError } from '../../../store/bolt/format.js';
 import { openEtcdFile } from '../../../store/etcd-file/etcd-file.js';
 import { statusOf } from '../../../store/etcd-file/status.js';
+import { temporaryDirectory } from '../../support/directories.js';
 import { workedExample } from './files.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-packed-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 const snapshot = Buffer.from(workedExample());
 
 async function statusOfBytes(bytes: Buffer): Promise<unknown> {

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CommandBody } from '../../../common/operations/commands.js';
-import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { MvccStore } from '../../../store/mvcc.js';
 import type { KvStore } from '../../../store/ports.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
-import { bytesOf, Driver, eagerClock, plain, put } from '../kv-steps.js';
+import { bytesOf, Driver, plain, put } from '../kv-steps.js';
 import { makeRandom, randomOperation, randomRange } from '../random-operations.js';
+import { memoryStore } from '../../support/memory-store.js';
 import { CLUSTER, HELD, historyOf, memoryDirectory } from './replica-directory.js';
 
 type Random = ReturnType<typeof makeRandom>;
@@ -48,8 +48,7 @@ async function compare(random: Random, member: KvStore, replica: ReplicaStore): 
 for (const seed of [1, 2, 3]) {
   test(`a replica reads what a member reads, seed ${seed}`, async () => {
     const random = makeRandom(seed);
-    const member = new MvccStore(new MemoryEngineFactory(), eagerClock);
-    await member.open('store/0');
+    const member = await memoryStore();
     const driver = new Driver(member);
     const { engines, open } = memoryDirectory();
     const start = async (): Promise<ReplicaStore> => {

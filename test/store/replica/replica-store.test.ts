@@ -1,10 +1,7 @@
 /** A replica's data directory under crashes, a full disk, damage and wrong settings, and its stored format. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { KeyValue } from '../../../common/api/store-types.js';
 import { CheckedEngineFactory } from '../../../store/engine/checked-engine.js';
@@ -16,6 +13,7 @@ import type { ReplicaStore } from '../../../store/replica/replica-store.js';
 import { numberKey } from '../../../store/rows/keys.js';
 import { rocksIn } from '../engine/rocks.js';
 import { bytesOf, clusterOf, plain, rangeRequest } from '../kv-steps.js';
+import { temporaryDirectory } from '../../support/directories.js';
 import { CLUSTER, HELD, historyOf, memoryDirectory } from './replica-directory.js';
 
 const pair = (key: string, revision: number): KeyValue => ({
@@ -220,25 +218,24 @@ test('a directory of another kind, cluster or format is refused, and so is a dam
 });
 
 /** Unpacks a sample, and returns a function that opens it. */
-async function unpackSample(t: TestContext, name: string): Promise<() => Promise<ReplicaStore>> {
-  const path = await mkdtemp(join(tmpdir(), 'quorate-replica-'));
-  t.after(() => rm(path, { recursive: true }));
+function unpackSample(name: string): () => Promise<ReplicaStore> {
+  const path = temporaryDirectory();
   const sample = fileURLToPath(new URL(`../../../../test/formats/replica-1/${name}`, import.meta.url));
   execFileSync('tar', ['-xzf', sample, '-C', path]);
   const parts = { disk: new FileDisk(path), engines: new CheckedEngineFactory(rocksIn(path)) };
   return () => memoryDirectory().open({ ...parts, lock: new SocketLock(path) });
 }
 
-test('the sample that records the revision of its copy opens with that revision', async (t) => {
-  const open = await unpackSample(t, 'reached.tgz');
+test('the sample that records the revision of its copy opens with that revision', async () => {
+  const open = unpackSample('reached.tgz');
   const store = await open();
   assert.equal(store.file.current.copy?.revision, 21);
   assert.equal(await shown(store), '21 c1 c2 c3 c4');
   await store.close();
 });
 
-test('the sample of format 1 opens, for one process at a time', async (t) => {
-  const open = await unpackSample(t, 'data.tgz');
+test('the sample of format 1 opens, for one process at a time', async () => {
+  const open = unpackSample('data.tgz');
   const store = await open();
   await assert.rejects(open(), /in use by another process/);
   await store.kv.verify();

@@ -1,14 +1,13 @@
 /** Which entries of etcd's log count as missing from its database. */
 import assert from 'node:assert/strict';
-import { rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { countUnapplied } from '../../../store/restore/etcd-wal.js';
-import { makeRealDirectory } from '../../process/support/real-directory.js';
+import { directoryOnDisk } from '../../support/directories.js';
 import { PUT, walBytes, walName } from './wal-bytes.js';
 
-const directory = makeRealDirectory('quorate-wal-');
-after(() => rmSync(directory, { recursive: true }));
+const directory = directoryOnDisk();
 writeFileSync(join(directory, walName(0)), 'older than the database, so never read');
 
 const [GRANT, REVOKE, V2_REQUEST] = ['4202 1007 a20600', '4a02 0807 a20600', '0801 2201 61'];

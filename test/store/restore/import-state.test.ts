@@ -5,12 +5,12 @@ import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { MvccStore } from '../../../store/mvcc.js';
 import { type ImportSource, importState } from '../../../store/restore/import-state.js';
 import { exportBytes, readContents, workedExample } from '../etcd-file/files.js';
-import { ALL, Driver, eagerClock, plain, put, rangeRequest } from '../kv-steps.js';
+import { ALL, Driver, plain, put, rangeRequest } from '../kv-steps.js';
 import { makeRandom, randomOperation } from '../random-operations.js';
+import { memoryStore } from '../../support/memory-store.js';
 
 async function open(engines = new MemoryEngineFactory()): Promise<MvccStore> {
-  const store = new MvccStore(engines, eagerClock);
-  await store.open('store/0');
+  const store = await memoryStore(engines);
   return store;
 }
 

@@ -1,8 +1,7 @@
 /** A member's data directory, written by the real log and the real RocksDB, and what a salvage gets out of it. */
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { after } from 'node:test';
 import type { KeyValue } from '../../../common/api/store-types.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import type { Author } from '../../../common/operations/commands.js';
@@ -14,13 +13,13 @@ import { RaftLog } from '../../../store/log/raft-log.js';
 import { MvccStore } from '../../../store/mvcc.js';
 import { importState } from '../../../store/restore/import-state.js';
 import { salvage } from '../../../store/salvage/salvage.js';
-import { makeRealDirectory } from '../../process/support/real-directory.js';
 import { rocksIn } from '../engine/rocks.js';
 import { ALL, bytesOf, clusterOf, Driver, eagerClock, put, rangeRequest, type Step } from '../kv-steps.js';
+import { directoryOnDisk, temporaryDirectory } from '../../support/directories.js';
+import { memoryStore } from '../../support/memory-store.js';
 
-const root = makeRealDirectory('quorate-salvage-');
-after(() => rmSync(root, { recursive: true, force: true }));
-export const fresh = (): string => mkdtempSync(join(root, 'd'));
+const root = directoryOnDisk();
+export const fresh = (): string => temporaryDirectory(root);
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
 const describe = (kv: KeyValue): string => `${kv.mod_revision} ${kv.version} ${kv.lease} ${text(kv.value)}`;
@@ -145,8 +144,7 @@ export async function salvaged(directory: string) {
     return state;
   });
   await engine.close();
-  const kv = new MvccStore(engines, eagerClock);
-  await kv.open('state');
+  const kv = await memoryStore(engines, 'state');
   await kv.verify();
   const keys = await keysOf(kv);
   await kv.close();

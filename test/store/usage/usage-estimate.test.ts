@@ -1,13 +1,11 @@
 /** The estimate of history and of the largest prefixes, against states whose shares are known. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
-import { MvccStore } from '../../../store/mvcc.js';
-import { compact, Driver, eagerClock, put, remove } from '../kv-steps.js';
+import { compact, Driver, put, remove } from '../kv-steps.js';
+import { memoryStore } from '../../support/memory-store.js';
 
 async function openStore() {
-  const store = new MvccStore(new MemoryEngineFactory(), eagerClock);
-  await store.open('store/0');
+  const store = await memoryStore();
   const driver = new Driver(store);
   return {
     store,

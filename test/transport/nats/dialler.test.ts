@@ -1,18 +1,17 @@
 /** The end of our sockets to NATS: at a server that stays silent, and at one that hangs up. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Dialler } from '../../../transport/nats/dial/dialler.js';
-import { startNatsServer } from '../../process/support/nats-server.js';
+import { withNatsServer } from '../../process/support/nats-server.js';
+import { withListener } from '../../support/listener.js';
 
 test('a dial that times out closes its socket', { timeout: 30_000 }, async (t) => {
-  const server = createServer((socket) => t.after(() => socket.destroy())).listen(0, '127.0.0.1');
-  t.after(() => server.close());
-  await once(server, 'listening');
+  const { server, address } = await withListener(t);
   const closed = once(server, 'connection').then(([socket]) => once((socket as Socket).resume(), 'close'));
-  const servers = [`nats://127.0.0.1:${(server.address() as AddressInfo).port}`];
+  const servers = [`nats://${address}`];
   await assert.rejects(
     new Dialler({ servers, dial_timeout_ms: 200 }, 'test').dial(t.signal),
     /cannot connect to NATS at \S+: no answer in time$/,
@@ -21,8 +20,7 @@ test('a dial that times out closes its socket', { timeout: 30_000 }, async (t) =
 });
 
 test('a connection that is closed just after a write to an ended socket throws no error at the process', async (t) => {
-  const server = await startNatsServer();
-  t.after(() => server.stop());
+  const server = await withNatsServer(t);
   const { nats, socket } = await new Dialler({ servers: [server.url] }, 'test').dial(t.signal);
   socket.end();
   nats.publish('too.late');
@@ -33,8 +31,7 @@ test('a connection that is closed just after a write to an ended socket throws n
 });
 
 test('bytes that are not the NATS protocol end the connection, and not the process', async (t) => {
-  const server = await startNatsServer();
-  t.after(() => server.stop());
+  const server = await withNatsServer(t);
   const { nats, socket } = await new Dialler({ servers: [server.url] }, 'test').dial(t.signal);
   socket.push('HTTP/1.1 400 Bad Request\r\n');
   assert.match(String(await nats.closed()), /parse error/);
@@ -42,8 +39,7 @@ test('bytes that are not the NATS protocol end the connection, and not the proce
 
 test('while a password changes, a dial succeeds at a server that has the old one or the new one', async (t) => {
   const accepting = (password: string) => ({ config: `authorization { user: node, password: ${password} }` });
-  const server = await startNatsServer(accepting('old'));
-  t.after(() => server.stop());
+  const server = await withNatsServer(t, accepting('old'));
   let current = { user: 'node', password: 'old' };
   const dialler = new Dialler({ servers: [server.url], ...current, currentCredentials: () => current }, 'test');
   const steps = [

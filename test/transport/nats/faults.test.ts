@@ -1,6 +1,6 @@
 /** What only a real NATS server does: it restarts, with another limit; it falls silent; it refuses. */
 import assert from 'node:assert/strict';
-import { after, afterEach, before, test } from 'node:test';
+import { after, afterEach, test } from 'node:test';
 import { connect } from 'nats';
 import { pause, realClock } from '../../../server/process/clock.js';
 import type { Header } from '../../../common/api/store-types.js';
@@ -15,8 +15,9 @@ import { clusterSubject, peerSubject } from '../../../transport/subjects.js';
 import { decodeAnswer, headerNames } from '../../../transport/wire/codec.js';
 import { connectRaw } from '../../fuzz/raw-nats.js';
 import { listener } from '../../compliance/transport.suite.js';
-import { startNatsServer, type TestNatsServer } from '../../process/support/nats-server.js';
+import { startNatsServer } from '../../process/support/nats-server.js';
 import { uninspected } from '../../model/uninspected.js';
+import { eventually } from '../../support/until.js';
 
 const CLUSTER = 77n as ClusterId;
 const alice = { id: memberId(1n), name: 'alice' };
@@ -25,11 +26,8 @@ const header: Header = { cluster_id: CLUSTER, member_id: alice.id, revision: 1, 
 const text = (from: string) => new TextEncoder().encode(from);
 const MiB = 1024 * 1024;
 
-let server: TestNatsServer;
+const server = await startNatsServer();
 const open: { close(): Promise<void> }[] = [];
-before(async () => {
-  server = await startNatsServer();
-});
 afterEach(() => Promise.all(open.splice(0).map((each) => each.close())));
 after(() => server.stop());
 
@@ -85,21 +83,6 @@ async function openLink(): Promise<ClientLink> {
   return link;
 }
 
-/**
- * Repeats `attempt` until it comes to something: what is lost while a connection comes back is sent again, as clients
- * do.
- */
-async function eventually<T>(attempt: () => Promise<T>): Promise<T> {
-  for (let left = 400; ; left--) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (left === 0) throw error;
-      await pause(25);
-    }
-  }
-}
-
 const put = (link: ClientLink, value_bytes = 1) =>
   link.request(
     clusterSubject('faults', 'kv.put'),
@@ -115,11 +98,11 @@ test('after a server restart, peers, client API and client find each other again
   await openApi(answerPut);
   const link = await openLink();
   assert.equal(link.max_payload, MiB);
-  await eventually(() => put(link));
+  await eventually('a put is answered', () => put(link));
   const replicate = async (bytes: number): Promise<void> => {
     const entry = { index: index(1), term: term(1), kind: 'command' as const, data: new Uint8Array(bytes).fill(bytes) };
     const sent = { from: alice.id, term: term(1), prevLog: { index: index(0), term: term(0) }, leaderCommit: index(0) };
-    await eventually(async () => {
+    await eventually('a message arrives', async () => {
       a.send([{ to: bob.id, message: { type: 'appendEntries', ...sent, entries: [entry] } }]);
       await Promise.race([inbox.until(() => inbox.messages.length > 0), pause(500)]);
       assert.deepEqual(inbox.messages[0], { type: 'appendEntries', ...sent, entries: [entry] });
@@ -128,7 +111,7 @@ test('after a server restart, peers, client API and client find each other again
   };
   await replicate(1);
   await server.restart({ max_payload: MiB / 2 });
-  await eventually(() => put(link));
+  await eventually('a put is answered', () => put(link));
   assert.equal(link.max_payload, MiB / 2);
   for (const bytes of [1, MiB / 2 - 1_000, MiB / 2 - 200, MiB / 2 - 1, MiB / 2, MiB / 2 + 1, MiB - 1, MiB, 2 * MiB]) {
     await replicate(bytes);
@@ -141,7 +124,7 @@ test('requests of every size near the limit are served, or refused with a reason
   const link = await openLink();
   for (const max_payload of [MiB, MiB / 2]) {
     if (max_payload !== MiB) await server.restart({ max_payload });
-    await eventually(() => put(link));
+    await eventually('a put is answered', () => put(link));
     const frame = '{"key":"k","value":""}'.length;
     for (const extra of [-2, -1, 0, 1, 2, 1_000]) {
       const asked = put(link, max_payload - frame + extra);
@@ -172,12 +155,12 @@ test('while the server is gone requests say so at once, and nothing stale arrive
   await inbox.until(() => inbox.messages.length === 1);
   const waiting = link.request('nobody.here', text(''), new Map(), 60_000).catch((error: unknown) => error);
   await server.stop();
-  await eventually(async () => assert.equal(link.connected, false));
+  await eventually('the link is down', async () => assert.equal(link.connected, false));
   for (let round = 2; round < 100; round++) a.send([heartbeat(round)]);
   await assert.rejects(put(link), { reason: 'disconnected', message: 'not connected to a NATS server' });
   assert.match(String(await waiting), /LinkError/);
   await server.restart();
-  await eventually(async () => {
+  await eventually('a message arrives again', async () => {
     a.send([heartbeat(1_000)]);
     await Promise.race([inbox.until(() => inbox.messages.length > 1), pause(200)]);
     assert.ok(inbox.messages.length > 1);
@@ -199,12 +182,12 @@ test('a server that falls silent is noticed by each connection, and so is its re
     process.kill(server.pid, 'SIGSTOP');
     const channels = ['control', 'bulk', 'snapshot'];
     await inbox.until(() => channels.every((channel) => inbox.links.includes(`${channel} silent`)));
-    await eventually(async () => assert.deepEqual(states, ['silent']));
+    await eventually('the link is silent', async () => assert.deepEqual(states, ['silent']));
     process.kill(server.pid, 'SIGCONT');
     await inbox.until(() => channels.every((channel) => inbox.links.includes(`${channel} heard`)));
-    await eventually(async () => assert.equal(states.at(-1), 'heard'));
+    await eventually('the link is heard', async () => assert.equal(states.at(-1), 'heard'));
     const link = await openLink();
-    assert.equal(decodeAnswer('kv.put', (await eventually(() => put(link))).body).ok, true);
+    assert.equal(decodeAnswer('kv.put', (await eventually('a put is answered', () => put(link))).body).ok, true);
   } finally {
     process.kill(server.pid, 'SIGCONT');
     clearInterval(probing);
@@ -296,14 +279,14 @@ test('an answer with headers that are none counts as lost, and the client goes o
   await liar.flush();
   await assert.rejects(link.request('liar', text('{}'), new Map(), 2_000), /malformed/);
   await openApi(answerPut);
-  await eventually(() => put(link));
+  await eventually('a put is answered', () => put(link));
   raw.close();
 });
 
 test('service discovery shows each member once and the leader beside, with the role among its numbers', async () => {
   await openApi(answerPut);
   const link = await openLink();
-  await eventually(() => put(link));
+  await eventually('a put is answered', () => put(link));
   await put(link).catch(() => undefined);
   await link.request(clusterSubject('faults', 'kv.put'), text('{"kye":1}'), new Map(), 2_000);
   const request = async (subject: string) => {

@@ -7,8 +7,9 @@ import type { Clock } from '../../../common/base/clock.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import { manualClock, turn } from '../../client/manual-clock.js';
 import { startNatsServer, type NatsServerOptions, type TestNatsServer } from '../../process/support/nats-server.js';
+import { until } from '../../support/until.js';
 import type { Flood } from './flood.js';
-import { nodeConnection, until } from './connection/support.js';
+import { nodeConnection } from './connection/support.js';
 
 const open: { close(): Promise<void> }[] = [];
 const servers: TestNatsServer[] = [];
@@ -26,8 +27,6 @@ async function start(options: NatsServerOptions): Promise<TestNatsServer> {
 /** A connection that subscribes to `flood`, and a promise of each reason that it gives. */
 async function openNode(server: TestNatsServer, name: string, silence_ms = 60_000, clock: Clock = realClock) {
   const [reasons, states]: [string[], string[]] = [[], []];
-  const listeners = new Set<() => void>();
-  const notify = () => listeners.forEach((listener) => listener());
   const connection = nodeConnection([server.url], {
     name,
     echo_subject: `echo.${name}`,
@@ -35,18 +34,11 @@ async function openNode(server: TestNatsServer, name: string, silence_ms = 60_00
     clock,
     attach: (nats) => void nats.subscribe('flood', { callback: () => undefined }),
     state: (state) => void states.push(state),
-    refused: (_, reason) => {
-      reasons.push(reason);
-      notify();
-    },
+    refused: (_, reason) => void reasons.push(reason),
   });
   open.push(connection);
   await connection.open();
-  const reported = async (wanted: RegExp) => {
-    while (!reasons.some((reason) => wanted.test(reason))) {
-      await new Promise<void>((resolve) => listeners.add(resolve));
-    }
-  };
+  const reported = (wanted: RegExp) => until(`${wanted} is reported`, () => reasons.some((each) => wanted.test(each)));
   return { connection, reasons, states, reported };
 }
 
@@ -71,7 +63,7 @@ test('a connection that ends with its server does not count as a slow one', asyn
   const { connection, reasons } = await openNode(server, 'quick');
   connection.tick();
   await server.restart();
-  await until(() => connection.meters.reconnects > 0);
+  await until('it reconnects', () => connection.meters.reconnects > 0);
   assert.equal(connection.meters.reconnects, 1);
   assert.equal(connection.meters.slow_consumers, 0);
   assert.deepEqual(reasons, []);

@@ -1,14 +1,15 @@
 /** Which NATS server a link dials, and when it leaves one. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { after, test, type TestContext } from 'node:test';
 import { connect as connectRaw } from 'nats';
 import { pause, realClock } from '../../../server/process/clock.js';
 import { EMPTY } from '../../../common/base/bytes.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import type { ClientLink } from '../../../transport/ports/link.js';
-import { startNatsCluster, startNatsServer } from '../../process/support/nats-server.js';
+import { startNatsCluster, withNatsServer } from '../../process/support/nats-server.js';
+import { withListener } from '../../support/listener.js';
+import { until } from '../../support/until.js';
 import { nodeConnection } from './connection/support.js';
 
 const nats = await startNatsCluster(3);
@@ -30,7 +31,7 @@ type Pass = (write: () => void, connection: number, isUpload: boolean) => void;
 /** A way to a server, on which `pass` decides when a chunk of a socket's data goes on. */
 async function relay(t: TestContext, pass: Pass, url = nats.urls[0] as string): Promise<string> {
   let count = 0;
-  const server = createServer((near) => {
+  const { address } = await withListener(t, (near) => {
     const number = count++;
     const far = connect(Number(new URL(url).port), '127.0.0.1');
     const forward = (from: Socket, to: Socket): void => {
@@ -39,10 +40,8 @@ async function relay(t: TestContext, pass: Pass, url = nats.urls[0] as string): 
     };
     forward(near, far);
     forward(far, near);
-  }).listen(0, '127.0.0.1');
-  t.after(() => server.close());
-  await once(server, 'listening');
-  return `nats://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  });
+  return `nats://${address}`;
 }
 
 test('connections that share a list use one server, and leave it together', async (t) => {
@@ -57,7 +56,7 @@ test('connections that share a list use one server, and leave it together', asyn
     const answers = Promise.all(links.map(ask));
     links[0]?.suspect?.();
     assert.deepEqual(new Set(await answers), new Set(['disconnected']));
-    for (const link of links) while ((await ask(link)) !== 'noResponders') await pause(10);
+    for (const link of links) await until('NATS answers', async () => (await ask(link)) === 'noResponders');
   });
 });
 
@@ -69,8 +68,7 @@ test('a frozen server keeps nobody from connecting', async (t) => {
 });
 
 test('a server that greets but refuses the login does not hide the others', async (t) => {
-  const strict = await startNatsServer({ config: 'authorization { user: u, password: p }' });
-  t.after(() => strict.stop());
+  const strict = await withNatsServer(t, { config: 'authorization { user: u, password: p }' });
   await Promise.all(Array.from({ length: 20 }, () => open(t, [strict.url, nats.urls[0] as string])));
 });
 
@@ -95,7 +93,7 @@ test('a socket that the network has dropped is replaced, although its server gre
   const answer = ask(link);
   link.suspect?.();
   assert.equal(await answer, 'disconnected');
-  while ((await ask(link)) !== 'noResponders') await pause(10);
+  await until('NATS answers', async () => (await ask(link)) === 'noResponders');
 });
 
 test('a ping that waits behind an upload does not cost the link its socket', async (t) => {
@@ -128,8 +126,7 @@ for (const history of ['no member has answered yet', 'the member that answered l
 }
 
 test('a silent socket is kept while a full server would refuse its replacement', async (t) => {
-  const full = await startNatsServer({ config: 'max_connections: 1' });
-  t.after(() => full.stop());
+  const full = await withNatsServer(t, { config: 'max_connections: 1' });
   const { link, hold } = await heldLink(t, () => true, 5, full.url);
   hold();
   const answer = ask(link);
@@ -167,8 +164,7 @@ test('a round trip of 300 ms, or a stall of the process, does not move the link'
 });
 
 test('a link waits for its only server, and loses no request', async (t) => {
-  const only = await startNatsServer();
-  t.after(() => only.stop());
+  const only = await withNatsServer(t);
   const link = await open(t, [only.url]);
   process.kill(only.pid, 'SIGSTOP');
   await pause(50);

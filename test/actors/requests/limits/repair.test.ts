@@ -7,15 +7,14 @@ import { createClient } from '../../../../client/client.js';
 import { userBy } from '../../../../common/api/principal.js';
 import { withToken } from '../../../../server/auth/as-root.js';
 import { DamagedStateError } from '../../../../store/errors.js';
+import { enableAuthWithRoot } from '../../../support/root-user.js';
 import { start } from './limited-cluster.js';
 
 for (const finder of ['requests', 'watchHub'] as const) {
   test(`after ${finder} has found damage, tokens still hold and the old watchers no longer count`, async (t) => {
     const { cluster, client, run, open } = await start(t, { '/a/': { watchers: 1 } });
     const node = cluster.member('n1').node ?? assert.fail('n1 is down');
-    await run(client.auth.userAdd('root', 'secret'));
-    await run(client.auth.userGrantRole('root', 'root'));
-    await run(client.auth.enable());
+    await run(enableAuthWithRoot(client.auth, 'secret'));
     const token = node.own.vouchFor(userBy('certificate', 'root')) ?? assert.fail('no token');
     const tokenHolder = createClient(withToken(client.connection, token));
     const root = await open('root');

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import dns from 'node:dns/promises';
 import { EventEmitter, once } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { describe, test, type TestContext } from 'node:test';
 import { connect } from '../../../../client/index.js';
 import { pause, realClock } from '../../../../server/process/clock.js';
@@ -13,7 +13,9 @@ import type { DialError } from '../../../../transport/nats/errors.js';
 import { connectLink, connectLinkOrWait } from '../../../../transport/nats/link.js';
 import { flushed } from '../../../../transport/nats/messages.js';
 import { LinkError } from '../../../../transport/ports/link.js';
-import { nodeConnection, until } from './support.js';
+import { withListener } from '../../../support/listener.js';
+import { until } from '../../../support/until.js';
+import { nodeConnection } from './support.js';
 
 type Login = (socket: Socket) => unknown;
 
@@ -22,21 +24,14 @@ const accept: Login = (socket) =>
 const refuse = (socket: Socket, reason: string): unknown => socket.end(`-ERR '${reason}'\r\n`);
 
 async function scriptedServer(t: TestContext) {
-  const sockets = new Set<Socket>();
   const script = { login: accept, logins: 0, greets: true };
-  const server = createServer((socket) => {
-    sockets.add(socket.on('error', () => undefined));
+  const { port, drop } = await withListener(t, (socket) => {
     if (script.greets) socket.write('INFO {"version":"2.9.10","headers":true,"max_payload":1048576}\r\n');
     socket.once('data', () => {
       script.logins++;
       script.login(socket);
     });
   });
-  const drop = (): void => sockets.forEach((socket) => socket.destroy());
-  t.after(() => server.close());
-  t.after(drop);
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
   return Object.assign(script, { port, url: `nats://127.0.0.1:${port}`, drop });
 }
 
@@ -130,7 +125,7 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
     const discarded = once(repeat, 'close');
     clearInterval(probing);
     accept(socket);
-    await until(() => connection.connected);
+    await until('it connects', () => connection.connected);
     await discarded;
   });
 
@@ -188,7 +183,7 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
     };
     const link = await start();
     t.after(() => link.close());
-    while (!link.connected) await pause(10);
+    await until('the link is connected', () => link.connected);
   });
 
   test('a server that freezes after its greeting is left for another', async (t) => {
