@@ -23,7 +23,8 @@ export class ExpiryWatch {
   readonly #files: CertificateFiles;
   readonly #shown: ShownCertificates;
   #inFiles: readonly WatchedCertificate[] = [];
-  #handshakes_ms = -Infinity;
+  /** Undefined at the start, when the process's own dials have just had handshakes. */
+  #handshakes_ms: number | undefined;
   /** When each warning was last logged. */
   #logged_ms: ReadonlyMap<string, number> = new Map();
   #isChecking = false;
@@ -59,8 +60,9 @@ export class ExpiryWatch {
     const inFiles = await this.#files.read();
     this.#inFiles = inFiles.map(({ flag, file, ...expiry }) => ({ source: flag, location: file, ...expiry }));
     if (this.#areHandshakesDue()) {
+      const which = this.#handshakes_ms === undefined ? 'unseen' : 'all';
       this.#handshakes_ms = realClock.now_ms();
-      await this.#shown.refresh();
+      await this.#shown.refresh(which);
     }
     this.#logWarnings();
     this.#isChecking = false;
@@ -70,7 +72,7 @@ export class ExpiryWatch {
   #areHandshakesDue(): boolean {
     const shown = [...this.#shown.current.values()].flat();
     const pause_ms = HANDSHAKE_MS[shown.some(endsSoon) ? 'afterWarning' : 'otherwise'];
-    return shown.length > 0 && realClock.now_ms() - this.#handshakes_ms >= pause_ms;
+    return shown.length > 0 && realClock.now_ms() - (this.#handshakes_ms ?? -Infinity) >= pause_ms;
   }
 
   /** Once a day for each certificate, and when it has expired. */

@@ -13,6 +13,8 @@ import { withCluster } from '../process/support/with-cluster.js';
 import { handshake, open } from '../../transport/nats/dial/handshake.js';
 import type { DialledLink } from '../../transport/nats/dialled-link.js';
 import { connectLink } from '../../transport/nats/link.js';
+import { ShownCertificates } from '../../transport/nats/shown-certificates.js';
+import { relay } from '../transport/nats/connection/support.js';
 import { startNatsServer, withNatsServer } from '../process/support/nats-server.js';
 import { temporaryFile } from '../support/directories.js';
 import { withListener } from '../support/listener.js';
@@ -179,6 +181,18 @@ test('a node announces the expiry of its own certificate and of those of NATS, u
   process.kill(cluster.pid('n1'), 'SIGHUP');
   await cluster.logged('n1', /"certificate-expired".*CN=spare/);
   await until('the renewal shows', async () => /^cert 99,cacert 99,(nats-server (99|-1),?){2}$/.test(await daysLeft()));
+});
+
+test('the first check of certificates dials no server that has shown its certificate already', async (t) => {
+  const server = await start(t, tlsLines(forAddress));
+  const way = await relay(t, server.url);
+  const access = { servers: [way.url], tls: { ca_file: ca }, dial_timeout_ms: 30_000 };
+  const link = await connectLink(access, realClock);
+  t.after(() => link.close());
+  const { dials } = way;
+  const shown = new ShownCertificates(access);
+  await shown.refresh('unseen');
+  assert.deepEqual([shown.current.size, way.dials], [1, dials]);
 });
 
 const expiry = (left_hours: number, lifetime_hours: number, subject = '') => ({

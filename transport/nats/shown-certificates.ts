@@ -22,15 +22,17 @@ export class ShownCertificates {
 
   /**
    * Has a handshake with each known server, without a login. An open connection does not show that its server has
-   * reloaded its certificate, and the other servers are needed after a failure.
+   * reloaded its certificate, and the other servers are needed after a failure. `unseen` leaves out the servers that
+   * have shown a certificate already.
    */
-  async refresh(): Promise<void> {
+  async refresh(which: 'all' | 'unseen'): Promise<void> {
     const pool = this.#pool;
     const known = await pool.others(NO_SERVER, AbortSignal.timeout(GREETING_TIMEOUT_MS));
     const inUse = [...pool.users].flatMap(({ server }) => server ?? []);
     const servers = new Map([...known, ...inUse].map((server) => [server.address, server]));
     const dial = { tls: this.#tls, signal: new AbortController().signal };
-    await Promise.all([...servers.values()].map((server) => pool.greetingOf(server, dial)));
+    const due = [...servers.values()].filter(({ address }) => which === 'all' || !pool.certificates.has(address));
+    await Promise.all(due.map((server) => pool.greetingOf(server, dial)));
     pool.forgetCertificates((address) => !servers.has(address));
   }
 }
