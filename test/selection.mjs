@@ -79,6 +79,7 @@ const slow = [
   'transport/etcd-api/watch-progress.',
   'transport/http2/',
   'transport/nats/bounds.',
+  'transport/nats/connection/counts.',
   'transport/nats/connection/seeded.',
   'transport/nats/faults.',
 ];

@@ -47,7 +47,7 @@ export type ConnectionEvent =
   | { readonly type: 'silent' | 'heard' }
   /** NATS has refused a subscription. */
   | { readonly type: 'denied' }
-  /** A server has joined, or a client has proved to be more than a single call. */
+  /** A server has joined, or a client has had its first response, or has proved to be more than a single call. */
   | { readonly type: 'compareSoon' }
   /* From the socket. */
   | { readonly type: 'lost' }

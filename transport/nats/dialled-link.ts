@@ -60,7 +60,8 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
           this.trouble = error;
         },
         echo: (other) => this.#echo(other),
-        mayMove: () => this.#first_ms === null,
+        mayMove: () => this.#served !== undefined,
+        maySearch: () => this.#first_ms === null,
         leave: (old) => {
           const tokens = this.openTokens();
           void old.closed().then(() => this.rejectLost(tokens));
@@ -141,13 +142,13 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
     });
   }
 
-  /** A program that makes a single call looks for no nearer server, unless the first dial could not tell. */
+  /** A program that makes a single call compares only the servers that its first dial has reached. */
   #noteUse(): void {
     const now_ms = this.clock.now_ms();
-    const { roundTrip, wasRaceClose } = this.connection.dialler.pool;
+    const { least_ms } = this.connection.dialler.pool.roundTrip;
+    if (this.#first_ms === undefined) this.connection.send({ type: 'compareSoon' });
     this.#first_ms ??= now_ms;
-    const isOneCall = now_ms - this.#first_ms < ONE_CALL.ms + ONE_CALL.round_trips * roundTrip.least_ms;
-    if (isOneCall && !wasRaceClose) return;
+    if (now_ms - this.#first_ms < ONE_CALL.ms + ONE_CALL.round_trips * least_ms) return;
     this.#first_ms = null;
     this.connection.send({ type: 'compareSoon' });
   }

@@ -35,8 +35,10 @@ export interface Owner {
   failed?(error: LinkError): void;
   /** Without it, the connection never moves. */
   readonly echo?: Echo;
-  /** False while a nearer server is not worth looking for. */
+  /** False while its echo cannot work. */
   mayMove?(): boolean;
+  /** False while a nearer server is not worth dialling the others for. */
+  maySearch?(): boolean;
   /** A move begins. From now on, the owner's messages are held. */
   readonly leave?: ((old: NatsConnection) => Leaving) | undefined;
 }
@@ -134,6 +136,10 @@ export class Connection implements PoolUser {
     return this.owner.echo !== undefined && this.owner.mayMove?.() !== false;
   }
 
+  get maySearch(): boolean {
+    return this.owner.maySearch?.() !== false;
+  }
+
   /** A move holds messages back: the owner must pass them to `hold`. */
   get isHolding(): boolean {
     return this.#held !== null;
@@ -197,8 +203,10 @@ export class Connection implements PoolUser {
       }),
       compare: operation(async (signal) => {
         // One connection compares for all that are at its server.
-        const first = this.#neighbours().find(({ mayMove }) => mayMove);
-        return first === this ? compare(tested(signal), settings.greeting_kept_ms) : { type: 'nearest' };
+        const movable = this.#neighbours().filter(({ mayMove }) => mayMove);
+        const first = movable.find(({ maySearch }) => maySearch) ?? movable[0];
+        const budget = { maySearch: this.maySearch, greeting_kept_ms: settings.greeting_kept_ms ?? 0 };
+        return first === this ? compare(tested(signal), budget) : { type: 'nearest' };
       }),
       testNearer: operation(async (signal) => {
         const { nearer } = this.chart.getSnapshot().context;

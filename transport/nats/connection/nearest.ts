@@ -2,13 +2,16 @@
  * Looks for a nearer server, at the least cost to the servers.
  *
  * A comparison begins with pings. If they show that no server can be clearly nearer, it ends there. Otherwise it takes
- * one greeting of each known server, which may be that of the first dial, unless the process was busy then. Only a
- * server that seems clearly nearer is dialled again, twice. Load only ever adds to a round trip, so the shortest one of
- * each server counts.
+ * one greeting of each known server, which may be that of the first dial. Only a server that seems clearly nearer is
+ * dialled again. Load only ever adds to a round trip, so the shortest one of each server counts.
+ *
+ * A greeting that a busy process has timed is no reason to dial again: most programs are busy at their start, and many
+ * start together. Instead the pool times the end of that connection, which hints at a server that the load has hidden.
  */
 import type { ConnectionEvent, Server } from '../../../machines/nats/connection.machine.js';
+import { becomesCalm } from '../dial/hang-up.js';
 import { isOnThisMachine } from '../dial/race.js';
-import type { Greeting } from '../dial/server-pool.js';
+import type { Greeting, Look } from '../dial/server-pool.js';
 import { rest, type Tested } from './checks.js';
 
 /** Smaller differences are noise, or not worth a move. */
@@ -19,6 +22,17 @@ const CONFIRM_AFTER_MS = { atStart: 250, later: 2_000 };
 /** A loopback address is far only if it leads into a tunnel. So much of its round trip may be due to load. */
 const LOOPBACK_MS = 20;
 const PINGS = 5;
+/** So many pongs must come later than a hint, since the server may delay one. */
+const LATE_PONGS = 3;
+/** How long a hint waits for a calm process, and the lag that is harmless, as a share of the ping. */
+const CALM = { wait_ms: 500, share: 1 / 3 };
+
+export interface Budget {
+  /** If false, only a hint leads to a dial. */
+  readonly maySearch: boolean;
+  /** Without a hint, a server that has greeted so recently is not dialled. */
+  readonly greeting_kept_ms: number;
+}
 
 export interface Candidate {
   readonly server: Server;
@@ -26,12 +40,12 @@ export interface Candidate {
   readonly greetings: readonly (Greeting | undefined)[];
 }
 
-const isClearlyLess = (near_ms: number, far_ms: number): boolean => near_ms * (1 + MARGIN.share) + MARGIN.ms < far_ms;
+const withMargin = (near_ms: number): number => near_ms * (1 + MARGIN.share) + MARGIN.ms;
+
+const isClearlyLess = (near_ms: number, far_ms: number): boolean => withMargin(near_ms) < far_ms;
 
 const distanceOf = ({ greetings }: Candidate): number =>
   Math.min(...greetings.map((greeting) => greeting?.round_trip_ms ?? Infinity));
-
-const isReliable = (greeting: Greeting | undefined): boolean => greeting !== undefined && greeting.wasBusy !== true;
 
 /** Whether the candidate may replace the server in use. */
 export function isBetter(candidate: Candidate, own: Greeting): boolean {
@@ -48,11 +62,17 @@ export function isBetter(candidate: Candidate, own: Greeting): boolean {
   return (own.info.connect_urls ?? []).every((url) => connect_urls.includes(url));
 }
 
-export async function compare(tested: Tested, greeting_kept_ms = 0): Promise<ConnectionEvent> {
+export async function compare(tested: Tested, { maySearch, greeting_kept_ms }: Budget): Promise<ConnectionEvent> {
   const { login, dialler, signal } = tested;
   const { pool } = dialler;
   if (pool.size === 1 && login.server.name === login.server.address) return { type: 'nearest' };
-  const own = { info: login.nats.info ?? {}, round_trip_ms: await shortestPing(tested) };
+  const kept_ms = maySearch ? greeting_kept_ms : Infinity;
+  const looks = pool.recentLooks(kept_ms);
+  const ownLook = looks.find(({ server }) => server.address === login.server.address);
+  const otherLooks = looks.filter((look) => look !== ownLook);
+  if (!maySearch && otherLooks.length === 0) return { type: 'nearest' };
+  const round_trip_ms = Math.min(await shortestPing(tested), ownLook?.greeting?.round_trip_ms ?? Infinity);
+  const own = { info: login.nats.info ?? {}, round_trip_ms };
   if (!isClearlyLess(0, own.round_trip_ms)) return { type: 'nearest' };
   const dial = dialler.dialWith(signal);
   const greetAll = async (candidates: readonly Candidate[], age_ms_max = 0): Promise<readonly Candidate[]> => {
@@ -62,12 +82,12 @@ export async function compare(tested: Tested, greeting_kept_ms = 0): Promise<Con
       greeted.push({ server, greetings: [...greetings, await pool.greetingOf(server, dial, age_ms_max)] });
     return greeted;
   };
-  const others = (await pool.others(login.server, signal)).map((server) => ({ server, greetings: [] }));
-  const first = await greetAll(others, greeting_kept_ms);
-  const doubtful = first.filter((each) => each.greetings[0]?.wasBusy === true && !isBetter(each, own));
-  const all = [...first.filter((each) => !doubtful.includes(each)), ...(await greetAll(doubtful))];
+  const hinted = await followHints(tested, otherLooks, own.round_trip_ms);
+  const servers = maySearch ? await pool.others(login.server, signal) : hinted;
+  const others = servers.map((server) => ({ server, greetings: [] }));
+  const all = await greetAll(others, kept_ms);
   let better = all.filter((each) => isBetter(each, own));
-  const isClear = better.length === 0 && all.every(({ greetings }) => isReliable(greetings.at(-1)));
+  const isClear = better.length === 0 && all.every(({ greetings }) => !greetings.includes(undefined));
   for (let count = 0; count < CONFIRMATIONS && better.length > 0; count++) {
     await rest(tested, CONFIRM_AFTER_MS[pool.hasChanged ? 'later' : 'atStart']);
     // Load may have delayed the earlier pings.
@@ -83,6 +103,39 @@ export async function compare(tested: Tested, greeting_kept_ms = 0): Promise<Con
   const least_ms = Math.min(...better.map(distanceOf));
   const rank = (each: Candidate): number => (isClearlyLess(least_ms, distanceOf(each)) ? distanceOf(each) : 0);
   return { type: 'nearer', servers: better.toSorted((a, b) => rank(a) - rank(b)).map(({ server }) => server) };
+}
+
+/** The servers whose last dial was clearly quicker than the server in use. Retakes their greetings that met load. */
+async function followHints(tested: Tested, looks: readonly Look[], own_ms: number): Promise<readonly Server[]> {
+  const { dialler, signal } = tested;
+  const hinted: Server[] = [];
+  for (const { server, greeting, hangUp_ms = Infinity } of looks) {
+    const mayRetake = isClearlyLess(hangUp_ms, own_ms) && (await becomesCalm(CALM.wait_ms, CALM.share * own_ms));
+    const hint_ms = mayRetake ? hangUp_ms : (greeting?.round_trip_ms ?? Infinity);
+    const isNearer = isClearlyLess(hint_ms, own_ms) && (await isFartherThan(tested, withMargin(hint_ms)));
+    if (!isNearer) continue;
+    if (mayRetake) await dialler.pool.greetingOf(server, dialler.dialWith(signal));
+    hinted.push(server);
+  }
+  return hinted;
+}
+
+/** A busy process reads a pong late. So this checks that the pong is still missing when the time has passed. */
+async function isFartherThan(tested: Tested, round_trip_ms: number): Promise<boolean> {
+  const { pings, clock } = tested;
+  const timeUp = async (): Promise<boolean> => {
+    await rest(tested, Math.ceil(round_trip_ms));
+    // After a stall, the timer runs before the input is read.
+    await new Promise<void>((resolve) => clock.soon(resolve));
+    return true;
+  };
+  for (let count = 0; count < LATE_PONGS; count++) {
+    const pong = pings.ping().then(() => false);
+    const isLate = await Promise.race([pong, timeUp()]);
+    if (!isLate) return false;
+    await pong;
+  }
+  return true;
 }
 
 async function shortestPing({ login, pings }: Tested): Promise<number> {

@@ -4,7 +4,7 @@
  * not touch it.
  */
 import { randomInt } from 'node:crypto';
-import { isIP, type Socket } from 'node:net';
+import { isIP } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ConnectionOptions as NatsOptions, ErrorCode, type ServerInfo } from 'nats';
 import { isAnyError } from '../../../common/base/realms.js';
@@ -15,6 +15,7 @@ import { hostAndPort, isAddress, readAddress } from '../server-urls.js';
 import { childOf, firstOf } from './attempts.js';
 import type { Expiry } from './certificates.js';
 import { handshake, infoIn, type Measured, open, type Opened, type Target } from './handshake.js';
+import { hangUp, HELD_MS_MAX, timeHangUp } from './hang-up.js';
 import { lookUp, lookUpAnnounced, lookUpInBackground } from './lookup.js';
 import { type Accepted, race } from './race.js';
 
@@ -25,7 +26,15 @@ export interface Reached extends Measured {
 export interface Greeting {
   readonly info: Partial<ServerInfo>;
   readonly round_trip_ms: number;
-  readonly wasBusy?: boolean;
+}
+
+/** The last dial of a server. */
+export interface Look {
+  readonly server: Server;
+  readonly at_ms: number;
+  readonly greeting: Greeting | undefined;
+  /** Only if the process was too busy to time the greeting. A proxy may answer a hang-up itself, so it is a hint. */
+  hangUp_ms?: number;
 }
 
 export interface Dial {
@@ -41,6 +50,8 @@ export interface PoolUser {
   readonly server: Server | undefined;
   /** It can test a nearer server. */
   readonly mayMove: boolean;
+  /** It may dial servers only to measure them. */
+  readonly maySearch: boolean;
   /** Closes its socket, so that it dials again. */
   drop(): void;
   send(event: ConnectionEvent): void;
@@ -86,8 +97,8 @@ export class ServerPool {
   /** Of names and addresses; the lowest is tried first. */
   readonly #ranks = new Map<string, number>();
   #reorderings = RANDOM_RANKS;
-  /** The last greeting from each address, since the servers last changed. It is missing if none came. */
-  readonly #greetings = new Map<string, { readonly at_ms: number; readonly greeting?: Greeting }>();
+  /** By address, since the servers last changed. */
+  readonly #looks = new Map<string, Look>();
   /** By address, the oldest handshake first. */
   readonly #certificates = new Map<string, readonly Expiry[]>();
   /** Also if they are ignored, because they show when a given server is back. */
@@ -97,7 +108,6 @@ export class ServerPool {
   #hostname = '';
   /** How many addresses took part in the first dial's race; undefined until a server has greeted. */
   #raced: number | undefined;
-  #wasRaceClose = false;
   /** The other dials wait for the first, and follow it. */
   #firstDial: Promise<unknown> | undefined;
 
@@ -115,9 +125,8 @@ export class ServerPool {
     return this.#hasChanged;
   }
 
-  /** Several servers accepted the first dial together. In a busy process, they need not be equally near. */
-  get wasRaceClose(): boolean {
-    return this.#wasRaceClose;
+  recentLooks(age_ms_max: number): readonly Readonly<Look>[] {
+    return [...this.#looks.values()].filter(({ at_ms }) => performance.now() - at_ms < age_ms_max);
   }
 
   /** When the certificate that each address showed last expires. */
@@ -145,7 +154,7 @@ export class ServerPool {
 
   noteChange(): void {
     this.#hasChanged = true;
-    this.#greetings.clear();
+    this.#looks.clear();
   }
 
   /** Resolves with the first server that greets. Those that were tried in vain go last. */
@@ -218,8 +227,7 @@ export class ServerPool {
       setNewest(this.#certificates, server.address, expiries, REMEMBERED_MAX);
     const measured = await handshake(socket, { ...target, shown }, signal, guessFailed);
     if (isIP(identities[0]) === 0) this.#hostname = identities[0];
-    const { greeting, round_trip_ms, wasBusy } = measured;
-    this.#noteGreeting(server, { info: infoIn(greeting), round_trip_ms, wasBusy });
+    this.#noteGreeting(server, { info: infoIn(measured.greeting), round_trip_ms: measured.round_trip_ms });
     return { ...measured, server };
   }
 
@@ -246,23 +254,20 @@ export class ServerPool {
 
   /** Reads a server's greeting without a login, unless the last one is young enough. Undefined if it does not greet. */
   async greetingOf(server: Server, dial: Dial, age_ms_max = 0): Promise<Greeting | undefined> {
-    const known = this.#greetings.get(server.address);
-    const isYoung = known !== undefined && performance.now() - known.at_ms < age_ms_max;
-    if (isYoung && known.greeting?.wasBusy !== true) return known.greeting;
-    const { signal } = childOf(dial.signal, GREETING_TIMEOUT_MS);
-    this.#noteGreeting(server);
+    const known = this.#looks.get(server.address);
+    if (known !== undefined && performance.now() - known.at_ms < age_ms_max) return known.greeting;
     try {
-      hangUp((await this.reach(server, { ...dial, signal })).socket);
+      await this.#lookAt(server, dial);
     } catch (error) {
       // It costs a server nothing while it is down.
-      if (isRefused(error as NodeJS.ErrnoException)) this.#greetings.delete(server.address);
+      if (isRefused(error as NodeJS.ErrnoException)) this.#looks.delete(server.address);
     }
-    return this.#greetings.get(server.address)?.greeting;
+    return this.#looks.get(server.address)?.greeting;
   }
 
   /** All known servers but `own`, in random order. A server that has greeted is not listed under its other name. */
   async others(own: Server, signal: AbortSignal): Promise<readonly Server[]> {
-    const aliases = [...this.#greetings].flatMap(([address, { greeting }]) => {
+    const aliases = [...this.#looks].flatMap(([address, { greeting }]) => {
       const name = join({ host: greeting?.info.host ?? '', port: greeting?.info.port ?? 0 });
       return this.#given.includes(address) && name !== address ? [name] : [];
     });
@@ -306,8 +311,24 @@ export class ServerPool {
     throw new AggregateError([]);
   }
 
-  #noteGreeting({ address }: Server, greeting?: Greeting): void {
-    this.#greetings.set(address, { at_ms: performance.now(), ...(greeting && { greeting }) });
+  #noteGreeting(server: Server, greeting?: Greeting): void {
+    this.#looks.set(server.address, { server, at_ms: performance.now(), greeting });
+  }
+
+  /** Reads a greeting, and hangs up. Only a first look times that, so a false hint costs no more than one dial. */
+  async #lookAt(server: Server, dial: Dial, accepted?: Accepted<Server>): Promise<void> {
+    const isFirst = !this.#looks.has(server.address);
+    const attempt = childOf(dial.signal, GREETING_TIMEOUT_MS + HELD_MS_MAX.otherwise);
+    attempt.signal.addEventListener('abort', () => accepted?.abort());
+    const late = AbortSignal.timeout(GREETING_TIMEOUT_MS);
+    const abort = (): void => attempt.abort();
+    late.addEventListener('abort', abort);
+    this.#noteGreeting(server);
+    const { socket, greeting, wasBusy } = await this.reach(server, { ...dial, signal: attempt.signal }, accepted);
+    const look = this.#looks.get(server.address);
+    if (!isFirst || !wasBusy || look === undefined) return hangUp(socket);
+    late.removeEventListener('abort', abort);
+    void timeHangUp(socket, infoIn(greeting)).then((hangUp_ms) => (look.hangUp_ms = hangUp_ms));
   }
 
   /** Without a winner it rejects with no reason, which the dials by name then find. */
@@ -325,12 +346,8 @@ export class ServerPool {
 
   /** NATS logs an error if a connection ends before its TLS handshake. The greeting spares a comparison its dial. */
   #dismiss(loser: Accepted<Server>, { tls }: Dial): void {
-    const signal = AbortSignal.timeout(GREETING_TIMEOUT_MS);
-    signal.addEventListener('abort', loser.abort);
     loser.socket.unref();
-    this.#wasRaceClose = true;
-    this.#noteGreeting(loser.server);
-    this.reach(loser.server, { tls, signal }, loser).then(({ socket }) => hangUp(socket), loser.abort);
+    this.#lookAt(loser.server, { tls, signal: new AbortController().signal }, loser).catch(loser.abort);
   }
 
   async #dialName(name: string, signal: AbortSignal, greet: Greet, except: readonly string[]): Promise<Reached> {
@@ -361,11 +378,6 @@ export class ServerPool {
 
 const firstToSucceed = (attempts: readonly Attempt[], signal: AbortSignal): Promise<Reached> =>
   firstOf(attempts, signal, (attempt, own) => attempt(own));
-
-/** Unlike `destroy`, this lets the end of a TLS handshake reach the server. The dial's signal still destroys it. */
-function hangUp(socket: Socket): void {
-  socket.unref().resume().end();
-}
 
 const join = ({ host, port }: { host: string; port: number }): string =>
   isIP(host) === 6 ? `[${host}]:${port}` : `${host}:${port}`;

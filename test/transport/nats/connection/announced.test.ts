@@ -7,7 +7,6 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { realClock } from '../../../../server/process/clock.js';
 import type { ConnectionOptions } from '../../../../transport/nats/credentials.js';
-import { ServerPool } from '../../../../transport/nats/dial/server-pool.js';
 import { connectLink } from '../../../../transport/nats/link.js';
 import { nodeConnection, until } from './support.js';
 
@@ -88,17 +87,4 @@ test("a comparison leaves the system's resolver to the program, and ends with th
   await node.close();
   assert.ok(cancel.mock.callCount() > 0);
   assert.ok(lookup.mock.calls.every(({ arguments: [host] }) => host !== 'inner.test'));
-});
-
-test('a greeting that met a busy process is not kept for later comparisons', async (t) => {
-  const scripted = await scriptedServer(t, {});
-  const { address } = scripted;
-  const server = { name: address, address, isGiven: true };
-  const pool = new ServerPool([address]);
-  const dial = { tls: undefined, signal: t.signal };
-  const first = pool.greetingOf(server, dial, Infinity);
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_000);
-  await first;
-  await pool.greetingOf(server, dial, Infinity);
-  assert.equal(scripted.dials, 2);
 });

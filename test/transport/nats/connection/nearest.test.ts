@@ -1,10 +1,10 @@
-/** Connections move to a nearer NATS server, and cost little where there is none. */
+/** Connections move to a nearer NATS server. */
 import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';
 import { connect, type Msg } from 'nats';
 import { EMPTY, fromText } from '../../../../common/base/bytes.js';
 import type { Server } from '../../../../machines/nats/connection.machine.js';
-import { pause, realClock } from '../../../../server/process/clock.js';
+import { realClock } from '../../../../server/process/clock.js';
 import { isBetter } from '../../../../transport/nats/connection/nearest.js';
 import { connectLink } from '../../../../transport/nats/link.js';
 import type { ClientLink } from '../../../../transport/ports/link.js';
@@ -58,24 +58,6 @@ test('a client that moves keeps the order of its requests, and ends an open one 
   await slow;
   await until(async () => String(await nats.placesOf(t.name)) === '1');
   assert.equal(near.logins, 1);
-});
-
-test('a client at equally far servers dials each once, and after a single call none', async (t) => {
-  await serve(t, 'equal');
-  const ways = async () => [await relay(t, first, 40), await relay(t, second, 40)];
-  const [busy, idle] = [await ways(), await ways()];
-  const link = await open(t, ...busy.map(({ url }) => url));
-  await until(() => ask(link, 'equal').then(Boolean, () => false));
-  await ask(await open(t, ...idle.map(({ url }) => url)), 'equal');
-  await until(() => ask(link, 'equal').then(() => busy.every(({ dials }) => dials > 0)));
-  // The next three comparisons.
-  await pause(5_000);
-  assert.deepEqual(
-    busy.map(({ dials }) => dials),
-    [1, 1],
-  );
-  assert.deepEqual(busy.map(({ logins }) => logins).sort(), [0, 1]);
-  assert.deepEqual(idle.map(({ dials }) => dials).sort(), [0, 1]);
 });
 
 test('a server without TLS does not replace one with it', () => {
