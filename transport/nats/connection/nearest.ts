@@ -16,7 +16,8 @@ import { rest, type Tested } from './checks.js';
 
 /** Smaller differences are noise, or not worth a move. */
 const MARGIN = { ms: 0.4, share: 0.25 };
-const CONFIRMATIONS = 2;
+/** A server must greet so often before a move. */
+const GREETINGS = 3;
 /** The first dial is corrected soon. Later, a server that is back must prove stable. */
 const CONFIRM_AFTER_MS = { atStart: 250, later: 2_000 };
 /** A loopback address is far only if it leads into a tunnel. So much of its round trip may be due to load. */
@@ -83,12 +84,13 @@ export async function compare(tested: Tested, { maySearch, greeting_kept_ms }: B
     return greeted;
   };
   const hinted = await followHints(tested, otherLooks, own.round_trip_ms);
-  const servers = maySearch ? await pool.others(login.server, signal) : hinted;
-  const others = servers.map((server) => ({ server, greetings: [] }));
+  const candidateAt = (server: Server): Candidate =>
+    hinted.find((each) => each.server.address === server.address) ?? { server, greetings: [] };
+  const others = maySearch ? (await pool.others(login.server, signal)).map(candidateAt) : hinted;
   const all = await greetAll(others, kept_ms);
   let better = all.filter((each) => isBetter(each, own));
   const isClear = better.length === 0 && all.every(({ greetings }) => !greetings.includes(undefined));
-  for (let count = 0; count < CONFIRMATIONS && better.length > 0; count++) {
+  while (better.some(({ greetings }) => greetings.length < GREETINGS)) {
     await rest(tested, CONFIRM_AFTER_MS[pool.hasChanged ? 'later' : 'atStart']);
     // Load may have delayed the earlier pings.
     own.round_trip_ms = Math.min(own.round_trip_ms, await shortestPing(tested));
@@ -105,17 +107,20 @@ export async function compare(tested: Tested, { maySearch, greeting_kept_ms }: B
   return { type: 'nearer', servers: better.toSorted((a, b) => rank(a) - rank(b)).map(({ server }) => server) };
 }
 
-/** The servers whose last dial was clearly quicker than the server in use. Retakes their greetings that met load. */
-async function followHints(tested: Tested, looks: readonly Look[], own_ms: number): Promise<readonly Server[]> {
+/**
+ * The servers whose last dial was clearly quicker than the server in use. If that greeting met load, the pool takes a
+ * new one, and the candidate keeps the old one.
+ */
+async function followHints(tested: Tested, looks: readonly Look[], own_ms: number): Promise<readonly Candidate[]> {
   const { dialler, signal } = tested;
-  const hinted: Server[] = [];
+  const hinted: Candidate[] = [];
   for (const { server, greeting, hangUp_ms = Infinity } of looks) {
     const mayRetake = isClearlyLess(hangUp_ms, own_ms) && (await becomesCalm(CALM.wait_ms, CALM.share * own_ms));
     const hint_ms = mayRetake ? hangUp_ms : (greeting?.round_trip_ms ?? Infinity);
     const isNearer = isClearlyLess(hint_ms, own_ms) && (await isFartherThan(tested, withMargin(hint_ms)));
     if (!isNearer) continue;
     if (mayRetake) await dialler.pool.greetingOf(server, dialler.dialWith(signal));
-    hinted.push(server);
+    hinted.push({ server, greetings: mayRetake ? [greeting] : [] });
   }
   return hinted;
 }

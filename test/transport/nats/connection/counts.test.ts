@@ -113,7 +113,7 @@ for (const [what, loadAt] of Object.entries({
 for (const [what, round_trips_ms, count, end] of [
   ['dials no near server again', [2, 2, 2], 3, 0],
   ['dials each far server once more', [40, 40, 40], 5, 0],
-  ['ends up at the near server', [40, 40, 1], 10, 2],
+  ['ends up at the near server', [40, 40, 1], 8, 2],
 ] as const) {
   test(`a client that is saturated for longer than NATS waits for credentials ${what}`, async (t) => {
     const servers = { round_trips_ms, info: { auth_required: true } };
