@@ -1,10 +1,10 @@
 /** Commands that the inspector's server accepts, and those that it or NATS refuses. */
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { after, test } from 'node:test';
 import type { PutAnswer } from '../../inspector/feed.js';
-import { startTestCluster, type TestCluster } from '../process/support/cluster.js';
 import { startInspect } from '../process/support/inspecting.js';
-import { startNatsServer, type TestNatsServer } from '../process/support/nats-server.js';
+import { startNatsServer } from '../process/support/nats-server.js';
+import { withCluster } from '../process/support/with-cluster.js';
 
 const config = `accounts { quorate { users: [
   { user: "node", password: "node" }
@@ -12,17 +12,10 @@ const config = `accounts { quorate { users: [
     publish: ["$SRV.INFO.quorate", "test.member.*.inspect.start"], subscribe: ["_INBOX.looker.>"] } }
 ] } }`;
 
-let nats: TestNatsServer;
-let cluster: TestCluster;
-before(async () => {
-  nats = await startNatsServer({ config });
-  const flags = { 'nats-user': 'node', 'nats-password': 'node' };
-  cluster = await startTestCluster({ nodes: 1, servers: [nats.url], flags });
-});
-after(async () => {
-  await cluster?.stop();
-  await nats?.stop();
-});
+const nats = await startNatsServer({ config });
+const flags = { 'nats-user': 'node', 'nats-password': 'node' };
+const cluster = await withCluster({ nodes: 1, servers: [nats.url], flags });
+after(() => nats.stop());
 
 const user = (name: string) => ['--nats-user', name, '--nats-password', name, '--inbox-prefix', `_INBOX.${name}`];
 

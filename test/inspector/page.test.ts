@@ -3,15 +3,13 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
 import { connect, type Client } from '../../client/index.js';
-import { findBrowser, startBrowser } from '../process/support/browser.js';
+import { skip, startBrowser } from '../process/support/browser.js';
 import { startTestCluster, type TestCluster } from '../process/support/cluster.js';
 import { type Inspecting, startInspect } from '../process/support/inspecting.js';
 import { eventually } from '../support/until.js';
 import { takePicture } from './pictures.js';
 
 const wait_ms = 60_000;
-const executable = findBrowser();
-const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
 
 const laptop = { width: 1366, height: 768 };
 const wide = [laptop, { width: 1920, height: 1080 }];
@@ -85,7 +83,7 @@ describe('the page', { skip }, () => {
     cluster = await startTestCluster({ flags: { drill: 'true' } });
     inspecting = await startInspect(cluster);
     client = await connect({ servers: cluster.servers, clusterName: cluster.clusterName });
-    browser = await startBrowser(executable ?? '');
+    browser = await startBrowser();
   });
   after(async () => {
     await browser?.close();

@@ -5,7 +5,7 @@
 import { fileURLToPath } from 'node:url';
 import type { Page } from 'playwright-core';
 import { type Client, connect } from '../../client/index.js';
-import { findBrowser, startBrowser } from '../process/support/browser.js';
+import { skip, startBrowser } from '../process/support/browser.js';
 import { leaderOf, startTestCluster } from '../process/support/cluster.js';
 import { startInspect } from '../process/support/inspecting.js';
 
@@ -53,15 +53,14 @@ async function showProblems(page: Page, client: Client, slowDown: () => void): P
   await Promise.all(writers);
 }
 
-const executable = findBrowser();
-if (executable === undefined) throw new Error('no Chromium on PATH (apt-get install chromium)');
+if (skip) throw new Error('no Chromium on PATH (apt-get install chromium)');
 const program = pathOf('../process/support/frail-node.js');
 const cluster = await startTestCluster({ clusterName: 'quorate', program, flags: { drill: 'true' } });
 const address = { servers: cluster.servers, clusterName: cluster.clusterName, timeoutMs: 30_000 };
 const shop = await connect({ ...address, name: 'shop' });
 const billing = await connect({ ...address, name: 'billing', watchBufferBytes: 4_000 });
 const inspecting = await startInspect(cluster);
-const browser = await startBrowser(executable);
+const browser = await startBrowser();
 try {
   const page = await browser.newPage({ viewport: { width: 1440, height: 900 }, colorScheme: 'light' });
   await page.goto(inspecting.link.replace('#cluster', '#actors'));

@@ -7,7 +7,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Page } from 'playwright-core';
-import { findBrowser, startBrowser } from '../process/support/browser.js';
+import { skip, startBrowser } from '../process/support/browser.js';
 import { startTestCluster } from '../process/support/cluster.js';
 import { startInspect } from '../process/support/inspecting.js';
 
@@ -50,11 +50,10 @@ function encode(directory: string, seconds: readonly number[]): void {
   execFileSync('ffmpeg', ['-v', 'error', '-y', '-f', 'concat', '-i', list, ...flags, output], { stdio: 'inherit' });
 }
 
-const executable = findBrowser();
-if (executable === undefined) throw new Error('no Chromium on PATH (apt-get install chromium ffmpeg)');
+if (skip) throw new Error('no Chromium on PATH (apt-get install chromium ffmpeg)');
 const cluster = await startTestCluster({ clusterName: 'quorate', flags: { drill: 'true' } });
 const inspecting = await startInspect(cluster);
-const browser = await startBrowser(executable);
+const browser = await startBrowser();
 try {
   const page = await browser.newPage({
     viewport,

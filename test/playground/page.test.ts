@@ -5,12 +5,9 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { takePicture } from '../inspector/pictures.js';
-import { findBrowser, startBrowser } from '../process/support/browser.js';
+import { skip, startBrowser } from '../process/support/browser.js';
 import { scenarioNames } from '../scenarios/files.js';
 import { temporaryDirectory } from '../support/directories.js';
-
-const executable = findBrowser();
-const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
 
 const press = (page: Page, name: string, within = 'body') =>
   page.locator(within).getByRole('button', { name, exact: true }).first().click();
@@ -24,7 +21,7 @@ describe('the playground', { skip }, () => {
   const errors: Error[] = [];
   before(async () => {
     execFileSync(process.execPath, ['scripts/build-page.mjs', 'playground/page', built]);
-    browser = await startBrowser(executable ?? '');
+    browser = await startBrowser();
   });
   after(async () => {
     await browser.close();

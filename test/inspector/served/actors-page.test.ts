@@ -2,21 +2,19 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { describe, test } from 'node:test';
-import { findBrowser, pictureAt, startBrowser } from '../../process/support/browser.js';
+import { skip, pictureAt, startBrowser } from '../../process/support/browser.js';
 import { startInspect } from '../../process/support/inspecting.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { actor, frame, summary } from '../frames.js';
 import { takePicture } from '../pictures.js';
 
-const executable = findBrowser();
-const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
 const KEY = 'svc/<script>alert(1)</script>\u0007';
 const SECRET = 'a value that nobody may see';
 
 async function start() {
   const cluster = await withCluster({ flags: { drill: 'true' } });
   const inspecting = await startInspect(cluster);
-  const browser = await startBrowser(executable ?? '');
+  const browser = await startBrowser();
   cluster.beforeStop(() => browser.close());
   cluster.beforeStop(() => inspecting.stop());
   const errors: string[] = [];

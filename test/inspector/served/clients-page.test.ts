@@ -5,14 +5,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { exclusively } from '../../../client/index.js';
 import { doctorOf } from '../../cli/doctor/doctor.js';
-import { findBrowser, startBrowser } from '../../process/support/browser.js';
+import { skip, startBrowser } from '../../process/support/browser.js';
 import { startInspect } from '../../process/support/inspecting.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { temporaryDirectory } from '../../support/directories.js';
 import { takePicture } from '../pictures.js';
 
-const executable = findBrowser();
-const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
 const file = join(temporaryDirectory(), 'limits.yaml');
 writeFileSync(file, 'prefixes:\n  /teams/*/: { keys: 5, bytes: 1MiB }\n');
 const cluster = await withCluster({ nodes: 1, steadyLeader: true, flags: { 'limits-file': file } });
@@ -28,7 +26,7 @@ test('the doctor names a prefix that is near its limit', async () => {
 test('the tables need the printed link, and show names as text', { skip }, async (t) => {
   const inspecting = await startInspect(cluster);
   t.after(() => inspecting.stop());
-  const browser = await startBrowser(executable ?? '');
+  const browser = await startBrowser();
   t.after(() => browser.close());
   const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
   page.setDefaultTimeout(60_000);

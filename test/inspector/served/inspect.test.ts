@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { request as httpRequest } from 'node:http';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
-import { connect as connectNats, type NatsConnection } from 'nats';
 import type { FeedMessage } from '../../../inspector/feed.js';
 import type { Inspected, InspectionFrame } from '../../../common/api/inspection.js';
 import { type Inspecting, spawnInspect, startInspect } from '../../process/support/inspecting.js';
@@ -13,13 +12,9 @@ import { until } from '../../support/until.js';
 
 const SECRET = 'correct-horse-battery-staple';
 
-let nats: NatsConnection;
 const cluster = await withCluster({ clusterName: 'looked-into', flags: { drill: 'true' } });
 const client = await cluster.connect();
-before(async () => {
-  nats = await connectNats({ servers: [...cluster.servers] });
-});
-cluster.beforeStop(() => nats.close());
+const nats = await cluster.connectNats();
 
 /** Collects one member's inspection feed from now on, so that a test can wait for an event. */
 function look(member: string) {

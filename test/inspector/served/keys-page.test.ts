@@ -2,13 +2,11 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Browser, Locator, Page } from 'playwright-core';
-import { findBrowser, startBrowser } from '../../process/support/browser.js';
+import { skip, startBrowser } from '../../process/support/browser.js';
 import { type Inspecting, startInspect } from '../../process/support/inspecting.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { takePicture } from '../pictures.js';
 
-const executable = findBrowser();
-const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
 // With two members, the loss of either leaves no leader.
 const cluster = await withCluster({ nodes: 2 });
 const client = await cluster.connect({ timeoutMs: 30_000 });
@@ -52,7 +50,7 @@ describe('the key browser', { skip }, () => {
     const jobs = Array.from({ length: 120 }, (_, n) => `jobs/${100 + n}`);
     await Promise.all(['/lead', 'app', 'app/', 'app//twice', ...jobs].map((key) => put(key, `value of ${key}`)));
     inspecting = await startInspect(cluster);
-    browser = await startBrowser(executable ?? '');
+    browser = await startBrowser();
     page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
     page.setDefaultTimeout(60_000);
     page.on('pageerror', (error) => errors.push(error.message));

@@ -3,15 +3,13 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
 import { connect, type Client } from '../../../client/index.js';
-import { findBrowser, pictureAt, startBrowser } from '../../process/support/browser.js';
+import { skip, pictureAt, startBrowser } from '../../process/support/browser.js';
 import { startTestCluster, type TestCluster } from '../../process/support/cluster.js';
 import { type Inspecting, startInspect } from '../../process/support/inspecting.js';
 import { takePicture } from '../pictures.js';
 import { frame, summary } from '../frames.js';
 
 const wait_ms = 60_000;
-const executable = findBrowser();
-const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
 
 describe('the inspector’s page', { skip }, () => {
   let cluster: TestCluster;
@@ -25,7 +23,7 @@ describe('the inspector’s page', { skip }, () => {
     cluster = await startTestCluster({ flags: { drill: 'true' } });
     inspecting = await startInspect(cluster);
     client = await connect({ servers: cluster.servers, clusterName: cluster.clusterName, timeoutMs: wait_ms });
-    browser = await startBrowser(executable ?? '');
+    browser = await startBrowser();
     page = await browser.newPage({ viewport: { width: 1280, height: 960 }, colorScheme: 'light' });
     page.setDefaultTimeout(wait_ms);
     page.on('pageerror', (error) => troubles.push(error.message));

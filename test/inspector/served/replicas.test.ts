@@ -5,13 +5,11 @@ import { connect } from 'nats';
 import { replicasSubject } from '../../../transport/subjects.js';
 import { runCtl } from '../../cli/quoratectl/fake-cluster.js';
 import { replicaStatus } from '../../doctor/replicas.js';
-import { findBrowser, startBrowser } from '../../process/support/browser.js';
+import { skip, startBrowser } from '../../process/support/browser.js';
 import { startInspect } from '../../process/support/inspecting.js';
 import { startNatsServer } from '../../process/support/nats-server.js';
 import { takePicture } from '../pictures.js';
 
-const executable = findBrowser();
-const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
 const server = await startNatsServer();
 const nats = await connect({ servers: server.url });
 after(() => nats.close().then(() => server.stop()));
@@ -37,7 +35,7 @@ test('replica list needs no login, and prints what a replica says as text', asyn
 test('the page follows the state of each replica, keeps a silent one, and gets no prefix', { skip }, async (t) => {
   const inspecting = await startInspect({ clusterName: 'quorate', servers: [server.url] });
   t.after(() => inspecting.stop());
-  const browser = await startBrowser(executable ?? '');
+  const browser = await startBrowser();
   t.after(() => browser.close());
   const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
   page.setDefaultTimeout(60_000);

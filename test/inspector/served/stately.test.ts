@@ -6,13 +6,10 @@ import { after, before, describe, test } from 'node:test';
 import type { Browser } from 'playwright-core';
 import type { ActorReport } from '../../../common/api/inspection.js';
 import { StatelyEvents } from '../../../inspector/page/model/stately-events.js';
-import { findBrowser, startBrowser } from '../../process/support/browser.js';
+import { skip, startBrowser } from '../../process/support/browser.js';
 import { startTestCluster, type TestCluster } from '../../process/support/cluster.js';
 import { type Inspecting, startInspect } from '../../process/support/inspecting.js';
 import { actor, actorMessage, frame as frameOf, snapshot } from '../frames.js';
-
-const executable = findBrowser();
-const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
 
 /** Does what the Stately inspector's page does: says that it listens, and takes what it is sent. */
 const stranger = `<!doctype html><title>stranger</title><script>
@@ -42,7 +39,7 @@ describe('quorate inspect --stately', { skip }, () => {
     cluster = await startTestCluster({ steadyLeader: true, nodes: 2 });
     const { port } = page.address() as AddressInfo;
     inspecting = await startInspect(cluster, ['--stately', `http://127.0.0.1:${port}/inspect`]);
-    browser = await startBrowser(executable ?? '');
+    browser = await startBrowser();
   });
   after(async () => {
     await browser?.close();

@@ -12,7 +12,7 @@ import type { Browser, Page } from 'playwright-core';
 import { build, createLogger, type Rolldown } from 'vite';
 import { createMutex, openSession } from '../../../client/index.js';
 import { freePorts } from '../support/ports.js';
-import { findBrowser, startBrowser } from '../support/browser.js';
+import { skip, startBrowser } from '../support/browser.js';
 import { plainEnvironment as env, run } from '../support/installing.js';
 import { startNatsServer } from '../support/nats-server.js';
 import { withCluster } from '../support/with-cluster.js';
@@ -67,9 +67,6 @@ for (const name of ['quorate-client', 'quorate']) {
   });
 }
 
-const executable = findBrowser();
-const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
-
 describe('in Chromium', { skip }, () => {
   const site = createServer((_, response) => response.setHeader('content-type', 'text/html').end('<!doctype html>'));
   const thrown: Error[] = [];
@@ -80,7 +77,7 @@ describe('in Chromium', { skip }, () => {
     const { code, warnings } = await bundle(everything('quorate-client') + withNats);
     assert.deepEqual(warnings, []);
     await once(site.listen(0, '127.0.0.1'), 'listening');
-    browser = await startBrowser(executable ?? '');
+    browser = await startBrowser();
     page = await browser.newPage();
     page.on('pageerror', (error) => thrown.push(error));
     await page.goto(`http://127.0.0.1:${(site.address() as AddressInfo).port}/`);

@@ -13,7 +13,7 @@ export function pictureAt(name: string): string {
 }
 
 /** Undefined: there is none on this machine. */
-export function findBrowser(): string | undefined {
+function findBrowser(): string | undefined {
   const folders = (process.env['PATH'] ?? '').split(delimiter);
   const paths = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'].flatMap((name) =>
     folders.map((folder) => join(folder, name)),
@@ -28,6 +28,13 @@ export function findBrowser(): string | undefined {
   });
 }
 
+const executablePath = findBrowser();
+const MISSING = 'no Chromium on PATH (apt-get install chromium)';
+/** The option of a test that needs the browser. */
+export const skip = executablePath === undefined && MISSING;
+
 /** Without Chromium's own sandbox, which containers and root do not have; it opens nothing but our own page. */
-export const startBrowser = (executablePath: string): Promise<Browser> =>
-  chromium.launch({ executablePath, args: ['--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage'] });
+export function startBrowser(): Promise<Browser> {
+  if (executablePath === undefined) throw new Error(MISSING);
+  return chromium.launch({ executablePath, args: ['--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage'] });
+}
