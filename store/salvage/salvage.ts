@@ -34,6 +34,14 @@ export interface Salvaged extends ImportSource {
   readonly isLogBehind: boolean;
 }
 
+interface Job {
+  readonly root: string;
+  readonly engines: EngineFactory;
+  readonly work: Work;
+  readonly log: FoundLog;
+  readonly stores: readonly string[];
+}
+
 const STORE = 'store';
 const FORMAT_1 = 'A store of format 1 has no checksums, and cannot be salvaged';
 
@@ -45,26 +53,8 @@ export async function salvage<T>(
   use: (salvaged: Salvaged) => Promise<T>,
 ): Promise<T> {
   const log = await findLog(root);
-  const stores = await listStores(root);
-  const withRecovered = <R>(store: string, read: (recovered: Recovered, engine: Engine) => Promise<R>): Promise<R> =>
-    withScratch(engines, 'replayed', async (engine) => {
-      const recovered = await withScratch(engines, 'rows', async (scratch) => {
-        const rows = new RowVersions(scratch, work.step);
-        try {
-          return await recover(root, await scanFirstWithData(root, rows, store, stores), rows, log, engine, work);
-        } finally {
-          await rows.idle();
-        }
-      });
-      return read(recovered, engine);
-    });
-  let store = log.stateDirectory ?? stores[0] ?? `${STORE}/0`;
-  if (stores.includes(store + KEPT)) {
-    const own = await withRecovered(store, async (recovered) => outcomeOf(recovered));
-    const kept = await withRecovered(store + KEPT, async (recovered) => outcomeOf(recovered));
-    if (isBetter(kept, own)) store += KEPT;
-  }
-  return withRecovered(store, async ({ files, start, replayed, losses }, engine) => {
+  const job = { root, engines, work, log, stores: await listStores(root) };
+  return withRecovered(job, await chooseStore(job), async ({ files, start, replayed, losses }, engine) => {
     const { state } = replayed;
     const { revision, compact_revision } = state.overlay;
     const auth = losses.length > 0 ? accountsAfterLoss(state.auth, log.entries) : accountsOf(state.auth);
@@ -98,7 +88,23 @@ async function withScratch<T>(engines: EngineFactory, name: string, use: (engine
   }
 }
 
-async function recover(root: string, files: StoreFiles, rows: RowVersions, log: FoundLog, engine: Engine, work: Work) {
+function withRecovered<T>(
+  job: Job,
+  store: string,
+  use: (recovered: Recovered, engine: Engine) => Promise<T>,
+): Promise<T> {
+  return withScratch(job.engines, 'replayed', async (engine) => {
+    const recovered = await withScratch(job.engines, 'rows', async (scratch) => {
+      const rows = new RowVersions(scratch, job.work.step);
+      return recover(job, store, rows, engine).finally(() => rows.idle());
+    });
+    return use(recovered, engine);
+  });
+}
+
+async function recover(job: Job, store: string, rows: RowVersions, engine: Engine) {
+  const { root, log, work } = job;
+  const files = await scanFirstWithData(job, store, rows);
   const all = await findState(rows, Infinity);
   const start = await chooseStart(rows, all, files, log);
   const replayed = await replay(rows, log, start, engine, work);
@@ -111,25 +117,28 @@ async function recover(root: string, files: StoreFiles, rows: RowVersions, log: 
 
 type Recovered = Awaited<ReturnType<typeof recover>>;
 
-/** What a store and its kept files (engine/opening/kept-files.ts) are compared by. */
-interface Outcome {
-  /** The revision of the result if that is complete, otherwise -1. */
-  readonly complete_revision: number;
-  readonly stored_revision: number;
-  readonly missing_records: number;
+/** The store that the log names, or its kept files (engine/opening/kept-files.ts) if more can be saved from those. */
+async function chooseStore(job: Job): Promise<string> {
+  const store = job.log.stateDirectory ?? job.stores[0] ?? `${STORE}/0`;
+  if (!job.stores.includes(store + KEPT)) return store;
+  const outcomeOf = (directory: string): Promise<Outcome> =>
+    withRecovered(job, directory, async ({ all, replayed, losses }) => ({
+      ...all,
+      complete_revision: losses.length === 0 ? replayed.state.overlay.revision : -1,
+    }));
+  return isBetter(await outcomeOf(store + KEPT), await outcomeOf(store)) ? store + KEPT : store;
 }
 
-const outcomeOf = ({ all, replayed, losses }: Recovered): Outcome => ({
-  complete_revision: losses.length === 0 ? replayed.state.overlay.revision : -1,
-  stored_revision: all.last_revision,
-  missing_records: all.missing_records,
-});
+/** What was found in a store. `complete_revision` is the revision of the result, or -1 if that has losses. */
+type Outcome = FoundState & { readonly complete_revision: number };
 
-/** [safety] A result is not complete if the other store has later revisions. If neither is, the newer one wins. */
 function isBetter(one: Outcome, other: Outcome): boolean {
-  if (one.complete_revision >= other.stored_revision) return true;
-  if (other.complete_revision >= one.stored_revision) return false;
-  if (one.stored_revision !== other.stored_revision) return one.stored_revision > other.stored_revision;
+  // [safety] A result is not complete if the other store has later revisions.
+  const isComplete = one.complete_revision >= other.last_revision;
+  const isOtherComplete = other.complete_revision >= one.last_revision;
+  if (isComplete !== isOtherComplete) return isComplete;
+  if (one.last_revision !== other.last_revision) return one.last_revision > other.last_revision;
+  if (one.mark.index !== other.mark.index) return one.mark.index > other.mark.index;
   return one.missing_records <= other.missing_records;
 }
 
@@ -140,12 +149,7 @@ async function listStores(root: string): Promise<readonly string[]> {
 }
 
 /** Scans the store `first`. If that is empty, tries the other `stores`. */
-async function scanFirstWithData(
-  root: string,
-  rows: RowVersions,
-  first: string,
-  stores: readonly string[],
-): Promise<StoreFiles> {
+async function scanFirstWithData({ root, stores }: Job, first: string, rows: RowVersions): Promise<StoreFiles> {
   const files = await scanStore(root, first, rows);
   for (const store of stores.filter((each) => each !== first)) {
     if (!rows.isEmpty) break;
