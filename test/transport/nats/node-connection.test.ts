@@ -117,5 +117,5 @@ test('a refused connection reports the server’s reason, at the first dial and 
   const shrinking = await start({});
   const both = [await openNode(shrinking, 'one'), await openNode(shrinking, 'other')];
   await shrinking.restart({ config: 'max_connections: 1' });
-  await Promise.race(both.map(({ reported }) => reported(/maximum connections exceeded/)));
+  await until('one is refused', () => both.some(({ reasons }) => /maximum connections exceeded/.test(reasons.join())));
 });
