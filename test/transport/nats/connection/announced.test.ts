@@ -1,22 +1,20 @@
 /** The servers that NATS announces come after the given ones, and cost the program nothing. */
 import assert from 'node:assert/strict';
 import dns from 'node:dns/promises';
-import { once } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { realClock } from '../../../../server/process/clock.js';
 import type { ConnectionOptions } from '../../../../transport/nats/credentials.js';
 import { connectLink } from '../../../../transport/nats/link.js';
-import { nodeConnection, until } from './support.js';
+import { withListener } from '../../../support/listener.js';
+import { until } from '../../../support/until.js';
+import { nodeConnection } from './support.js';
 
 /** Without `info` it accepts sockets, and never greets. While it is down, it hangs up. */
 async function scriptedServer(t: TestContext, info?: object, pong_ms = 0) {
-  const sockets = new Set<Socket>();
   const script = { isUp: true, dials: 0, logins: 0 };
-  const server = createServer((socket) => {
+  const { address, drop } = await withListener(t, (socket) => {
     script.dials++;
-    sockets.add(socket.on('error', () => undefined));
     if (!script.isUp) return void socket.destroy();
     if (info === undefined) return;
     socket.write(`INFO ${JSON.stringify({ version: '2.9.10', headers: true, max_payload: 1024, ...info })}\r\n`);
@@ -27,12 +25,9 @@ async function scriptedServer(t: TestContext, info?: object, pong_ms = 0) {
   });
   const stop = (): void => {
     script.isUp = false;
-    for (const socket of sockets) socket.destroy();
+    drop();
   };
-  t.after(() => server.close());
-  t.after(stop);
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  return Object.assign(script, { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, stop });
+  return Object.assign(script, { address, stop });
 }
 
 async function open(t: TestContext, address: string, options: Partial<ConnectionOptions> = {}) {
@@ -47,9 +42,9 @@ test('announced addresses that never greet do not delay the return to the given 
   // The dial that waits for them does not end within the test.
   const link = await open(t, given.address, { dial_timeout_ms: 600_000 });
   given.stop();
-  await until(() => silent.some(({ dials }) => dials > 0));
+  await until('a silent server is dialled', () => silent.some(({ dials }) => dials > 0));
   given.isUp = true;
-  await until(() => link.connected);
+  await until('the link is connected', () => link.connected);
   assert.equal(link.server, given.address);
 });
 
@@ -64,8 +59,8 @@ for (const [what, info, options, isUsed] of [
     const given = await scriptedServer(t, { cluster: 'ours', connect_urls: [announced.address] });
     const link = await open(t, given.address, options);
     given.stop();
-    await until(() => given.dials > 5 || announced.logins > 0);
-    if (isUsed) await until(() => link.isAtAnnouncedServer === true);
+    await until('it has dialled enough', () => given.dials > 5 || announced.logins > 0);
+    if (isUsed) await until('it is at the announced server', () => link.isAtAnnouncedServer === true);
     else assert.equal(announced.logins, 0);
     assert.equal(announced.dials === 0, 'ignores_announced' in options);
   });
@@ -83,7 +78,7 @@ test("a comparison leaves the system's resolver to the program, and ends with th
   const given = await scriptedServer(t, { cluster: 'ours', connect_urls: ['inner.test:4222'] }, 50);
   const node = nodeConnection([given.address]);
   await node.open();
-  await until(() => resolve.mock.callCount() > 0);
+  await until('the name is looked up', () => resolve.mock.callCount() > 0);
   await node.close();
   assert.ok(cancel.mock.callCount() > 0);
   assert.ok(lookup.mock.calls.every(({ arguments: [host] }) => host !== 'inner.test'));

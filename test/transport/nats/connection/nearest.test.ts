@@ -8,8 +8,9 @@ import { realClock } from '../../../../server/process/clock.js';
 import { isBetter } from '../../../../transport/nats/connection/nearest.js';
 import { connectLink } from '../../../../transport/nats/link.js';
 import type { ClientLink } from '../../../../transport/ports/link.js';
-import { startNatsCluster, startNatsServer } from '../../../process/support/nats-server.js';
-import { nodeConnection, relay, until } from './support.js';
+import { startNatsCluster, withNatsServer } from '../../../process/support/nats-server.js';
+import { until } from '../../../support/until.js';
+import { nodeConnection, relay } from './support.js';
 
 const nats = await startNatsCluster(2, { isUnadvertised: true });
 after(() => nats.stop());
@@ -44,19 +45,19 @@ test('a client that moves keeps the order of its requests, and ends an open one 
     return message === waiting;
   });
   const link = await open(t, far.url, near.url);
-  await until(() => ask(link, 'ordered', 'first').then(Boolean, () => false));
+  await until('the node answers', () => ask(link, 'ordered', 'first').then(Boolean, () => false));
   const slow = ask(link, 'ordered', 'wait');
   near.isOpen = true;
   const responses: Promise<unknown>[] = [];
   const timer = setInterval(() => responses.push(ask(link, 'ordered', String(responses.length))), 5);
-  await until(() => link.server === near.address);
+  await until('the link is at the near server', () => link.server === near.address);
   clearInterval(timer);
   await Promise.all(responses);
   assert.deepEqual(received, ['first', ...responses.map((_, index) => String(index))]);
   assert.deepEqual(await nats.placesOf(t.name), [0, 1]);
   waiting?.respond(EMPTY);
   await slow;
-  await until(async () => String(await nats.placesOf(t.name)) === '1');
+  await until('the far login is closed', async () => String(await nats.placesOf(t.name)) === '1');
   assert.equal(near.logins, 1);
 });
 
@@ -73,7 +74,7 @@ test("a node's connections return to the near server together once it is back", 
   for (const each of all) t.after(() => each.close());
   await Promise.all(all.map((each) => each.open()));
   near.isOpen = true;
-  await until(async () => String(await nats.placesOf(t.name)) === '1,1,1');
+  await until('all three have moved', async () => String(await nats.placesOf(t.name)) === '1,1,1');
   assert.ok(all.every(({ server, meters }) => server === near.address && meters.reconnects === 0));
   assert.equal(near.logins, 3);
 });
@@ -83,14 +84,16 @@ for (const [what, config] of [
   ['refuses the login', 'authorization { user: u, password: p }'],
 ] as const) {
   test(`a near server that ${what} is tested, but not used`, async (t) => {
-    const alone = await startNatsServer({ config });
-    t.after(() => alone.stop());
+    const alone = await withNatsServer(t, { config });
     const [far, near] = [await relay(t, first, 75), await relay(t, alone.url, 0, false)];
     const node = nodeConnection([], { options: { servers: [far.url, near.url], ...PATIENT } });
     t.after(() => node.close());
     await node.open();
     near.isOpen = true;
-    await until(() => near.logins > 0 && node.connection.chart.getSnapshot().matches({ open: 'connected' }));
+    await until(
+      'the near server was tried',
+      () => near.logins > 0 && node.connection.chart.getSnapshot().matches({ open: 'connected' }),
+    );
     assert.deepEqual([node.server, node.interruptions], [far.address, 0]);
   });
 }

@@ -1,12 +1,8 @@
 /** Connections for tests, and ways to a server that are slow or closed. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { pause, realClock } from '../../../../server/process/clock.js';
+import { realClock } from '../../../../server/process/clock.js';
 import { NodeConnection, type NodeSettings } from '../../../../transport/nats/connection/node-connection.js';
-
-export async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await isDone())) await pause(20);
-}
 
 export const nodeConnection = (servers: readonly string[], settings: Partial<NodeSettings> = {}): NodeConnection =>
   new NodeConnection({
