@@ -43,6 +43,12 @@ export type ActorSnapshot<Message, View> = Snapshot<unknown> & {
   readonly view: View;
 };
 
+export type ClassLogic<Input, Message extends EventObject, View> = ActorLogic<
+  ActorSnapshot<Message, View>,
+  Message | Failed,
+  Input
+>;
+
 /**
  * The constructor gets its parent's `input`, the `system` through which it posts, and XState's `scope`, whose `self` is
  * the running actor. If the class has a `chart`, pass its `machine` too: the inspector draws it from that.
@@ -54,7 +60,7 @@ export function fromClass<Input, Message extends EventObject, View>(
     scope: AnyActorScope,
   ) => Actor<Message> & { readonly view?: View },
   machine?: AnyStateMachine,
-): ActorLogic<ActorSnapshot<Message, View>, Message | Failed, Input> {
+): ClassLogic<Input, Message, View> {
   const active = { status: 'active', output: undefined, error: undefined } as const;
   return {
     config: machine?.config ?? Class,
