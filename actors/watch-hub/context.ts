@@ -34,7 +34,7 @@ export function createContext(input: WatchHubInput, system: System) {
 }
 
 /** What the hub's messages say about this member: the header, and whether there is a leader. */
-class ReportedStatus {
+export class ReportedStatus {
   #term = 0 as Term;
   #hasLeader: boolean;
 
