@@ -138,7 +138,7 @@ describe('a member', () => {
     recording.add(frame('n1', 1, 1_000, report), 10);
     const member = recording.now().get('n1') ?? assert.fail();
     const names = (parent: Actor): unknown => [parent.name, childrenOf(member, parent).map(names)];
-    assert.deepEqual(names(member.actors.get('x:0') ?? assert.fail()), ['node', [['actors', [['raft', []]]]]]);
+    assert.deepEqual(names(member.actors.get('x:0') ?? assert.fail()), ['node', [['rooms', [['raft', []]]]]]);
   });
 
   // Would be red if a single message looked like ten a second, or a rate stood still when nothing came any more.

@@ -1,4 +1,4 @@
-/** What each actor is for, and what makes it work. The names are system ids, except for `ticker`, which is `beat`. */
+/** What each actor is for, and what makes it work. The names are system ids. */
 
 export interface ActorInfo {
   readonly job: string;
@@ -106,9 +106,9 @@ const catalog: Readonly<Record<string, ActorInfo>> = {
   'nats.etcdApi': connection('the calls that the etcd API forwards'),
   'nats.greetings': connection('the greetings between nodes with their own servers'),
   inspector: { job: 'Sends the reports that this page shows, and runs drills.', unit: messages },
-  ticker: { job: 'Sends a tick to each actor that keeps time.', unit: messages },
+  beat: { job: 'Sends a tick to each actor that keeps time.', unit: messages },
   node: { job: 'Opens the stores, enters the cluster, starts the actors, and stops them in order.', unit: messages },
-  actors: { job: 'Starts the member’s actors together. If one of them fails, it stops them all.', unit: messages },
+  rooms: { job: 'Starts the member’s actors together. If one of them fails, it stops them all.', unit: messages },
 };
 
 const child: ActorInfo = { job: 'Does one piece of work for its parent, and then stops.', unit: messages };

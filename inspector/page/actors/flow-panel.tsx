@@ -24,8 +24,8 @@ export function FlowPanel({ view, member, names, reporting, chosen, problems }: 
   const route = useRoute();
   const step = stepAt(member, reporting, view.at_ms);
   const choose = (actor: string): void => location.assign(linkToActor({ member: route.member, actor }));
-  // `actors` is only the parent of the other actors.
-  const running = [...member.actors.values()].filter(({ name, status }) => status === 'active' && name !== 'actors');
+  // `rooms` is only the parent of the other actors.
+  const running = [...member.actors.values()].filter(({ name, status }) => status === 'active' && name !== 'rooms');
   const others = running
     .filter(({ name }) => !Object.hasOwn(actorBoxes, name))
     .sort((a, b) => a.name.localeCompare(b.name));

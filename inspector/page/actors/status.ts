@@ -16,7 +16,7 @@ export const actorNamed = (member: Member, name: string): Actor | undefined =>
 
 export function summaryOf(member: Member, { name }: Actor): Summary | undefined {
   const all: Readonly<Record<string, Summary | undefined>> = summariesOf(member);
-  return all[name === 'ticker' ? 'beat' : name];
+  return all[name];
 }
 
 export function stateText(member: Member, actor: Actor): string {

@@ -138,16 +138,10 @@ function afterEvent(member: Member, actors: Map<string, Actor>, report: Inspecte
 
 export const isRaft = (name: string): boolean => name === 'raft';
 
-/** The feed keeps the released ids of these actors. The page calls them what the source does. */
-const plainNames: ReadonlyMap<string, string> = new Map([
-  ['rooms', 'actors'],
-  ['beat', 'ticker'],
-]);
-
 function begin(report: ActorReport, known: Actor | undefined): Actor {
   return {
     sessionId: report.sessionId,
-    name: plainNames.get(report.name) ?? report.name,
+    name: report.name,
     parentId: report.parentId,
     definition: report.definition,
     status: report.snapshot.status ?? 'active',
