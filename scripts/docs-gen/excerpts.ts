@@ -3,7 +3,7 @@
  * transitions, or a file of test/scenarios/ and the numbers of its blocks. A bare name is a file of machines/raft/.
  *
  *   <!-- excerpt: election.ts hasVoteFor mayVote --> <!-- end -->
- *   <!-- excerpt: actors/log/log.ts sendWhatWaited --> <!-- end -->
+ *   <!-- excerpt: actors/log/log.ts handle --> <!-- end -->
  *   <!-- excerpt: election/campaign.txt 1 2 --> <!-- end -->
  */
 import { readFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ export function withExcerpts(text: string): string {
   return text.replace(/<!-- excerpt: (.+?) -->[^]*?(<!--.*?-->|$)/g, (_, mark: string, end: string) => {
     if (end !== '<!-- end -->') throw new Error(`the excerpt "${mark}" must close with <!-- end -->`);
     const [file = '', ...parts] = mark.split(' ');
-    const path = file.startsWith('actors/') ? file : `machines/raft/${file}`;
+    const path = /^(actors|machines)\//.test(file) ? file : `machines/raft/${file}`;
     const lines = file.endsWith('.txt')
       ? ['```text', ...parts.map((block) => output(`test/scenarios/${file}`, Number(block)))]
       : ['```ts', `// ${file}`, parts.map((name) => declaration(path, name)).join('\n\n')];
