@@ -220,7 +220,7 @@ test("Patroni's variables give a cluster of three, a survivor can force a new on
   await put(last);
   await hasKey(first);
   assert.deepEqual((await members(first)).map(({ name }) => name).sort(), ['etcd1', 'etcd2', 'etcd3']);
-  await Promise.all(nodes.map(({ stop }) => stop()));
+  await Promise.all(nodes.map((node) => node.stop()));
 
   const { words, variables } = users.patroni(places, 0);
   const changed = { ...variables, ETCD_INITIAL_CLUSTER_TOKEN: 'another' };
@@ -262,14 +262,14 @@ test('members may be listed by name and advertise an address, and their hosts ma
   await call(at(first.client), '/v3/cluster/member/add', { peerURLs: [urlOf(added)], isLearner: true });
   const c = start(added, 'c', `${list},c=${urlOf(added)}`, '--initial-cluster-state=existing');
   await c.ready;
-  await Promise.all([a, b, c].map(({ stop }) => stop()));
+  await Promise.all([a, b, c].map((node) => node.stop()));
 
   await assert.rejects(start(first, 'b', list).ready, /exit code 2: .*belongs to node a, not to b/s);
   const renamed = [start(first, 'x', list.replace('=a=', '=x=')), start(second, 'y', '--initial-cluster=')];
   await Promise.all(renamed.map(({ ready }) => ready));
   await hasKey(at(second.client));
   assert.deepEqual((await members(at(first.client))).map(({ name }) => name).sort(), ['a', 'b', 'c']);
-  await Promise.all(renamed.map(({ stop }) => stop()));
+  await Promise.all(renamed.map((node) => node.stop()));
 });
 
 test("etcd's data directory is refused, with commands that move it", { skip: whatIsMissing() }, async () => {

@@ -206,7 +206,7 @@ describe("doctor on a node's machine", () => {
   });
 
   test('names the missing members without a quorum', async () => {
-    await Promise.all(nodes.slice(1).map(({ stop }) => stop()));
+    await Promise.all(nodes.slice(1).map((node) => node.stop()));
     await until('the quorum is missed', async () => /quorum.*n2 and n3/.test((await doctor()).verdict));
   });
 
