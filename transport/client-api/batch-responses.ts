@@ -40,6 +40,7 @@ export class BatchResponses {
   private scheduled = false;
   /** Large answers that are not completely sent yet. */
   private in_flight = 0;
+  private readonly getsOneResponse: boolean;
   private sentDone = false;
   private readonly held: number[] = [];
   /** The requests whose answers have left. */
@@ -52,7 +53,9 @@ export class BatchResponses {
     private left: number,
     private readonly operations: ReadonlyMap<number, Operation>,
     private readonly outbound: Outbound,
-  ) {}
+  ) {
+    this.getsOneResponse = message.header(headerNames.oneResponse) === 'yes';
+  }
 
   add(answer: BatchAnswer): void {
     this.left -= 1;
@@ -77,7 +80,7 @@ export class BatchResponses {
 
   /** Announces that a request will take long, so that the client neither waits for it nor sends it again. */
   hold(number: number): void {
-    if (this.message.header(headerNames.oneResponse) === 'yes') return;
+    if (this.getsOneResponse) return;
     this.held.push(number);
     if (this.held.length > 1) return;
     this.outbound.clock.soon(() => {

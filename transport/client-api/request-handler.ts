@@ -195,13 +195,14 @@ export class RequestHandler {
     const id = requestId(message);
     const principal = principalIn(message);
     const origin = originsIn(message)(0);
+    const sender = this.#senders.of(message, origin);
+    // [safety] Reading a header may throw, so all are read before anything is held.
     const release = this.#memory.hold(message.body.length, [request]);
     const answer = this.#answerOnce(message, kindOf(request), arrived_ms, release, (result) => {
       const releasing = releasingUnclaimed(options, this.sessions, message, { request, principal, origin }, result);
       replyOne(releasing ?? message, request.op, result, encoding, this.#outbound);
     });
     const { term, isPublished: isPublisher } = message;
-    const sender = this.#senders.of(message, origin);
     options.handlers.received([
       { request, principal, origin, sender, isPublisher, stage, id, deadline_ms, timeout_ms, term, answer },
     ]);
@@ -212,6 +213,8 @@ export class RequestHandler {
     const { handlers, request_bytes_max, clock } = this.options;
     const { client, items, encoding } = decodeBatch(message.body, !mayBeOurClient(message));
     const originAt = originsIn(message);
+    const senders = this.#senders.ofBatch(message, items.length, originAt);
+    const orderedBy = message.header(headerNames.unordered) === '' ? client : null;
     const shared = principalIn(message);
     const principals = items.map((item) => ('token' in item ? principalIn(message, item.token) : shared));
     const operations = new Map<number, Operation>();
@@ -224,7 +227,7 @@ export class RequestHandler {
     if (takesNotices) this.#outbound.notices.add(answers, arrived_ms, endOf(arrival, clock.now_ms()));
     const held = (request: Request) => answers.hold(items[decoded.indexOf(request)]?.number ?? 0);
     const batch = {
-      orderedBy: message.header(headerNames.unordered) === '' ? client : null,
+      orderedBy,
       held,
       progressed: mayBeOurClient(message) ? held : undefined,
     };
@@ -240,13 +243,11 @@ export class RequestHandler {
         continue;
       }
       operations.set(number, item.request.op);
-      const origin = originAt(at);
-      const previous = requests.at(-1);
       const pending: PendingRequest = {
         request: item.request,
         principal: principals[at] ?? shared,
-        origin,
-        sender: previous?.origin === origin ? previous.sender : this.#senders.of(message, origin),
+        origin: originAt(at),
+        sender: senders[at],
         isPublisher: message.isPublished,
         id: client !== null && isWrite(item.request) ? { client, number, since: item.since } : null,
         batch,

@@ -28,6 +28,15 @@ export class Senders {
     return inbox === undefined || isShared(inbox) ? senderOf(origin) : ANY_SENDER;
   }
 
+  ofBatch(message: RequestMessage, size: number, originAt: (position: number) => Origin): (Sender | undefined)[] {
+    const senders: (Sender | undefined)[] = [];
+    for (let at = 0; at < size; at++) {
+      const isSameClient = at > 0 && originAt(at) === originAt(at - 1);
+      senders.push(isSameClient ? senders[at - 1] : this.of(message, originAt(at)));
+    }
+    return senders;
+  }
+
   /** The name of the connection, which stays when the client moves to another server and inbox. Empty without proof. */
   #provenName(message: RequestMessage): string {
     const { inbox = '' } = message;

@@ -1,6 +1,7 @@
 /** The request handler's bounds, and its errors beyond them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { badRequest } from '../../../common/api/errors.js';
 import { EMPTY } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
 import { type ClusterId, memberId, revision } from '../../../common/raft-types.js';
@@ -10,7 +11,7 @@ import { RequestHandler } from '../../../transport/client-api/request-handler.js
 import type { Answer, PendingRequest, Request } from '../../../transport/ports/client-api.js';
 import { type Endpoint, LEADER_ENDPOINTS, MEMBER_ENDPOINTS } from '../../../transport/subjects.js';
 import { type BatchAnswer, decodeBatchAnswers, encodeBatch } from '../../../transport/wire/batch.js';
-import { decodeAnswer, encodeRequest } from '../../../transport/wire/codec.js';
+import { decodeAnswer, encodeRequest, headerNames } from '../../../transport/wire/codec.js';
 import { pack } from '../../../transport/wire/encoders/msgpack-encode.js';
 import { createMessageBudgets } from '../../../transport/wire/held-messages.js';
 import { isServedBy, PROBE_BODY } from '../../../transport/wire/probe.js';
@@ -45,7 +46,7 @@ function openHandler(unsent = 0, budgets = createMessageBudgets(8 * MiB)) {
   const settled = async (): Promise<void> => {
     while (!handler.isIdle()) await handler.settled();
   };
-  return { pending, send, sendToSession, queue, settled };
+  return { handler, pending, send, sendToSession, queue, settled };
 }
 
 const range = (key: Uint8Array): Request & { op: 'kv.range' } => ({ op: 'kv.range', body: rangeRequest(key) });
@@ -280,4 +281,24 @@ test('only a few large answers are encoded at a time, and the others follow', as
   assert.equal(queue.size, count - limits.large_answers_encoding_max);
   await settled();
   assert.ok(replies.every(([reply]) => reply !== undefined && reply.length > 300_000));
+});
+
+test('a request with a malformed header leaves nothing open', async () => {
+  const batch = { client: new Uint8Array(16), requests: [{ number: 1, since: 0, request: put }] };
+  const bodies = { 'kv.put': encodeRequest(put, 'msgpack'), batch: encodeBatch(batch, 'msgpack') };
+  for (const malformed of Object.values(headerNames)) {
+    const { handler, pending } = openHandler();
+    const header = (name: string): string => {
+      if (name === malformed) throw badRequest('given twice');
+      return '';
+    };
+    for (const endpoint of ['kv.put', 'batch'] as const)
+      handler.receive({ endpoint, term: null, body: bodies[endpoint], header, reply: () => true });
+    for (const each of pending) {
+      each.batch?.held(put);
+      each.answer(written);
+    }
+    await handler.settled();
+    assert.ok(handler.isIdle(), malformed);
+  }
 });
