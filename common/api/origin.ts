@@ -51,12 +51,15 @@ export function withSender(origin: Origin, sender: Sender | undefined): Origin {
   return `${inHeader(connection, CONNECTION_MAX)}|${clientLabel(name, address)}${sender}`;
 }
 
-export const hasNamedSender = (origin: Origin | undefined): boolean => origin?.includes(NAMED) === true;
+export function namedSenderIn(origin: Origin): Sender | undefined {
+  const start = origin.lastIndexOf(NAMED);
+  return start !== -1 && origin.slice(0, start).split('|').length === 3 ? origin.slice(start) : undefined;
+}
 
 /** Undefined for a client of the etcd API, which has only an address. Its concurrent calls have no order. */
 export function senderOf(origin: Origin): Sender | undefined {
-  const named = origin.lastIndexOf(NAMED);
-  if (named > 0) return origin.slice(named);
+  const named = namedSenderIn(origin);
+  if (named !== undefined) return named;
   const end = origin.indexOf('|');
   if (end > 0) return origin.slice(0, end);
   return readOrigin(origin).address === '' ? ANY_SENDER : undefined;

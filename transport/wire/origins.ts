@@ -3,7 +3,7 @@
  * `ORDER,ORIGIN,ORIGIN…`, where ORDER has a character for each request, or one for all. It is a header, because members
  * of earlier versions refuse unknown fields.
  */
-import { type Origin, ORIGIN_MAX } from '../../common/api/origin.js';
+import { namedSenderIn, type Origin, ORIGIN_MAX } from '../../common/api/origin.js';
 
 /** `0` stands for the sender itself, `1` for the first origin, and so on up to `~`. */
 const SENDER = 0x30;
@@ -11,8 +11,10 @@ const ORIGINS_MAX = 0x7e - SENDER;
 /** Members read 8 KiB of headers. */
 const BYTES_MAX = 6 * 1024;
 
+type Requests = readonly { readonly origin?: Origin | undefined }[];
+
 /** Empty if there is nothing to say. One origin always fits; those beyond `free_bytes` count as the sender. */
-export function writeOrigins(requests: readonly { readonly origin?: Origin | undefined }[], free_bytes = 0): string {
+export function writeOrigins(requests: Requests, free_bytes = 0): string {
   const first = requests[0]?.origin;
   if (requests.every(({ origin }) => origin === first)) return first === undefined ? '' : `1,${first}`;
   const list_max = Math.min(BYTES_MAX, free_bytes + ORIGIN_MAX) - requests.length;
@@ -36,4 +38,12 @@ export function readOrigins(header: string, sender: Origin): (position: number) 
   const [order = ''] = origins.splice(0, 1, sender);
   return (position) =>
     origins[order.charCodeAt(order.length === 1 ? 0 : position) - SENDER]?.slice(0, ORIGIN_MAX) ?? sender;
+}
+
+/** [safety] Whether a named sender would not fit. Its next write could then pass this one. */
+export function losesSender(requests: Requests, free_bytes: number): boolean {
+  const isNamed = (origin?: Origin): boolean => origin !== undefined && namedSenderIn(origin) !== undefined;
+  if (!requests.some(({ origin }) => isNamed(origin))) return false;
+  const originAt = readOrigins(writeOrigins(requests, free_bytes), '');
+  return requests.some(({ origin }, at) => isNamed(origin) && originAt(at) !== origin);
 }

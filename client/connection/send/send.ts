@@ -6,7 +6,6 @@
  * response (open-calls.ts), and the uplink's window counts unacknowledged *bulk data*, that is, large messages
  * (uplink.ts).
  */
-import { hasNamedSender } from '../../../common/api/origin.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import { limits } from '../../../common/limits.js';
 import { declarationOf } from '../../../common/operations/registry.js';
@@ -28,6 +27,7 @@ import { transmit } from './transmit.js';
 import { type Uplink, Upload } from './uplink.js';
 import { CHUNK_BYTES_MIN } from '../../../common/network/flow-window.js';
 import { BULK_BYTES_MIN } from '../../../transport/wire/piece-headers.js';
+import { losesSender } from '../../../transport/wire/origins.js';
 
 /** How long a call's first attempt may go without a response. See `attemptTimeout`. */
 const ATTEMPT_MS = 1_000;
@@ -164,10 +164,8 @@ class PassingLane {
 }
 
 /** A batch belongs to one client id, and holds each request number once. */
-function mayFollow(last: Call | undefined, { passedId, origin }: Call): boolean {
+function mayFollow(last: Call | undefined, { passedId }: Call): boolean {
   if (last === undefined) return true;
-  // [safety] Only one origin is sure to fit into the headers, and a write that lost its sender could be passed.
-  if (last.origin !== origin && (hasNamedSender(last.origin) || hasNamedSender(origin))) return false;
   if (last.passedId === undefined || passedId === undefined) return last.passedId === passedId;
   return last.passedId.client === passedId.client && last.passedId.number < passedId.number;
 }
@@ -179,7 +177,9 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
   for (const call of calls) call.useIndex(state.log.index, 'seen');
   const token = sharedToken(queue, calls);
   const body = encode(state.calls.clientId, queue, calls, token);
-  if (body.length > wholeBytes(state.link) && calls.length > 1) return splitBatch(state, queue, calls, now_ms);
+  const free_bytes = wholeBytes(state.link) - body.length;
+  if (calls.length > 1 && (free_bytes < 0 || losesSender(calls, free_bytes)))
+    return splitBatch(state, queue, calls, now_ms);
   const member = chooseMember(state.members, queue.destination, now_ms);
   const isSmall = body.length < Math.min(BULK_BYTES_MIN, wholeBytes(state.link));
   const sending = {

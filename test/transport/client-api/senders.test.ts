@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ANY_SENDER, namedSender, readOrigin, withSender } from '../../../common/api/origin.js';
 import { originsIn } from '../../../transport/client-api/headers.js';
 import { Senders } from '../../../transport/client-api/senders.js';
-import { writeOrigins } from '../../../transport/wire/origins.js';
+import { losesSender, writeOrigins } from '../../../transport/wire/origins.js';
 
 const INBOX = '_INBOX.Q2ZLW0YB8S7KDT4MFIRST1';
 const AFTER_A_MOVE = '_INBOX.Q2ZLW0YB8S7KDT4MSECOND';
@@ -36,7 +36,7 @@ test('a released client counts as named only on its own connection, and keeps it
 
   assert.equal(senderOf('_INBOX.0123456789abcdef012345', RELEASED), '012345');
   assert.equal(senderOf('_INBOX.0123456789012345678901', RELEASED), '678901');
-  for (const other of [{ Client: 'app' }, { Pieces: '' }, { Unordered: 'yes' }]) {
+  for (const other of [{ Client: 'app' }, { Client: 'sender=app' }, { Pieces: '' }, { Unordered: 'yes' }]) {
     assert.equal(senderOf(INBOX, { ...RELEASED, ...other }), 'FIRST1');
   }
 });
@@ -48,4 +48,10 @@ test('a replica passes a named sender on, and the client is shown as before', ()
     assert.equal(senderOf(INBOX, { ...RELEASED, For: writeOrigins([{ origin: forwarded }]) }), sender);
     assert.deepEqual(readOrigin(forwarded), readOrigin(origin));
   }
+});
+
+test('a batch has to be split only if a named sender does not fit into its headers', () => {
+  const requests = Array.from({ length: 100 }, (_, n) => ({ origin: withSender('||', namedSender(`${n}`)) }));
+  const few = requests.slice(0, 20);
+  assert.deepEqual([losesSender(requests, 1e6), losesSender(few, 1e6), losesSender(few, 0)], [true, false, true]);
 });
