@@ -20,6 +20,7 @@ import {
 
 const tsc = 'node_modules/typescript/bin/tsc';
 const declarations = 'dist/client/index.d.ts';
+const isOfPage = (path) => /^\w+\/page\//.test(path);
 
 /** `rm -r dist/*` leaves the stamps, so one of the step's outputs must be there too. */
 const isCurrent = (stamp, versions, output) => readStamp(stamp) === versions && existsSync(inRoot(output));
@@ -31,6 +32,8 @@ export async function compileAll() {
   const versions = versionsOf(listSources());
   if (isCurrent(stamps.checked, versions, declarations)) return;
   report('building (tsc)');
+  // tsc writes a page's module only if another source imports it.
+  remove(...listSources().filter(isOfPage).map(outputOf));
   await compile('tsconfig.json');
   writeStamp(stamps.compiled, versions);
   writeStamp(stamps.checked, versions);
@@ -53,7 +56,7 @@ function compile(project) {
 
 export function bundle() {
   // A cluster may be running from the bundle, so an edit to a test must not replace it.
-  const modules = listSources().filter((path) => !/^(test|\w+\/page)\//.test(path));
+  const modules = listSources().filter((path) => !path.startsWith('test/') && !isOfPage(path));
   const scripts = ['bundle', 'bundler', 'variants', 'copy-imported'].map((name) => `scripts/${name}.mjs`);
   return runIfOutdated('the programs', 'scripts/bundle.mjs', {
     inputs: [...modules.map(outputOf), ...scripts],

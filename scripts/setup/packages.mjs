@@ -33,14 +33,20 @@ export async function installPackages({ needsStorage }) {
   if (!fits) await install();
   if (!needsStorage) return;
   if (!fits && !storageLoads()) await compileStorage();
-  writeStamp(stamps.installed, describeInstallation());
+  try {
+    writeStamp(stamps.installed, describeInstallation());
+  } catch (error) {
+    // Read-only packages, as in a container's image, are examined each time.
+    if (!['EACCES', 'EROFS'].includes(error.code)) throw error;
+  }
 }
 
+/** The lock never marks a link as `dev`, but only its target. */
 export function hasLockedPackages({ withDev = true } = {}) {
   const installed = listInstalled();
   return Object.entries(readJson('package-lock.json').packages)
     .filter(([path, { optional }]) => path !== '' && (!optional || path in installed))
-    .filter(([, { dev, devOptional }]) => withDev || !(dev || devOptional))
+    .filter(([, { dev, devOptional, link }]) => withDev || !(dev || devOptional || link))
     .every(([path, { version }]) => installed[path]?.version === version && existsSync(inRoot(path, 'package.json')));
 }
 

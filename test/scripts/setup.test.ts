@@ -177,6 +177,26 @@ test('a package is built once, needs no NATS server, and is no build for tests',
   assert.deepEqual(setUp('--package', { npm_command: 'pack' }).steps, [ci]);
 });
 
+test('an installation for production stays one, although the lock does not mark a link as for development', () => {
+  const packages = { 'scripts/tool': { dev: true }, 'node_modules/tool': { link: true, resolved: 'scripts/tool' } };
+  write('package-lock.json', JSON.stringify({ packages }));
+  remove('node_modules/typescript');
+  assert.deepEqual(setUp('--package', { npm_command: 'ci' }).steps, []);
+});
+
+test('read-only packages that work need no stamp', () => {
+  remove('node_modules/.installed');
+  write('read-only.cjs', "require('fs').writeFileSync = () => { throw Object.assign(new Error(), { code: 'EROFS' }) }");
+  assert.deepEqual(setUp('--all', { NODE_OPTIONS: '-r ./read-only.cjs' }), { status: 0, stderr: '', steps: [] });
+});
+
+test('a module of a page that tsc leaves out keeps no outdated output', () => {
+  write('dist/store/page/view.js', 'outdated');
+  write('store/page/view.ts', 'edited');
+  assert.equal(setUp().status, 0);
+  assert.ok(!fs.existsSync(join(root, 'dist/store/page/view.js')));
+});
+
 test("npm's global link to a temporary clone becomes a folder again, and the link of npm link stays", () => {
   const folder = join(root, 'prefix/lib/node_modules/quorate');
   fs.mkdirSync(dirname(folder), { recursive: true });
