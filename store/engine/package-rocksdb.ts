@@ -10,7 +10,6 @@ import type { EnginePair, EngineWrite } from './ports.js';
 import rocksdb from 'rocksdb';
 
 const openOptions = {
-  createIfMissing: true,
   // Keys and values are small and often compressed already; CPU time is scarcer than disk space.
   compression: false,
   cacheSize: rocksLimits.cache_bytes,
@@ -32,7 +31,7 @@ type Callback<T> = (error: Error | null | undefined, value: T) => void;
 
 /** The part of the binding that is used here. Its published types are incomplete and partly `any`. */
 interface Binding {
-  open(options: typeof openOptions, callback: Callback<void>): void;
+  open(options: typeof openOptions & { createIfMissing: boolean }, callback: Callback<void>): void;
   close(callback: Callback<void>): void;
   getMany(keys: readonly Buffer[], callback: Callback<readonly (Buffer | undefined)[]>): void;
   batch(): ChainedBatch;
@@ -63,7 +62,9 @@ export const rocksPackage: RocksPackage = {
   requireReadable: refuseNewer,
   async open(path) {
     const db = (rocksdb as unknown as (path: string) => Binding)(path);
-    await call<void>((callback) => db.open(openOptions, callback));
+    // [safety] RocksDB takes a denied access to CURRENT for a missing database, and would create an empty one.
+    const createIfMissing = !(await readdir(path)).includes('CURRENT');
+    await call<void>((callback) => db.open({ ...openOptions, createIfMissing }, callback));
     return new Database(db);
   },
   repair: (path) => call((callback) => repair(path, callback)),

@@ -13,7 +13,7 @@ import { ignoreMissing } from './ignore-missing.js';
 import { areLogsIntact, examine, LostFileError } from './opening/examine.js';
 import { linkFiles, removeAll, removeDatabase } from './opening/files.js';
 import { ForwardingEngine } from './opening/forwarding-engine.js';
-import { hasKeptFiles, KEPT, newestFirst, removeKeptFiles, setOtherAside } from './opening/kept-files.js';
+import { bestFirst, hasKeptFiles, KEPT, removeKeptFiles, setOtherAside } from './opening/kept-files.js';
 import type { Acceptance, Engine, EngineFactory } from './ports.js';
 import { RocksEngine, type RocksPackage } from './rocks-engine.js';
 import { classified } from './rocks-errors.js';
@@ -87,7 +87,7 @@ export class RocksEngineFactory implements EngineFactory {
   /** Tries the database and its kept files (opening/kept-files.ts). If neither is accepted, both stay as they are. */
   async #tryBoth(path: string, accept?: Acceptance): Promise<Accepted> {
     let firstError: unknown;
-    for (const source of await newestFirst(path)) {
+    for (const source of await bestFirst(path)) {
       try {
         const accepted = await this.#try(source, path, accept);
         const unused = await setOtherAside(path, source);

@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { DiskError } from '../errors.js';
 import { syncDirectory, syncFile } from './file-disk.js';
+import { temporaryName } from './replace-file.js';
 import { classified } from './rocks-errors.js';
 import type { RocksDatabase, RocksPackage } from './rocks-engine.js';
 import {
@@ -90,7 +91,8 @@ export class Trial {
     const before = await readdir(home);
     // The leftovers of an interrupted flush or commit may take up the space that is needed now.
     const leftovers = before.filter((name) => source === home && name.endsWith('.sst') && !found.dataFiles.has(name));
-    for (const name of leftovers) await removeAll(join(home, name));
+    const halfCopied = before.filter((name) => name.endsWith(temporaryName('')));
+    for (const name of [...leftovers, ...halfCopied]) await removeAll(join(home, name));
     const names = (await readdir(this.path)).filter((name) => numberOf(name) > 0 || name === 'IDENTITY');
     const manifests = names.filter(isManifest);
     const others = names.filter((name) => !isManifest(name));

@@ -6,12 +6,12 @@
  * [safety] The names prove nothing, so both are tried, and the one that is not used becomes `<directory>.unused-N`.
  * The name `.kept` must be gone before the first new write, because 0.7.0 would delete the database in its favour.
  */
-import { readdir, rename, stat } from 'node:fs/promises';
-import { basename, dirname } from 'node:path';
+import { readdir, readFile, rename, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { DamagedStateError } from '../../errors.js';
 import { ignoring, syncDirectory } from '../file-disk.js';
 import { ignoreMissing } from '../ignore-missing.js';
-import { examine } from './examine.js';
+import { type Examination, examine } from './examine.js';
 import { GONE, linkFiles, removeAll, removeDatabase, tryRename } from './files.js';
 
 export const KEPT = '.kept';
@@ -28,19 +28,31 @@ export async function hasKeptFiles(path: string): Promise<boolean> {
   return exists(path + KEPT);
 }
 
-/** The database and its kept files. The one with the later write comes first. */
-export async function newestFirst(path: string): Promise<readonly string[]> {
-  const kept = path + KEPT;
-  return (await lastSequenceIn(kept)) > (await lastSequenceIn(path)) ? [kept, path] : [path, kept];
+/** The database and its kept files, in the order in which to try them. */
+export async function bestFirst(path: string): Promise<readonly string[]> {
+  return (await isPartOfKept(path)) ? [path + KEPT, path] : [path, path + KEPT];
 }
 
-async function lastSequenceIn(path: string): Promise<number> {
-  try {
-    return (await examine(path)).lastSequence;
-  } catch (error) {
-    if (error instanceof DamagedStateError) return -1;
-    throw error;
-  }
+/**
+ * Whether the kept files have all that can be read of the database, and later writes. [safety] Their number of writes
+ * does not show that: they may be from a cluster that had this directory before.
+ */
+async function isPartOfKept(path: string): Promise<boolean> {
+  const kept = await examine(path + KEPT).catch(ignoreDamage);
+  if (!kept?.manifest) return false;
+  const own = await examine(path).catch(ignoreDamage);
+  if (!own?.manifest) return true;
+  if (own.lastSequence >= kept.lastSequence || !own.manifest.content.equals(kept.manifest.content)) return false;
+  const ownLog = await readFirstLog(path, own);
+  const keptLog = await readFirstLog(path + KEPT, kept);
+  return ownLog.subarray(0, keptLog.length).equals(keptLog.subarray(0, ownLog.length));
+}
+
+const readFirstLog = async (path: string, { logs: [first] }: Examination): Promise<Buffer> =>
+  first === undefined ? Buffer.alloc(0) : readFile(join(path, first.name));
+
+function ignoreDamage(error: unknown): undefined {
+  if (!(error instanceof DamagedStateError)) throw error;
 }
 
 /** Preserves whichever of the two is not `used`, and returns where. `path` itself stays: it may be a link. */

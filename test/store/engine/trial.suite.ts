@@ -145,6 +145,18 @@ export function describeTrial(rocksdb: RocksPackage): void {
     });
   });
 
+  // rocksdb-js has no option against this.
+  if (rocksdb.requireReadable) {
+    test('[safety] a database is not replaced by an empty one if RocksDB cannot see its CURRENT', async () => {
+      const { path } = await killed();
+      const current = join(path, 'CURRENT');
+      fs.rmSync(current);
+      fs.symlinkSync('out-of-reach', current);
+      await assert.rejects(rocksdb.open(path));
+      assert.ok(fs.lstatSync(current).isSymbolicLink());
+    });
+  }
+
   describe('a database opens', () => {
     for (const call of ['link', 'symlink'] as const) {
       test(`without ${call}(), and without space for a copy of its data or its torn log`, async (t) => {
@@ -166,6 +178,14 @@ export function describeTrial(rocksdb: RocksPackage): void {
       await assert.rejects(factory.open(name), DiskError);
       assert.deepEqual([filesIn(path), beside(name)], [before, []]);
       isFull = (from) => from.startsWith(root);
+      await assertWhole(name);
+    });
+
+    test('if the leftovers of a killed start take up the space', async (t) => {
+      const { name, path } = await killed(20_000);
+      const leftovers = ['000050.sst', '000052.sst.next'].map((file) => join(path, file));
+      for (const file of leftovers) fs.writeFileSync(file, 'unfinished');
+      failCalls(t, ['rename'], 'ENOSPC', () => leftovers.some((file) => fs.existsSync(file)));
       await assertWhole(name);
     });
 
@@ -202,6 +222,18 @@ export function describeTrial(rocksdb: RocksPackage): void {
       fs.renameSync(path, `${path}.kept`);
       await assertWhole(name);
       assert.deepEqual(beside(name), []);
+    });
+
+    test('give way to an unrelated database, although they have more writes', async () => {
+      for (const [name, count] of Object.entries({ unrelated: 1, 'unrelated.kept': 5 })) {
+        const engine = await factory.open(name);
+        await engine.write(
+          upTo(count).map((number) => put(number, 1)),
+          true,
+        );
+        await engine.close();
+      }
+      assert.deepEqual((await opened('unrelated')).numbers, [0]);
     });
 
     const rejectNewer = (error: Error) => async (engine: Engine) => {
