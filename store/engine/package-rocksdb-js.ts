@@ -2,7 +2,7 @@
  * RocksDB from the npm package `@harperfast/rocksdb-js`: the only file that imports it, and the one place that knows
  * its traps. It has binaries where `rocksdb` has none.
  */
-import { readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Key, RocksDatabase as Binding, Store, type Transaction } from '@harperfast/rocksdb-js';
 import type { Clock } from '../../common/base/clock.js';
@@ -59,13 +59,31 @@ export function rocksJsPackage(clock: Clock): RocksPackage {
   return {
     async open(path) {
       if (opened.has(path)) throw new Error(`${path} is open already`);
-      if (readdirSync(path).includes('CURRENT')) writeFileSync(join(path, 'OPTIONS-000001'), LEAST_OPTIONS);
-      const db = new Binding(new PlainStore(path, openOptions)).open();
+      const db = readdirSync(path).includes('CURRENT') ? openExisting(path) : openOrCreate(path);
       opened.add(path);
       return new Database(db, clock, () => opened.delete(path));
     },
     repair: null,
   };
+}
+
+const openOrCreate = (path: string): Binding => new Binding(new PlainStore(path, openOptions)).open();
+
+/**
+ * [safety] RocksDB takes a denied access to CURRENT for a missing database, and the package always lets it create one.
+ * So a directory blocks the temporary name under which a new database's CURRENT is written.
+ */
+function openExisting(path: string): Binding {
+  writeFileSync(join(path, 'OPTIONS-000001'), LEAST_OPTIONS);
+  const blocker = join(path, '000001.dbtmp');
+  const unblock = (): void => rmSync(blocker, { recursive: true, force: true });
+  unblock();
+  mkdirSync(blocker);
+  try {
+    return openOrCreate(path);
+  } finally {
+    unblock();
+  }
 }
 
 interface Row {

@@ -145,17 +145,14 @@ export function describeTrial(rocksdb: RocksPackage): void {
     });
   });
 
-  // rocksdb-js has no option against this.
-  if (rocksdb.requireReadable) {
-    test('[safety] a database is not replaced by an empty one if RocksDB cannot see its CURRENT', async () => {
-      const { path } = await killed();
-      const current = join(path, 'CURRENT');
-      fs.rmSync(current);
-      fs.symlinkSync('out-of-reach', current);
-      await assert.rejects(rocksdb.open(path));
-      assert.ok(fs.lstatSync(current).isSymbolicLink());
-    });
-  }
+  test('[safety] a database is not replaced by an empty one if RocksDB cannot see its CURRENT', async () => {
+    const { path } = await killed();
+    const current = join(path, 'CURRENT');
+    fs.rmSync(current);
+    fs.symlinkSync('out-of-reach', current);
+    await assert.rejects(rocksdb.open(path));
+    assert.ok(fs.lstatSync(current).isSymbolicLink());
+  });
 
   describe('a database opens', () => {
     for (const call of ['link', 'symlink'] as const) {
