@@ -15,6 +15,7 @@ import {
   UnreadableStateError,
 } from '../../store/errors.js';
 import type { Self } from '../../transport/ports/peers.js';
+import { originOfFailure } from '../shared/errors.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import { openRestored } from './succession/restored.js';
 import { isToBeForced } from './succession/successor.js';
@@ -181,7 +182,8 @@ async function replaceState(recovery: Recovery, error: Error, at_start: boolean)
   await snapshots.sweep(damaged);
   const directory = await snapshots.unused(damaged);
   const source = isWholeInLog ? 'its own log' : 'another member';
-  logger.error('the database is corrupt; rebuilding it', { directory: damaged, reason, from: source });
+  const fields = { ...originOfFailure(error), directory: damaged, reason, from: source };
+  logger.error('the database is corrupt; rebuilding it', fields);
   const { applied } = await kv.open(directory);
   return isWholeInLog ? { applied, replacement: directory } : { applied };
 }

@@ -1,6 +1,7 @@
 /** Decides when a node tries its stores again, after an error whose cause may pass. */
 import type { Clock } from '../../common/base/clock.js';
 import { BackgroundError, DamagedStateError } from '../../store/errors.js';
+import { originOfFailure } from '../shared/errors.js';
 import { failIn, type System } from '../shared/messages/dispatch.js';
 import type { Logger } from '../shared/ports.js';
 import { raftNow } from '../shared/views/raft.js';
@@ -38,7 +39,7 @@ export class Reopening {
     const now_ms = this.clock.now_ms();
     if (this.#isCalm()) this.#first_ms = now_ms;
     this.#last_ms = now_ms;
-    this.logger.warn('reopening the data directory after an error', { error });
+    this.logger.warn('reopening the data directory after an error', { ...originOfFailure(error), error });
     await new Promise<void>((resolve) => this.clock.setTimeout(resolve, PAUSE_MS));
   }
 

@@ -5,20 +5,20 @@ import { DirectoryError } from '../../store/errors.js';
 /** Where an error ended an actor: its system id, and the type of the message that it was handling. */
 interface FailureOrigin {
   readonly actor: string;
-  readonly message: string;
+  readonly message_type: string;
 }
 
 const ORIGIN = Symbol('origin');
 
 /** Marks the error instead of wrapping it, because its class decides on a repair and on the exit code. */
-export function withOrigin(error: unknown, { self }: AnyActorScope, message: string): unknown {
-  const origin: FailureOrigin = { actor: (self as AnyActor).systemId ?? self.id, message };
+export function withOrigin(error: unknown, { self }: AnyActorScope, message_type: string): unknown {
+  const origin: FailureOrigin = { actor: (self as AnyActor).systemId ?? self.id, message_type };
   const isObject = typeof error === 'object' && error !== null;
   if (isObject) Reflect.defineProperty(error, ORIGIN, { value: origin, configurable: true });
   return error;
 }
 
-/** Undefined if the error has ended no actor. */
+/** Fields for the log. Undefined if the error has ended no actor. */
 export const originOfFailure = (error: unknown): FailureOrigin | undefined =>
   (error as { readonly [ORIGIN]?: FailureOrigin } | null | undefined)?.[ORIGIN];
 

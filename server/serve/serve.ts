@@ -1,6 +1,7 @@
 /** `quorate serve`: one node in this process, until it is told to stop or cannot go on. */
 import type { NodeParts } from '../../actors/node/node-actors.js';
 import { type RunningNode, startNode } from '../../actors/node/node.js';
+import { originOfFailure } from '../../actors/shared/errors.js';
 import type { HostFacts, Logger, NodePorts } from '../../actors/shared/ports.js';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
 import { collectTexts, resolveOptions } from '../config/config.js';
@@ -213,7 +214,7 @@ const REMOVED_IN_ETCDS_WORDS = 'the member has been permanently removed from the
 
 function endedBy(error: unknown, logger: Logger): number {
   if (error instanceof RemovedError) logger.warn(REMOVED_IN_ETCDS_WORDS);
-  logger.error('node stopped by a fatal error', { error, do: adviceAfter(error) });
+  logger.error('node stopped by a fatal error', { ...originOfFailure(error), error, do: adviceAfter(error) });
   // Writing the record would block.
   if (error instanceof StuckDiskError) return exitCodes.disk;
   return recordEnd(exitCodeOf(error), errorText(error));

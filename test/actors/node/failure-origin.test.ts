@@ -7,8 +7,8 @@ import { MvccStore } from '../../../store/mvcc.js';
 import { start } from '../requests/limits/limited-cluster.js';
 
 for (const [method, origin] of [
-  ['apply', { actor: 'apply', message: 'failed' }],
-  ['flush', { actor: 'state', message: 'writeFailed' }],
+  ['apply', { actor: 'apply', message_type: 'failed' }],
+  ['flush', { actor: 'state', message_type: 'writeFailed' }],
 ] as const) {
   test(`an error in the store's ${method} names the ${origin.actor} actor, and still leads to a repair`, async (t) => {
     const { mock } = t.mock.method(MvccStore.prototype, method);

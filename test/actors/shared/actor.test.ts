@@ -40,6 +40,6 @@ for (const [step, message, expected] of [
     const { steps, failure } = run({ [step]: error, close: new Error('a consequence') });
     assert.equal(steps, expected);
     assert.equal(failure, error);
-    assert.deepEqual(originOfFailure(failure), { actor: 'example', message });
+    assert.deepEqual(originOfFailure(failure), { actor: 'example', message_type: message });
   });
 }

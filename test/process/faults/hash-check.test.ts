@@ -26,6 +26,7 @@ test('a member whose values are not the others’ has them again', async (t) => 
   // A new revision makes a new comparison due.
   await client.kv.put('key/0', 'right');
   await mended;
+  assert.match(cluster.output('n3'), /"actor":"hashCheck".*rebuilding it/);
   await client.kv.put('key/0', 'right');
   const { kvs } = await client.kv.get('key/', { prefix: true, member: 'n3' });
   assert.deepEqual(

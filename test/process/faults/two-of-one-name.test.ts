@@ -52,6 +52,7 @@ function assertLogsReason(as: string, ending: Ending): void {
   const output = cluster.output(as);
   const fenced = /another process was started as n3 after this one/.test(output);
   if (!fenced) assert.match(output, /the log has all acknowledged entries/);
+  assert.match(output, /"actor":"(peers|raft)","message_type":"\w+".*fatal error/);
   assert.deepEqual(ending, { code: 4, signal: null }, output);
 }
 
