@@ -18,6 +18,7 @@ import { startNatsCluster, type TestNatsCluster, type TestNatsServer } from '../
 import { freePorts } from '../support/ports.js';
 import { mount, unmount } from '../support/small-disk.js';
 import { inTime, until } from '../../support/until.js';
+import { removeDirectory } from '../../support/directories.js';
 import { type Link, Links } from './links.js';
 import { insist } from './patience.js';
 import { APPS, DOCUMENTS, KEYS, WITNESSED } from './record.js';
@@ -153,10 +154,9 @@ export class Deployment {
       const directories = [SMALL_MEMBER, ...Object.keys(REPLICAS)].map((name) => cluster.dataDirectory(name));
       for (const directory of [...directories, this.backups]) this.#mount(directory);
     }
-    const started = this.startMembers();
-    // A run that is interrupted leaves no files. This comes after the listener that kills the members.
-    process.prependOnceListener('exit', this.#removeFiles);
-    await started;
+    // Before the listener that removes the directories of an interrupted run.
+    process.prependOnceListener('exit', this.#unmount);
+    await this.startMembers();
     this.#operator = await this.connect('root');
     await this.#addUsers();
     if (beginsReleased) await this.#awaitBackup();
@@ -246,8 +246,9 @@ export class Deployment {
     await this.network.links.close();
     await Promise.all([this.nats, ...sites.map(({ leaf }) => leaf)].map((server) => server.stop()));
     if (keepIn !== undefined) copyDirectory(cluster.directory, keepIn);
-    process.off('exit', this.#removeFiles);
-    this.#removeFiles();
+    process.off('exit', this.#unmount);
+    this.#unmount();
+    removeDirectory(cluster.directory);
   }
 
   async #endReplica({ name, replica }: Site, signal: Signal): Promise<void> {
@@ -344,9 +345,8 @@ export class Deployment {
     this.#mounted.push(directory);
   }
 
-  readonly #removeFiles = (): void => {
+  readonly #unmount = (): void => {
     for (const directory of this.#mounted.splice(0)) unmount(directory);
-    rmSync(this.cluster.directory, { recursive: true, force: true, maxRetries: 3 });
   };
 
   #unexpected(name: string, { code, signal }: Ending): Error {
