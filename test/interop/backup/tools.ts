@@ -33,5 +33,6 @@ export const etcdutl = (...args: readonly string[]): Promise<string> => run(file
 
 export const quorate = (...args: readonly string[]): Promise<string> => run(process.execPath, [program, ...args]);
 
+/** The benchmark saves large snapshots with it, which may take minutes. */
 export const ctl = (cluster: TestCluster, ...args: readonly string[]): Promise<string> =>
-  outputOf(quoratectl([...flagsFor(cluster), ...args], { wholeEnv: toolEnvironment }));
+  outputOf(quoratectl([...flagsFor(cluster), ...args], { wholeEnv: toolEnvironment, timeout_ms: 20 * 60_000 }));
