@@ -66,7 +66,7 @@ async function serves(as: string): Promise<void> {
     const status = await client.maintenance.status('n3').catch(() => undefined);
     return status !== undefined && status.revision >= header.revision;
   });
-  await new Promise(() => undefined);
+  if (!running) await new Promise(() => undefined);
 }
 
 test('a second cluster under the name of one that lives does not serve, exit code 2; the first goes on', async () => {
