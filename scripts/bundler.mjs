@@ -50,6 +50,8 @@ export const bundle = (outDir, { input, output, packages = [], plugins = [], sou
       license: packages.length > 0 && { fileName: 'LICENSES.md' },
       rolldownOptions: {
         input,
+        // On a slow machine, this would warn a newcomer about the time that reading the maps takes.
+        checks: { bundlerTimings: false },
         external: (name) => isPackage(name) && !packages.includes(name),
         output: { ...output, sourcemapExcludeSources: true },
       },
