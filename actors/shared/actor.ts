@@ -109,6 +109,8 @@ function closeAndThrow(instance: Actor<never>, error: unknown): never {
   throw error;
 }
 
+type ChartScope = Parameters<AnyStateMachine['transition']>[2];
+
 /**
  * A statechart inside an actor. A step costs more than most messages do, so `handle` sends the chart only those that
  * can change its state. It has no mailbox of its own, and so cannot use `after` or `invoke`.
@@ -120,7 +122,7 @@ export class Chart<Machine extends AnyStateMachine> {
     private readonly machine: Machine,
     private readonly scope: AnyActorScope,
   ) {
-    this.#snapshot = machine.getInitialSnapshot(scope) as SnapshotFrom<Machine>;
+    this.#snapshot = machine.getInitialSnapshot(scope as ChartScope) as SnapshotFrom<Machine>;
   }
 
   get snapshot(): SnapshotFrom<Machine> {
@@ -129,6 +131,6 @@ export class Chart<Machine extends AnyStateMachine> {
 
   /** Takes the transition and runs its actions before it returns. */
   send(event: EventFromLogic<Machine>): void {
-    this.#snapshot = this.machine.transition(this.#snapshot, event, this.scope) as SnapshotFrom<Machine>;
+    this.#snapshot = this.machine.transition(this.#snapshot, event, this.scope as ChartScope) as SnapshotFrom<Machine>;
   }
 }

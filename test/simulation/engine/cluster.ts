@@ -105,7 +105,7 @@ export interface Cluster {
   /** What members and the product's clients say to each other. */
   readonly switchboard: MemoryNetwork;
   /** Something went wrong that must not. */
-  fail(error: unknown): void;
+  readonly fail: (error: unknown) => void;
   failure: SimulationFailure | null;
   /** A further machine with an empty disk, not yet started. It may have the name of another. */
   add(name: string, settings: Partial<NodeSettings>): ClusterMember;
