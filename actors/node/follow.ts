@@ -69,7 +69,7 @@ export function followAtMember(system: System, clock: Clock, pending: PendingReq
 }
 
 /** Whether a read counts against its caller's rates. */
-type Admit = 'admit' | 'arrived';
+type Admit = 'received' | 'arrived';
 
 /** At a member, each read goes through the requests actor, like any other. */
 class MemberSteps implements FollowSteps {
@@ -79,10 +79,10 @@ class MemberSteps implements FollowSteps {
   ) {}
 
   async read(request: FollowRequest, hasWaited: boolean): Promise<Followed> {
-    let followed = await this.#readPage(request, hasWaited ? 'admit' : 'arrived');
+    let followed = await this.#readPage(request, hasWaited ? 'received' : 'arrived');
     if (followed !== null) return followed;
     // This member may only be behind the cursor. After a linearizable read it is not.
-    await this.#send({ op: 'kv.timeline', body: { timeline: 0, revision: 0 } }, 'admit');
+    await this.#send({ op: 'kv.timeline', body: { timeline: 0, revision: 0 } }, 'received');
     followed = await this.#readPage(request, 'arrived');
     // Start over. A compaction may overtake even that read, which is no error of the caller's.
     while (followed === null) followed = await this.#readPage({ ...request, cursor: null }, 'arrived');

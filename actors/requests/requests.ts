@@ -39,7 +39,7 @@ class Requests implements Actor<RequestsMessage> {
         return rounds.schedule();
       case 'arrivedUndecoded':
         return parts.writeLine.passUndecoded(message.write);
-      case 'admit':
+      case 'received':
         admission.admit(message.requests);
         return rounds.schedule();
       case 'dequeued':
@@ -52,7 +52,7 @@ class Requests implements Actor<RequestsMessage> {
       case 'propose':
         parts.proposer.proposeInternal(message.proposals);
         return rounds.schedule();
-      case 'startRound':
+      case 'flush':
         return rounds.startDue();
       case 'confirmAppended':
         status.appended(message.first + message.ids.length - 1);

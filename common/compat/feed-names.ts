@@ -52,17 +52,11 @@ export const inReleasedWords = (message: Message): Message => renamed(message, t
 /** A message of `quorate.letter`, or an event of a released member, as the running chart names it. */
 export const inRaftWords = (message: Message): Message => renamed(message, toRaft.get(message.type));
 
-const releasedRequestsTypes = new Map([
-  ['admit', 'received'],
-  ['startRound', 'flush'],
-]);
-
 /** The jobs of `log` and `apply`, which the feed wraps in `add`. */
 const jobTypes = new Set(['persist', 'trimLog', 'install', 'apply', 'switch']);
 
 /** A message to the actor with this system id, as the feed shows it. */
 export function withReleasedType(actor: string | undefined, message: { readonly type: string }): Message {
   if ((actor === 'log' || actor === 'apply') && jobTypes.has(message.type)) return { type: 'add', items: [message] };
-  const type = actor === 'requests' ? releasedRequestsTypes.get(message.type) : undefined;
-  return type === undefined ? message : { ...message, type };
+  return message;
 }

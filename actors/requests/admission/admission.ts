@@ -145,7 +145,7 @@ export class Admission {
   }
 
   #admitAgain(pending: PendingRequest): void {
-    postIfOpen(this.context.system, 'requests', { type: 'admit', requests: [pending] });
+    postIfOpen(this.context.system, 'requests', { type: 'received', requests: [pending] });
   }
 
   #awaitPermissions(pending: PendingRequest, now_ms: number): void {

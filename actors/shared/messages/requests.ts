@@ -22,14 +22,14 @@ export type RequestsMessage =
   /** A client's write, while requests wait in the queue. It arrives again once it is decoded. */
   | { readonly type: 'arrivedUndecoded'; readonly write: UndecodedWrite }
   /** Requests that count against no rate: those of other actors, and those that are admitted a second time. */
-  | { readonly type: 'admit'; readonly requests: readonly PendingRequest[] }
+  | { readonly type: 'received'; readonly requests: readonly PendingRequest[] }
   /** A request leaves the request queue. */
   | { readonly type: 'dequeued'; readonly pending: PendingRequest; readonly batch: Batch }
   /** The requests that wait for a rate may be tried again. */
   | { readonly type: 'checkRates' }
   | { readonly type: 'propose'; readonly proposals: readonly InternalProposal[] }
   /** The gathered writes and reads go to Raft, if their round is due. */
-  | { readonly type: 'startRound' }
+  | { readonly type: 'flush' }
   /** The state has reached `index`. There are no entries if a snapshot replaced it. */
   | { readonly type: 'applied'; readonly index: Index; readonly entries: readonly AppliedEntry[] }
   /** Another member is to lead. Without a `target`, Raft chooses it. */

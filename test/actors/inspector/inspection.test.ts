@@ -231,14 +231,14 @@ test('the lease ticker and the watch hub report their charts, and frequent messa
   await ports.kv.close();
 });
 
-test('renamed messages to the requests actor appear in the feed under their released types', () => {
+test('messages to the requests actor appear in the feed under their released types', () => {
   const requests = fromCallback(() => undefined);
   const machine = setup({ actors: { requests } }).createMachine({ invoke: { src: 'requests', systemId: 'requests' } });
   const root = createActor(machine, { systemId: 'node' }).start();
   const inspection = inspect(root);
   post(root.system, 'requests', { type: 'arrived', requests: [] });
-  post(root.system, 'requests', { type: 'admit', requests: [] });
-  post(root.system, 'requests', { type: 'startRound' });
+  post(root.system, 'requests', { type: 'received', requests: [] });
+  post(root.system, 'requests', { type: 'flush' });
   const { events } = inspection.frame();
   const types = ofType(events, '@xstate.event').map(({ event }) => event.type);
   const counted = ofType(events, 'quorate.mailboxes').flatMap(({ boxes }) => boxes.map(({ letter }) => letter));
