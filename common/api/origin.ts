@@ -7,10 +7,11 @@ const NAME_MAX = 40;
 /** An IPv6 address in brackets, and a port. */
 const ADDRESS_MAX = 47;
 const CONNECTION_MAX = 6;
+export const ORIGIN_MAX = CONNECTION_MAX + NAME_MAX + ADDRESS_MAX + 2;
 /** What a named sender begins with. */
 const NAMED = '|sender=';
 const SENDER_NAME_MAX = 22;
-export const ORIGIN_MAX = CONNECTION_MAX + NAME_MAX + ADDRESS_MAX + 2 + NAMED.length + SENDER_NAME_MAX;
+export const SENDER_MAX = NAMED.length + SENDER_NAME_MAX;
 
 const inHeader = (text: string, length: number): string => text.slice(0, length).replace(/[^ -~]|[|,]/g, '_');
 

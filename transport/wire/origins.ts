@@ -3,7 +3,7 @@
  * `ORDER,ORIGIN,ORIGIN…`, where ORDER has a character for each request, or one for all. It is a header, because members
  * of earlier versions refuse unknown fields.
  */
-import { namedSenderIn, type Origin, ORIGIN_MAX } from '../../common/api/origin.js';
+import { namedSenderIn, type Origin, ORIGIN_MAX, SENDER_MAX } from '../../common/api/origin.js';
 
 /** `0` stands for the sender itself, `1` for the first origin, and so on up to `~`. */
 const SENDER = 0x30;
@@ -37,7 +37,7 @@ export function readOrigins(header: string, sender: Origin): (position: number) 
   const origins = header.split(',', ORIGINS_MAX + 1);
   const [order = ''] = origins.splice(0, 1, sender);
   return (position) =>
-    origins[order.charCodeAt(order.length === 1 ? 0 : position) - SENDER]?.slice(0, ORIGIN_MAX) ?? sender;
+    origins[order.charCodeAt(order.length === 1 ? 0 : position) - SENDER]?.slice(0, ORIGIN_MAX + SENDER_MAX) ?? sender;
 }
 
 /** [safety] Whether a named sender would not fit. Its next write could then pass this one. */
