@@ -5,7 +5,7 @@ import { connect, type Msg } from 'nats';
 import { withCluster } from '../support/with-cluster.js';
 
 test('requests, published writes and requests with an inbox of their own keep their order', async (t) => {
-  const cluster = await withCluster({ nodes: 1 }, t);
+  const cluster = await withCluster({ nodes: 1, steadyLeader: true }, t);
   const client = await cluster.connect({ timeoutMs: 60_000 });
   const servers = [...cluster.servers];
   const [program, other] = await Promise.all([connect({ servers }), connect({ servers })]);
