@@ -156,6 +156,8 @@ type LogFields = Record<string, unknown> & { readonly code?: LogCode };
 
 /** The log for operators, one line a call. server/ writes it as JSON. */
 export interface Logger {
+  /** Present only at the debug level. Otherwise `logger.debug?.(…)` does not even evaluate its arguments. */
+  readonly debug?: Logger['info'] | undefined;
   info(what: string, fields?: LogFields): void;
   warn(what: string, fields?: LogFields): void;
   error(what: string, fields?: LogFields): void;

@@ -57,7 +57,8 @@ export function openLogger(
       if (!logger.isLevelEnabled(severity)) return;
       logger[severity]({ ...(format === 'etcd' ? etcdFields(log) : {}), ...plain(fields) }, what);
     };
-  return { info: at('info'), warn: at('warn'), error: at('error') };
+  const debug = level === 'debug' ? at('debug') : undefined;
+  return { debug, info: at('info'), warn: at('warn'), error: at('error') };
 }
 
 /** What parsers of etcd's log expect beside `level` and `msg`: the time, and the file and line that called `log`. */
@@ -65,7 +66,7 @@ function etcdFields(log: Logger['info']): { readonly ts: string; readonly caller
   const trace = { stack: '' };
   Error.captureStackTrace(trace, log);
   // A logger may be wrapped in another.
-  const frames = trace.stack.replace(/^ +at .*\b(info|warn|error)\]? \(.*/gm, '');
+  const frames = trace.stack.replace(/^ +at .*\b(debug|info|warn|error)\]? \(.*/gm, '');
   const place = /([^\s(]+:\d+):\d+\)?$/m.exec(frames)?.[1] ?? 'unknown';
   return { ts: new Date().toISOString(), caller: basename(place) };
 }

@@ -42,12 +42,12 @@ class RunRecord {
 
   /** A logger that also keeps the latest lines that tell of trouble. */
   recording(logger: Logger): Logger {
-    const at = (level: keyof Logger) => (text: string, fields: Fields) => {
+    const at = (level: 'info' | 'warn' | 'error') => (text: string, fields: Fields) => {
       const isTrouble = level !== 'info' || fields?.code === 'waiting-for-members';
       if (isTrouble) this.#note(textOf(text), fields);
       logger[level](text, fields);
     };
-    return { info: at('info'), warn: at('warn'), error: at('error') };
+    return { debug: logger.debug, info: at('info'), warn: at('warn'), error: at('error') };
   }
 
   end(exit_code: number, error: string): void {
