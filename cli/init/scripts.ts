@@ -35,9 +35,13 @@ ${SCRIPT_MARK}
 name=${name}
 set -eu
 fail() { echo "install.sh: $1" >&2; exit 1; }
-[ $# -le 1 ] || fail "give no argument, or one backup file"
+case $#:\${2-} in
+  [01]: | 2:--bump-revision=* | 3:--bump-revision) ;;
+  *) fail "give no argument, or one backup file, which --bump-revision NUMBER may follow" ;;
+esac
 [ $# = 0 ] || [ -f "$1" ] || fail "there is no backup file $1"
 backup=\${1:+$(realpath -- "$1")}
+[ $# = 0 ] || shift
 cd -- "$(dirname -- "$0")"
 umask 077
 PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin
@@ -141,7 +145,7 @@ const RESTORE = `if [ -n "$backup" ]; then
   trap 'exit 1' INT TERM HUP
   install -d -o quorate -m 700 "$data"
   install -o quorate -m 600 "$backup" "$data.db"
-  (cd / && runuser -u quorate -- "$(command -v quorate)" restore "$data.db" --config-file "$config")
+  (cd / && runuser -u quorate -- "$(command -v quorate)" restore "$data.db" --config-file "$config" "$@")
   trap - EXIT
   rm "$data.db"
   rmdir "$old" 2>/dev/null || echo "The earlier data is in $old."

@@ -25,6 +25,7 @@ import { loadRocksdb } from '../../server/serve/rocksdb-package.js';
 import { readArchiveInto } from './from-archive.js';
 import { salvageInto } from './from-data-directory.js';
 import { restoreOptions, type RestoreValues, targetOptions } from './options.js';
+import { refuseLowerRevision } from './replaced-data.js';
 import { printReport, type RestoreReport } from './report.js';
 import { checkSource } from './source-checks.js';
 import { explainOwner } from '../../server/options/file-owners.js';
@@ -53,11 +54,16 @@ export async function restore(given: Given, paths: readonly string[]): Promise<n
     const { signal } = stop;
     const old = await dataDirectory(paths);
     const file = old === undefined ? await singleFile(paths, values) : undefined;
-    const fill = (engine: Engine) => {
+    const read = (engine: Engine) => {
       if (old !== undefined) return salvageInto(engine, old, values, { engines: storage.engines, signal });
       if (file !== undefined) return readInto(engine, file, values, { directory, signal });
       const directories = paths.map((path) => resolve(path));
       return readArchiveInto(engine, directories, values, signal);
+    };
+    const fill = async (engine: Engine) => {
+      const report = await read(engine);
+      await refuseLowerRevision(report, directory, target, signal);
+      return report;
     };
     printReport(await whileLocked(directory, target, () => restoreDirectory(target, fill)), directory, target, values);
     return exitCodes.stopped;

@@ -7,7 +7,6 @@
  */
 import { createHash } from 'node:crypto';
 import { counted, grouped } from '../../common/text/amounts.js';
-import { FileDisk } from '../engine/file-disk.js';
 import { KEPT } from '../engine/opening/kept-files.js';
 import type { Engine, EngineFactory } from '../engine/ports.js';
 import { DamagedError } from '../errors.js';
@@ -22,7 +21,7 @@ import { findLog, type FoundLog, hasEntries } from './found-log.js';
 import { findState, type FoundState } from './found-state.js';
 import { changesIn, replay, type Replayed, type Start, type Work } from './replay.js';
 import { RowVersions } from './row-versions.js';
-import { byNumber, scanStore, type StoreFiles } from './store-files.js';
+import { listStores, scanStore, STORE, type StoreFiles } from './store-files.js';
 
 export interface Salvaged extends ImportSource {
   readonly auth: FileAccounts | null;
@@ -42,7 +41,6 @@ interface Job {
   readonly stores: readonly string[];
 }
 
-const STORE = 'store';
 const FORMAT_1 = 'A store of format 1 has no checksums, and cannot be salvaged';
 
 /** `use` may read the result until it resolves. The scratch engines are in `store/` of `engines`, and are removed. */
@@ -140,12 +138,6 @@ function isBetter(one: Outcome, other: Outcome): boolean {
   if (one.last_revision !== other.last_revision) return one.last_revision > other.last_revision;
   if (one.mark.index !== other.mark.index) return one.mark.index > other.mark.index;
   return one.missing_records <= other.missing_records;
-}
-
-/** Oldest first, because a newer one may be unfinished. */
-async function listStores(root: string): Promise<readonly string[]> {
-  const names = (await new FileDisk(root).list(STORE)).filter((name) => /^\d+(\.kept|\.unused-\d+)?$/.test(name));
-  return names.sort(byNumber).map((name) => `${STORE}/${name}`);
 }
 
 /** Scans the store `first`. If that is empty, tries the other `stores`. */

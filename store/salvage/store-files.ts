@@ -28,10 +28,20 @@ interface Extent {
   intact: number;
 }
 
-export const byNumber = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
+type RowSink = Pick<RowVersions, 'add'>;
+
+export const STORE = 'store';
+
+const byNumber = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
+
+/** Oldest first, because a newer one may be unfinished. */
+export async function listStores(root: string): Promise<readonly string[]> {
+  const names = (await new FileDisk(root).list(STORE)).filter((name) => /^\d+(\.kept|\.unused-\d+)?$/.test(name));
+  return names.sort(byNumber).map((name) => `${STORE}/${name}`);
+}
 
 /** `directory` is relative to `root`. */
-export async function scanStore(root: string, directory: string, rows: RowVersions): Promise<StoreFiles> {
+export async function scanStore(root: string, directory: string, rows: RowSink): Promise<StoreFiles> {
   const path = join(root, directory);
   const names = await new FileDisk(path).list('.');
   const { dataFiles, logs, isUnfinished } = await chooseFiles(path, names);
@@ -73,7 +83,7 @@ export async function scanStore(root: string, directory: string, rows: RowVersio
   return { findings, intact_sequence, logged_sequence, blobs };
 }
 
-async function collect(scan: Scan, rows: RowVersions, sequence_before: number): Promise<Extent> {
+async function collect(scan: Scan, rows: RowSink, sequence_before: number): Promise<Extent> {
   const extent = { first: Infinity, last: sequence_before, intact: Infinity };
   for (const row of scan) {
     if (row === null) {

@@ -1,0 +1,66 @@
+/**
+ * Compares a restored revision with the data that the restore replaces, because fencing tokens are revisions.
+ *
+ * A restore needs an empty directory, so that data has been moved aside. install.sh, pods and the manual all do this by
+ * adding a suffix to the directory's name. The restore cannot raise the revision by itself: another member may have
+ * lost its data, and would restore a different state.
+ */
+import { readdir } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { REVISION_JUMP } from '../../actors/node/succession/successor.js';
+import { ConfigError } from '../../server/config/config.js';
+import { storedIdentity } from '../../server/options/data-directory.js';
+import { errorText } from '../../server/process/error-text.js';
+import type { RestoreTarget } from '../../store/restore/restore-directory.js';
+import { findLastRevision } from '../../store/salvage/last-revision.js';
+import { type RestoreReport, warn } from './report.js';
+
+/** [safety] Throws a ConfigError if clients may have seen a higher revision than the restored one. */
+export async function refuseLowerRevision(
+  { revision, file_revision }: RestoreReport,
+  directory: string,
+  target: RestoreTarget,
+  signal: AbortSignal,
+): Promise<void> {
+  let highest = { revision, path: directory };
+  for (const path of await movedAside(directory)) {
+    try {
+      if (!mayHaveServed(path, target)) continue;
+      const { stored, possible } = await findLastRevision(path, () => signal.throwIfAborted());
+      // A planned move keeps the revision, so an estimate from above would always refuse it.
+      const last = revision === file_revision ? stored : possible;
+      if (last > highest.revision) highest = { revision: last, path };
+    } catch (error) {
+      signal.throwIfAborted();
+      warn(`cannot tell whether ${path} has a higher revision than the restored data: ${errorText(error)}`);
+    }
+  }
+  if (highest.revision === revision) return;
+
+  // Rounded, so that members agree although their data ends at slightly different revisions.
+  const bump = (Math.round((highest.revision - file_revision) / REVISION_JUMP) + 1) * REVISION_JUMP;
+  throw new ConfigError(
+    `fencing tokens would go down: the restored revision is ${revision}, but the earlier data in ${highest.path} ` +
+      `may reach revision ${highest.revision}.\nRestore every member with --bump-revision ${bump} ` +
+      "(or QUORATE_BUMP_REVISION, or the Helm chart's restore.bumpRevision). " +
+      'If that data had other clients, move it to another folder instead.',
+  );
+}
+
+/** Such as n1.old or n1-before for n1, but not n10. */
+async function movedAside(directory: string): Promise<readonly string[]> {
+  const parent = dirname(directory);
+  const own = basename(directory);
+  const entries = await readdir(parent, { withFileTypes: true }).catch(() => []);
+  return entries
+    .filter((entry) => !entry.isFile())
+    .filter(({ name }) => name.startsWith(own) && /^[-._~]/.test(name.slice(own.length)))
+    .map(({ name }) => join(parent, name));
+}
+
+/** False for another node's directory, and for one that was restored but never started. */
+function mayHaveServed(path: string, { name, cluster_name }: RestoreTarget): boolean {
+  const identity = storedIdentity(path);
+  if (identity === null) return true;
+  return identity.name === name && identity.cluster_name === cluster_name && identity.cluster !== null;
+}
