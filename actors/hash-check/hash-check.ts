@@ -108,7 +108,7 @@ class HashCheck implements Actor<HashCheckMessage> {
       const { hash, hash_revision, compact_revision } = await this.input.ports.kv.hashKv(revision);
       this.#broadcast({ revision: hash_revision, compact_revision, hash });
     } catch (error) {
-      if (!(error instanceof QuorateError)) failIn(this.system, 'hashCheck')(error);
+      if (!(error instanceof QuorateError)) failIn(this.system, 'hashCheck', 'hashKeys')(error);
     }
   }
 

@@ -1,6 +1,5 @@
 /** Collects the actors' summaries. Only an open inspection asks for them, so they cost nothing otherwise. */
 import type { ActorSummaries, BriefSummary, Summary } from '../../common/api/actor-summaries.js';
-import { messageOf } from '../../common/base/realms.js';
 import { sizeText } from '../../common/text/amounts.js';
 import { roundTripText } from '../../common/text/durations.js';
 import type { System } from '../shared/messages/dispatch.js';
@@ -21,7 +20,7 @@ export function summaryCollector(system: System & { getAll(): object }, ports: P
         if (summary !== undefined) summaries[actor] = summary;
       } catch (error) {
         broken.add(actor);
-        const fields = { actor, error: messageOf(error) };
+        const fields = { actor, error };
         ports.logger.error('the summary of an actor failed, so the inspector will not show it', fields);
       }
     }

@@ -58,7 +58,7 @@ export function endUnlessSnapshotComes(system: System, clock: Clock, error: Erro
   const check = (): void => {
     const raft = raftNow(system)?.context;
     if (raft?.needsSnapshot === false || system.get('node') === undefined) return;
-    if (raft?.incomingSnapshot === null) failIn(system, 'snapshot')(error);
+    if (raft?.incomingSnapshot === null) failIn(system, 'snapshot', 'fetchSnapshot')(error);
     else clock.setTimeout(check, SNAPSHOT_WAIT_MS);
   };
   clock.setTimeout(check, SNAPSHOT_WAIT_MS);

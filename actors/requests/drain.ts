@@ -30,6 +30,8 @@ export class Drain {
     this.#isDone = true;
     // Nobody has taken over, so nothing else ends the waits for locks and elections.
     if (status.serving !== null) postIfOpen(system, 'coordination', { type: 'stopServing', term: status.serving });
-    ports.clientApi.drain().then(() => postIfOpen(system, 'node', { type: 'drained' }), failIn(system, 'requests'));
+    ports.clientApi
+      .drain()
+      .then(() => postIfOpen(system, 'node', { type: 'drained' }), failIn(system, 'requests', 'drain'));
   }
 }

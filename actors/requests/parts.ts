@@ -30,7 +30,7 @@ export function createParts({ applied, ...input }: RequestsInput, system: System
   const status = new MemberStatus(self.member.id, settings.election_ticks);
   const context: Context = { ...input, system, status };
   const authLog = openAuthLog(ports);
-  const responder = new Responder(services.logs.failed, authLog, failIn(system, 'requests'));
+  const responder = new Responder(services.logs.failed, authLog, (error, op) => failIn(system, 'requests', op)(error));
   const writeLimits = new WriteLimits(context);
 
   const reader = new Reader({ ...context, writeLimits }, responder);

@@ -3,6 +3,7 @@ import { QuorateError } from '../../common/api/errors.js';
 import { isWrite } from '../../common/operations/registry.js';
 import { DamagedError, DiskError } from '../../store/errors.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
+import { markOrigin } from '../shared/errors.js';
 import type { LogThrottle } from '../shared/logging/log-throttle.js';
 import type { AuthLog } from './auth/auth-log.js';
 
@@ -10,7 +11,7 @@ export class Responder {
   constructor(
     private readonly failureLog: LogThrottle<unknown>,
     private readonly authLog: Pick<AuthLog, 'denied'>,
-    private readonly endNode: (error: unknown) => void,
+    private readonly endNode: (error: unknown, op: string) => void,
   ) {}
 
   /** Like `pending.answer`, but it logs denials and never throws. */
@@ -26,13 +27,13 @@ export class Responder {
 
   /** Responds with the error. [safety] A damaged store or a failing disk ends the node instead. */
   fail(pending: PendingRequest, thrown: unknown): void {
-    if (thrown instanceof DamagedError || thrown instanceof DiskError) return this.endNode(thrown);
+    if (thrown instanceof DamagedError || thrown instanceof DiskError) return this.endNode(thrown, pending.request.op);
     const error = thrown instanceof QuorateError ? thrown : this.#unexpected(pending, thrown, false);
     this.respond(pending, { ok: false, error });
   }
 
   #unexpected({ request }: PendingRequest, thrown: unknown, maybe_applied: boolean): QuorateError {
-    this.failureLog.note(request.op, thrown);
+    this.failureLog.note(request.op, markOrigin(thrown, { actor: 'requests', message_type: request.op }));
     return new QuorateError('Internal', `quorate: the request failed: ${String(thrown)}`, maybe_applied);
   }
 }

@@ -35,6 +35,8 @@ export interface Actor<Message> {
 export interface Failed {
   readonly type: 'failed';
   readonly error: unknown;
+  /** For the log: the message or operation that began the work, or the work's name if several can begin it. */
+  readonly during: string;
 }
 
 /** XState keeps an actor's state in its *snapshot*, and passes that to `transition` with each message. */
@@ -90,7 +92,8 @@ export function fromClass<Input, Message extends EventObject, View>(
         if (message.type === 'failed') throw (message as Failed).error;
         instance.handle(message as Message);
       } catch (error) {
-        closeAndThrow(instance, withOrigin(error, scope, message.type));
+        const type = message.type === 'failed' ? (message as Failed).during : message.type;
+        closeAndThrow(instance, withOrigin(error, scope, type));
       }
       const after = instance.chart?.snapshot;
       return after === before ? snapshot : { ...snapshot, ...after };

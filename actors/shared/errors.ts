@@ -2,7 +2,7 @@
 import type { AnyActor, AnyActorScope } from 'xstate';
 import { DirectoryError } from '../../store/errors.js';
 
-/** Where an error ended an actor: its system id, and the type of the message that it was handling. */
+/** Where an error was thrown: the actor's system id, and the type of the message that it was handling. */
 interface FailureOrigin {
   readonly actor: string;
   readonly message_type: string;
@@ -10,15 +10,17 @@ interface FailureOrigin {
 
 const ORIGIN = Symbol('origin');
 
+export const withOrigin = (error: unknown, { self }: AnyActorScope, message_type: string): unknown =>
+  markOrigin(error, { actor: (self as AnyActor).systemId ?? self.id, message_type });
+
 /** Marks the error instead of wrapping it, because its class decides on a repair and on the exit code. */
-export function withOrigin(error: unknown, { self }: AnyActorScope, message_type: string): unknown {
-  const origin: FailureOrigin = { actor: (self as AnyActor).systemId ?? self.id, message_type };
+export function markOrigin(error: unknown, origin: FailureOrigin): unknown {
   const isObject = typeof error === 'object' && error !== null;
   if (isObject) Reflect.defineProperty(error, ORIGIN, { value: origin, configurable: true });
   return error;
 }
 
-/** Fields for the log. Undefined if the error has ended no actor. */
+/** Fields for the log. Undefined if the error comes from no actor. */
 export const originOfFailure = (error: unknown): FailureOrigin | undefined =>
   (error as { readonly [ORIGIN]?: FailureOrigin } | null | undefined)?.[ORIGIN];
 

@@ -39,7 +39,7 @@ export class Fetcher {
       .then(() => this.#run(fetch))
       .catch((error: unknown) => {
         // [safety] A disk error ends the node and is never retried.
-        if (error instanceof DiskError) return failIn(this.system, 'snapshot')(error);
+        if (error instanceof DiskError) return failIn(this.system, 'snapshot', 'fetchSnapshot')(error);
         if (this.#current === fetch) this.#fail(fetch, error instanceof Error ? error.message : String(error));
       });
   }

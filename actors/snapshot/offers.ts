@@ -45,14 +45,14 @@ export class Offers {
   }
 
   drop(to: MemberId): void {
-    this.#closeWhere((offer) => offer.to === to).catch(failIn(this.system, 'snapshot'));
+    this.#closeWhere((offer) => offer.to === to).catch(failIn(this.system, 'snapshot', 'dropSnapshot'));
   }
 
   dropIdle(now_ms: number): void {
     const isIdle = (offer: Offer): boolean => now_ms - offer.used_ms >= limits.snapshot_idle_ms;
     const idle = [...this.#byId.values()].filter(isIdle);
     if (idle.length === 0) return;
-    this.#closeWhere(isIdle).catch(failIn(this.system, 'snapshot'));
+    this.#closeWhere(isIdle).catch(failIn(this.system, 'snapshot', 'tick'));
     for (const { to } of idle) post(this.system, 'raft', { type: 'snapshot.dropped', to });
   }
 

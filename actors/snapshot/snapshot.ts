@@ -18,7 +18,6 @@ export interface SnapshotInput {
 class Snapshot implements Actor<SnapshotMessage> {
   readonly #offers: Offers;
   readonly #fetcher: Fetcher;
-  readonly #fail: (error: unknown) => void;
 
   constructor(
     private readonly input: SnapshotInput,
@@ -26,7 +25,6 @@ class Snapshot implements Actor<SnapshotMessage> {
   ) {
     this.#offers = new Offers(input.ports, system);
     this.#fetcher = new Fetcher(input.ports, system);
-    this.#fail = failIn(system, 'snapshot');
   }
 
   handle(message: SnapshotMessage): void {
@@ -38,7 +36,9 @@ class Snapshot implements Actor<SnapshotMessage> {
       case 'dropSnapshot':
         return this.#offers.drop(message.to);
       case 'pieceRequested':
-        this.#offers.chunk(message.from, message.id, message.number).then((chunk) => message.answer(chunk), this.#fail);
+        this.#offers
+          .chunk(message.from, message.id, message.number)
+          .then((chunk) => message.answer(chunk), failIn(this.system, 'snapshot', message.type));
         return;
       case 'fetchSnapshot':
         return this.#fetcher.start(message);
@@ -78,7 +78,10 @@ class Snapshot implements Actor<SnapshotMessage> {
     this.#offers.drop(to);
     ports.kv
       .snapshot(cluster, settings.cluster_name)
-      .then((source) => postIfOpen(this.system, 'snapshot', { type: 'prepared', to, source }), this.#fail);
+      .then(
+        (source) => postIfOpen(this.system, 'snapshot', { type: 'prepared', to, source }),
+        failIn(this.system, 'snapshot', 'prepareSnapshot'),
+      );
   }
 }
 

@@ -46,7 +46,7 @@ export class HistoryReads {
     const done = (found: Reading): void => postToHub(system, messageOf(found));
     reading.then(done, (error: unknown) => {
       if (error instanceof QuorateError && error.code === 'OutOfRange') done({ type: 'compacted' });
-      else failIn(system, 'watchHub')(error);
+      else failIn(system, 'watchHub', 'readHistory')(error);
     });
   }
 

@@ -82,7 +82,7 @@ export class PreviousValues {
     this.#isReading = true;
     kv.previous(wanted.map(({ event }) => event)).then(
       (found) => postToHub(system, { type: 'previous', round, writes: withPrevious(writes, wanted, found) }),
-      failIn(system, 'watchHub'),
+      failIn(system, 'watchHub', 'readPreviousValues'),
     );
   }
 }

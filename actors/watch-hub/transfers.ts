@@ -144,7 +144,10 @@ export class RevisionTransfers {
     transfer.phase = 'sending';
     whole
       .send(session.beginLongMessage(status.header(), { ...response, events: [] }))
-      .then((bytes) => postToHub(system, { type: 'responseSent', transfer, bytes }), failIn(system, 'watchHub'));
+      .then(
+        (bytes) => postToHub(system, { type: 'responseSent', transfer, bytes }),
+        failIn(system, 'watchHub', 'sendResponse'),
+      );
   }
 
   #complete(transfer: RevisionTransfer): void {

@@ -22,7 +22,9 @@ export function invariant(condition: boolean, sentence: string, facts: unknown =
 
 /** For the default branch of an exhaustive switch. */
 export function unreachable(value: never): never {
-  throw new InvariantError('every case is handled', value);
+  // The other fields of a message may hold a value or a password, and the error is logged.
+  const { type, op, kind } = Object(value) as Record<string, unknown>;
+  throw new InvariantError('every case is handled', typeof value === 'object' ? { type, op, kind } : value);
 }
 
 /** The default of a chart's action or actor that the code running the chart must provide. */

@@ -92,6 +92,6 @@ export class Proposer {
     const { system, ports } = this.context;
     flushNow(system, ports.kv)
       .then(() => ports.kv.compacted(revision))
-      .then(() => this.parts.responder.respond(pending, answer), failIn(system, 'requests'));
+      .then(() => this.parts.responder.respond(pending, answer), failIn(system, 'requests', 'kv.compact'));
   }
 }

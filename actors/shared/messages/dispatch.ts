@@ -23,9 +23,9 @@ export function postIfOpen<A extends Address>(system: System, to: A, message: Me
 
 /** Turns an asynchronous failure into a message, so that the actor ends with that error. */
 export const failIn =
-  (system: System, actor: Exclude<Address, 'raft' | 'state' | 'node'>) =>
+  (system: System, actor: Exclude<Address, 'raft' | 'state' | 'node'>, during: string) =>
   (error: unknown): void =>
-    system.get(actor)?.send({ type: 'failed', error } as EventObject);
+    system.get(actor)?.send({ type: 'failed', error, during } as EventObject);
 
 /** All membership changes share this proposal id, because only one is proposed at a time. No write uses it. */
 export const CHANGE_PROPOSAL = -1 as ProposalId;

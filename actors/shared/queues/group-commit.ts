@@ -1,5 +1,5 @@
 /** Group commit: jobs that arrive during a write go into the next one, in order. */
-import type { AnyActorRef } from 'xstate';
+import type { AnyActorRef, EventObject } from 'xstate';
 
 /** More than Raft's bound on uncommitted bytes allows, so only a bug in a sender reaches it. */
 const JOBS_MAX = 1_000_000;
@@ -10,7 +10,7 @@ export interface Written<Outcome> {
   readonly outcome: Outcome;
 }
 
-export class GroupCommit<Job> {
+export class GroupCommit<Job extends EventObject> {
   #writing: readonly Job[] = [];
   readonly #waiting: Job[] = [];
 
@@ -51,7 +51,7 @@ export class GroupCommit<Job> {
       .then(this.write)
       .then(
         (outcome) => this.actor.send({ type: 'written', outcome }),
-        (error: unknown) => this.actor.send({ type: 'failed', error }),
+        (error: unknown) => this.actor.send({ type: 'failed', error, during: this.#writing[0]?.type }),
       );
   }
 }

@@ -7,7 +7,7 @@ import { MvccStore } from '../../../store/mvcc.js';
 import { start } from '../requests/limits/limited-cluster.js';
 
 for (const [method, origin] of [
-  ['apply', { actor: 'apply', message_type: 'failed' }],
+  ['apply', { actor: 'apply', message_type: 'apply' }],
   ['flush', { actor: 'state', message_type: 'writeFailed' }],
 ] as const) {
   test(`an error in the store's ${method} names the ${origin.actor} actor, and still leads to a repair`, async (t) => {

@@ -1,7 +1,7 @@
 /** Group commit: which items share a write, and which failures end the actor. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { type AnyActorScope, createActor } from 'xstate';
+import { type AnyActorScope, createActor, type EventObject } from 'xstate';
 import { fromClass } from '../../../actors/shared/actor.js';
 import { GroupCommit, type Written } from '../../../actors/shared/queues/group-commit.js';
 
@@ -9,15 +9,17 @@ import { GroupCommit, type Written } from '../../../actors/shared/queues/group-c
 function gather(items_max = 10, group_max = Infinity) {
   const writes: { items: readonly string[]; done: (outcome: string) => void; fail: (error: Error) => void }[] = [];
   const written: { items: readonly string[]; outcome: string }[] = [];
-  const write = (items: readonly string[]) => new Promise((done, fail) => writes.push({ items, done, fail }));
+  const typesOf = (jobs: readonly EventObject[]) => jobs.map(({ type }) => type);
+  const write = (jobs: readonly EventObject[]) =>
+    new Promise((done, fail) => writes.push({ items: typesOf(jobs), done, fail }));
   class Writer {
-    readonly #queue: GroupCommit<string>;
+    readonly #queue: GroupCommit<EventObject>;
     constructor(_input: unknown, _system: unknown, { self }: AnyActorScope) {
       this.#queue = new GroupCommit(self, () => group_max, write, items_max);
     }
     handle(message: { type: 'add'; items: string[] } | Written<string>): void {
-      if (message.type === 'add') return message.items.forEach((item) => this.#queue.add(item));
-      written.push({ items: this.#queue.writing, outcome: message.outcome });
+      if (message.type === 'add') return message.items.forEach((type) => this.#queue.add({ type }));
+      written.push({ items: typesOf(this.#queue.writing), outcome: message.outcome });
       this.#queue.next();
     }
   }

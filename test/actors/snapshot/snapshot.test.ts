@@ -64,7 +64,7 @@ test('an offered snapshot is closed when the actor fails', async (t) => {
   );
   const source = { mark: snapshot, size_bytes: 0, next: async () => null, close: t.mock.fn(async () => undefined) };
   actor.send({ type: 'prepared', to: 1n as MemberId, source });
-  actor.send({ type: 'failed', error: new DiskError('no space left') });
+  actor.send({ type: 'failed', during: 'tick', error: new DiskError('no space left') });
   await new Promise(setImmediate);
   assert.equal(source.close.mock.callCount(), 1);
 });

@@ -130,7 +130,7 @@ export async function openHub(commit = 0) {
     /** Ends the node's actors, as a full disk does. */
     fail: () => {
       actor.subscribe({ error: () => undefined });
-      failIn(system, 'watchHub')(new Error('no space'));
+      failIn(system, 'watchHub', 'tick')(new Error('no space'));
     },
     tick: (ms: number) => deliver({ type: 'tick', now_ms: (now_ms += ms) }),
     /** Lets what the store was asked for come back. */

@@ -158,7 +158,7 @@ play('a node that is ending of an error refuses requests, and keeps its reason',
   const answers: Answer[] = [];
   assert.ok(one.node);
   one.damaged = true;
-  failIn(one.node.system, 'requests')(error);
+  failIn(one.node.system, 'requests', 'tick')(error);
   const request = { op: 'cluster.list', body: { linearizable: false } } as const;
   one.node.request([
     {

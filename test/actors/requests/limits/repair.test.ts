@@ -22,7 +22,7 @@ for (const finder of ['requests', 'watchHub'] as const) {
     await run(first.created);
     await assert.rejects(run(root.watch('/a/second').created), { code: 'ResourceExhausted' });
 
-    failIn(node.system, finder)(new DamagedStateError('a row is damaged'));
+    failIn(node.system, finder, 'tick')(new DamagedStateError('a row is damaged'));
     assert.equal(statusNow(node.system), undefined);
     await run(first.cancel());
 
