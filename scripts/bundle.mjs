@@ -3,15 +3,12 @@
  * Finding and linking some hundred modules would take a large part of each start. Then it builds the variants of the
  * package's entry points.
  */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, URL } from 'node:url';
 import { bundle, natsPackages, replaceInLines } from './bundler.mjs';
 import { buildVariants } from './variants.mjs';
 
 const dist = fileURLToPath(new URL('../dist', import.meta.url));
-/** The bundle has maps if the modules do: in a clone, but not in the package. */
-const sourcemap = readFileSync(join(dist, 'cli', 'main.js'), 'utf8').includes('sourceMappingURL=');
 
 /** A bundler does not follow `createRequire`. It follows `require`, and still runs the package at its first use. */
 const plainRequire = {
@@ -23,7 +20,8 @@ const clientPackages = ['@msgpack/msgpack', ...natsPackages, 'xstate'];
 
 await bundle(join(dist, 'bundle'), {
   input: { quorate: join(dist, 'cli', 'main.js'), 'quorate-etcd': join(dist, 'cli', 'quorate-etcd', 'main.js') },
-  sourcemap,
+  // The package has these maps too, for the stacks in the log.
+  sourcemap: true,
   packages: [...clientPackages, 'reflect-metadata', 'sorted-btree', 'tslib', 'tsyringe'],
   output: { chunkFileNames: '[name].js' },
 });
@@ -34,7 +32,7 @@ await bundle(join(dist, 'bundle', 'ctl'), {
     main: join(dist, 'cli', 'quoratectl', 'main.js'),
     launch: join(dist, 'cli', 'quoratectl', 'launch', 'launch.js'),
   },
-  sourcemap,
+  sourcemap: true,
   packages: [...clientPackages, '@jest/diff-sequences', 'commander', 'yaml'],
   plugins: [plainRequire],
   output: {

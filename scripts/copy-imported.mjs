@@ -2,6 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
 import { dirname, join } from 'node:path';
+import { withoutMapComment } from './setup/sources.mjs';
 
 // An import would first scan the whole compiler for its exports.
 const ts = createRequire(import.meta.url)('typescript');
@@ -18,8 +19,7 @@ export function copyImported(from, to, entries) {
       else if (!isBuiltin(fileName)) packages.add(fileName.split('/', fileName.startsWith('@') ? 2 : 1).join('/'));
     }
     mkdirSync(join(to, dirname(file)), { recursive: true });
-    // The maps stay behind, and bundlers complain of one that is named and missing.
-    writeFileSync(join(to, file), text.replace(/^\/\/# sourceMappingURL=.*\n?/m, ''));
+    writeFileSync(join(to, file), withoutMapComment(text));
   }
   return packages;
 }

@@ -2,7 +2,7 @@
  * The steps of the build. Each notes the versions of its inputs and removes its stamp before it begins, and writes the
  * stamp when it has succeeded. So a step is repeated after an interruption, and after an edit while it ran.
  */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { fail, report, run } from './commands.mjs';
 import { requireNodeThatBuilds } from './packages.mjs';
 import {
@@ -15,6 +15,7 @@ import {
   removeOrphans,
   stamps,
   versionsOf,
+  withoutMapComment,
   writeStamp,
 } from './sources.mjs';
 
@@ -45,7 +46,13 @@ export async function compilePackage() {
   if ([stamps.checked, stamps.package].some((stamp) => isCurrent(stamp, versions, declarations))) return;
   report('building the package (tsc)');
   await compile('scripts/package.tsconfig.json');
+  for (const source of listSources()) removeMapComment(inRoot(outputOf(source)));
   writeStamp(stamps.package, versions);
+}
+
+/** The modules' maps only serve to build those of the bundle. */
+function removeMapComment(file) {
+  if (existsSync(file)) writeFileSync(file, withoutMapComment(readFileSync(file, 'utf8')));
 }
 
 function compile(project) {

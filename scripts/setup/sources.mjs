@@ -65,3 +65,6 @@ export function removeOrphans(sources) {
     if (name !== undefined && !outputs.has(`${name}.js`)) remove(`${name}.js`, path);
   }
 }
+
+/** Bundlers complain of a map that is named and missing. */
+export const withoutMapComment = (code) => code.replace(/^\/\/# sourceMappingURL=.*\n?/m, '');
