@@ -6,8 +6,12 @@ import { examplesOf, helpPage, section } from '../server/config/help-page.js';
 import { errorText } from '../server/process/error-text.js';
 import { exitCodeOf, exitCodes, failureText } from '../server/process/exit-codes.js';
 import { growHeap } from '../server/process/heap.js';
+import { bufferStandardStreams } from '../server/process/log-outputs.js';
 import { version } from '../server/process/version.js';
 import { commands, otherNames, type Program, type Subcommand } from './commands.js';
+
+/** These commands drop output rather than wait for its reader. */
+const SERVERS = ['serve', 'pod', 'replica', 'gateway', 'inspect', 'test-server', 'up'];
 
 async function runProgram(given: readonly string[]): Promise<void> {
   let words = given;
@@ -81,6 +85,7 @@ function takeOptions(command: Command, { options, run }: Program): void {
 
 async function main(): Promise<void> {
   if (['serve', 'pod', 'replica'].includes(process.argv[2] ?? '')) growHeap();
+  if (SERVERS.includes(process.argv[2] ?? '')) bufferStandardStreams();
   try {
     await runProgram(process.argv.slice(2));
   } catch (error) {

@@ -25,6 +25,7 @@ export type LogCode =
   | 'overloaded'
   /** A bug in the request queue. The process goes on. */
   | 'assertion-failed'
+  | 'log-lines-dropped'
   | 'disk-slow'
   | 'quota-full'
   | 'memory-low'

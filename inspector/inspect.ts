@@ -14,6 +14,7 @@ import { isLoopback } from '../common/base/hosts.js';
 import { exitCodes } from '../server/process/exit-codes.js';
 import { hasCredentials, natsAccess } from '../server/options/nats-options.js';
 import { clusterOptions, inboxOptions, natsOptions, serveOptions } from '../server/options/node-options.js';
+import { reportCrashes } from '../server/process/crash-report.js';
 import { openLogger } from '../server/process/logger.js';
 import { onStop } from '../server/process/process-control.js';
 import { anyText, oneOf, pageUrl, path, secretText, shownAs, wholeNumber } from '../server/config/flag-types.js';
@@ -60,6 +61,7 @@ export async function inspect(given: Given): Promise<number> {
   const values = resolveOptions(inspectOptions, completed);
   const known = Object.keys({ ...serveOptions, ...inspectOptions });
   const logger = openLogger('inspect', 'warn', undefined);
+  reportCrashes(logger);
   warnOfVariables(given.environment, known, logger);
   const access = { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] };
   const options = { clusterName: values['cluster-name'], ...credentialsIn(values) };

@@ -21,6 +21,7 @@ import { advertisedUrls, etcdApiListeners, httpSettings, metricsTls } from '../s
 import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfVariables } from '../server/options/startup-warnings.js';
 import { pause, realClock } from '../server/process/clock.js';
 import { exitCodes } from '../server/process/exit-codes.js';
+import { reportCrashes } from '../server/process/crash-report.js';
 import { openLogger } from '../server/process/logger.js';
 import { onStop, surviveHangup } from '../server/process/process-control.js';
 import { notifyReady } from '../server/process/systemd.js';
@@ -59,6 +60,7 @@ export async function runReplica(given: Given): Promise<number> {
   const values = resolveOptions(replicaOptions, given);
   const name = required('name', values.name, replicaOptions.name.kind);
   const logger = openLogger(name, values['log-level'], values['log-format']);
+  reportCrashes(logger);
   warnOfEmptyConfig(values['config-file'], Object.keys(replicaOptions), logger);
   warnOfVariables(given.environment, Object.keys(replicaOptions), logger);
   if (values['stale-reads'] !== undefined)

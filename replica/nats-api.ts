@@ -1,5 +1,6 @@
 /** Serves a replica's NATS clients from its router. */
 import { createLogThrottle } from '../actors/shared/logging/log-throttle.js';
+import type { Logger } from '../actors/shared/ports.js';
 import { onAbort } from '../client/internal.js';
 import { timeLeft } from '../common/api/deadline.js';
 import { asQuorateError, errorOf } from '../common/api/errors.js';
@@ -16,6 +17,7 @@ import { NatsReplicaApi, type ReplicaApiOptions } from '../transport/nats/replic
 import type { Answer, ClientApiHandlers, PendingRequest } from '../transport/ports/client-api.js';
 import { encodeReplicaStatus } from '../transport/wire/replica-status.js';
 import { ConfigError } from '../server/config/config.js';
+import { bugReport } from '../server/process/logger.js';
 import { errorText } from '../server/process/error-text.js';
 import { MergedStream, type WatchSource } from './nats-watches.js';
 
@@ -30,7 +32,7 @@ interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 
   };
   /** The replica has never had a copy. */
   readonly isNew: boolean;
-  readonly warn: (message: string) => void;
+  readonly warn: Logger['warn'];
 }
 
 /**
@@ -40,6 +42,9 @@ interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 
 export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(): boolean; close(): Promise<void> }> {
   const { router, replica, clock, warn } = parts;
   const warnings = createLogThrottle(clock, (text) => warn(text));
+  const failures = createLogThrottle<unknown>(clock, (error) =>
+    warn(`a request over NATS failed: ${errorText(error)}`, bugReport(error)),
+  );
   const source: WatchSource = {
     router,
     clock,
@@ -62,7 +67,7 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(
       return merged;
     },
     refused: (kind, reason) => warnings.note(kind, `NATS clients may be unable to reach this replica: ${reason}`),
-    failed: (error) => warnings.note('failed', `a request over NATS failed: ${errorText(error)}`),
+    failed: (error) => failures.note('failed', error),
   };
   const taken = `another replica is named ${JSON.stringify(parts.name)}: give this one a --name of its own`;
   let isTaken = false as boolean;

@@ -7,6 +7,7 @@ import { sampleLags } from '../server/metrics/event-loop-lag.js';
 import { expositionOf } from '../server/metrics/exposition.js';
 import { grpcMetrics } from '../server/metrics/grpc-metrics.js';
 import { type Health, healthOf } from '../server/metrics/health.js';
+import { logMetrics } from '../server/metrics/log-metrics.js';
 import { counters, gauge, gauges, type Metric, type View } from '../server/metrics/metric.js';
 import { answerPage } from '../server/metrics/pages.js';
 import { queueMetrics } from '../server/metrics/queue-metrics.js';
@@ -53,7 +54,8 @@ export const replicaMetrics: readonly Metric<ReplicaView>[] = [
 /** `servesNats`: whether the connection for its NATS clients is up, which is not the one that follows the cluster. */
 export function replicaPages(look: () => ReplicaView, servesNats: () => boolean): HttpListener {
   sampleLags();
-  const exposition = expositionOf([...replicaMetrics, ...queueMetrics, ...grpcMetrics, ...certificateMetrics], look);
+  const metrics = [...replicaMetrics, ...queueMetrics, ...grpcMetrics, ...certificateMetrics, ...logMetrics];
+  const exposition = expositionOf(metrics, look);
   const pages = {
     health: replicaHealth(look, servesNats),
     exposition,

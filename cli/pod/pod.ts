@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { ConfigError, type Given, required, resolveOptions } from '../../server/config/config.js';
 import { defaultDirectory } from '../../server/options/data-directory.js';
 import { exitCodes } from '../../server/process/exit-codes.js';
+import { reportCrashes } from '../../server/process/crash-report.js';
 import { openLogger } from '../../server/process/logger.js';
 import { composeNode } from '../../server/serve/container.js';
 import { serve } from '../../server/serve/serve.js';
@@ -23,6 +24,7 @@ export async function runPod(given: Given): Promise<number> {
   const values = resolveOptions(podOptions, given);
   const pod = podOf(values, given);
   const { directory, logger } = pod;
+  reportCrashes(logger);
   const keyFile = values['peer-key-file'] ?? `${directory}.key`;
   // The first process of a container ignores a signal that it has no handler for.
   const exit = (): void => process.exit(exitCodes.stopped);

@@ -4,6 +4,8 @@ import { basename } from 'node:path';
 import { errorText } from '../../server/process/error-text.js';
 import { exitCodeOf, exitCodes, failureText } from '../../server/process/exit-codes.js';
 import { growHeap } from '../../server/process/heap.js';
+import { reportCrashes } from '../../server/process/crash-report.js';
+import { bufferStandardStreams } from '../../server/process/log-outputs.js';
 import { openLogger } from '../../server/process/logger.js';
 import { resolveOptions } from '../../server/config/config.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
@@ -23,6 +25,7 @@ async function run(words: readonly string[]): Promise<number> {
     return exitCodes.stopped;
   }
   growHeap();
+  bufferStandardStreams();
   const { given, notes, ...rest } = translate(commandLine, process.env);
   sources = rest.sources;
   nameProcess(words);
@@ -33,6 +36,7 @@ async function run(words: readonly string[]): Promise<number> {
     values['log-format'],
     values['log-outputs'],
   );
+  reportCrashes(logger);
   for (const [level, text, fields] of notes) logger[level](text, fields);
   const { serve } = await import('../../server/serve/serve.js');
   return serve(given);

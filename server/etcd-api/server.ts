@@ -16,6 +16,7 @@ import type { TlsRefusal } from '../../transport/http2/tls-refusals.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { every, realClock, within } from '../process/clock.js';
+import { bugReport } from '../process/logger.js';
 import { errorText } from '../process/error-text.js';
 import { memoryShareBytes } from '../process/heap.js';
 import { messageBudgets } from '../process/memory-pressure.js';
@@ -100,7 +101,8 @@ export async function serveEtcdApi(
     ...(settings.started === undefined ? {} : { started: settings.started }),
     http: settings.http,
     otherwise: settings.otherwise(cluster),
-    onError: (error) => logger.error('failed to serve an etcd client', { reason: errorText(error) }),
+    onError: (error) =>
+      logger.error('failed to serve an etcd client', { reason: errorText(error), ...bugReport(error) }),
     onRefusal: (refusal) => refusals.note(`${refusal.address.replace(/:\d+$/, '')} ${refusal.reason}`, refusal),
   });
   const tls = listeners.find((listener) => listener.tls !== null)?.tls;

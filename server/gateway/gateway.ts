@@ -4,6 +4,7 @@ import type { Given, Options } from '../config/config.js';
 import { exitCodes } from '../process/exit-codes.js';
 import { followedNatsAccess } from '../options/current-credentials.js';
 import { clusterOptions, inboxOptions, natsOptions, serveOptions } from '../options/node-options.js';
+import { reportCrashes } from '../process/crash-report.js';
 import { openLogger } from '../process/logger.js';
 import { onStop, surviveHangup } from '../process/process-control.js';
 import { notifyReady } from '../process/systemd.js';
@@ -35,6 +36,7 @@ export async function gateway(given: Given): Promise<number> {
   const ownUrls = gatewayUrls(values);
   const clusterName = values['cluster-name'];
   const logger = openLogger('gateway', values['log-level'], values['log-format']);
+  reportCrashes(logger);
   warnOfUnprotectedAccess(listeners, logger);
   if (values['client-cert-auth'])
     logger.info('a gateway does not log clients in by certificate: with auth enabled, they need a password');

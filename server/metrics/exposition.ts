@@ -11,6 +11,7 @@ import { backupMetrics } from './backup-metrics.js';
 import { certificateMetrics } from './certificate-metrics.js';
 import { storeMetrics } from './store-metrics.js';
 import { limitMetrics } from './limit-metrics.js';
+import { logMetrics } from './log-metrics.js';
 
 export const allMetrics: readonly Metric[] = [
   ...serverMetrics,
@@ -22,6 +23,7 @@ export const allMetrics: readonly Metric[] = [
   ...archiveMetrics,
   ...limitMetrics,
   ...certificateMetrics,
+  ...logMetrics,
 ];
 
 /** prom-client's timer for the event loop cannot be switched off, only made slow. */

@@ -25,13 +25,19 @@ export const pause = (delay_ms: number, clock = realClock): Promise<void> =>
     clock.setTimeout(resolve, delay_ms);
   });
 
+export const blockThread = (for_ms: number): void =>
+  void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, for_ms);
+
+/** A timer that does not keep the process alive. */
+export const later = (delay_ms: number, work: () => void): void => void setTimeout(work, delay_ms).unref();
+
 /** Runs `work` again and again, for as long as something else keeps the process alive. */
 export function every(delay_ms: number, work: () => void): void {
   const again = (): void => {
     work();
-    setTimeout(again, delay_ms).unref();
+    later(delay_ms, again);
   };
-  setTimeout(again, delay_ms).unref();
+  later(delay_ms, again);
 }
 
 /** `orTimeout`, by default on the real clock. */

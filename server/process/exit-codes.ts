@@ -6,6 +6,7 @@ import { isDiskFault } from '../../store/engine/disk-fault.js';
 import { LinkError } from '../../transport/ports/link.js';
 import { NameInUseError } from '../../transport/ports/peers.js';
 import { errorText } from './error-text.js';
+import { sourceStack } from './source-stack.js';
 import { ConfigError } from '../config/config.js';
 import { JoinRefusedError } from '../../actors/node/join.js';
 import { ReplacedError } from '../../actors/members/name-conflicts.js';
@@ -50,6 +51,11 @@ function withCauses(error: unknown): readonly unknown[] {
   return [error, ...[error.cause, ...parts].filter((each) => each !== undefined).flatMap(withCauses)];
 }
 
+/** Neither the configuration, the disk nor NATS explains it. A failed assertion is unexpected whatever its exit code. */
+export const isUnexpected = (error: unknown): boolean =>
+  error instanceof InvariantError ||
+  (error instanceof Error && !(error instanceof LinkError) && exitCodeOf(error) === exitCodes.failed);
+
 /** The next step after a node's fatal error. Errors of other kinds name it in their message, if there is one. */
 export function adviceAfter(error: unknown): string | undefined {
   const kinds = withCauses(error);
@@ -57,7 +63,7 @@ export function adviceAfter(error: unknown): string | undefined {
     return 'unless the error gives other steps, replace this member; without a quorum, read docs/disaster-recovery.md';
   if (exitCodeOf(error) === exitCodes.disk)
     return 'free space or repair the disk, then restart the node on the same data directory';
-  if (kinds.some((each) => each instanceof InvariantError))
+  if (kinds.some((each) => each instanceof InvariantError) || error instanceof TypeError)
     return 'restart the node, and report this line: it is probably a bug in Quorate';
   return undefined;
 }
@@ -67,7 +73,7 @@ export function failureText(error: unknown): string {
   if (withCauses(error).some(isDiskFull)) return `the disk is full: free some space and restart (${errorText(error)})`;
   if (exitCodeOf(error) === exitCodes.disk) return `the disk has failed: repair it and restart (${errorText(error)})`;
   const isExpected = [ConfigError, LinkError, DirectoryError, DamagedError].some((kind) => error instanceof kind);
-  return isExpected || !(error instanceof Error) ? errorText(error) : (error.stack ?? error.message);
+  return isExpected ? errorText(error) : (sourceStack(error) ?? errorText(error));
 }
 
 /** For people, after "n2 ended: ". */

@@ -9,9 +9,13 @@ type Call = (signature: string, ...values: readonly unknown[]) => number;
 export function loadLibc(): Call {
   const koffi = createRequire(import.meta.url)('koffi') as typeof import('koffi');
   const libc = koffi.load(null);
+  const functions = new Map<string, ReturnType<typeof libc.func>>();
   return (signature, ...values) => {
-    const result = Number(libc.func(signature)(...values));
-    if (result < 0) throw new Error(getSystemErrorName(-koffi.errno()));
-    return result;
+    const declared = functions.get(signature) ?? libc.func(signature);
+    functions.set(signature, declared);
+    const result = Number(declared(...values));
+    if (result >= 0) return result;
+    const code = getSystemErrorName(-koffi.errno());
+    throw Object.assign(new Error(code), { code });
   };
 }

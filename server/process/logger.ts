@@ -1,31 +1,21 @@
 /** A node's logger: one JSON line per event, or a readable line on a terminal. */
-import { openSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename } from 'node:path';
-import { isatty } from 'node:tty';
-import { pino } from 'pino';
-import type { DestinationStream } from 'pino';
+import { originOfFailure } from '../../actors/shared/errors.js';
 import type { Logger } from '../../actors/shared/ports.js';
 import { hex16 } from '../../common/base/bytes.js';
-import { errorText } from './error-text.js';
 import { ConfigError } from '../config/config.js';
+import { errorText } from './error-text.js';
+import { isUnexpected } from './exit-codes.js';
+import type { LogBuffer } from './log-buffer.js';
+import { logOutput } from './log-outputs.js';
+import { sourceStack } from './source-stack.js';
+import { version } from './version.js';
 
-export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
+const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
+export type LogLevel = (typeof LEVELS)[number];
 
-function descriptorOf(output: string): number {
-  if (output === 'stdout') return 1;
-  if (output === 'stderr') return 2;
-  try {
-    return openSync(output, 'a', 0o640);
-  } catch (error) {
-    throw new ConfigError(`--log-outputs: cannot write to ${JSON.stringify(output)}: ${errorText(error)}`, {
-      cause: error,
-    });
-  }
-}
-
-/** Loaded only for the console format. */
-const prettyPrinter = () => (createRequire(import.meta.url)('pino-pretty') as typeof import('pino-pretty')).PinoPretty;
+type Fields = Record<string, unknown>;
 
 /** `name` stands in each line, so that the lines of several nodes can be mixed. */
 export function openLogger(
@@ -34,32 +24,58 @@ export function openLogger(
   format?: 'json' | 'console' | 'etcd',
   outputs: readonly string[] = ['stderr'],
 ): Logger {
-  // Synchronous: the last line before an end is the one that matters.
-  const streams = outputs
-    .map(descriptorOf)
-    .map((dest): DestinationStream =>
-      (format ?? (isatty(dest) ? 'console' : 'json')) === 'console'
-        ? prettyPrinter()({ destination: dest, sync: true, ignore: 'pid,hostname', translateTime: 'SYS:HH:MM:ss.l' })
-        : pino.destination({ dest, sync: true }),
-    );
-  const destination = { write: (line: string) => streams.forEach((stream) => stream.write(line)) };
-  const logger = pino(
-    {
-      level,
-      base: { name },
-      formatters: { level: (label) => ({ level: label }) },
-      timestamp: pino.stdTimeFunctions.isoTime,
-    },
-    destination,
-  );
-  const at = (severity: LogLevel): Logger['info'] =>
-    function log(what, fields) {
-      if (!logger.isLevelEnabled(severity)) return;
-      logger[severity]({ ...(format === 'etcd' ? etcdFields(log) : {}), ...plain(fields) }, what);
+  const lineOf = (severity: LogLevel, msg: string, fields: Fields, log: Logger['info']): string => {
+    const head = { level: severity, time: new Date().toISOString(), name, ...(format === 'etcd' && etcdFields(log)) };
+    try {
+      const report = severity === 'error' && bugReport(fields['error']);
+      return `${JSON.stringify({ ...head, ...plain({ ...fields, ...report }), msg })}\n`;
+    } catch (error) {
+      return `${JSON.stringify({ ...head, code: fields['code'], fields_error: errorText(error), msg })}\n`;
+    }
+  };
+  const at = (severity: LogLevel): Logger['info'] => {
+    if (LEVELS.indexOf(severity) < LEVELS.indexOf(level)) return () => undefined;
+    return function log(what, fields = {}) {
+      const line = lineOf(severity, what, fields, log);
+      for (const write of writers) write(line);
     };
+  };
   const debug = level === 'debug' ? at('debug') : undefined;
-  return { debug, info: at('info'), warn: at('warn'), error: at('error') };
+  const logger = { debug, info: at('info'), warn: at('warn'), error: at('error') };
+  const writers = outputs.map((target) => {
+    const output = openOutput(target, logger);
+    const isConsole = format === undefined ? output.isTerminal : format === 'console';
+    const render = isConsole ? consoleFormat() : (line: string) => line;
+    output.reportGapsAs((gap) =>
+      render(lineOf('warn', 'log lines were dropped', { code: 'log-lines-dropped', ...gap }, logger.warn)),
+    );
+    return (line: string) => output.write(render(line));
+  });
+  return logger;
 }
+
+function openOutput(file: string, logger: Logger): LogBuffer {
+  const reopenFailed = (error: unknown): void =>
+    logger.error('failed to reopen the log file; still writing to the previous one', { file, error: errorText(error) });
+  try {
+    return logOutput(file, reopenFailed);
+  } catch (error) {
+    throw new ConfigError(`--log-outputs: cannot write to ${JSON.stringify(file)}: ${errorText(error)}`, {
+      cause: error,
+    });
+  }
+}
+
+/** The package is loaded only for this format. */
+function consoleFormat(): (line: string) => string {
+  const { prettyFactory } = createRequire(import.meta.url)('pino-pretty') as typeof import('pino-pretty');
+  const customPrettifiers = { stack: String };
+  return prettyFactory({ ignore: 'pid,hostname', translateTime: 'SYS:HH:MM:ss.l', customPrettifiers });
+}
+
+/** It repeats the version, because the log's first line may have been rotated away. */
+export const bugReport = (error: unknown): Fields =>
+  isUnexpected(error) ? { ...originOfFailure(error), version, stack: sourceStack(error) } : {};
 
 /** What parsers of etcd's log expect beside `level` and `msg`: the time, and the file and line that called `log`. */
 function etcdFields(log: Logger['info']): { readonly ts: string; readonly caller: string } {

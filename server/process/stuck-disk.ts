@@ -1,6 +1,7 @@
 /** Ends a process whose disk does not respond. Node.js cannot exit while one of its threads waits for a file system. */
 import { pause } from './clock.js';
 import { loadLibc } from './libc.js';
+import { flushLog } from './log-outputs.js';
 
 /**
  * Makes the exit skip the wait for other threads, in case one of them is stuck. That needs the C library. Without it,
@@ -9,6 +10,7 @@ import { loadLibc } from './libc.js';
 export function exitWithoutWaiting(isKnownStuck: boolean): void {
   // The listener of the package rocksdb-js would wait for its threads.
   process.prependOnceListener('exit', (code) => {
+    flushLog();
     try {
       loadLibc()('void _exit(int)', code);
     } catch {
@@ -26,5 +28,8 @@ export async function killAtExitIfDiskHangs(warn: () => void): Promise<void> {
   while (isBusy() && performance.now() < deadline_ms) await pause(20);
   if (!isBusy()) return;
   warn();
-  process.prependOnceListener('exit', () => process.kill(process.pid, 'SIGKILL'));
+  process.prependOnceListener('exit', () => {
+    flushLog();
+    process.kill(process.pid, 'SIGKILL');
+  });
 }

@@ -27,7 +27,7 @@ import { NatsPeers, type NatsSettings } from '../../transport/nats/peers.js';
 import type { PeerTransport } from '../../transport/ports/peers.js';
 import { openSecrets } from '../auth/secrets.js';
 import { openRuntimeStats } from '../metrics/runtime.js';
-import { realClock, realRandom } from '../process/clock.js';
+import { blockThread, realClock, realRandom } from '../process/clock.js';
 import { memoryShareBytes } from '../process/heap.js';
 import { isMemoryScarce, messageBudgets } from '../process/memory-pressure.js';
 import { requestStart } from '../process/start-requests.js';
@@ -163,7 +163,7 @@ const natsSettings = (
 });
 
 /** Blocks the thread instead of stopping the process, which could not resume itself. */
-const pause = (for_ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, for_ms);
+const pause = blockThread;
 
 function kill(): void {
   process.kill(process.pid, 'SIGKILL');

@@ -20,6 +20,7 @@ import { followedNatsAccess } from '../options/current-credentials.js';
 import { isOpenToOthers } from '../options/nats-options.js';
 import { nodeSettings, serveOptions, type ServeValues } from '../options/node-options.js';
 import { limitGarbage } from '../process/memory-pressure.js';
+import { reportCrashes } from '../process/crash-report.js';
 import { openLogger } from '../process/logger.js';
 import { readPeerKey } from '../options/peer-key.js';
 import { planOwnNats } from '../options/own-nats-options.js';
@@ -70,6 +71,7 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   const apiListeners = etcdApiListeners(withoutNatsCertificate(values));
   const flagged = nodeSettings(values);
   let logger = openLogger(flagged.name, values['log-level'], values['log-format'], values['log-outputs']);
+  reportCrashes(logger);
   const plan = planOwnNats(values, flagged.peer_urls, collectTexts(serveOptions, given).has('servers'));
   const outside = followedNatsAccess(values, () => resolveOptions(serveOptions, given), logger);
   const jwt = openJwt(values['auth-token'], logger);
@@ -94,6 +96,7 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   // The warnings above come at every start, and explain no trouble.
   const unrecorded = logger;
   logger = record.recording(logger);
+  reportCrashes(logger, recordError);
   // Until here, a disk that does not respond blocks the event loop, so only an unhandled signal ends the process.
   const stopped = new Promise<string>(onStop).then((why) => logger.info('stopping', { why }));
   const program = values['nats-server-path'];
@@ -161,7 +164,6 @@ async function runNode(
     listener.answer(made(settings.version));
     api?.answer(made(etcdVersion));
   }
-  endOnFault(logger);
   void stopped.then(async () => {
     await companion?.beforeStop(node);
     // The etcd API's open calls need the node. After them it hands over, drains and closes.
@@ -217,19 +219,9 @@ function endedBy(error: unknown, logger: Logger): number {
   logger.error('node stopped by a fatal error', { ...originOfFailure(error), error, do: adviceAfter(error) });
   // Writing the record would block.
   if (error instanceof StuckDiskError) return exitCodes.disk;
-  return recordEnd(exitCodeOf(error), errorText(error));
+  return recordError(error);
 }
 
 const failure = (error: Error) => ({ ok: false, error }) as const;
 
-/** An uncaught error is a fault of unknown extent, so the node exits. */
-function endOnFault(logger: Logger): void {
-  const end = (error: unknown) => {
-    const stack = error instanceof Error ? (error.stack ?? error.message) : error;
-    logger.error('uncaught exception', { error: stack, do: adviceAfter(error) });
-    exitWithoutWaiting(false);
-    process.exit(recordEnd(exitCodeOf(error), errorText(error)));
-  };
-  process.on('uncaughtException', end);
-  process.on('unhandledRejection', end);
-}
+const recordError = (error: unknown): number => recordEnd(exitCodeOf(error), errorText(error));

@@ -1,0 +1,25 @@
+/** Logs what a bug report needs: the versions at the start, and an error that nothing has caught. */
+import type { Logger } from '../../actors/shared/ports.js';
+import { adviceAfter, exitCodes } from './exit-codes.js';
+import { sourceStack } from './source-stack.js';
+import { exitWithoutWaiting } from './stuck-disk.js';
+import { version } from './version.js';
+
+let crash: ((error: unknown) => void) | undefined;
+
+/**
+ * An uncaught error is a fault of unknown extent, so the process exits, with the code that `ended` returns. A later
+ * call only replaces the logger and `ended`.
+ */
+export function reportCrashes(logger: Logger, ended: (error: unknown) => number = () => exitCodes.failed): void {
+  if (crash === undefined) {
+    const platform = `${process.platform}-${process.arch}`;
+    logger.info('starting Quorate', { version, nodejs: process.versions.node, platform, pid: process.pid });
+    for (const event of ['uncaughtException', 'unhandledRejection']) process.on(event, (error) => crash?.(error));
+  }
+  crash = (error) => {
+    logger.error('uncaught exception', { error, do: adviceAfter(error), version, stack: sourceStack(error) });
+    exitWithoutWaiting(false);
+    process.exit(ended(error));
+  };
+}

@@ -1,0 +1,95 @@
+/**
+ * Writes to a file, pipe, socket or terminal without waiting for its reader.
+ *
+ * An inherited descriptor must stay in blocking mode, because the other programs that share it would lose output. On
+ * Linux, a pipe or terminal is opened a second time, which gives it a mode of its own. Any other is polled before each
+ * write. No thread is used: a blocked one would prevent the exit, and an abort would lose the lines on their way to it.
+ */
+import { closeSync, constants, fstatSync, openSync, readlinkSync, statSync, writeSync } from 'node:fs';
+import { isatty } from 'node:tty';
+import { loadLibc } from './libc.js';
+
+/** Returns how many of the bytes were written. While the reader is behind, it returns 0 or throws EAGAIN. */
+export type Sink = (bytes: Buffer) => number;
+
+const { O_APPEND, O_CREAT, O_NOCTTY, O_NONBLOCK, O_RDWR, O_WRONLY } = constants;
+const POLLOUT = 4;
+/** A pipe that polls as writable takes this much at once. */
+const PIPE_BUF = process.platform === 'linux' ? 4_096 : 512;
+
+export const hasCode = (error: unknown, ...codes: readonly string[]): boolean =>
+  codes.includes((error as NodeJS.ErrnoException).code ?? '');
+
+export function inheritedSink(descriptor: number): Sink {
+  const stats = fstatSync(descriptor);
+  const hasReader = stats.isFIFO() || stats.isSocket() || isatty(descriptor);
+  for (const open of hasReader ? [reopenedSink, polledSink] : []) {
+    try {
+      return open(descriptor);
+    } catch {
+      // A socket or another user's pipe cannot be opened, and polling needs the optional package koffi.
+    }
+  }
+  return (bytes) => writeSync(descriptor, bytes);
+}
+
+function reopenedSink(descriptor: number): Sink {
+  const path = `/proc/self/fd/${descriptor}`;
+  if (readlinkSync(path).endsWith('/ptmx')) throw new Error('opening a terminal master would create a new terminal');
+  const own = openSync(path, O_WRONLY | O_NONBLOCK | O_NOCTTY);
+  return (bytes) => writeSync(own, bytes);
+}
+
+function polledSink(descriptor: number): Sink {
+  const call = loadLibc();
+  const pollfd = Int32Array.of(descriptor, POLLOUT);
+  return (bytes) => {
+    const isReady = call('int poll(void *, unsigned long, int)', pollfd, 1, 0) > 0;
+    return isReady ? writeSync(descriptor, bytes.subarray(0, PIPE_BUF)) : 0;
+  };
+}
+
+export class LogFile {
+  /** Undefined while a full disk has no room for a new file. */
+  #descriptor: number | undefined;
+
+  constructor(private readonly path: string) {
+    try {
+      this.reopen();
+    } catch (error) {
+      if (!hasCode(error, 'ENOSPC', 'EDQUOT')) throw error;
+    }
+  }
+
+  get isTerminal(): boolean {
+    return this.#descriptor !== undefined && isatty(this.#descriptor);
+  }
+
+  get isEmpty(): boolean {
+    const stats = statSync(this.path);
+    return stats.isFile() && stats.size === 0;
+  }
+
+  readonly write: Sink = (bytes) => {
+    this.#descriptor ??= this.#open();
+    return writeSync(this.#descriptor, bytes);
+  };
+
+  /** If this throws, the previous file stays open. */
+  reopen(): void {
+    const previous = this.#descriptor;
+    this.#descriptor = this.#open();
+    if (previous !== undefined) closeSync(previous);
+  }
+
+  #open(): number {
+    const flags = O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY;
+    try {
+      return openSync(this.path, flags | O_WRONLY, 0o640);
+    } catch (error) {
+      if (!hasCode(error, 'ENXIO')) throw error;
+      // A named pipe whose reader has not come yet.
+      return openSync(this.path, flags | O_RDWR, 0o640);
+    }
+  }
+}

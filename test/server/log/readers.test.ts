@@ -1,0 +1,54 @@
+/** A process whose log is read late, never or no longer. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { temporaryDirectory } from '../../support/directories.js';
+import { Program, run } from '../../support/programs.js';
+import { inTime } from '../../support/until.js';
+
+const flood = join(import.meta.dirname, 'flood.js');
+
+/** In the script, "$@" runs the program, and `log` and `out` are named pipes. */
+const shell = (script: string, end: string) =>
+  run('sh', ['-c', `mkfifo log out; ${script}`, 'sh', process.execPath, flood, end], { cwd: temporaryDirectory() });
+
+function assertAccountedFor(log: string): void {
+  const texts = log.trimEnd().split('\n');
+  const lines = texts.map((text) => JSON.parse(text) as { msg: string; dropped?: number; stack?: string });
+  const dropped = lines.reduce((sum, line) => sum + (line.dropped ?? 0), 0);
+  assert.ok(dropped > 0);
+  assert.equal(dropped + lines.filter(({ msg }) => msg === 'line').length, 500);
+  assert.match(lines.at(-1)?.stack ?? '', /the end\n +at test\/server\/log\/flood\.ts:11:.*Caused by: TypeError/s);
+}
+
+for (const end of ['throw', 'reject', 'exit']) {
+  test(`the late reader of a pipe gets whole lines, the count of the others, and the last one: ${end}`, async () => {
+    const { stdout, code } = await shell('"$@" 2>log >out & { read -r _ <out; cat; } <log; wait $!', end);
+    assert.equal(code, 1);
+    assertAccountedFor(stdout);
+  });
+}
+
+test('so does the late reader of a socket', async () => {
+  const program = new Program(process.execPath, [flood, 'throw']);
+  program.child.stderr.pause();
+  await program.printed(/flooded/, 'stdout');
+  program.child.stderr.resume();
+  assertAccountedFor((await program.ended).stderr);
+});
+
+test('a reader that never reads does not prevent the exit', async () => {
+  const { child } = new Program(process.execPath, [flood, 'throw']);
+  child.stderr.pause();
+  assert.deepEqual(await inTime('it exits', once(child, 'exit')), [1, null]);
+});
+
+test('a closed pipe ends nothing', async () => {
+  assert.equal((await shell('"$@" 2>log & : <log; wait', 'exit')).stdout, 'flooded\n');
+});
+
+test('stdout does not cut into a line of stderr in the same pipe', async () => {
+  const { stdout } = await shell('"$@" 2>&1 | cat', 'exit');
+  assert.match(stdout, /"msg":"line"}\nflooded\n{"level":"error"/);
+});
