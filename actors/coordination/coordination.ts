@@ -6,11 +6,12 @@
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { EMPTY } from '../../common/base/bytes.js';
-import { unreachable } from '../../common/base/invariant.js';
+import { isBug, unreachable } from '../../common/base/invariant.js';
 import { leave, proclaim } from '../../common/operations/lock-queue.js';
 import type { CoordinationRequest } from '../../common/operations/lock-types.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { type Actor, fromClass } from '../shared/actor.js';
+import { markOrigin } from '../shared/errors.js';
 import type { CoordinationMessage } from '../shared/messages/addresses.js';
 import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import { acquire, undoEnter } from './acquire.js';
@@ -31,12 +32,13 @@ class Coordination implements Actor<CoordinationMessage> {
   #serving = 0;
 
   constructor(
-    { ports, settings }: CoordinationInput,
+    input: CoordinationInput,
     private readonly system: System,
   ) {
+    const { ports } = input;
     const client = new LocalClient(system, ports);
     const waits = new Waits(ports, client);
-    this.#context = { ports, settings, client, waits, contenders: new Contenders(), queuedKeys: new QueuedKeys() };
+    this.#context = { ...input, client, waits, contenders: new Contenders(), queuedKeys: new QueuedKeys() };
   }
 
   handle(message: CoordinationMessage): void {
@@ -92,6 +94,9 @@ async function serve(context: LockContext, caller: Caller): Promise<void> {
   try {
     caller.answer(await responseTo(context, caller, caller.request));
   } catch (error) {
+    const { op } = caller.request;
+    if (isBug(error))
+      context.services.logs.failed.note(op, markOrigin(error, { actor: 'coordination', message_type: op }));
     const known = error instanceof QuorateError ? error : new QuorateError('Internal', `quorate: ${String(error)}`);
     caller.answer({ ok: false, error: known });
   }

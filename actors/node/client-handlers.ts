@@ -41,7 +41,7 @@ export function clientHandlers(
       const requests = incoming.map((each) => withUserAndAccounting(system, services, each));
       const [first] = requests;
       // A `watch.follow` is never part of a batch, so it comes alone.
-      if (first !== undefined && isFollow(first)) followAtMember(system, clock, first);
+      if (first !== undefined && isFollow(first)) followAtMember(system, clock, first, logs.failed);
       else post(system, 'requests', { type: 'arrived', requests });
     },
     receivedUndecoded: (write) => {

@@ -12,6 +12,8 @@ import type { Position } from '../../common/operations/timeline.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import { post, type System } from '../shared/messages/dispatch.js';
 import { statusNow } from '../shared/views/status.js';
+import { isBug } from '../../common/base/invariant.js';
+import type { LogThrottle } from '../shared/logging/log-throttle.js';
 import type { FollowRequest, FollowResult } from '../requests/reads/follow-page.js';
 
 const LONG_WAIT_MS = 10_000;
@@ -55,7 +57,12 @@ function hasNothingNew(request: FollowRequest, { reset, events }: FollowResult):
   return wasComplete && !reset && events.length === 0;
 }
 
-export function followAtMember(system: System, clock: Clock, pending: PendingRequest<'watch.follow'>): void {
+export function followAtMember(
+  system: System,
+  clock: Clock,
+  pending: PendingRequest<'watch.follow'>,
+  failureLog: LogThrottle<unknown>,
+): void {
   const { request, deadline_ms } = pending;
   // The wait for events is not part of the caller's timeout.
   const patient = {
@@ -64,7 +71,10 @@ export function followAtMember(system: System, clock: Clock, pending: PendingReq
   };
   follow(new MemberSteps(system, patient), clock, request.body).then(
     (followed) => pending.answer(followed),
-    (error: unknown) => pending.answer({ ok: false, error: asQuorateError(error, 'Internal') }),
+    (error: unknown) => {
+      if (isBug(error)) failureLog.note(request.op, error);
+      pending.answer({ ok: false, error: asQuorateError(error, 'Internal') });
+    },
   );
 }
 

@@ -15,6 +15,10 @@ export class InvariantError extends Error {
 /** Data that this node has acknowledged as durable is missing from its disk. */
 export class LostDataError extends InvariantError {}
 
+/** Whether only a programming error explains it. */
+export const isBug = (error: unknown): boolean =>
+  [InvariantError, TypeError, RangeError, ReferenceError].some((kind) => error instanceof kind);
+
 /** Asserts `condition`; `sentence` says what is always true, `facts` is what a reader of the crash needs. */
 export function invariant(condition: boolean, sentence: string, facts: unknown = {}): asserts condition {
   if (!condition) throw new InvariantError(sentence, facts);

@@ -85,6 +85,9 @@ export async function serveEtcdApi(
 ): Promise<EtcdApi> {
   const { own, logger } = settings;
   const listeners = socketsOf(settings.listeners);
+  const failures = createLogThrottle<unknown>(realClock, (error, times) =>
+    logger.error('failed to serve an etcd client', { reason: errorText(error), times, ...bugReport(error) }),
+  );
   const refusals = createLogThrottle<TlsRefusal>(realClock, (refusal, times) =>
     logger.warn('TLS handshake with an etcd client failed', { event: REJECTED, ...refusal, times }),
   );
@@ -101,8 +104,7 @@ export async function serveEtcdApi(
     ...(settings.started === undefined ? {} : { started: settings.started }),
     http: settings.http,
     otherwise: settings.otherwise(cluster),
-    onError: (error) =>
-      logger.error('failed to serve an etcd client', { reason: errorText(error), ...bugReport(error) }),
+    onError: (error) => failures.note('call', error),
     onRefusal: (refusal) => refusals.note(`${refusal.address.replace(/:\d+$/, '')} ${refusal.reason}`, refusal),
   });
   const tls = listeners.find((listener) => listener.tls !== null)?.tls;

@@ -1,6 +1,6 @@
 /** The exit codes of `quorate serve`, and which error leads to which. */
 import { SupersededError } from '../../actors/shared/errors.js';
-import { InvariantError, LostDataError } from '../../common/base/invariant.js';
+import { InvariantError, isBug, LostDataError } from '../../common/base/invariant.js';
 import { DamagedError, DirectoryError, DiskError, isDiskFull, RemovedError } from '../../store/errors.js';
 import { isDiskFault } from '../../store/engine/disk-fault.js';
 import { LinkError } from '../../transport/ports/link.js';
@@ -51,10 +51,9 @@ function withCauses(error: unknown): readonly unknown[] {
   return [error, ...[error.cause, ...parts].filter((each) => each !== undefined).flatMap(withCauses)];
 }
 
-/** Neither the configuration, the disk nor NATS explains it. A failed assertion is unexpected whatever its exit code. */
+/** A bug, or an error that neither the configuration, the disk nor NATS explains. */
 export const isUnexpected = (error: unknown): boolean =>
-  error instanceof InvariantError ||
-  (error instanceof Error && !(error instanceof LinkError) && exitCodeOf(error) === exitCodes.failed);
+  isBug(error) || (error instanceof Error && !(error instanceof LinkError) && exitCodeOf(error) === exitCodes.failed);
 
 /** The next step after a node's fatal error. Errors of other kinds name it in their message, if there is one. */
 export function adviceAfter(error: unknown): string | undefined {
@@ -63,7 +62,7 @@ export function adviceAfter(error: unknown): string | undefined {
     return 'unless the error gives other steps, replace this member; without a quorum, read docs/disaster-recovery.md';
   if (exitCodeOf(error) === exitCodes.disk)
     return 'free space or repair the disk, then restart the node on the same data directory';
-  if (kinds.some((each) => each instanceof InvariantError) || error instanceof TypeError)
+  if (kinds.some((each) => each instanceof InvariantError) || isBug(error))
     return 'restart the node, and report this line: it is probably a bug in Quorate';
   return undefined;
 }

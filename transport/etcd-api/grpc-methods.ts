@@ -13,27 +13,37 @@ import { decodeMessage } from './protobuf-reader.js';
 import { encodeMessage } from './protobuf-writer.js';
 import { type Message, type MethodSchema, methodsOf } from './schema.js';
 import { type Caller, noopListener, type Service, type StreamMethod, type UnaryMethod } from './service-types.js';
-import { statusOf } from './status-codes.js';
+import { reportBug, statusOf } from './status-codes.js';
 
 type Call = GrpcCall<Connection>;
 type Method = GrpcMethod<Connection>;
 
+interface Parts {
+  readonly pacer: Pacer;
+  readonly logins: Logins;
+  readonly onError: (error: unknown) => void;
+}
+
 /** By path. Long responses are encoded in turns. */
-export function grpcMethods(services: readonly Service[], pacer: Pacer, logins: Logins): Map<string, Method> {
+export function grpcMethods(services: readonly Service[], parts: Parts): Map<string, Method> {
   const methodOf = (service: Service, schema: MethodSchema): Method => {
     const unary = service.unary[schema.name];
-    if (unary !== undefined) return unaryMethod(unary, schema, pacer, logins);
+    if (unary !== undefined) return unaryMethod(unary, schema, parts);
     const stream = service.streams[schema.name];
     invariant(stream !== undefined, 'every method of the schema is served', { path: schema.path });
     const kind = schema.requestStream ? 'bidiStream' : 'serverStream';
-    return { kind, open: (call) => openStream(stream, schema, call, logins) };
+    return { kind, open: (call) => openStream(stream, schema, call, parts) };
   };
   return new Map(
     services.flatMap((each) => methodsOf(each.name).map((one) => [one.path, methodOf(each, one)] as const)),
   );
 }
 
-function unaryMethod(method: UnaryMethod, { request, response }: MethodSchema, pacer: Pacer, logins: Logins): Method {
+function unaryMethod(
+  method: UnaryMethod,
+  { request, response }: MethodSchema,
+  { pacer, logins, onError }: Parts,
+): Method {
   const answer = async (decoded: Message, call: Call): Promise<void> => {
     try {
       if (!hasValidVersion(call)) throw errorOf('InvalidClientAPIVersion');
@@ -47,6 +57,7 @@ function unaryMethod(method: UnaryMethod, { request, response }: MethodSchema, p
       }
       call.end();
     } catch (error) {
+      reportBug(error, onError);
       // A failure at the deadline is DeadlineExceeded, whichever timer fired first (timers are exact to 1 ms).
       call.end(statusOf(call.remaining_ms <= 1 ? errorOf('DeadlineExceeded') : error));
     }
@@ -58,7 +69,7 @@ function openStream(
   method: StreamMethod,
   { request, response }: MethodSchema,
   call: Call,
-  logins: Logins,
+  { logins, onError }: Parts,
 ): CallListener {
   if (!hasValidVersion(call)) {
     call.end(statusOf(errorOf('InvalidClientAPIVersion')));
@@ -77,7 +88,11 @@ function openStream(
     sendInSteps: (head, items) => call.sendInSteps([head, ...items]),
     pause: () => call.pause(),
     resume: () => call.resume(),
-    end: (error) => call.end(error === undefined ? undefined : statusOf(error)),
+    end: (error) => {
+      if (error === undefined) return call.end();
+      reportBug(error, onError);
+      call.end(statusOf(error));
+    },
   });
   return { ...listener, received: (bytes) => listener.received(decodeMessage(request, bytes) as never) };
 }

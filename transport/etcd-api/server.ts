@@ -106,9 +106,10 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const services = servicesOf(context, pacer, transactions, options.isLearner).map((service) =>
     streams.follow(intercept(guard(guardLogins(service, started)))),
   );
-  const grpc = createGrpcServer({ clock, message_bytes_max, onError, methods: grpcMethods(services, pacer, logins) });
+  const parts = { pacer, logins, onError };
+  const grpc = createGrpcServer({ clock, message_bytes_max, onError, methods: grpcMethods(services, parts) });
   const { http = { servesJson: true, ownHosts: [] } } = options;
-  const routes = createGateway({ http, pacer, logins, services, body_bytes_max: 2 * message_bytes_max, otherwise });
+  const routes = createGateway({ ...parts, http, services, body_bytes_max: 2 * message_bytes_max, otherwise });
   const http1 = createHttp1Server(routes);
   const { streams_max = http2Limits.streams_max } = http;
   const unsent_total_bytes_max = unsentBytesMax(options.request_memory_bytes_max);

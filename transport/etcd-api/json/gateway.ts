@@ -15,7 +15,7 @@ import { LineWriter } from './json-lines.js';
 import { sendLongJson } from './long-json.js';
 import { isLong } from '../long-responses.js';
 import type { Pacer } from '../pacer.js';
-import { asQuorateError } from '../status-codes.js';
+import { asQuorateError, reportBug } from '../status-codes.js';
 
 export interface HttpSettings extends HttpAccess {
   /** Without it, only the pages are served. */
@@ -31,6 +31,7 @@ export interface Gateway {
   readonly services: readonly Service[];
   readonly pacer: Pacer;
   readonly logins: Logins;
+  readonly onError: (error: unknown) => void;
   /** Handles paths outside /v3/. */
   readonly otherwise: HttpListener;
 }
@@ -65,6 +66,7 @@ export function createGateway(gateway: Gateway): HttpRoutes {
       if (unary !== undefined) void answerOnce(gateway, route, unary, request, response, caller);
       else if (stream !== undefined) openStream(gateway, route, stream, request, response, caller);
     } catch (error) {
+      reportBug(error, gateway.onError);
       sendError(response, asQuorateError(error));
     }
   };
@@ -77,7 +79,7 @@ function answerPage({ otherwise }: Gateway, request: HttpRequest, response: Http
 }
 
 async function answerOnce(
-  { body_bytes_max, pacer }: Gateway,
+  { body_bytes_max, pacer, onError }: Gateway,
   route: Route,
   method: UnaryMethod,
   request: HttpRequest,
@@ -94,6 +96,7 @@ async function answerOnce(
       sendJson(response, 200, toJson(route.response, answer));
     }
   } catch (error) {
+    reportBug(error, onError);
     sendError(response, asQuorateError(error));
   } finally {
     request.http2?.release();
@@ -143,7 +146,7 @@ function sendError(response: HttpResponse, { code, message }: QuorateError, erro
 
 /** Sends one line per message. Once the response has begun, an error becomes its last line. */
 function openStream(
-  { body_bytes_max }: Gateway,
+  { body_bytes_max, onError }: Gateway,
   route: Route,
   method: Service['streams'][string],
   request: HttpRequest,
@@ -165,6 +168,7 @@ function openStream(
     resume: () => void request.resume(),
     end: (error) => {
       if (over) return;
+      if (error !== undefined) reportBug(error, onError);
       if (error !== undefined && !response.headersSent) sendError(response, error, errorLine(error));
       else lines.end(error && { error: errorLine(error) });
       close();
