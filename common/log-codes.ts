@@ -11,7 +11,18 @@ export type LogCode =
   | 'name-taken'
   /** Logged by a member: a new node claims the name of the member in the field `member`. */
   | 'name-claimed'
+  | 'role-changed'
+  /** Logged by the new leader, and by each member that follows it. */
+  | 'leader-elected'
   | 'leader-lost'
+  /** The leader gives way, or was replaced, while it is in contact. */
+  | 'leader-handover'
+  | 'event-loop-stalled'
+  | 'lease-expired'
+  /** Logged at the start: how the node's last process ended. */
+  | 'previous-run'
+  /** A problem has ended. */
+  | 'recovered'
   | 'member-silent'
   /** Logged by the member itself. */
   | 'member-behind'

@@ -4,12 +4,12 @@
  */
 import { EMPTY, fromText } from '../common/base/bytes.js';
 import type { Usage } from '../common/fields/usage.js';
-import type { LoggedWarning } from '../common/operations/status.js';
+import type { LoggedEvent, LoggedWarning } from '../common/operations/status.js';
 import type { Top } from '../common/traffic/top.js';
 import type { Clock } from '../common/base/clock.js';
 import type { ListedLock } from '../common/fields/lock-fields.js';
 import { diagnose } from '../doctor/rules/diagnose.js';
-import type { Examination, Finding } from '../doctor/rules/examination.js';
+import type { Examination, Finding, PastEvent } from '../doctor/rules/examination.js';
 import { errorText } from '../server/process/error-text.js';
 import type { DiagnosisMessage } from './feed.js';
 import { KnownReplicas } from './known-replicas.js';
@@ -17,8 +17,11 @@ import { KnownReplicas } from './known-replicas.js';
 /** Between the end of one examination and the start of the next. */
 const PAUSE_MS = 2_000;
 
-/** What one examination yields: the redacted diagnosis for the feed, and the findings with all their names. */
-type Outcome = Omit<DiagnosisMessage, 'kind' | 'age_ms'> & { readonly findings: readonly Finding[] };
+/** What one examination yields: the redacted diagnosis for the feed, and the findings and events in full. */
+type Outcome = Omit<DiagnosisMessage, 'kind' | 'age_ms'> & {
+  readonly findings: readonly Finding[];
+  readonly events: readonly PastEvent[];
+};
 
 export class Examiner {
   private isWatched = false;
@@ -48,13 +51,19 @@ export class Examiner {
   /** The last diagnosis as a feed message. Empty until the first examination has ended. */
   known(): readonly DiagnosisMessage[] {
     if (this.last === null) return [];
-    const { diagnosis, error, isRedacted, replicas, began_ms } = this.last;
-    return [{ kind: 'diagnosis', diagnosis, error, isRedacted, replicas, age_ms: this.clock.now_ms() - began_ms }];
+    const { diagnosis, error, isRedacted, areEventsRedacted, replicas, began_ms } = this.last;
+    const age_ms = this.clock.now_ms() - began_ms;
+    return [{ kind: 'diagnosis', diagnosis, error, isRedacted, areEventsRedacted, replicas, age_ms }];
   }
 
   /** [safety] These findings name prefixes, clients and users. Give them only to a page that may read keys. */
   unredactedFindings(): readonly Finding[] {
     return this.last?.findings ?? [];
+  }
+
+  /** [safety] The same holds for these events. */
+  unredactedEvents(): readonly PastEvent[] {
+    return this.last?.events ?? [];
   }
 
   private async run(): Promise<void> {
@@ -74,9 +83,10 @@ export class Examiner {
 
 function outcomeOf(examination: Examination): Outcome {
   const diagnosis = diagnose(redacted(examination));
-  const { findings } = diagnose(examination);
+  const { findings, events = [] } = diagnose(examination);
   const isRedacted = JSON.stringify(findings) !== JSON.stringify(diagnosis.findings);
-  return { diagnosis, error: '', isRedacted, findings };
+  const areEventsRedacted = events.some(({ details }, n) => details !== diagnosis.events?.[n]?.details);
+  return { diagnosis, error: '', isRedacted, areEventsRedacted, findings, events };
 }
 
 /** [safety] Removes what may name a key, client or user, so that none of doctor's rules can quote it in the feed. */
@@ -90,6 +100,7 @@ function redacted(examination: Examination): Examination {
       limited_prefixes: [],
       awaited_locks: answer.report.awaited_locks.map(redactedLock),
       warnings: redactedWarnings(answer.report.warnings),
+      events: answer.report.events.map(redactedEvent),
     },
   }));
   const local = examination.local && {
@@ -120,6 +131,15 @@ const redactedTop = (top: Top): Top => ({
 
 const redactedWarnings = (warnings: readonly LoggedWarning[]) => warnings.map((each) => ({ ...each, details: '' }));
 
+/** [safety] The log fields that hold only figures, members' names or Quorate's own words. Any other is left out. */
+const PUBLIC_FIELD =
+  /^(\w+_(ms|bytes)|why|op|from|to|role|term|(former_)?leader|member|link|times|waiting|shed|ended_at|exit_code)$/;
+
+const redactedEvent = (event: LoggedEvent): LoggedEvent => ({
+  ...event,
+  fields: event.fields.filter(({ name }) => PUBLIC_FIELD.test(name)),
+});
+
 const HIDDEN = fromText('(hidden)');
 const redactedLock = (lock: ListedLock): ListedLock => ({ ...lock, name: HIDDEN, key: HIDDEN, host: '', lease: 0n });
 
@@ -128,4 +148,5 @@ const failureOf = (error: unknown): Outcome => ({
   error: `the health check failed: ${errorText(error)}`,
   isRedacted: false,
   findings: [],
+  events: [],
 });

@@ -38,6 +38,8 @@ export interface DiagnosisMessage {
   readonly error: string;
   /** Key prefixes were removed from the diagnosis. The call `/keys/findings` returns them. */
   readonly isRedacted: boolean;
+  /** Fields were removed from its events. The call `/keys/events` returns them. */
+  readonly areEventsRedacted?: boolean | undefined;
   readonly replicas?: ReplicasShown | undefined;
   /** Time since the examination began. */
   readonly age_ms: number;

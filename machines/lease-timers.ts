@@ -16,11 +16,13 @@ import { limits } from '../common/limits.js';
  */
 type Phase = 'live' | 'clearing' | 'revoking';
 
-interface LeaseTimer {
+export interface LeaseTimer {
   readonly id: bigint;
   readonly ttl_ms: number;
   phase: Phase;
   deadline_ms: number;
+  /** What has set the deadline. */
+  countsFrom: 'grant' | 'renewal' | 'election';
   /** A checkpoint of the remaining time is proposed or committed. */
   checkpointed: boolean;
   /** The next checkpoint is due when this many eighths of the TTL are left. */
@@ -51,11 +53,16 @@ const deadlineAfter = (now_ms: number, left_ms: number): number => Math.ceil(now
 /** Starts a new leader's timers: each lease gets its checkpointed time, or else its full TTL. */
 export function startTimers(leases: Iterable<Lease>, now_ms: number): LeaseTimers {
   const timers: LeaseTimers = { rows: new Map(), wheel: new Map(), turn: Math.floor(now_ms / TURN_MS) };
-  for (const lease of leases) addLease(timers, lease, now_ms);
+  for (const lease of leases) addLease(timers, lease, now_ms, 'election');
   return timers;
 }
 
-export function addLease(timers: LeaseTimers, lease: Lease, now_ms: number): void {
+export function addLease(
+  timers: LeaseTimers,
+  lease: Lease,
+  now_ms: number,
+  countsFrom: LeaseTimer['countsFrom'] = 'grant',
+): void {
   const { id, ttl_ms, remaining_ms } = lease;
   const left_ms = remaining_ms > 0 ? remaining_ms : ttl_ms;
   const timer: LeaseTimer = {
@@ -63,6 +70,7 @@ export function addLease(timers: LeaseTimers, lease: Lease, now_ms: number): voi
     ttl_ms,
     phase: 'live',
     deadline_ms: deadlineAfter(now_ms, left_ms),
+    countsFrom,
     checkpointed: remaining_ms > 0,
     eighths: 0,
     turn: 0,
@@ -184,6 +192,7 @@ export function confirmCleared(timers: LeaseTimers, id: bigint, now_ms: number):
 function extend(timer: LeaseTimer, now_ms: number): void {
   timer.deadline_ms = deadlineAfter(now_ms, timer.ttl_ms);
   timer.eighths = FIRST_CHECKPOINT;
+  timer.countsFrom = 'renewal';
 }
 
 /** A proposal to revoke the lease or clear its checkpoint was refused: the timer runs on and fires again. */

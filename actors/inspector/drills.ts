@@ -45,7 +45,7 @@ export async function runDrill(
       return 'quorate up is restarting the member';
     case 'transfer':
       contextAs('leader', system, drill);
-      post(system, 'requests', { type: 'handOver', target: null });
+      post(system, 'requests', { type: 'handOver', target: null, why: 'a drill requested it' });
       return 'transferring leadership';
     case 'campaign': {
       const { leader, hardState } = contextAs('follower', system, drill);

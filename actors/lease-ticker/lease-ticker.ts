@@ -11,11 +11,14 @@ import { type Actor, Chart, fromClass } from '../shared/actor.js';
 import { post, type System } from '../shared/messages/dispatch.js';
 import type { LeaseTickerMessage } from '../shared/messages/lease-ticker.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import type { NodeServices } from '../shared/services/services.js';
 import { AwaitedLeases } from './awaited-leases.js';
+import { ExpiryLog } from './expiry-log.js';
 import { type Propose, TimedLeases } from './timed-leases.js';
 
 export interface LeaseTickerInput {
-  readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'vitals'>;
+  readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'vitals' | 'logger'>;
+  readonly services: Pick<NodeServices, 'nats'>;
   readonly settings: Pick<NodeSettings, 'tick_ms'>;
 }
 
@@ -23,6 +26,7 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
   readonly chart: Chart<typeof leaseTickerMachine>;
   readonly #leases: TimedLeases;
   readonly #awaited: AwaitedLeases;
+  readonly #expiries: ExpiryLog;
   #pulse: Pulse = { ticked_ms: 0, held_ms: null };
 
   constructor(
@@ -34,7 +38,8 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
       const { term } = this.chart.snapshot.context;
       post(system, 'requests', { type: 'propose', proposals: proposals.map((each) => ({ ...each, term })) });
     };
-    this.#leases = new TimedLeases(input.ports, propose);
+    this.#expiries = new ExpiryLog(input.ports, input.services.nats);
+    this.#leases = new TimedLeases(input.ports, propose, this.#expiries);
     this.#awaited = new AwaitedLeases(propose);
     const actions = { startTimers: () => this.#startTimers(), discardTimers: () => this.#leases.discard() };
     this.chart = new Chart(leaseTickerMachine.provide({ actions }), scope);
@@ -94,7 +99,11 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
   #tick(now_ms: number): void {
     const unsettled = this.#awaited.takeUnsettled();
     if (unsettled.length > 0) this.#releaseOnceApplied(unsettled);
-    if (this.chart.snapshot.value !== 'timing' || holdsBack(this.#pulse, now_ms, this.input.settings.tick_ms)) return;
+    this.#expiries.tick();
+    if (this.chart.snapshot.value !== 'timing') return;
+    const { tick_ms } = this.input.settings;
+    this.#expiries.noteGap(this.#pulse.ticked_ms + tick_ms, now_ms);
+    if (holdsBack(this.#pulse, now_ms, tick_ms)) return;
     this.#leases.expire(now_ms, (id) => this.#awaited.has(id));
   }
 }

@@ -28,6 +28,7 @@ import { keySummary } from '../shared/entry-summary.js';
 import type { LeaseTimes, ResponseCallbacks } from '../shared/messages/lease-ticker.js';
 import type { InternalProposal, ProposalResult } from '../shared/messages/proposals.js';
 import type { NodePorts } from '../shared/ports.js';
+import type { ExpiryLog } from './expiry-log.js';
 
 /** Proposes operations in the term that this member serves. */
 export type Propose = (proposals: readonly Omit<InternalProposal, 'term'>[]) => void;
@@ -49,6 +50,7 @@ export class TimedLeases {
   constructor(
     private readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'vitals'>,
     private readonly propose: Propose,
+    private readonly log: Pick<ExpiryLog, 'expired'>,
   ) {}
 
   start(): void {
@@ -138,8 +140,12 @@ export class TimedLeases {
 
   #revocationOf(id: bigint): Omit<InternalProposal, 'term'> {
     const timers = this.#timers;
+    // The revocation removes both.
+    const timer = timers.rows.get(id);
+    const key = this.ports.kv.leases.keyFrom(id, '');
     const done = (outcome: ProposalResult): void => {
       if (outcome.ok) this.ports.vitals.counts.leases_expired++;
+      if (outcome.ok && timer !== undefined) this.log.expired(timer, key);
       if (outcome.ok || this.#timers !== timers) return;
       // [safety] The revocation may still be applied, so renewals wait for it as long as this member leads.
       if (outcome.error.maybe_applied) return;

@@ -1,7 +1,8 @@
-/** Records each loss of a leader and its likely cause, for the member's report and `quoratectl doctor`. */
+/** Records each loss of a leader and its likely cause, for the member's log and its report. */
 import type { Clock } from '../../common/base/clock.js';
 import type { MemberReport } from '../../common/operations/status.js';
 import type { EffectOf, MemberId, Term } from '../../common/raft-types.js';
+import { durationText } from '../../common/text/durations.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { nameOf } from '../shared/responses/member-list.js';
 
@@ -12,6 +13,34 @@ const CAUSE_TIMEOUTS = 2;
 
 type Departure = MemberReport['departures'][number];
 type Status = EffectOf<'reportStatus'>;
+
+interface Reason {
+  readonly why: Departure['why'];
+  /** The cause in full, for the log. */
+  readonly text: string;
+  /** Nothing has failed, as far as this member can tell. */
+  readonly isOrderly?: boolean;
+}
+
+export interface Departed extends Reason {
+  readonly leader: string;
+}
+
+const HANDED_OVER: Reason = { why: 'handed over', text: 'the leader asked a successor to take over', isOrderly: true };
+const LOST_NATS: Reason = { why: 'lost NATS', text: 'this member lost its connection to NATS' };
+const NEWER_TERM: Reason = { why: 'unknown', text: 'another member began a newer term', isOrderly: true };
+const DEPOSED: Reason = { why: 'unknown', text: 'the other members began a newer term without this one' };
+const DISK_STUCK: Reason = { why: 'disk stood still', text: "a write to this member's disk took an election timeout" };
+const STORE_LOST: Reason = { why: 'lost its quorum', text: 'this member has no store, and only passed on its log' };
+const QUORUM_LOST: Reason = { why: 'lost its quorum', text: 'no response from a quorum within the election timeout' };
+const FOLLOWERS_STUCK: Reason = {
+  why: 'lost its quorum',
+  text: 'the followers stored no entries for an election timeout: their disks or links are slow',
+};
+const CONNECTION_CLOSED: Reason = {
+  why: 'connection closed',
+  text: "the leader's connection closed: its process or its NATS server exited",
+};
 
 export class Departures {
   /** The recorded losses, oldest first. */
@@ -28,6 +57,7 @@ export class Departures {
     private readonly clock: Clock,
     private readonly self: MemberId,
     private readonly election_ms: number,
+    private readonly silent_ms: (member: MemberId) => number,
   ) {}
 
   /** The leader has asked a member to campaign, or a member campaigns at its request. */
@@ -42,28 +72,33 @@ export class Departures {
     ];
   }
 
-  /** A frozen NATS server is noticed only after the quorum is lost, so this corrects the reason that was recorded. */
-  noteWithoutNats(): void {
+  /** A frozen NATS server is noticed only after the quorum is lost. Returns the departure that this corrects. */
+  noteWithoutNats(): Departed | null {
     this.#without_nats_ms = this.clock.now_ms();
     const last = this.#all.at(-1);
-    if (last?.why === 'lost its quorum' && this.#isRecent(last.at_ms)) last.why = 'lost NATS';
+    if (last?.why !== 'lost its quorum' || !this.#isRecent(last.at_ms)) return null;
+    last.why = LOST_NATS.why;
+    return { leader: last.leader, ...LOST_NATS };
   }
 
-  statusChanged(status: Status, raft: RaftContext | undefined): void {
+  /** Returns the leader that has gone with this change, if one has. */
+  statusChanged(status: Status, raft: RaftContext | undefined): Departed | null {
     const { leader, term, configuration } = status;
     const previous = this.#current;
-    if (previous?.id === leader && previous.term === term) return;
+    if (previous?.id === leader && previous.term === term) return null;
+    let departed: Departed | null = null;
     if (previous !== null) {
-      const why =
-        previous.id === this.self ? this.#localReason(status, raft) : this.#remoteReason(status, previous.term);
-      const departure = { at_ms: this.clock.now_ms(), leader: previous.name, term: previous.term, why };
+      const reason = previous.id === this.self ? this.#localReason(status, raft) : this.#remoteReason(status, previous);
+      const departure = { at_ms: this.clock.now_ms(), leader: previous.name, term: previous.term, why: reason.why };
       this.#all = [...this.#all, departure].slice(-KEPT_MAX);
+      departed = { leader: previous.name, ...reason };
     }
     this.#current = leader === null ? null : { id: leader, name: nameOf(leader, configuration), term };
-    if (leader === null) return;
+    if (leader === null) return departed;
     this.#handed_over_ms = -Infinity;
     // A leader that is back in the same term was only unreachable, so its departure is withdrawn.
     this.#all = this.#all.filter((each) => each.term !== term);
+    return departed;
   }
 
   report(): MemberReport['departures'] {
@@ -74,35 +109,51 @@ export class Departures {
   }
 
   /** Why this member has stopped leading. */
-  #localReason({ cause: { why } }: Status, raft: RaftContext | undefined): Departure['why'] {
+  #localReason({ cause: { why } }: Status, raft: RaftContext | undefined): Reason {
     const hasResigned = why === 'stalled' || why === 'quorumLost';
-    if (why === 'removalCommitted' || (!hasResigned && this.#isRecent(this.#handed_over_ms))) return 'handed over';
-    if (why === 'stalled' && raft !== undefined) {
-      if (raft.linksDown.size > 0) return 'lost NATS';
-      const unpersisted_ticks = raft.ticks + 1 - raft.stallCheck.persisted_tick;
-      if (unpersisted_ticks >= raft.settings.election_ticks) return 'disk stood still';
-    }
-    if (this.#wasLate()) return 'event loop late';
-    if (this.#isRecent(this.#without_nats_ms)) return 'lost NATS';
-    return hasResigned ? 'lost its quorum' : 'unknown';
+    if (why === 'removalCommitted' || (!hasResigned && this.#isRecent(this.#handed_over_ms))) return HANDED_OVER;
+    const stalled = why === 'stalled' ? raft : undefined;
+    // NATS drops the connections of a paused process, so a long pause comes first.
+    const pause = this.#delayOver(this.election_ms);
+    if (stalled && stalled.linksDown.size > 0) return pause ?? LOST_NATS;
+    if (stalled && isDiskStuck(stalled)) return DISK_STUCK;
+    const fault = pause ?? this.#natsLoss() ?? this.#delayOver(this.election_ms / 2);
+    if (fault !== null) return fault;
+    if (stalled) return stalled.needsSnapshot ? STORE_LOST : FOLLOWERS_STUCK;
+    return hasResigned ? QUORUM_LOST : DEPOSED;
   }
 
   /** Why another member has stopped leading. */
-  #remoteReason({ cause: { why }, term }: Status, goneTerm: Term): Departure['why'] {
-    if (why === 'leaderGone') return 'connection closed';
-    if (this.#isRecent(this.#handed_over_ms)) return 'handed over';
+  #remoteReason({ cause: { why }, term }: Status, gone: { readonly id: MemberId; readonly term: Term }): Reason {
+    if (why === 'leaderGone') return CONNECTION_CLOSED;
+    if (this.#isRecent(this.#handed_over_ms)) return HANDED_OVER;
     // A member that was cut off or paused itself cannot tell what became of the leader.
-    if (this.#isRecent(this.#without_nats_ms) || this.#wasLate()) return 'unknown';
-    return term === goneTerm ? 'fell silent' : 'unknown';
+    const fault = this.#delayOver(this.election_ms) ?? this.#natsLoss();
+    if (fault !== null) return { ...fault, why: 'unknown' };
+    const silent_ms = this.silent_ms(gone.id);
+    if (term === gone.term || silent_ms > this.election_ms / 2) {
+      return { why: 'fell silent', text: `no message from the leader for ${durationText(silent_ms)}` };
+    }
+    return NEWER_TERM;
   }
 
-  /** Whether this process's recent delays add up to half an election timeout. */
-  #wasLate(): boolean {
+  #natsLoss(): Reason | null {
+    return this.#isRecent(this.#without_nats_ms) ? LOST_NATS : null;
+  }
+
+  /** Null unless this process's recent delays add up to more than `limit_ms`. */
+  #delayOver(limit_ms: number): Reason | null {
     const recent = this.#delays.filter(({ at_ms }) => this.#isRecent(at_ms));
-    return recent.reduce((sum, { late_ms }) => sum + late_ms, 0) > this.election_ms / 2;
+    const late_ms = recent.reduce((sum, each) => sum + each.late_ms, 0);
+    if (late_ms <= limit_ms) return null;
+    const text = `this member was paused or its event loop was blocked for ${durationText(late_ms)}`;
+    return { why: 'event loop late', text };
   }
 
   #isRecent(at_ms: number): boolean {
     return this.clock.now_ms() - at_ms < CAUSE_TIMEOUTS * this.election_ms;
   }
 }
+
+const isDiskStuck = ({ ticks, stallCheck, settings }: RaftContext): boolean =>
+  ticks + 1 - stallCheck.persisted_tick >= settings.election_ticks;

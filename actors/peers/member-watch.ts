@@ -74,7 +74,7 @@ export class MemberWatch {
     if (message.type === 'preVote' && this.#status?.role === 'leader') return;
     if (watched.isLoggedSilent) {
       watched.isLoggedSilent = false;
-      this.ports.logger.info('member is reachable again', this.#logFields(watched));
+      this.ports.logger.info('member is reachable again', { ...this.#logFields(watched), code: 'recovered' });
     }
     watched.received_ms = this.#awake_ms;
     if (message.type === 'heartbeatResponse') this.#measureRoundTrip(watched, message.round);
@@ -92,6 +92,11 @@ export class MemberWatch {
     }
   }
 
+  /** For how long this member has expected a message of that one in vain. */
+  silent_ms(id: MemberId): number {
+    return this.#awake_ms - (this.#watched.get(id)?.received_ms ?? this.#awake_ms);
+  }
+
   report(leading: RaftContext | undefined): MemberReport['members'] {
     if (this.#status === null) return [];
     const { configuration } = this.#status;
@@ -104,7 +109,7 @@ export class MemberWatch {
         id: member.id,
         name: member.name,
         state: stateOf(configuration, member),
-        silent_ms: this.#awake_ms - watched.received_ms,
+        silent_ms: this.silent_ms(member.id),
         behind_entries,
         behind_ms: behind_entries === 0 || awaitedCommit === null ? 0 : this.#awake_ms - awaitedCommit.since_ms,
         round_trip_ms: median(watched.round_trips_ms),

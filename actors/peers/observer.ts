@@ -1,4 +1,4 @@
-/** Derives facts from the peers' traffic for the member's report: members' health, lost leaders and wrong peer keys. */
+/** Derives facts from the peers' traffic for the log and the report: members' health, elections and wrong keys. */
 import { membersOf } from '../../common/api/members.js';
 import type { MemberObservations } from '../../common/operations/status.js';
 import type { EffectOf, MemberId, PeerMessage } from '../../common/raft-types.js';
@@ -9,13 +9,15 @@ import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import { raftNow } from '../shared/views/raft.js';
 import { Departures } from './departures.js';
 import { MemberWatch } from './member-watch.js';
+import { RoleLog } from './role-log.js';
+import { StallLog } from './stall-log.js';
 
 const WRONG_KEY_KEPT_MS = 60_000;
 /** Anybody who can publish can claim any number of names. Those of members are kept beyond this. */
 const WRONG_KEY_NAMES_MAX = 16;
 
 interface ObserverInput {
-  readonly ports: Pick<NodePorts, 'peers' | 'clock' | 'logger'>;
+  readonly ports: Pick<NodePorts, 'peers' | 'clock' | 'logger' | 'vitals'>;
   readonly settings: NodeSettings;
   readonly self: Self;
 }
@@ -23,6 +25,8 @@ interface ObserverInput {
 export class Observer {
   readonly #members: MemberWatch;
   readonly #departures: Departures;
+  readonly #roles: RoleLog;
+  readonly #stalls: StallLog;
   /** When each name was last claimed by a frame with a bad signature. */
   readonly #wrongKeys = new Map<string, number>();
   #status: EffectOf<'reportStatus'> | null = null;
@@ -37,7 +41,9 @@ export class Observer {
     const election_ms = settings.election_ticks * settings.tick_ms;
     this.#heartbeat_ms = settings.heartbeat_ticks * settings.tick_ms;
     this.#members = new MemberWatch(ports, self.member.id, election_ms);
-    this.#departures = new Departures(ports.clock, self.member.id, election_ms);
+    this.#departures = new Departures(ports.clock, self.member.id, election_ms, (id) => this.#members.silent_ms(id));
+    this.#roles = new RoleLog(ports, election_ms);
+    this.#stalls = new StallLog(ports, election_ms);
     this.#checked_ms = ports.clock.now_ms();
   }
 
@@ -45,7 +51,8 @@ export class Observer {
     this.#status = status;
     // After a pause of this process, a new term arrives before the next tick, so the pause is recorded here.
     this.#check(undefined);
-    this.#departures.statusChanged(status, raftNow(this.system)?.context);
+    const departed = this.#departures.statusChanged(status, raftNow(this.system)?.context);
+    this.#roles.statusChanged(status, departed);
     this.#members.statusChanged(status);
   }
 
@@ -77,6 +84,7 @@ export class Observer {
   /** Called once a heartbeat. */
   tick(): void {
     this.#check(this.#leading());
+    this.#roles.tick();
   }
 
   report(): MemberObservations {
@@ -91,9 +99,12 @@ export class Observer {
     const { clock, peers } = this.node.ports;
     const passed_ms = clock.now_ms() - this.#checked_ms;
     this.#checked_ms += passed_ms;
-    if (passed_ms > 2 * this.#heartbeat_ms) this.#departures.noteDelay(passed_ms - this.#heartbeat_ms);
+    const late_ms = passed_ms - this.#heartbeat_ms;
+    if (late_ms > this.#heartbeat_ms) this.#departures.noteDelay(late_ms);
+    this.#stalls.check(late_ms);
     const hasNats = peers.meters.links.every(({ connected }) => connected);
-    if (!hasNats) this.#departures.noteWithoutNats();
+    const corrected = hasNats ? null : this.#departures.noteWithoutNats();
+    if (corrected !== null) this.#roles.causeFound(corrected);
     this.#members.check(passed_ms, hasNats, leading);
   }
 

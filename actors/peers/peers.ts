@@ -23,10 +23,9 @@ import { CommitNotices, reportsWatching, WaitingReports } from './commit-notices
 import { LeaderProbe } from './leader-probe.js';
 import { Observer } from './observer.js';
 import { ProgressReports } from './progress-reports.js';
-import { logRoleChanges } from './role-log.js';
 
 export interface PeersInput {
-  readonly ports: Pick<NodePorts, 'peers' | 'log' | 'kv' | 'identity' | 'secrets' | 'clock' | 'logger'>;
+  readonly ports: Pick<NodePorts, 'peers' | 'log' | 'kv' | 'identity' | 'secrets' | 'clock' | 'logger' | 'vitals'>;
   readonly services: Pick<NodeServices, 'time' | 'nats'>;
   readonly settings: NodeSettings;
   readonly self: Self;
@@ -42,7 +41,6 @@ class Peers implements Actor<PeersMessage> {
   readonly #notices: CommitNotices;
   readonly #waitingReports: WaitingReports;
   readonly #leaderProbe: LeaderProbe;
-  readonly #logRole;
   readonly #logDropped;
   readonly #logUnknown;
   #configuration: Configuration;
@@ -61,7 +59,6 @@ class Peers implements Actor<PeersMessage> {
     this.#notices = new CommitNotices(ports.clock, (envelopes) => ports.peers.send(envelopes));
     this.#waitingReports = new WaitingReports(self.member.id, ports.clock);
     this.#leaderProbe = new LeaderProbe(ports.clock, ports.peers, settings, (event) => post(system, 'raft', event));
-    this.#logRole = logRoleChanges(ports);
     this.#logDropped = logDroppedFrames(ports, self.member.name);
     this.#logUnknown = logUnknownMembers(ports);
   }
@@ -150,7 +147,6 @@ class Peers implements Actor<PeersMessage> {
     this.#configuration = configuration;
     this.#hadLeader ||= leader !== null;
     this.#clientUrls.statusChanged(configuration, leader);
-    this.#logRole(status);
   }
 
   #tick(now_ms: number): void {

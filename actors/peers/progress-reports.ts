@@ -123,7 +123,9 @@ export class ProgressReports {
     const [successor] = working
       .filter(({ takes_watchers }) => takes_watchers)
       .sort((a, b) => b.applied_index - a.applied_index);
-    if (successor !== undefined) post(this.system, 'requests', { type: 'handOver', target: successor.from });
+    if (successor === undefined) return;
+    const why = 'this member is behind in applying its log';
+    post(this.system, 'requests', { type: 'handOver', target: successor.from, why });
   }
 
   #send({ configuration, leader, term }: EffectOf<'reportStatus'>): void {

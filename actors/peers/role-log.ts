@@ -2,6 +2,7 @@
 import type { Cause, EffectOf } from '../../common/raft-types.js';
 import type { NodePorts } from '../shared/ports.js';
 import { nameOf } from '../shared/responses/member-list.js';
+import type { Departed } from './departures.js';
 
 /** The text for each cause. `by` is the member that brought it about. */
 const reasons: Readonly<Record<Cause['why'], (by: string) => string>> = {
@@ -25,17 +26,52 @@ const reasons: Readonly<Record<Cause['why'], (by: string) => string>> = {
 const reasonOf = ({ cause, configuration }: EffectOf<'reportStatus'>): string =>
   reasons[cause.why](cause.by === null ? '' : nameOf(cause.by, configuration));
 
-export function logRoleChanges({ logger }: Pick<NodePorts, 'logger'>) {
-  let last: EffectOf<'reportStatus'> | null = null;
-  return (status: EffectOf<'reportStatus'>): void => {
-    const { role, leader, term, cause, configuration } = status;
-    const before = last ?? { role, leader: null };
-    last = status;
-    if (role !== before.role) logger.info('role changed', { from: before.role, to: role, term, why: reasonOf(status) });
-    if (leader === before.leader) return;
-    const why = cause.why === 'leaderGone' ? { why: reasonOf(status) } : {};
-    if (leader === null) return logger.warn('no leader: contact was lost', { code: 'leader-lost', term, role, ...why });
-    const name = nameOf(leader, configuration);
-    logger.info(role === 'leader' ? 'elected leader' : 'following a leader', { leader: name, term });
-  };
+export class RoleLog {
+  #last: EffectOf<'reportStatus'> | null = null;
+  /** Set during a handover: when it counts as failed. */
+  #handover_deadline_ms: number | null = null;
+
+  constructor(
+    private readonly ports: Pick<NodePorts, 'logger' | 'clock'>,
+    private readonly election_ms: number,
+  ) {}
+
+  statusChanged(status: EffectOf<'reportStatus'>, departed: Departed | null): void {
+    const { logger } = this.ports;
+    const { role, leader, term, configuration } = status;
+    const before = this.#last ?? { role, leader: null };
+    this.#last = status;
+    if (departed !== null && role !== 'removed') this.#logDeparture(status, departed, before.role === 'leader');
+    if (role !== before.role) {
+      logger.info('role changed', { code: 'role-changed', from: before.role, to: role, term, why: reasonOf(status) });
+    }
+    if (leader !== null || role === 'removed') this.#handover_deadline_ms = null;
+    if (leader === null || leader === before.leader) return;
+    const text = role === 'leader' ? 'elected leader' : 'following a leader';
+    logger.info(text, { leader: nameOf(leader, configuration), term, code: 'leader-elected' });
+  }
+
+  causeFound({ text, leader }: Departed): void {
+    const fields = { why: text, former_leader: leader, term: this.#last?.term, role: this.#last?.role };
+    this.ports.logger.warn('found the cause of the lost quorum', { code: 'leader-lost', ...fields });
+  }
+
+  tick(): void {
+    if (this.#handover_deadline_ms === null || this.ports.clock.now_ms() < this.#handover_deadline_ms) return;
+    this.#handover_deadline_ms = null;
+    const fields = { term: this.#last?.term, role: this.#last?.role };
+    this.ports.logger.warn('no leader: no successor was elected in time', { code: 'leader-lost', ...fields });
+  }
+
+  #logDeparture({ term, role }: EffectOf<'reportStatus'>, departed: Departed, hasLed: boolean): void {
+    const { logger, clock } = this.ports;
+    const fields = { why: departed.text, former_leader: departed.leader, term, role };
+    if (departed.isOrderly) {
+      this.#handover_deadline_ms = clock.now_ms() + this.election_ms;
+      logger.info('the leader is changing', { code: 'leader-handover', ...fields });
+    } else {
+      const text = hasLed ? 'no leader: this member stepped down' : 'no leader: contact was lost';
+      logger.warn(text, { code: 'leader-lost', ...fields });
+    }
+  }
 }

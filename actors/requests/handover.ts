@@ -8,6 +8,8 @@ import type { Rounds } from './rounds/rounds.js';
 
 export class Handover {
   #wanted: { readonly target: MemberId | null; readonly since_ms: number } | null = null;
+  /** The term and the reason of the last log line. A handover that is retried is logged once. */
+  #logged = '';
 
   constructor(
     private readonly context: Pick<Context, 'ports' | 'system' | 'status'>,
@@ -21,8 +23,15 @@ export class Handover {
   }
 
   /** Without a `target`, Raft chooses one. A member that does not lead ignores the transfer. */
-  request(target: MemberId | null): void {
-    this.#wanted ??= { target, since_ms: this.context.ports.clock.now_ms() };
+  request(target: MemberId | null, why: string): void {
+    const { ports, status } = this.context;
+    const hasSuccessor = status.role === 'leader' && (status.configuration?.voters.length ?? 0) > 1;
+    const attempt = `${status.serving} ${why}`;
+    if (hasSuccessor && attempt !== this.#logged) {
+      this.#logged = attempt;
+      ports.logger.info('handing over leadership', { code: 'leader-handover', why });
+    }
+    this.#wanted ??= { target, since_ms: ports.clock.now_ms() };
     this.startIfDue();
   }
 

@@ -91,10 +91,10 @@ class Requests implements Actor<RequestsMessage> {
       case 'tick':
         return tick(parts, message.now_ms);
       case 'handOver':
-        return parts.handover.request(message.target);
+        return parts.handover.request(message.target, message.why);
       case 'drain':
         parts.drain.request();
-        parts.handover.request(null);
+        parts.handover.request(null, 'this member is stopping');
         return handOverIfDue(parts);
       default:
         return unreachable(message);

@@ -2,7 +2,7 @@
 import type { LogCode } from '../../common/log-codes.js';
 import type { AutoCompaction } from '../../machines/auto-compaction.js';
 import type { Buckets } from '../../common/base/histogram.js';
-import type { LoggedWarning, VitalSigns } from '../../common/operations/status.js';
+import type { LoggedEvent, LoggedWarning, VitalSigns } from '../../common/operations/status.js';
 import type { Clock, Random } from '../../common/base/clock.js';
 import type { BackupDirectory, CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../../store/ports.js';
 import type { ClientApi } from '../../transport/ports/client-api.js';
@@ -74,6 +74,8 @@ export interface HostFacts {
   readonly etcdApiTrouble?: (() => Promise<string>) | undefined;
   /** The latest warnings and errors of this process's log. */
   readonly warnings?: () => readonly LoggedWarning[];
+  /** The recent notable lines of that log. */
+  readonly events?: () => readonly LoggedEvent[];
 }
 
 /** The cryptography of passwords and tokens. Both promises reject with a QuorateError if too many wait. */
@@ -113,6 +115,8 @@ export interface RuntimeStats {
   /** A timer fired this much too late. */
   noteDelay(late_ms: number): void;
   read(): VitalSigns;
+  /** The CPU time of the process so far. Absent for a node in memory. */
+  cpu_ms?(): number;
   /** Incremented by the actors, read by metrics. */
   readonly counts: Counts;
 }

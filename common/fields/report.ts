@@ -72,6 +72,19 @@ export const warningFields = {
   advice: field.text,
 };
 
+/** A line of the member's log. Its fields may name keys, clients and users, but its text does not. */
+const event = field.map('event', {
+  /** By the member's clock, as in its log. */
+  at_ms: field.number,
+  level: field.oneOf(['info', 'warn', 'error']),
+  code: field.text,
+  text: field.text,
+  fields: field.list(field.map('field', { name: field.text, value: field.text })),
+});
+
+export const fieldsText = (fields: readonly { readonly name: string; readonly value: string }[]): string =>
+  fields.map(({ name, value }) => `${name}: ${value}`).join(', ');
+
 export const report = message('report', {
   wall_ms: field.number,
   uptime_ms: field.number,
@@ -119,4 +132,6 @@ export const report = message('report', {
   election_timeout_ms: field.number,
   /** The latest warnings and errors of its log, without repeats. `advice` may be empty. */
   warnings: field.list(field.map('warning', { age_ms: field.number, ...warningFields })),
+  /** Its recent warnings, errors and lines with a code, oldest first. Versions up to 0.7.0 send none. */
+  events: field.list(event),
 });

@@ -7,6 +7,7 @@ export type VitalSigns = NonNullable<StatusResult['vitals']>;
 export type NatsServerStatus = NonNullable<StatusResult['nats_server']>;
 export type MemberReport = ResultBody<'maintenance.report'>;
 export type LoggedWarning = MemberReport['warnings'][number];
+export type LoggedEvent = MemberReport['events'][number];
 
 /** The hash of a member's keys at one revision, by which members compare their states. */
 export interface StateHash {

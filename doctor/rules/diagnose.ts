@@ -12,7 +12,7 @@ import { leaderChanges } from './leader-changes.js';
 import { longLockWaits } from './lock-rules.js';
 import { busiestClient } from './load-rules.js';
 import { memberRules } from './member-rules.js';
-import { loggedLines } from './logged.js';
+import { loggedLines, pastEvents } from './logged.js';
 import { natsRules } from './nats-rules.js';
 import { largestPrefixes } from './quota-rules.js';
 import { isAtSite, replicaFacts, replicaRules, siteFacts, siteVerdict } from './replica-rules.js';
@@ -42,7 +42,8 @@ export function diagnose(examination: Examination): Diagnosis {
     .filter((line) => !all.some(({ evidence }) => evidence.includes(line)))
     .map(printable);
   const is_unreached = !hasAnswers && !view.has_read;
-  return { health, verdict: printable(verdictOf(view, findings)), findings, facts, logged, is_unreached };
+  const past = view.reports.length > 0 && { events: pastEvents(view) };
+  return { health, verdict: printable(verdictOf(view, findings)), findings, facts, logged, is_unreached, ...past };
 }
 
 const isBusyClient = ({ kind }: Finding): boolean => kind === 'busy-client' || kind === 'overloaded';

@@ -2,7 +2,7 @@
 import type { ReplicaStatus } from '../../common/api/replica-status.js';
 import type { Usage } from '../../common/fields/usage.js';
 import type { Top } from '../../common/traffic/top.js';
-import type { LoggedWarning, MemberReport, StatusResult } from '../../common/operations/status.js';
+import type { LoggedEvent, LoggedWarning, MemberReport, StatusResult } from '../../common/operations/status.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';
 
 export type Peer = MemberReport['members'][number];
@@ -117,6 +117,13 @@ export interface Finding {
   readonly remedy: readonly string[];
 }
 
+/** A log line that a member remembers. `at_ms` is by the caller's clock. */
+export interface PastEvent extends Omit<LoggedEvent, 'fields'> {
+  readonly member: string;
+  readonly age_ms: number;
+  readonly details: string;
+}
+
 export interface Diagnosis {
   readonly health: 'healthy' | Severity;
   /** One line. */
@@ -127,6 +134,8 @@ export interface Diagnosis {
   readonly facts: readonly string[];
   /** The members' recent warnings that no finding quotes. */
   readonly logged?: readonly string[];
+  /** Oldest first. They do not count for `health`. Absent if no member gave its report. */
+  readonly events?: readonly PastEvent[];
   /** No member has answered, so whether the cluster serves others was not seen. */
   readonly is_unreached?: boolean;
 }

@@ -1,8 +1,11 @@
-/** The warnings that the nodes have logged lately, as evidence for other rules. */
+/** What the nodes have logged: recent warnings as evidence for other rules, and the time line of their events. */
+import { fieldsText } from '../../common/fields/report.js';
 import type { LogCode } from '../../common/log-codes.js';
-import type { LoggedWarning } from '../../common/operations/status.js';
+import type { LoggedWarning, MemberReport } from '../../common/operations/status.js';
 import { durationText } from '../../common/text/durations.js';
+import { printable } from '../../common/text/escaping.js';
 import type { ClusterView } from './cluster-view.js';
+import type { PastEvent } from './examination.js';
 
 /** A node logs a lasting trouble with a peer once a minute, so a trouble that lasts has a line this young. */
 const RECENT_MS = 150_000;
@@ -11,8 +14,10 @@ const PASSING =
   /^(waiting|nats|memory|member-(silent|behind)|name-taken|leader-lost|peer-unreachable|overloaded|disk-slow|quota)/;
 /** These end when the node enters a cluster. Until then another rule has the remedy. */
 const BEFORE_ENTERING = /^(cluster-exists|restored-beside-cluster|restored-states-differ|member-lists-differ)$/;
+/** These are over when they are logged, so they appear only as events. */
+const OVER = /^(event-loop-stalled|slow-request|previous-run)$/;
 /** The fields of the refusals that `doctor` itself causes when it runs without the role root. */
-const OWN_REQUEST = /^op: (maintenance\.(report|usage|traffic)|cluster\.list),/;
+const OWN_REQUEST = /^op: (maintenance\.(report|usage|traffic)|cluster\.list)(,|$)/;
 
 /** Versions up to 0.3.0 log no codes, so their lines are known by their text. The first row that matches counts. */
 const RELEASED_TEXTS: readonly (readonly [RegExp, LogCode])[] = [
@@ -78,5 +83,40 @@ export function recentlyLogged({ reports, local }: ClusterView): readonly Logged
 export const loggedLines = (view: ClusterView): readonly string[] =>
   recentlyLogged(view)
     .filter((each) => !view.has_read || !(PASSING.test(codeOf(each)) || BEFORE_ENTERING.test(codeOf(each))))
-    .filter(({ details }) => !OWN_REQUEST.test(details))
+    .filter(({ code, details }) => !OVER.test(code) && !OWN_REQUEST.test(details))
     .map(lineOf);
+
+/** The events of all members in one time line. */
+export function pastEvents({ own }: ClusterView): readonly PastEvent[] {
+  const all = own.flatMap(({ status, report, clock_offset_ms }) => {
+    if (report === null) return [];
+    return eventsIn(report).map(({ age_ms, level, code, text, details }) => ({
+      member: printable(status.name),
+      at_ms: Math.round(report.wall_ms - clock_offset_ms - age_ms),
+      age_ms: Math.max(0, Math.round(age_ms)),
+      level,
+      code: printable(code),
+      text: printable(text),
+      details: printable(details),
+    }));
+  });
+  return all.filter(({ details }) => !OWN_REQUEST.test(details)).sort((a, b) => a.at_ms - b.at_ms);
+}
+
+function eventsIn({ wall_ms, events, warnings, departures }: MemberReport): Omit<PastEvent, 'member' | 'at_ms'>[] {
+  if (events.length > 0) {
+    return events.map((each) => ({ ...each, age_ms: wall_ms - each.at_ms, details: fieldsText(each.fields) }));
+  }
+  // Versions up to 0.7.0 have only warnings. They log a handover as lost contact, but their departures are right.
+  const problems = warnings.filter((each) => !hasCode(each, 'leader-lost'));
+  return [
+    ...problems.map((each) => ({ ...each, level: 'warn' as const, code: codeOf(each) })),
+    ...departures.map(({ age_ms, leader, why }) => ({
+      age_ms,
+      level: 'info' as const,
+      code: why === 'handed over' ? 'leader-handover' : 'leader-lost',
+      text: 'the leader changed',
+      details: `why: ${why}, former_leader: ${leader}`,
+    })),
+  ];
+}

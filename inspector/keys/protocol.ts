@@ -2,12 +2,14 @@
  * The key browser's requests (`POST /keys/NAME`) and their results. Keys travel in the spelling of `key-text.ts`, and
  * values as base64.
  */
-import type { Finding } from '../../doctor/rules/examination.js';
+import type { Finding, PastEvent } from '../../doctor/rules/examination.js';
 import type { Caller } from '../feed.js';
 
 export interface KeyCalls {
   /** The findings of the last diagnosis, with the key prefixes that the feed leaves out. */
   findings(request: object): readonly Finding[];
+  /** Its events, with the keys, clients, users and errors that the feed leaves out. */
+  events(request: object): readonly PastEvent[];
   /** The real names behind the aliases that the feed uses for the watchers' clients. */
   clientNames(request: object): readonly (readonly [alias: string, name: string])[];
   /** The Clients view's tables name keys too, so the same access rules hold for them. */

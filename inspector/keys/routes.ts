@@ -35,6 +35,7 @@ export function keyRoutes(
   const handlers: Handlers = {
     status: async () => ({ ...(await readStatus(readable)), ...names, editable: access.mode === 'edit' }),
     findings: () => Promise.resolve(examiner.unredactedFindings()),
+    events: () => Promise.resolve(examiner.unredactedEvents()),
     clientNames: () => Promise.resolve(aliases.names()),
     list: (_, body) => readListing(readable, body),
     facts: readFacts,

@@ -18,6 +18,8 @@ export interface View {
   readonly freshness: Freshness;
   /** The cluster's current health, whatever time is selected. Unknown for a file. */
   readonly health: Health;
+  /** The last examination, however old it is. */
+  readonly examined: Examined | null;
   /** The replicas of the last examination. Undefined once that is outdated. */
   readonly replicas: ReplicasShown | undefined;
   readonly cluster: string;
@@ -109,6 +111,7 @@ function lookAt(known: Known, version: number, before: View | undefined): View {
     file: known.file,
     freshness,
     health: healthOf(known.examined, freshness, known.eventLog.membershipAt(Infinity), now_ms, known.trouble),
+    examined: known.examined,
     replicas: known.examined && now_ms - known.examined.at_ms <= outdated_ms ? known.examined.replicas : undefined,
     cluster: known.cluster,
     caller: known.caller,

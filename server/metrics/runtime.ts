@@ -47,6 +47,10 @@ export function openRuntimeStats(): RuntimeStats {
       writes.log.discountStall(late_ms);
       writes.store.discountStall(late_ms);
     },
+    cpu_ms: () => {
+      const { user, system } = process.cpuUsage();
+      return (user + system) / 1_000;
+    },
     begin: (work) => (work === 'apply' ? timeApply(counts) : writes[work].begin()),
     read: () => {
       const loop = delays.read();

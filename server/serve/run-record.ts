@@ -6,45 +6,39 @@ import type { Logger } from '../../actors/shared/ports.js';
 import { PATH } from '../../store/identity-format.js';
 import { realClock } from '../process/clock.js';
 import { isRunningIn, type LastRun, lastRunFile, NO_RUN, readLastRun, withAges } from './last-run.js';
-import { plain } from '../process/logger.js';
+import { isWarning, RecentLines, textOf } from './recent-lines.js';
 
 /** The file keeps this size and is overwritten in place, so that it can be written on a full disk. */
 const FILE_BYTES = 16_384;
 const STARTS_MAX = 10;
-const WARNINGS_MAX = 12;
-/** The most warnings that are kept with one text and different details, so that it cannot crowd out the others. */
-const VARIANTS_MAX = 3;
-const TEXT_MAX = 600;
 const SAVE_AFTER_MS = 200;
 
 type Fields = Parameters<Logger['warn']>[1];
 
-const textOf = (value: unknown): string =>
-  (typeof value === 'string' ? value : (JSON.stringify(value) ?? '')).slice(0, TEXT_MAX);
-
-/** Ports and counts differ each time that a warning is repeated. */
-const withoutNumbers = (details: string): string => details.replace(/\d+|, times: \d+/g, '');
-
 class RunRecord {
-  #run: LastRun;
+  #run: Omit<LastRun, 'warnings'>;
+  readonly #lines = new RecentLines();
   #isSaving = false;
+  #hasChanged = false;
 
   /** Without a `file` the record is kept only in memory. */
   constructor(
     private readonly file: string | null,
-    before: LastRun,
+    private readonly before: LastRun,
   ) {
-    this.#run = { ...before, starts: [...before.starts, realClock.wall_ms()].slice(-STARTS_MAX), warnings: [] };
+    this.#run = { ...before, starts: [...before.starts, realClock.wall_ms()].slice(-STARTS_MAX) };
     this.#saveNow();
   }
 
-  readonly warnings = () => withAges(this.#run.warnings);
+  readonly warnings = () => withAges(this.#lines.warnings());
+  readonly events = () => this.#lines.events();
 
-  /** A logger that also keeps the latest lines that tell of trouble. */
+  /** A logger that also keeps the notable lines, whatever the log level. */
   recording(logger: Logger): Logger {
     const at = (level: 'info' | 'warn' | 'error') => (text: string, fields: Fields) => {
-      const isTrouble = level !== 'info' || fields?.code === 'waiting-for-members';
-      if (isTrouble) this.#note(textOf(text), fields);
+      const isProblem = isWarning(level, fields?.code);
+      if (isProblem || fields?.code !== undefined) this.#lines.add(realClock.wall_ms(), level, text, fields);
+      if (isProblem) this.#saveSoon();
       logger[level](text, fields);
     };
     return { debug: logger.debug, info: at('info'), warn: at('warn'), error: at('error') };
@@ -52,35 +46,43 @@ class RunRecord {
 
   end(exit_code: number, error: string): void {
     this.#run = { ...this.#run, ended_ms: realClock.wall_ms(), exit_code, error: textOf(error) };
+    // A write that is under way may overwrite this one, and is then repeated.
+    this.#hasChanged = true;
     this.#saveNow();
   }
 
-  #note(text: string, fields: Fields): void {
-    // `doctor` takes a line without a code for one of an older version, and goes by its text.
-    const { code = 'other', do: advice, ...rest } = plain(fields);
-    const pairs = Object.entries(rest).map(([name, value]) => `${name}: ${textOf(value)}`);
-    const details = textOf(pairs.join(', '));
-    const texts = { code: textOf(code), member: textOf(rest['member']), text, details, advice: textOf(advice) };
-    const warning = { at_ms: realClock.wall_ms(), ...texts };
-    // A warning that is repeated replaces its earlier entry.
-    const gist = withoutNumbers(details);
-    const variants = this.#run.warnings.filter((each) => each.text === text && withoutNumbers(each.details) !== gist);
-    const latestVariants = variants.slice(-(VARIANTS_MAX - 1));
-    const kept = this.#run.warnings.filter((each) => each.text !== text || latestVariants.includes(each));
-    this.#run = { ...this.#run, warnings: [...kept, warning].slice(-WARNINGS_MAX) };
-    this.#saveSoon();
+  /** Logs how the last process in this directory ended, if there was one. */
+  logPreviousRun(logger: Logger): void {
+    const { starts, ended_ms, exit_code, error } = this.before;
+    const started_ms = starts.at(-1);
+    if (this.file === null || started_ms === undefined) return;
+    const code = 'previous-run';
+    const ended_at = new Date(ended_ms).toJSON();
+    if (ended_ms < started_ms) {
+      const why = 'it recorded no exit, as after SIGKILL, lack of memory, a power failure or a stuck disk';
+      logger.warn('restarted after the previous run was killed', { code, why });
+    } else if (exit_code === 0) {
+      logger.info('restarted after the previous run was told to stop', { code, ended_at });
+    } else {
+      logger.warn('restarted after the previous run failed', { code, ended_at, exit_code, error });
+    }
+  }
+
+  #content(): Buffer {
+    return bytesOf({ ...this.#run, warnings: this.#lines.warnings() });
   }
 
   /** Writes in the background, because a disk that stands still must not hold up the event loop. */
   #saveSoon(): void {
     const { file } = this;
+    this.#hasChanged = true;
     if (this.#isSaving || file === null) return;
     this.#isSaving = true;
     const save = async (): Promise<void> => {
-      const saved = this.#run;
-      await writeFile(file, bytesOf(saved), { flag: 'r+' }).catch(() => undefined);
+      this.#hasChanged = false;
+      await writeFile(file, this.#content(), { flag: 'r+' }).catch(() => undefined);
       this.#isSaving = false;
-      if (saved !== this.#run) this.#saveSoon();
+      if (this.#hasChanged) this.#saveSoon();
     };
     realClock.setTimeout(() => void save(), SAVE_AFTER_MS);
   }
@@ -89,7 +91,7 @@ class RunRecord {
     if (this.file === null) return;
     try {
       const descriptor = openSync(this.file, constants.O_WRONLY | constants.O_CREAT, 0o600);
-      writeSync(descriptor, bytesOf(this.#run));
+      writeSync(descriptor, this.#content());
       closeSync(descriptor);
     } catch {
       // The log has all that the file would have.

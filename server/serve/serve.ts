@@ -97,6 +97,7 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   const unrecorded = logger;
   logger = record.recording(logger);
   reportCrashes(logger, recordError);
+  record.logPreviousRun(logger);
   // Until here, a disk that does not respond blocks the event loop, so only an unhandled signal ends the process.
   const stopped = new Promise<string>(onStop).then((why) => logger.info('stopping', { why }));
   const program = values['nats-server-path'];
@@ -111,7 +112,11 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
     const access = own?.access ?? outside;
     const settings = own?.settings ?? flagged;
     const setup = { directory, rocksdb, access, peerKey, jwt, settings, logger, drill: values.drill, limits };
-    const host = { ...hostFacts(directory, values, apiListeners ?? []), warnings: record.warnings };
+    const host = {
+      ...hostFacts(directory, values, apiListeners ?? []),
+      warnings: record.warnings,
+      events: record.events,
+    };
     const expiries = new ExpiryWatch(values, access, unrecorded).follow();
     return await runNode(compose(setup), setup, { host, expiries, values, apiListeners, own, stopped, companion });
   } finally {

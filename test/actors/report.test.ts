@@ -69,7 +69,7 @@ test('a healthy member reports its members and settings, and no trouble', async 
     assert.ok(settings.every(({ flag }) => flag in serveOptions));
     assert.equal(settings.find(({ flag }) => flag === 'auto-compaction-retention')?.value, '7 revisions');
   }
-  assert.deepEqual(logged(/silent|lost contact|slow|quota|NATS/), []);
+  assert.deepEqual(logged(/silent|lost|stalled|slow|quota|NATS/), []);
 });
 
 test('the leader reports a dead follower as silent and behind, and logs that once, and its return once', async (t) => {
@@ -110,22 +110,63 @@ test('a paused leader blames its event loop and no member; its followers saw it 
   await cluster.advance(2_000);
   assert.deepEqual(await departures(leader.name), [`${leader.name}: event loop late`]);
   assert.deepEqual(await departures(successor), [`${leader.name}: fell silent`]);
+  assert.equal(logged(/stepped down.*paused or its event loop was blocked for 5 s/).length, 1);
+  assert.equal(logged(/event-loop-stalled/).length, 1);
+  assert.equal(logged(/leader-lost.*no message from the leader/).length, 2);
   assert.deepEqual(logged(new RegExp(`^${leader.name} lost contact with a member`)), []);
 });
 
 test('a leader reports that its disk has stalled', async (t) => {
-  const { cluster, leader, send, departures } = await start(t);
+  const { cluster, leader, send, departures, logged } = await start(t);
   leader.slowDisk(60_000);
   await send(leader.name, 'kv.put', putRequest('a', 'b'));
   await cluster.advance(3_000);
   assert.deepEqual(await departures(leader.name), [`${leader.name}: disk stood still`]);
+  assert.equal(logged(/stepped down.*this member's disk/).length, 1);
+});
+
+test('a leader does not blame its own disk for those of its followers', async (t) => {
+  const { cluster, leader, send, logged } = await start(t);
+  for (const member of cluster.members) if (member !== leader) member.slowDisk(60_000);
+  await send(leader.name, 'kv.put', putRequest('a', 'b'));
+  await cluster.advance(3_000);
+  assert.equal(logged(/stepped down.*the followers stored no entries/).length, 1);
+});
+
+test('an abandoned lease is logged with its key, also in a mass expiry, which is counted', async (t) => {
+  const { cluster, leader, ask, logged } = await start(t);
+  for (let id = 1n; id <= 50n; id++) await ask(leader.name, 'lease.grant', { id, ttl_ms: 5_000 });
+  await ask(leader.name, 'kv.put', { ...putRequest('lock\n', 'secret'), lease: 7n });
+  await ask(leader.name, 'lease.keepalive', { ids: [7n] });
+  await ask(leader.name, 'lease.revoke', { id: 8n });
+  await cluster.advance(20_000);
+  const [first = '', abandoned = '', rest = '', ...more] = logged(/lease-expired/);
+  assert.match(first, /never renewed/);
+  assert.match(abandoned, /holder stopped renewing.*"lease":"0+7","ttl_ms":5000,"key":"lock\\\\x0a"}/);
+  assert.match(rest, /never renewed.*"times":47/);
+  assert.deepEqual(more, []);
+});
+
+test('an expiry after an election or a pause of the leader is not blamed on the holder', async (t) => {
+  const { cluster, leader, ask, logged } = await start(t);
+  await ask(leader.name, 'lease.grant', { id: 1n, ttl_ms: 2_000 });
+  for (const member of cluster.members) member.pause();
+  await cluster.advance(3_000);
+  for (const member of cluster.members) member.resume();
+  await cluster.advance(1_000);
+  await ask(leader.name, 'lease.grant', { id: 2n, ttl_ms: 2_000 });
+  leader.kill();
+  await cluster.advance(6_000);
+  assert.match(logged(/lease-expired/).join('\n'), /was paused.* for 3 s.*\n.*since this member became the leader/);
 });
 
 test('all members know of a hand-over, and followers of a closed connection', async (t) => {
-  const { cluster, leader, follower, ask, peer, departures } = await start(t);
+  const { cluster, leader, follower, ask, peer, departures, logged } = await start(t);
   await ask(leader.name, 'maintenance.moveleader', { target: (await peer(leader.name, follower.name)).id });
   await cluster.advance(3_000);
   for (const { name } of cluster.members) assert.deepEqual(await departures(name), [`${leader.name}: handed over`]);
+  assert.deepEqual(logged(/lost/), []);
+  assert.equal(logged(/leader-handover.*move-leader/).length, 1);
   follower.kill();
   await cluster.advance(3_000);
   assert.equal((await departures(leader.name))[1], `${follower.name}: connection closed`);

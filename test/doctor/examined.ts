@@ -46,6 +46,8 @@ export function examined(changes: Changes): Examination {
     ...{ disk_free_bytes: 50 * GiB, disk_total_bytes: 100 * GiB, backup_interval_ms: 0, backup_age_ms: -1 },
     ...{ certificates: [], settings: [{ flag: 'max-txn-ops', value: '128' }], election_timeout_ms: 1_000 },
     warnings: [],
+    events: [],
+    wall_ms: 1_000_000_000,
     ...changes.reports?.[name],
   });
   const answers = names

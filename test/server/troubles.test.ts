@@ -7,6 +7,8 @@ import { logDroppedFrames } from '../../actors/shared/logging/peer-warnings.js';
 import { Departures } from '../../actors/peers/departures.js';
 import { NatsProblems } from '../../actors/shared/services/nats-problems.js';
 import { Observer } from '../../actors/peers/observer.js';
+import { RoleLog } from '../../actors/peers/role-log.js';
+import { StallLog } from '../../actors/peers/stall-log.js';
 import { logStorageProblems } from '../../actors/compactor/storage-problems.js';
 import { openRuntimeStats } from '../../server/metrics/runtime.js';
 import { routeCertificates } from '../../server/tls/certificate.js';
@@ -56,11 +58,45 @@ test('a refused NATS connection is logged as a refusal, and as an outage 10 s la
 test('a leader that loses its quorum and then NATS is reported as having lost NATS', () => {
   const { clock } = recorder();
   const { id } = testSelf.member;
-  const departures = new Departures(clock, id, 1_000);
+  const departures = new Departures(clock, id, 1_000, () => 0);
   departures.statusChanged(statusReport({ role: 'leader', leader: id }), undefined);
   departures.statusChanged(statusReport({ cause: { why: 'quorumLost', by: null } }), undefined);
-  departures.noteWithoutNats();
+  assert.match(departures.noteWithoutNats()?.text ?? '', /connection to NATS/);
+  assert.equal(departures.noteWithoutNats(), null);
   assert.equal(departures.report()[0]?.why, 'lost NATS');
+});
+
+test('a leader without NATS blames its own delay only if that lasted for an election timeout', () => {
+  const causeAfter = (late_ms: number) => {
+    const { id } = testSelf.member;
+    const departures = new Departures(recorder().clock, id, 1_000, () => 0);
+    departures.statusChanged(statusReport({ role: 'leader', leader: id }), undefined);
+    departures.noteDelay(late_ms);
+    departures.noteWithoutNats();
+    return departures.statusChanged(statusReport({ cause: { why: 'quorumLost', by: null } }), undefined)?.why;
+  };
+  assert.deepEqual([700, 9_000].map(causeAfter), ['lost NATS', 'event loop late']);
+});
+
+test('a handover that elects nobody is logged as a lost leader, once', () => {
+  const { lines, time, ...ports } = recorder();
+  const log = new RoleLog(ports, 1_000);
+  log.statusChanged(statusReport({ leader: null }), { leader: 'n2', why: 'handed over', text: '', isOrderly: true });
+  for (; time.now_ms < 5_000; time.now_ms += 100) log.tick();
+  assert.deepEqual(lines, ['the leader is changing', 'no leader: no successor was elected in time']);
+});
+
+test('short stalls hide no long one, and the CPU time tells work from a pause', () => {
+  const { clock, logger } = recorder();
+  const lines: string[] = [];
+  const warn = (_: string, fields?: object): void => void lines.push(JSON.stringify(fields));
+  let cpu_ms = 0;
+  const vitals = { ...openRuntimeStats(), cpu_ms: () => cpu_ms };
+  const log = new StallLog({ clock, vitals, logger: { ...logger, warn } }, 1_000);
+  for (const late_ms of [400, 600, 700, 800]) log.check(late_ms);
+  cpu_ms += 4_900;
+  log.check(5_000);
+  assert.match(lines.join('\n'), /^.*paused.*"stalled_ms":600.*\n.*busy.*"stalled_ms":5000,"cpu_ms":4900}$/);
 });
 
 test('a slow disk is detected after three writes, logged once, and cleared when it is idle', (t) => {

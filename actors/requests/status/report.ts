@@ -78,6 +78,7 @@ export async function reportOf(node: Node): Promise<MemberReport> {
     settings: Object.entries(sharedSettings(settings)).map(([flag, value]) => ({ flag, value: String(value) })),
     election_timeout_ms: settings.election_ticks * settings.tick_ms,
     warnings: host?.warnings?.() ?? [],
+    events: host?.events?.() ?? [],
   };
 }
 

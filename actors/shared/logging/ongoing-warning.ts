@@ -13,7 +13,7 @@ export function ongoingWarning(logger: Logger, code: LogCode, begins: string, en
       if (span === null) logger.warn(begins, { code, ...figures });
       span = { first_ms: span?.first_ms ?? now_ms, last_ms: now_ms };
     } else if (span !== null && now_ms - span.last_ms >= CALM_MS) {
-      logger.info(ends, { ...figures, lasted_ms: Math.round(span.last_ms - span.first_ms) });
+      logger.info(ends, { code: 'recovered', ...figures, lasted_ms: Math.round(span.last_ms - span.first_ms) });
       span = null;
     }
   };

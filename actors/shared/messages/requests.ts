@@ -33,7 +33,7 @@ export type RequestsMessage =
   /** The state has reached `index`. There are no entries if a snapshot replaced it. */
   | { readonly type: 'applied'; readonly index: Index; readonly entries: readonly AppliedEntry[] }
   /** Another member is to lead. Without a `target`, Raft chooses it. */
-  | { readonly type: 'handOver'; readonly target: MemberId | null }
+  | { readonly type: 'handOver'; readonly target: MemberId | null; readonly why: string }
   /** The node is shutting down. */
   | { readonly type: 'drain' }
   /** The hash check has compared the members' states. */

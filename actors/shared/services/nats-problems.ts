@@ -16,6 +16,7 @@ type Link = LinkMeters['link'];
 export class NatsProblems {
   /** The silent connections, and since when. */
   readonly #silent = new Map<Link, number>();
+  #endedSilence = { from_ms: -Infinity, to_ms: -Infinity };
   /** Set while an outage is logged as begun. */
   #unreachable_ms: number | null = null;
   readonly #refusals = new Map<string, { readonly reason: string; readonly at_ms: number }>();
@@ -47,11 +48,17 @@ export class NatsProblems {
       this.#silent.set(link, since_ms);
       return;
     }
+    this.#endedSilence = this.lastSilence();
     this.#silent.delete(link);
     if (this.#unreachable_ms === null) {
-      this.logger.info('NATS connection recovered', { link, silent_ms: Math.round(now_ms - since_ms) });
+      this.logger.info('NATS connection recovered', {
+        code: 'recovered',
+        link,
+        silent_ms: Math.round(now_ms - since_ms),
+      });
     } else if (this.#silent.size === 0) {
-      this.logger.info('NATS is reachable again', { after_ms: Math.round(now_ms - this.#unreachable_ms) });
+      const after_ms = Math.round(now_ms - this.#unreachable_ms);
+      this.logger.info('NATS is reachable again', { code: 'recovered', after_ms });
       this.#unreachable_ms = null;
     }
     if (this.#silent.size === 0) this.#refusals.clear();
@@ -63,6 +70,12 @@ export class NatsProblems {
     if (this.#silent.size === 0 || this.refusals().length > 0) return;
     const silent_ms = this.clock.now_ms() - Math.min(...this.#silent.values());
     if (silent_ms >= SILENT_MAX_MS) this.#beginOutage('this node is not receiving its own test messages');
+  }
+
+  /** The last time that a connection was silent. It may still be. */
+  lastSilence(): { readonly from_ms: number; readonly to_ms: number } {
+    if (this.#silent.size === 0) return this.#endedSilence;
+    return { from_ms: Math.min(...this.#silent.values()), to_ms: this.clock.now_ms() };
   }
 
   /** What NATS refuses now. */

@@ -1,6 +1,7 @@
 /** `doctor`: what is wrong with the cluster, and what to do about it. */
 import type { Command } from 'commander';
 import type { Settings } from '../../../server/config/client-settings.js';
+import { recentEventLines } from '../../../doctor/recent-events.js';
 import type { Diagnosis, Finding } from '../../../doctor/rules/examination.js';
 import { type Output, unsupportedFormat } from '../output/printer.js';
 import { defineCommand, type Run } from '../command-context.js';
@@ -15,6 +16,8 @@ Otherwise, with authentication enabled, you need the root role to see all findin
 
 It takes up to 3 s, or 11 s if the leader is very busy or paused. A distant NATS server gets more
 time. To choose the times, set --dial-timeout and --command-timeout.
+
+It also lists the last day's events, such as elections and stalls. They do not affect the exit code.
 
 Exit codes: 0 healthy, 1 warnings, 2 down or unreachable.
 
@@ -58,12 +61,17 @@ const findingLines = ({ severity, kind, what, evidence, remedy }: Finding): read
 
 /** `howToRun` is shown if a remedy has a command. */
 const diagnosisOutput = (howToRun: readonly string[]): Output<Diagnosis> => ({
-  simple: ({ verdict, findings, facts, logged = [] }) => {
+  simple: ({ verdict, findings, facts, logged = [], events = [] }) => {
     const hasCommand = findings.some(({ remedy }) => remedy.some((line) => line.includes('quoratectl ')));
     const notes = [...logged, ...facts, ...(hasCommand ? howToRun : [])];
-    return [verdict, ...findings.flatMap(findingLines), ...(findings.length * notes.length > 0 ? [''] : []), ...notes];
+    const gap = findings.length * notes.length > 0 ? [''] : [];
+    return [verdict, ...findings.flatMap(findingLines), ...gap, ...notes, ...recentEventLines(events, logged)];
   },
-  json: (diagnosis) => ({ ...diagnosis, findings: diagnosis.findings.map((finding) => ({ ...finding })) }),
+  json: ({ events = [], ...diagnosis }) => ({
+    ...diagnosis,
+    findings: diagnosis.findings.map((finding) => ({ ...finding })),
+    events: events.map((event) => ({ ...event })),
+  }),
 });
 
 const SAME_FLAGS = 'Run the suggested commands with the same connection flags as this one.';

@@ -17,6 +17,13 @@ export function clockText(at_ms: number): string {
 export const timeText = (at_ms: number): string =>
   `${clockText(at_ms)}.${String(new Date(at_ms).getMilliseconds()).padStart(3, '0')}`;
 
+/** The same, after the date unless that is today's. */
+export function momentText(at_ms: number): string {
+  const date = new Date(at_ms);
+  if (date.toDateString() === new Date().toDateString()) return timeText(at_ms);
+  return `${date.toLocaleDateString('en', { month: 'short', day: 'numeric' })} ${timeText(at_ms)}`;
+}
+
 export function rateText(per_second: number): string {
   if (per_second < 0.05) return '0/s';
   return per_second < 10 ? `${per_second.toFixed(1)}/s` : `${grouped(per_second)}/s`;

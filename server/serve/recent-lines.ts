@@ -1,0 +1,80 @@
+/** A member's memory of its log: the recent warnings, errors and lines with a code. */
+import type { LoggedEvent } from '../../common/operations/status.js';
+import { fieldsText } from '../../common/fields/report.js';
+import { plain } from '../process/logger.js';
+import type { LastRun } from './last-run.js';
+
+/** Of all lines as JSON, which bounds the member's report too. That is about 200 lines. */
+const BYTES_MAX = 65_536;
+const TEXT_MAX = 600;
+const WARNINGS_MAX = 12;
+/** The most warnings that are listed with one text and different details, so that it cannot crowd out the others. */
+const VARIANTS_MAX = 3;
+
+type Warning = LastRun['warnings'][number];
+
+interface Line {
+  readonly event: LoggedEvent;
+  readonly advice: string;
+  readonly bytes: number;
+}
+
+export const textOf = (value: unknown): string =>
+  (typeof value === 'string' ? value : (JSON.stringify(value) ?? '')).slice(0, TEXT_MAX);
+
+export const isWarning = (level: string, code: string | undefined): boolean =>
+  level !== 'info' || code === 'waiting-for-members';
+
+export class RecentLines {
+  /** Oldest first. */
+  readonly #lines: Line[] = [];
+
+  add(at_ms: number, level: LoggedEvent['level'], text: string, given?: Record<string, unknown>): void {
+    // `doctor` takes a line without a code for one of an older version, and goes by its text.
+    const { code = 'other', do: advice, ...rest } = plain(given);
+    const fields = Object.entries(rest).map(([name, value]) => ({ name, value: textOf(value) }));
+    const event = { at_ms, level, code: textOf(code), text: textOf(text), fields };
+    this.#lines.push({ event, advice: textOf(advice), bytes: Buffer.byteLength(JSON.stringify(event)) });
+    while (bytesOf(this.#lines) > BYTES_MAX) this.#dropOne();
+  }
+
+  events(): readonly LoggedEvent[] {
+    return this.#lines.map(({ event }) => event);
+  }
+
+  /** The latest warnings and errors, without repeats. */
+  warnings(): readonly Warning[] {
+    const all = this.#lines.filter(({ event }) => isWarning(event.level, event.code)).map(warningOf);
+    const latest: Warning[] = [];
+    for (const warning of all.reverse()) {
+      const variants = latest.filter(({ text }) => text === warning.text);
+      const isRepeat = variants.some(({ details }) => withoutNumbers(details) === withoutNumbers(warning.details));
+      if (!isRepeat && variants.length < VARIANTS_MAX) latest.unshift(warning);
+    }
+    return latest.slice(-WARNINGS_MAX);
+  }
+
+  /** Drops the oldest line of the kind that takes the most space, so that a flood pushes out only its own kind. */
+  #dropOne(): void {
+    const kind = largestGroup(largestGroup(this.#lines, 'code'), 'text');
+    const oldest = this.#lines.findIndex((line) => line === kind[0]);
+    this.#lines.splice(oldest, 1);
+  }
+}
+
+const bytesOf = (lines: readonly Line[]): number => lines.reduce((sum, { bytes }) => sum + bytes, 0);
+
+function largestGroup(lines: readonly Line[], by: 'code' | 'text'): readonly Line[] {
+  const sizes = new Map<string, number>();
+  for (const { event, bytes } of lines) sizes.set(event[by], (sizes.get(event[by]) ?? 0) + bytes);
+  const largest = Math.max(...sizes.values());
+  return lines.filter(({ event }) => sizes.get(event[by]) === largest);
+}
+
+function warningOf({ event: { at_ms, code, text, fields }, advice }: Line): Warning {
+  const member = fields.find(({ name }) => name === 'member')?.value ?? '';
+  return { at_ms, code, member, text, details: textOf(fieldsText(fields)), advice };
+}
+
+/** Ports and counts differ each time that a warning is repeated. */
+const withoutNumbers = (details: string): string => details.replace(/\d+|, times: \d+/g, '');

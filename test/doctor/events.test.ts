@@ -1,0 +1,102 @@
+/** A member remembers its notable log lines, and doctor and the inspector show them. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DAY_MS, HOUR_MS } from '../../common/text/durations.js';
+import { recentEventLines } from '../../doctor/recent-events.js';
+import { diagnose } from '../../doctor/rules/diagnose.js';
+import { Examiner } from '../../inspector/examiner.js';
+import { RecentLines } from '../../server/serve/recent-lines.js';
+import { recordStart } from '../../server/serve/run-record.js';
+import { manualClock } from '../client/manual-clock.js';
+import { temporaryDirectory } from '../support/directories.js';
+import { examined } from './examined.js';
+
+const NOW_MS = 10 * DAY_MS;
+
+function reportOf(...logged: readonly (readonly [age_ms: number, text: string, fields: Record<string, unknown>])[]) {
+  const lines = new RecentLines();
+  for (const [age_ms, text, fields] of logged) lines.add(NOW_MS - age_ms, 'warn', text, fields);
+  return { wall_ms: NOW_MS, events: lines.events() };
+}
+
+test('a flood pushes out only its own kind, and the memory stays bounded', () => {
+  const lines = new RecentLines();
+  lines.add(0, 'warn', 'stepped down', { code: 'leader-lost' });
+  lines.add(0, 'warn', 'NATS server exited');
+  for (let n = 1; n <= 300; n++) {
+    lines.add(n, 'warn', 'request denied', { times: n });
+    lines.add(n, 'info', 'lease expired', { code: 'lease-expired', key: '€'.repeat(5_000) });
+  }
+  const warnings = lines.warnings().map(({ at_ms, text }) => `${at_ms} ${text}`);
+  assert.deepEqual(warnings, ['0 stepped down', '0 NATS server exited', '300 request denied']);
+  for (let n = 0; n < 1_000; n++) lines.add(n, 'warn', `n${n} may not join`);
+  assert.equal(lines.events()[0]?.text, 'stepped down');
+  assert.ok(Buffer.byteLength(JSON.stringify(lines.events())) < 70_000);
+});
+
+test('a node remembers how its previous run ended, whatever its log level', async (t) => {
+  const directory = temporaryDirectory('events', t);
+  let now_ms = NOW_MS;
+  t.mock.method(Date, 'now', () => now_ms++);
+  const drop = (): void => undefined;
+  const run = async (exit_code?: number, error = ''): Promise<string> => {
+    const record = await recordStart(directory);
+    record.logPreviousRun(record.recording({ info: drop, warn: drop, error: drop }));
+    if (exit_code !== undefined) record.end(exit_code, error);
+    return JSON.stringify(record.events());
+  };
+  // The earlier runs of this test must not write the file later.
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  assert.equal(await run(0), '[]');
+  assert.match(await run(1, 'a bug'), /"info".*told to stop/);
+  assert.match(await run(), /failed.*a bug/);
+  assert.match(await run(), /killed/);
+});
+
+test('doctor lists the events of old and new members in order, escaped, and stays healthy', () => {
+  const stall = { code: 'event-loop-stalled' };
+  const n1 = reportOf(
+    [2 * DAY_MS, 'too old', {}],
+    [9 * HOUR_MS, 'stalled', { ...stall, stalled_ms: 600 }],
+    [8 * HOUR_MS, 'stalled', { ...stall, stalled_ms: 900 }],
+    [9_000, 'role changed', { code: 'role-changed' }],
+    [5_000, 'lease expired', { code: 'lease-expired', key: '\x1b[2J' }],
+  );
+  const n2 = { wall_ms: NOW_MS, departures: [{ age_ms: 60_000, leader: 'n3', term: 2, why: 'handed over' }] };
+  const { health, events = [] } = diagnose(examined({ reports: { n1, n2 } }));
+  assert.equal(health, 'healthy');
+  assert.deepEqual(recentEventLines(events, []).slice(2), [
+    '  8 h ago, n1: stalled (stalled_ms: 900), and 1 more like it',
+    '  60 s ago, n2: the leader changed (why: handed over, former_leader: n3)',
+    '  5 s ago, n1: lease expired (key: \\x1b[2J)',
+  ]);
+});
+
+test('the time line corrects the clock of a member', () => {
+  const reports = {
+    n1: { ...reportOf([-50_000, 'first', {}]), wall_ms: NOW_MS + 60_000 },
+    n2: reportOf([0, 'second', {}]),
+  };
+  const { events = [] } = diagnose(examined({ reports, answers: { n1: { clock_offset_ms: 60_000 } } }));
+  assert.deepEqual(
+    events.map(({ at_ms }) => NOW_MS - at_ms),
+    [10_000, 0],
+  );
+});
+
+test('[safety] the events in the feed name no key, client, user or error', async () => {
+  const names = ['key', 'range_end', 'client', 'user', 'busiest_client', 'lease', 'error', 'reason', 'a_later_field'];
+  const secrets = Object.fromEntries(names.map((name) => [name, 'secret']));
+  const n1 = reportOf(
+    [0, 'slow', { op: 'kv.put', ...secrets, took_ms: 900 }],
+    [0, 'denied', { op: 'cluster.list', ...secrets }],
+  );
+  const sent: string[] = [];
+  const examine = async () => examined({ reports: { n1 } });
+  const examiner = new Examiner(examine, manualClock(), (message) => sent.push(JSON.stringify(message)));
+  examiner.setWatched(true);
+  await new Promise(setImmediate);
+  assert.match(sent.join(), /op: kv.put, took_ms: 900.*"areEventsRedacted":true/);
+  assert.doesNotMatch(sent.join(), /secret|denied/);
+  assert.match(examiner.unredactedEvents()[0]?.details ?? '', /key: secret/);
+});
