@@ -31,8 +31,8 @@ export class RecentLines {
 
   add(at_ms: number, level: LoggedEvent['level'], text: string, given?: Record<string, unknown>): void {
     // `doctor` takes a line without a code for one of an older version, and goes by its text.
-    const { code = 'other', do: advice, ...rest } = plain(given);
-    const fields = Object.entries(rest).map(([name, value]) => ({ name, value: textOf(value) }));
+    const { code = 'other', do: advice, ...rest } = given ?? {};
+    const fields = fieldsOf(rest);
     const event = { at_ms, level, code: textOf(code), text: textOf(text), fields };
     this.#lines.push({ event, advice: textOf(advice), bytes: Buffer.byteLength(JSON.stringify(event)) });
     while (bytesOf(this.#lines) > BYTES_MAX) this.#dropOne();
@@ -59,6 +59,15 @@ export class RecentLines {
     const kind = largestGroup(largestGroup(this.#lines, 'code'), 'text');
     const oldest = this.#lines.findIndex((line) => line === kind[0]);
     this.#lines.splice(oldest, 1);
+  }
+}
+
+/** Logging must not throw, whatever the fields hold. */
+function fieldsOf(given: Record<string, unknown>): LoggedEvent['fields'] {
+  try {
+    return Object.entries(plain(given)).map(([name, value]) => ({ name, value: textOf(value) }));
+  } catch {
+    return [];
   }
 }
 

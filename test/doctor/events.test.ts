@@ -34,8 +34,14 @@ test('a flood pushes out only its own kind, and the memory stays bounded', () =>
   assert.ok(Buffer.byteLength(JSON.stringify(lines.events())) < 70_000);
 });
 
+test('a line whose fields cannot be written is kept without them', () => {
+  const fields: Record<string, unknown> = { code: 'overloaded' };
+  fields['circle'] = fields;
+  assert.equal(reportOf([0, 'any', fields]).events[0]?.code, 'overloaded');
+});
+
 test('a node remembers how its previous run ended, whatever its log level', async (t) => {
-  const directory = temporaryDirectory('events', t);
+  const directory = temporaryDirectory();
   let now_ms = NOW_MS;
   t.mock.method(Date, 'now', () => now_ms++);
   const drop = (): void => undefined;

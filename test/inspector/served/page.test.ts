@@ -28,7 +28,8 @@ describe('the inspector’s page', { skip }, () => {
     page.setDefaultTimeout(wait_ms);
     page.on('pageerror', (error) => troubles.push(error.message));
     page.on('console', (line) => {
-      if (line.type() === 'error') troubles.push(line.text());
+      // This page has no token, so it is denied the keys in events.
+      if (line.type() === 'error' && !line.location().url.endsWith('/keys/events')) troubles.push(line.text());
     });
     await page.goto(inspecting.url);
   });
@@ -123,6 +124,18 @@ describe('the inspector’s page', { skip }, () => {
     await page.keyboard.press('End');
     await page.locator('[data-moment="live"]').waitFor();
     await litIn(fresh, 'raft.leader').waitFor();
+  });
+
+  test('a page that is opened later lists that election, and an expired lease with its key', async () => {
+    const { id } = await client.lease.grant(4_000);
+    await client.kv.put('<b>lock</b>', '', { lease: id });
+    const later = await browser.newPage({ viewport: { width: 1280, height: 2400 } });
+    later.setDefaultTimeout(wait_ms);
+    await later.goto(inspecting.link);
+    await later.locator('.happenings li', { hasText: /lease expired.*key: <b>lock<\/b>/ }).waitFor();
+    await later.getByLabel('Kind of event').selectOption('leader-lost');
+    await later.locator('.happenings li:first-child', { hasText: /why: .*former_leader: n/ }).waitFor();
+    await later.close();
   });
 
   // Would be red if a drill were refused for want of the header, or its outcome not said.
