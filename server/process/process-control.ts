@@ -1,7 +1,7 @@
 /** Handles this process's stop signals, and inspects and ends other processes. */
 import { spawnSync } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { closeSync, readFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { pause, within } from './clock.js';
 
@@ -15,6 +15,8 @@ export function surviveHangup(): void {
   process.on('SIGHUP', () => {
     if (isStopping || terminals.every((descriptor) => isatty(descriptor))) return;
     isStopping = true;
+    // Node.js 20 aborts at its exit if it cannot reset a terminal that is still open.
+    process.once('exit', () => terminals.forEach((descriptor) => closeSync(descriptor)));
     process.kill(process.pid, 'SIGTERM');
   });
 }

@@ -153,7 +153,6 @@ export const layers: readonly Layer[] = [
       bcryptjs: all,
       'fast-jwt': all,
       yaml: all,
-      pino: all,
       'pino-pretty': all,
       koffi: /^server\/process\/libc\.ts$/,
       'prom-client': /^server\/metrics\//,
