@@ -53,7 +53,7 @@ describe('drawings', () => {
 
 test('docs/README.md lists each page once', () => {
   const listed = [...textOf('README.md').matchAll(/^- \[.+?\]\((\w.*?\.md)\)/gm)].map(([, page]) => page);
-  const current = pages.filter((page) => page !== 'README.md' && !textOf(page).startsWith('This page is now '));
+  const current = pages.filter((page) => page !== 'README.md');
   assert.deepEqual(listed.sort(), current.sort());
 });
 
@@ -127,7 +127,7 @@ describe('the examples run as they stand', () => {
     });
   }
 
-  test('docs/etcd-api.md names what is not built, and nothing else', async () => {
+  test('docs/etcd-api.md names what is unimplemented, and nothing else', async () => {
     const missing: string[] = [];
     for (const { path, service, method } of routes()) {
       if (!/\.(Cluster|Auth|Maintenance)$/.test(service)) continue;
@@ -137,8 +137,8 @@ describe('the examples run as they stand', () => {
       });
       if (status === 501 && !missing.includes(method)) missing.push(method);
     }
-    const row = (service: string): string => new RegExp(`^\\| ${service} \\| (.*) \\|$`, 'm').exec(etcdApi)?.[1] ?? '';
-    const named = ['Cluster', 'Auth', 'Maintenance'].flatMap((service) => row(service).match(/[A-Z]\w+/g) ?? []);
+    const [, subject = ''] = /^(.*) fail with `Unimplemented`/m.exec(etcdApi) ?? [];
+    const named = subject.match(/[A-Z]\w+/g) ?? [];
     assert.deepEqual(named.sort(), missing.sort());
   });
 

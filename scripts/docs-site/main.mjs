@@ -7,6 +7,7 @@ import { preview } from 'vite';
 import { deadLinks } from './dead-links.mjs';
 import { missedSearches } from './missed-searches.mjs';
 import { readSidebar, writePages } from './pages.mjs';
+import { writeRedirects } from './redirects.mjs';
 
 const here = import.meta.dirname;
 const root = join(here, '..', '..');
@@ -38,6 +39,7 @@ writeFileSync(join(work, '.vitepress/settings.json'), JSON.stringify(settings));
 writePages(root, work);
 run('building the pages', process.execPath, [join(tools, 'node_modules/vitepress/bin/vitepress.js'), 'build', work]);
 rmSync(work, { recursive: true });
+writeRedirects(site, base);
 
 const dead = deadLinks(site, base);
 if (dead.length > 0) fail(`the site has dead links:\n  ${dead.join('\n  ')}`);
