@@ -51,7 +51,7 @@ export function openConnection(
 }
 
 /**
- * Builds the public client on a connection. Only a test cluster passes the other arguments:
+ * Builds the public client on a connection. Only a test cluster passes the last two arguments.
  * - `background` carries the calls that no caller waits for, such as renewals, so that they are not observed.
  * - `watches` is the watch API, which it observes.
  * - `canWait` is false while its time stands still. `close` then does not wait for the recipes to clean up.

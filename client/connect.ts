@@ -7,6 +7,7 @@ import { type ClientLink, LinkError } from '../transport/ports/link.js';
 import type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
 import { connectOptionsOf } from './arguments/connect.js';
 import { createClient, openConnection } from './client.js';
+import { withCallHook } from './connection/tracing.js';
 import { accessOf, DEFAULT_CLUSTER } from './convert/connect-options.js';
 import { linkOver } from './convert/given-connection.js';
 import type { Client, ConnectOptions } from './types.js';
@@ -29,7 +30,8 @@ export async function connect(target?: unknown, more?: ConnectOptions): Promise<
     const connection = await openConnection(options, (clock) => dial(options, clock));
     const name = options.clusterName ?? DEFAULT_CLUSTER;
     if (options.link === undefined) connection.state.search.enable(name);
-    return createClient(connection);
+    const { onCall } = options;
+    return createClient(typeof onCall === 'function' ? withCallHook(connection, onCall) : connection, connection);
   } catch (error) {
     throw error instanceof LinkError ? new ConnectError(error) : asQuorateError(error, 'InvalidArgument');
   }

@@ -1,4 +1,5 @@
 /** The client's public types: options, responses and methods. Field names are camelCase, and ids are bigint. */
+import type { QuorateError } from '../common/api/errors.js';
 import type { SortOrder, SortTarget } from '../common/api/store-types.js';
 import type { Clock, Random } from '../common/base/clock.js';
 import type { ClientLink } from '../transport/ports/link.js';
@@ -61,12 +62,28 @@ export interface ConnectOptions {
   readonly inboxPrefix?: string | undefined;
   /** Connects only to `servers`, and to none of the servers that they announce. Default: false. */
   readonly ignoreAnnouncedServers?: boolean | undefined;
+  /** Is told of each call and of its end, for traces or metrics. */
+  readonly onCall?: CallHook | undefined;
   /** Quorate's own transport, for simulations; the client closes it. A NATS connection goes in `nats`. */
   readonly link?: ClientLink | undefined;
   /** Time for tests and simulations; the real one by default. */
   readonly clock?: Clock | undefined;
   /** A source of randomness for simulations; the real one by default. */
   readonly random?: Random | undefined;
+}
+
+/**
+ * Runs when a call begins, in the caller's async context. The function that it returns runs when the call has ended,
+ * after all retries. If either throws, the call goes on. Watches and automatic renewals of leases are not reported.
+ */
+export type CallHook = (call: CallInfo) => ((error: QuorateError | undefined) => void) | void;
+
+/** What `onCall` is told. It holds no value and no password. */
+export interface CallInfo {
+  /** The request's name, such as `kv.put`, or `kv.range` for a get. */
+  readonly operation: string;
+  /** The key or the start of the range, with its namespace. It is escaped and cut short. A transaction has none. */
+  readonly key?: string;
 }
 
 /** The authority to trust, and the client's certificate and key. Each is the path of a PEM file, or its content. */

@@ -2,16 +2,16 @@
 import { readFileSync } from 'node:fs';
 import { type Client, connect, type ConnectOptions } from '../client/index.js';
 
-export function connectToCluster(): Promise<Client> {
+export function connectToCluster(more: ConnectOptions = {}): Promise<Client> {
   const { QUORATE_APP_FILE: file, QUORATE_SERVERS: servers, QUORATE_CLUSTER_NAME: clusterName } = process.env;
-  return file ? connectAsApplication(file) : connect({ servers: servers?.split(','), clusterName });
+  return file ? connectAsApplication(file, more) : connect({ servers: servers?.split(','), clusterName, ...more });
 }
 
 /** With a file from `quorate init`. All keys get the application's prefix, such as `/orders/`. */
-async function connectAsApplication(file: string): Promise<Client> {
+async function connectAsApplication(file: string, more: ConnectOptions): Promise<Client> {
   const options = JSON.parse(readFileSync(file, 'utf8')) as ConnectOptions;
   if (!options.servers || !options.username) throw new Error(`${file} must have "servers" and "username"`);
-  const client = await connect(options);
+  const client = await connect({ ...options, ...more });
   const [application] = options.username.split('.');
   // Closing a namespace would leave its connection open.
   const close = (): Promise<void> => client.close();

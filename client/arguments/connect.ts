@@ -3,7 +3,7 @@ import { isUrl } from '../../common/base/realms.js';
 import { badRequest } from '../../common/api/errors.js';
 import type { ConnectOptions, TlsOptions } from '../types.js';
 import { describe, hasMethods, isClient } from './kinds.js';
-import { checkOptions, type OptionNames } from './options.js';
+import { checkOptions, type OptionNames, warnOnce } from './options.js';
 
 const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
   servers: true,
@@ -24,6 +24,7 @@ const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
   tls: true,
   inboxPrefix: true,
   ignoreAnnouncedServers: true,
+  onCall: true,
   link: true,
   clock: true,
   random: true,
@@ -47,7 +48,9 @@ export function connectOptionsOf(target: unknown, more?: ConnectOptions): Connec
 }
 
 /** Checks the parts that a caller may replace. A wrong one would otherwise fail only at the first call. */
-function checkParts({ link, clock, random }: ConnectOptions): void {
+function checkParts({ link, clock, random, onCall }: ConnectOptions): void {
+  if (onCall && typeof onCall !== 'function')
+    warnOnce('onCall', `connect ignores onCall, which is ${describe(onCall)}; it must be a function`);
   if (link !== undefined && (!hasMethods(link, 'requestMany') || !('connected' in link)))
     throw badRequest(
       "client: link takes Quorate's own transport; pass a NATS connection as nats, or addresses as servers",
