@@ -2,7 +2,8 @@
 import type { Clock } from '../common/base/clock.js';
 import { errorOf, isError, QuorateError } from '../common/api/errors.js';
 import { limits } from '../common/limits.js';
-import { isWithdrawn } from './connection/errors.js';
+import { causedBy, isWithdrawn } from './connection/errors.js';
+import { type Stalls, withStall } from './connection/stalls.js';
 import { onAbort } from './connection/wait.js';
 import { ttlMs } from './convert/requests.js';
 import { withJson } from './convert/to-json.js';
@@ -29,6 +30,8 @@ export interface TimedKeepAlive extends KeepAlive {
   readonly remaining_ms: number;
   /** Why the lease is lost, as of now by the clock. `lost` resolves later. */
   readonly loss: Error | undefined;
+  /** The stall of this process that has delayed the next renewal, if there is one. */
+  findStall(): Error | undefined;
 }
 
 /** A registered symbol, because a session and its client may come from different copies of the package. */
@@ -53,6 +56,8 @@ interface KeptLease {
   /** It was stopped or lost. */
   isEnded: boolean;
   loss?: Error;
+  /** Why the last renewal failed, if it did. */
+  failure?: unknown;
   readonly listeners: Set<(response: KeepAliveResponse) => void>;
   resolveLost(reason: Error): void;
 }
@@ -66,6 +71,8 @@ const EARLY_SHARE = 0.1;
 const TIMEOUT_MAX_MS = 5_000;
 /** Timers count to 2³¹ milliseconds; a lease may have longer to go. */
 const TIMER_MAX_MS = 86_400_000;
+/** A lease of unknown TTL that is gone sooner than this has hardly expired because of a stall. */
+const SHORT_TTL_MS = 1_000;
 /** Errors after which a renewal is not retried. */
 const FINAL_CODES: ReadonlySet<string> = new Set([
   'InvalidArgument',
@@ -74,17 +81,23 @@ const FINAL_CODES: ReadonlySet<string> = new Set([
   'Canceled',
 ]);
 
-interface KeeperState {
+interface KeeperParts {
   readonly clock: Clock;
+  readonly stalls: Stalls;
   readonly renew: Renew;
+  /** Why the renewal that is under way has no response yet. */
+  readonly explainWait: () => Error | undefined;
+}
+
+interface KeeperState extends KeeperParts {
   readonly kept: Set<KeptLease>;
   timer: unknown;
   /** When the timer is due. Infinity without one. */
   armed_ms: number;
 }
 
-export function openKeeper(clock: Clock, renew: Renew): Keeper {
-  const state: KeeperState = { clock, renew, kept: new Set(), timer: null, armed_ms: Infinity };
+export function openKeeper(parts: KeeperParts): Keeper {
+  const state: KeeperState = { ...parts, kept: new Set(), timer: null, armed_ms: Infinity };
   return {
     keep: (id, options) => keep(state, id, options ?? {}),
     loseAll(reason) {
@@ -124,9 +137,10 @@ function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepA
       return lease.isEnded ? 0 : Math.max(0, expiryOf(lease) - clock.now_ms());
     },
     get loss() {
-      if (clock.now_ms() >= expiryOf(lease)) lose(state, lease, lateError(lease));
+      if (!lease.isEnded && clock.now_ms() >= expiryOf(lease)) lose(state, lease, lateError(state, lease));
       return lease.loss;
     },
+    findStall: () => stallOf(state, lease),
     lost,
     onRenewed(listener) {
       listeners.add(listener);
@@ -158,7 +172,9 @@ function armFor(state: KeeperState, next_ms: number): void {
   if (state.timer !== null) clock.clearTimeout(state.timer);
   state.armed_ms = next_ms;
   const wait_ms = Math.min(TIMER_MAX_MS, Math.max(0, next_ms - clock.now_ms()));
+  state.stalls.expect('renewal', wait_ms);
   state.timer = clock.setTimeout(() => {
+    state.stalls.expect('renewal', Infinity);
     state.timer = null;
     state.armed_ms = Infinity;
     renewDue(state);
@@ -169,7 +185,7 @@ function armFor(state: KeeperState, next_ms: number): void {
 function renewDue(state: KeeperState): void {
   const { clock, kept } = state;
   const now_ms = clock.now_ms();
-  for (const lease of [...kept]) if (now_ms >= expiryOf(lease)) lose(state, lease, lateError(lease));
+  for (const lease of [...kept]) if (now_ms >= expiryOf(lease)) lose(state, lease, lateError(state, lease));
   const due = [...kept].filter((lease) => !lease.renewing && lease.due_ms - lease.ttl_ms * EARLY_SHARE <= now_ms);
   if (due.some((lease) => lease.due_ms <= now_ms)) {
     for (let at = 0; at < due.length; at += limits.keepalive_leases_max) {
@@ -207,7 +223,8 @@ async function renewBatch(state: KeeperState, batch: readonly KeptLease[], sent_
 
 function noteRenewed(state: KeeperState, lease: KeptLease, ttl_ms: number, sent_ms: number): void {
   if (lease.isEnded) return;
-  if (ttl_ms === 0) return lose(state, lease, errorOf('LeaseNotFound'));
+  if (ttl_ms === 0) return lose(state, lease, notFoundError(state, lease));
+  lease.failure = undefined;
   lease.ttl_ms = ttl_ms;
   lease.since_ms = sent_ms;
   lease.due_ms = sent_ms + ttl_ms / RENEWALS_PER_TTL;
@@ -223,6 +240,7 @@ function noteFailure(state: KeeperState, lease: KeptLease, error: unknown): void
   if (lease.isEnded) return;
   if (error instanceof QuorateError && FINAL_CODES.has(error.code) && !isWithdrawn(error))
     return lose(state, lease, error);
+  lease.failure = error;
   // A short lease is retried three times in each interval between renewals.
   const interval_ms = lease.ttl_ms / RENEWALS_PER_TTL;
   const pause_ms = lease.ttl_ms === 0 ? RETRY_MS : Math.max(1, interval_ms / 3);
@@ -235,6 +253,7 @@ function drop(state: KeeperState, lease: KeptLease): void {
   state.kept.delete(lease);
   if (state.kept.size > 0 || state.timer === null) return;
   state.clock.clearTimeout(state.timer);
+  state.stalls.expect('renewal', Infinity);
   state.timer = null;
   state.armed_ms = Infinity;
 }
@@ -248,10 +267,18 @@ function lose(state: KeeperState, lease: KeptLease, reason: Error): void {
 
 const expiryOf = (lease: KeptLease): number => (lease.ttl_ms === 0 ? Infinity : lease.since_ms + lease.ttl_ms);
 
-function lateError({ id, ttl_ms }: KeptLease): QuorateError {
-  const lease = BigInt.asUintN(64, id).toString(16);
-  return new QuorateError(
-    'DeadlineExceeded',
-    `quorate: lease ${lease} may have expired: no renewal was answered for ${ttl_ms} ms`,
-  );
+const stallOf = ({ stalls }: KeeperState, lease: KeptLease): Error | undefined =>
+  stalls.between(lease.since_ms + lease.ttl_ms / RENEWALS_PER_TTL, expiryOf(lease));
+
+function lateError(state: KeeperState, lease: KeptLease): QuorateError {
+  const id = BigInt.asUintN(64, lease.id).toString(16);
+  const text = `quorate: lease ${id} may have expired: no renewal was answered for ${lease.ttl_ms} ms`;
+  const cause = stallOf(state, lease) ?? lease.failure ?? state.explainWait();
+  return causedBy(new QuorateError('DeadlineExceeded', withStall(text, cause)), cause);
+}
+
+/** A lease that is gone within its TTL was revoked, whatever this process did. */
+function notFoundError(state: KeeperState, lease: KeptLease): QuorateError {
+  const mayHaveExpired = state.clock.now_ms() - lease.since_ms >= (lease.ttl_ms || SHORT_TTL_MS);
+  return causedBy(errorOf('LeaseNotFound'), mayHaveExpired ? stallOf(state, lease) : undefined);
 }

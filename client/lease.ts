@@ -4,6 +4,7 @@ import { checkCallOptions } from './arguments/option-names.js';
 import { checkOptions, type OptionNames } from './arguments/options.js';
 import type { Connection } from './connection/connection.js';
 import { closedClient } from './connection/errors.js';
+import { timeoutError } from './connection/scheduler.js';
 import { leaseId, ttlMs } from './convert/requests.js';
 import { toGrant, toRenewed, toLeases, toTimeToLive } from './convert/responses.js';
 import { withJson } from './convert/to-json.js';
@@ -30,6 +31,14 @@ function requireLeaseId(id: bigint): bigint {
 const renew = (connection: Connection, ids: readonly bigint[], options?: CallOptions) =>
   send(connection, { op: 'lease.keepalive', body: { ids } }, options, readRenewals);
 
+/** The error that a renewal under way would get if its time were up. */
+function errorOfOpenRenewal({ state }: Connection): Error | undefined {
+  for (const call of state.calls.values()) {
+    if (call.request.op === 'lease.keepalive') return timeoutError(state, call);
+  }
+  return undefined;
+}
+
 export const createTimeToLive =
   (connection: Connection): Leases['timeToLive'] =>
   (id, options) =>
@@ -43,7 +52,12 @@ export function createLeaseApi(
   connection: Connection,
   background: Connection,
 ): { readonly leases: Leases; readonly close: () => void } {
-  const keeper = openKeeper(connection.state.clock, (ids, options) => renew(background, ids, options));
+  const keeper = openKeeper({
+    clock: connection.state.clock,
+    stalls: connection.state.stalls,
+    renew: (ids, options) => renew(background, ids, options),
+    explainWait: () => errorOfOpenRenewal(connection),
+  });
   connection.state.lifecycle.onCutOff(keeper.loseAll);
   const leases: Leases = {
     grant: (ttl, options) =>

@@ -49,6 +49,7 @@ import { Scheduler } from './scheduler.js';
 import { SeenLog } from './seen-log.js';
 import { SendQueues } from './send/send-queue.js';
 import { Uplink } from './send/uplink.js';
+import { Stalls } from './stalls.js';
 import type { ConnectionSettings, ConnectionState } from './state.js';
 import { submit } from './submit.js';
 import { judgePosition } from './timeline-check.js';
@@ -150,6 +151,7 @@ function createState(settings: ConnectionSettings, credentials: Credentials | un
     ...settings,
     link: undialled,
     lifecycle,
+    stalls: new Stalls(clock),
     login,
     principal: settings.principal ?? login?.principal ?? ANONYMOUS,
     calls,

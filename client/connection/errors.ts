@@ -96,6 +96,12 @@ export function withMaybeApplied(
   return new QuorateError(error.code, error.message, maybe_applied, cause === undefined ? undefined : { cause });
 }
 
+/** Programs match the text of an error, so what lies behind it goes into its `cause`. */
+export const causedBy = (error: QuorateError, cause: unknown): QuorateError =>
+  cause === undefined || cause === error.cause
+    ? error
+    : new QuorateError(error.code, error.message, error.maybe_applied, { cause });
+
 /** NATS permissions forbid this message. An earlier attempt may have been let through. */
 export const deniedError = (call: Deliveries, error: LinkError): QuorateError =>
   noOutcomeError(call, new QuorateError('PermissionDenied', error.message), error);

@@ -2,11 +2,11 @@
  * Decides when a connection works. It sends once at the end of a turn of the event loop, so that the calls of that turn
  * share a message. While calls are open, one timer runs a sweep over all of them, so that no call needs its own.
  */
-import type { QuorateError } from '../../common/api/errors.js';
+import { isError, QuorateError } from '../../common/api/errors.js';
 import { stallMeter } from '../../common/base/clock.js';
 import { WithdrawnError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
-import { deniedError } from './errors.js';
+import { causedBy, denialIn, deniedError } from './errors.js';
 import { LateResponseCheck } from './checks/late-responses.js';
 import { LeaderLossCheck } from './checks/leaderless.js';
 import { OneResponseCheck } from './checks/one-response.js';
@@ -49,8 +49,9 @@ export class Scheduler {
   }
 
   scheduleSweep(): void {
-    const { lifecycle, calls, clock } = this.#state;
+    const { lifecycle, calls, clock, stalls } = this.#state;
     if (this.#timer !== null || lifecycle.isClosed || calls.size === 0) return;
+    stalls.expect('sweep', SWEEP_MS);
     const stalled_ms = stallMeter(clock, STALL_MS);
     this.#timer = clock.setTimeout(() => {
       if (stalled_ms() > 0) clock.soon(this.#sweep);
@@ -62,6 +63,7 @@ export class Scheduler {
   cancelSweep(): void {
     if (this.#timer !== null) this.#state.clock.clearTimeout(this.#timer);
     this.#timer = null;
+    this.#state.stalls.expect('sweep', Infinity);
   }
 
   readonly #send = (): void => {
@@ -89,12 +91,23 @@ export class Scheduler {
 }
 
 /** The error of a call whose deadline has passed. */
-export function timeoutError({ lifecycle, link, queues, search }: ConnectionState, call: Call): QuorateError {
+export function timeoutError(state: ConnectionState, call: Call): QuorateError {
+  const { lifecycle, link, queues, search, stalls } = state;
   const { backoff, indexRead } = queues.to(call.destination);
   // A write that waits for a log index reports the error of that read.
   const lastError = call.lastError ?? indexRead?.lastError;
   if (lastError instanceof WithdrawnError && !backoff.isUnserved) return deniedError(call, lastError);
   const cause = lastError ?? link.trouble;
   const facts = { isConnected: lifecycle.isPublishing, isUnserved: backoff.isUnserved, cause };
-  return search.explain(deadlineError(call, facts));
+  const error = deadlineError(call, facts);
+  const isTimeout = isError(error, 'Timeout') || isError(error, 'TimeoutDueToConnectionLost');
+  if (!isTimeout || denialIn(error) !== undefined) return search.explain(error);
+  const stall = stalls.between(call.deadline_ms - call.budget_ms, call.deadline_ms, cause);
+  return causedBy(error, stall ?? cause ?? backlogError(state, call));
+}
+
+function backlogError({ calls }: ConnectionState, call: Call): QuorateError | undefined {
+  if (call.possibleDeliveries > 0 || !calls.inFlight.isFull) return undefined;
+  const text = 'the call was never sent, because too many earlier calls of this client had no response yet';
+  return new QuorateError('ResourceExhausted', `quorate: client: ${text}`);
 }

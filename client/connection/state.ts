@@ -16,6 +16,7 @@ import type { SeenLog } from './seen-log.js';
 import type { SendQueues } from './send/send-queue.js';
 import type { Uplink } from './send/uplink.js';
 import type { ServerOptions } from './server-options.js';
+import type { Stalls } from './stalls.js';
 import type { HistoryTracker } from './timelines.js';
 
 /** What is fixed when the connection is created. */
@@ -35,6 +36,7 @@ export interface ConnectionState extends ConnectionSettings {
   /** `undialled` until `dialConnection` has made the first connection. */
   readonly link: ClientLink;
   readonly lifecycle: Lifecycle;
+  readonly stalls: Stalls;
   /** Null without a name and password. */
   readonly login: Login | null;
   /** The principal of the calls and watchers that name none. */

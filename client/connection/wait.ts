@@ -5,7 +5,8 @@ import { isOneResponseError } from '../../common/api/one-response.js';
 import type { OptionNames } from '../arguments/options.js';
 import { rejectAtCaller } from './caller-stack.js';
 import { clockOf, setAwaitedTimeout } from '../clock.js';
-import { isForeign, isWithdrawn } from './errors.js';
+import { causedBy, isForeign, isWithdrawn } from './errors.js';
+import { stallOfWait } from './stalls.js';
 
 /* ---- aborts ------------------------------------------------------------------------------------------------------ */
 
@@ -87,7 +88,11 @@ export function onTimeoutOrAbort(
     return () => undefined;
   }
   const unhook = signal === undefined ? undefined : onAbort(signal, () => ended(canceledError(signal.reason)));
-  const expired = () => ended(new QuorateError('DeadlineExceeded', `quorate: ${what} within ${timeoutMs} ms`));
+  const start_ms = clock.now_ms();
+  const expired = (): void => {
+    const error = new QuorateError('DeadlineExceeded', `quorate: ${what} within ${timeoutMs} ms`);
+    ended(causedBy(error, stallOfWait(timeoutMs ?? Infinity, clock.now_ms() - start_ms)));
+  };
   const timer = timeoutMs === undefined ? undefined : setAwaitedTimeout(clock, expired, timeoutMs);
   return () => {
     unhook?.();

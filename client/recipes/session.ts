@@ -75,19 +75,26 @@ export interface TimedSession {
   readonly session: Session;
   /** The least time for which the cluster keeps the lease without a further renewal. */
   readonly remaining_ms: () => number;
+  readonly findStall: TimedKeepAlive['findStall'];
 }
 
 /** Like `openSession`, on a new lease. Until a renewal is answered, the TTL counts from when the grant was sent. */
 export async function openTimedSession(client: Client, options: Omit<SessionOptions, 'lease'>): Promise<TimedSession> {
   const clock = clockOf(client);
   const sent_ms = clock.now_ms();
+  let started: Partial<TimedKeepAlive> | undefined;
   let renewed: Partial<TimedKeepAlive> | undefined;
   const session = await startSession(client, options, (renewals) => {
+    started = renewals;
     renewals.onRenewed(() => {
       renewed = renewals;
     });
   });
-  return { session, remaining_ms: () => renewed?.remaining_ms ?? sent_ms + session.ttlMs - clock.now_ms() };
+  return {
+    session,
+    remaining_ms: () => renewed?.remaining_ms ?? sent_ms + session.ttlMs - clock.now_ms(),
+    findStall: () => started?.findStall?.(),
+  };
 }
 
 /** The renewals of a session's lease. A test double of the client may lack the timing. */

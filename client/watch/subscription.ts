@@ -128,7 +128,8 @@ export class Subscription {
   attach(takeStream = this.takeStream): void {
     if (this.stream !== null || this.isEnded) return;
     // Work that was under way when the connection closed may still get here.
-    if (this.connection.lifecycle.isClosed) return this.end(closedClient());
+    const { lifecycle } = this.connection;
+    if (lifecycle.isClosed) return this.end(lifecycle.closedBy ?? closedClient());
     if (this.connection.history.losses !== this.lossesAtStart) return this.end(errorOf('ClusterIDMismatch'));
     this.endPause();
     this.stream = takeStream(this.create);

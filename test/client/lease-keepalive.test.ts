@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openKeeper, type Renewed } from '../../client/lease-keepalive.js';
+import { Stalls } from '../../client/connection/stalls.js';
 import { closedClient } from '../../client/connection/errors.js';
 import type { KeepAlive } from '../../client/lease-types.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
@@ -25,9 +26,14 @@ function keeperOf(answer: (ids: readonly bigint[], clock: ManualClock) => Promis
   const clock = manualClock();
   const begun_ms = clock.now_ms();
   const asked: Asked[] = [];
-  const keeper = openKeeper(clock, (ids, { timeoutMs }) => {
-    asked.push({ at_ms: clock.now_ms() - begun_ms, ids, timeoutMs });
-    return answer(ids, clock);
+  const keeper = openKeeper({
+    clock,
+    stalls: new Stalls(clock),
+    explainWait: () => undefined,
+    renew: (ids, { timeoutMs }) => {
+      asked.push({ at_ms: clock.now_ms() - begun_ms, ids, timeoutMs });
+      return answer(ids, clock);
+    },
   });
   return { clock, keeper, asked };
 }

@@ -15,6 +15,7 @@ import {
 import { errorOf, errors, QuorateError } from '../../../common/api/errors.js';
 import { optionsOf } from '../../arguments/options.js';
 import { rejectAtCaller } from '../../connection/caller-stack.js';
+import { causedBy } from '../../connection/errors.js';
 import { clockOf } from '../../clock.js';
 import {
   canceledError,
@@ -260,14 +261,15 @@ const heldError = (): LockHeldError => new LockHeldError(errors.LockHeld.code, e
 function withoutWaitError({ timeoutText }: ContenderParts, error: unknown): unknown {
   if (error instanceof LockHeldError)
     return new LockHeldError('DeadlineExceeded', `quorate: ${timeoutText} within 0 ms`);
-  return error instanceof QuorateError && error.code === 'DeadlineExceeded' ? errorOf('Timeout') : error;
+  return error instanceof QuorateError && error.code === 'DeadlineExceeded'
+    ? causedBy(errorOf('Timeout'), error.cause)
+    : error;
 }
 
 /** The text is etcd's; how the session ended is its cause. */
 function sessionEndedError({ expiredError, session }: ContenderParts): QuorateError {
-  const { code, message } = expiredError();
   const cause: unknown = session.signal.reason ?? shutdownOf(session.client).signal.reason;
-  return new QuorateError(code, message, false, cause === undefined ? undefined : { cause });
+  return causedBy(expiredError(), cause);
 }
 
 const busyError = (id: string): QuorateError =>

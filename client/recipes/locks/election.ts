@@ -3,7 +3,7 @@ import { errorOf, QuorateError } from '../../../common/api/errors.js';
 import { SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkClient, checkSession, objectOf } from '../../arguments/kinds.js';
 import { checkOptions, optionsOf } from '../../arguments/options.js';
-import { isForeign } from '../../connection/errors.js';
+import { causedBy, isForeign } from '../../connection/errors.js';
 import { type Closing, disposable } from '../../disposable.js';
 import { op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
@@ -101,6 +101,7 @@ function createElectionApi(
   campaign: Election['campaign'],
 ): Election {
   const { client } = session;
+  const notLeader = (): QuorateError => causedBy(errorOf('ElectionNotLeader'), session.signal.reason);
   const election: Omit<Election, keyof Closing> = {
     get key() {
       return contender.position?.key;
@@ -114,7 +115,7 @@ function createElectionApi(
     campaign,
     proclaim: async (value, options) => {
       const held = contender.position;
-      if (held === undefined || !contender.held) throw errorOf('ElectionNotLeader');
+      if (held === undefined || !contender.held) throw notLeader();
       const put = op.put(held.key, value, { lease: session.lease });
       const { succeeded, header } = await withinLimits(
         client,
@@ -123,7 +124,7 @@ function createElectionApi(
       );
       if (succeeded) return header;
       contender.depose();
-      throw errorOf('ElectionNotLeader');
+      throw notLeader();
     },
     resign: async () => {
       await contender.leave();
@@ -131,7 +132,7 @@ function createElectionApi(
     leader: (options) => leaderOf(client, prefix, options),
     observe: (options) => observeLeader(client, prefix, optionsOf('observe', options, SIGNAL_OPTION).signal),
     isLeader: () => {
-      if (contender.position === undefined) throw errorOf('ElectionNotLeader');
+      if (contender.position === undefined) throw notLeader();
       return isStill(contender.position);
     },
   };

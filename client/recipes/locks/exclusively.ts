@@ -6,6 +6,7 @@ import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import { pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../../connection/wait.js';
 import { isForeign, isWithdrawn } from '../../connection/errors.js';
+import { withStall } from '../../connection/stalls.js';
 import type { Client, Comparison } from '../../types.js';
 import { openTimedSession, type Session, type TimedSession } from '../session.js';
 import { shutdownOf } from '../shutdown.js';
@@ -180,7 +181,8 @@ function createGuard(hold: Hold, caller: AbortSignal | undefined) {
   };
   const checkTime = (): void => {
     if (isStopped || safeTimeLeft(hold) > 0) return;
-    lose(new LockLostError(held.key, `its lease of ${session.ttlMs} ms was not renewed in time`));
+    const why = `its lease of ${session.ttlMs} ms was not renewed in time`;
+    lose(new LockLostError(held.key, withStall(why, hold.findStall())));
   };
   const watchTime = (): void => {
     checkTime();

@@ -9,6 +9,7 @@ import type { QueuePosition } from '../../../machines/client/contender.machine.j
 import { errorOf } from '../../../common/api/errors.js';
 import { checkSession } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
+import { withStall } from '../../connection/stalls.js';
 import { canceledError, onAbort, type WaitOptions } from '../../connection/wait.js';
 import { type Closing, disposable } from '../../disposable.js';
 import type { Comparison } from '../../types.js';
@@ -133,7 +134,10 @@ export function createLock(session: Session, newContender: () => Contender): Loc
 function createHeldLock(session: Session, contender: Contender, position: QueuePosition): HeldLock {
   const holdEnded = new AbortController();
   const lose = (why: string, cause?: unknown): void => holdEnded.abort(new LockLostError(position.key, why, cause));
-  const sessionEnded = (): void => lose('its session has ended', session.signal.reason);
+  const sessionEnded = (): void => {
+    const reason = session.signal.reason as Error | undefined;
+    lose(withStall('its session has ended', reason?.cause), reason);
+  };
   let isWatched = false;
   // Only a holder that reads the signal pays for a watch.
   const watch = (): void => {
