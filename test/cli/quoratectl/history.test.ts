@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { Bytes } from '../../../client/index.js';
+import { noArchive } from '../../../common/api/errors.js';
 import { openStoreNode } from '../../conformance/store-node.js';
 import { runCtl } from './fake-cluster.js';
 
@@ -10,7 +11,13 @@ async function withValues(t: TestContext, ...values: (Bytes | null)[]) {
   const { client, stop } = await openStoreNode();
   t.after(stop);
   for (const value of values) await (value === null ? client.kv.delete('k') : client.kv.put('k', value));
-  const cluster = { ...client.kv, lease: client.lease, txn: () => assert.fail('undo makes its own transaction') };
+  const revisionAt = () => Promise.reject(noArchive());
+  const cluster = {
+    ...client.kv,
+    revisionAt,
+    lease: client.lease,
+    txn: () => assert.fail('undo makes its own transaction'),
+  };
   return async (line: string, expectedCode = 0): Promise<string> => {
     const { stdout, stderr, code } = await runCtl(line.split(' '), { cluster });
     assert.equal(code, expectedCode, `${line}: ${stderr}`);
@@ -106,4 +113,5 @@ test('undo names --lease when the old lease has ended', async (t) => {
 });
 
 test('lo still stands for lock', async () => assert.match((await runCtl(['help', 'lo'])).stdout, /quoratectl lock /));
+test('p still stands for put', async () => assert.match((await runCtl(['help', 'p'])).stdout, /quoratectl put /));
 test('r still stands for role', async () => assert.match((await runCtl(['help', 'r'])).stdout, /quoratectl role /));

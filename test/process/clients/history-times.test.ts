@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { pause } from '../../../server/process/clock.js';
 import { withCluster } from '../support/with-cluster.js';
 import { temporaryDirectory } from '../../support/directories.js';
+import { flagsFor, quoratectl } from '../../support/programs.js';
 import { enableAuthWithRoot } from '../../support/root-user.js';
 import { until } from '../../support/until.js';
 
@@ -22,6 +23,19 @@ async function retried(work: () => Promise<unknown>, attempts = 100): Promise<vo
     await retried(work, attempts - 1);
   });
 }
+
+test('after a compaction, log, diff and undo point to the archive, which the leader does not keep', async () => {
+  const { kv, maintenance } = await cluster.connect();
+  await retried(() => maintenance.moveLeader('n2'));
+  const { revision } = (await kv.put('my key', 'old')).header;
+  await kv.delete('my key');
+  await kv.compact((await kv.put('other', '')).header.revision);
+  const noteOf = async (...words: string[]) => (await quoratectl([...flagsFor(cluster), ...words, 'my key'])).stderr;
+  for (const words of [['log'], ['diff'], ['diff', `--rev=${revision}`]]) {
+    assert.match(await noteOf(...words), /compact.*quoratectl archive list DIR --prefix 'my key'\n$/);
+  }
+  assert.match(await noteOf('undo', `--to=${revision}`), /compacted.*from the archive, add --from/);
+});
 
 test('history has times and users, and takes a time, whichever member leads', async () => {
   const { auth } = await cluster.connect();

@@ -1,6 +1,7 @@
 /** `diff`: compares a key's values at two revisions. */
 import type { Command } from 'commander';
 import type { DiffResponse, KeyChange } from '../../../../client/history-types.js';
+import { isCompacted } from '../../../../client/history/undo-plan.js';
 import type { Client, KeyValue } from '../../../../client/types.js';
 import { quote } from '../../go-format/quote.js';
 import { leaseHex } from '../../output/format-lease.js';
@@ -8,6 +9,7 @@ import type { Output } from '../../output/printer.js';
 import { field, headerFields, headerShape, pairFields, pairShape } from '../../output/response-parts.js';
 import { defineCommand, type Run } from '../../command-context.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
+import { archiveAdvice } from './archive-advice.js';
 import { keyOf, refuseNegative } from './arguments.js';
 import { byteDifference, differenceLines, differenceShape } from './difference.js';
 import { revisionFlag, revisionOf } from './revision-flag.js';
@@ -39,7 +41,9 @@ const diff: Run<DiffFlags> = async (context, words, flags) => {
   refuseNegative({ rev, to });
   const client = await context.client();
   const span = rev > 0 ? { from: rev, to } : await lastChange(client, key, to);
-  const response = await client.kv.diff(key, span);
+  const response = await client.kv.diff(key, span).catch(async (error: Error) => {
+    throw isCompacted(error) ? await compactedFailure(client, key, error.message) : error;
+  });
   const { header, before, after } = response;
   const difference = context.globals.hex
     ? byteDifference(before && before.value, after && after.value)
@@ -60,9 +64,14 @@ async function lastChange(client: Client, key: Uint8Array, upTo: number): Promis
   const { header, events, compactRevision } = await client.kv.history(key, { revision: upTo, limit: 1 });
   const to = events[0]?.kv.modRevision ?? 0;
   if (to > compactRevision) return { from: to - 1, to };
-  const since = compactRevision > 0 ? ` that is newer than the compaction at ${compactRevision}` : '';
-  const message = `key ${quote(key)} has no change up to revision ${upTo || header.revision}${since}`;
-  throw new CommandFailure(exitCodes.error, message);
+  const message = `key ${quote(key)} has no change up to revision ${upTo || header.revision}`;
+  if (compactRevision <= 0) throw new CommandFailure(exitCodes.error, message);
+  throw await compactedFailure(client, key, `${message} that is newer than the compaction at ${compactRevision}`);
+}
+
+async function compactedFailure(client: Client, key: Uint8Array, message: string): Promise<CommandFailure> {
+  const advice = await archiveAdvice(client, key);
+  return new CommandFailure(exitCodes.error, advice === undefined ? message : `${message}; ${advice}`);
 }
 
 function titleOf(revision: number, kv: KeyValue | null): string {

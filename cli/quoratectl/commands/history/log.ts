@@ -7,6 +7,7 @@ import { quote } from '../../go-format/quote.js';
 import { defineCommand, type Run } from '../../command-context.js';
 import { badArguments } from '../../command-error.js';
 import { boolFlag, countFlag } from '../../command-line/flags.js';
+import { archiveAdvice } from './archive-advice.js';
 import { keyOf, refuseNegative } from './arguments.js';
 import { byteDifference } from './difference.js';
 import { logOutput } from './log-output.js';
@@ -47,7 +48,7 @@ const log: Run<LogFlags> = async (context, words, { rev: at, limit, diff }) => {
   }
   const differences = diff ? await differencesOf(client, key, history, context.globals.hex) : [];
   await context.print(logOutput, { ...history, differences });
-  if (format === 'simple' || format === 'table') context.terminal.complain(noteOf(key, history, rev));
+  if (format === 'simple' || format === 'table') context.terminal.complain(await noteOf(client, key, history, rev));
 };
 
 async function readPages(client: Client, key: Uint8Array, upTo: number, limit: number): Promise<HistoryResponse> {
@@ -80,9 +81,11 @@ async function differencesOf(
 const valueOf = ({ type, kv }: KeyChange): Uint8Array | null => (type === 'put' ? kv.value : null);
 
 /** Why the list ends here. Empty if it is the key's whole history. */
-function noteOf(key: Uint8Array, history: HistoryResponse, upTo: number): string {
+async function noteOf(client: Client, key: Uint8Array, history: HistoryResponse, upTo: number): Promise<string> {
   const { header, events, more, nextRevision, compactRevision } = history;
   if (more) return `There are older changes: continue with --rev ${nextRevision}, or list all with --limit 0\n`;
+  const advice = compactRevision > 0 ? await archiveAdvice(client, key) : undefined;
+  if (advice !== undefined) return `The store was compacted at revision ${compactRevision}, but ${advice}\n`;
   const none = `No changes of key ${quote(key)} up to revision ${upTo || header.revision}\n`;
   const cut = `The store was compacted at revision ${compactRevision}: any older changes are gone\n`;
   return (events.length === 0 ? none : '') + (compactRevision > 0 ? cut : '');

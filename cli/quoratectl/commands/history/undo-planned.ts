@@ -6,6 +6,7 @@ import { detailedError, isError, QuorateError } from '../../../../common/api/err
 import { counted, grouped } from '../../../../common/text/amounts.js';
 import type { CommandContext } from '../../command-context.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
+import { undoAdvice } from './archive-advice.js';
 import { leaseHex } from '../../output/format-lease.js';
 import { unsupportedFormat } from '../../output/printer.js';
 import type { Terminal } from '../../terminal/terminal.js';
@@ -51,8 +52,7 @@ export async function undoPlanned(context: CommandContext, request: PlannedUndo)
 function withFlags(error: unknown, { to, seen, lease, readCompacted }: UndoPlanOptions): unknown {
   if (isError(error, 'LeaseNotFound')) return detailedError('LeaseNotFound', `--lease is ${leaseHex(lease ?? 0n)}`);
   if (isCompacted(error) && readCompacted === undefined) {
-    const advice = `to read revision ${String(to)} from the archive, add --from with the backup directory`;
-    return detailedError('Compacted', advice);
+    return detailedError('Compacted', undoAdvice(String(to)));
   }
   if (error instanceof QuorateError && error.message.startsWith(PREFIX_CHANGED)) {
     const advice = 'nothing was written; run --dry-run again without --seen';

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import type { UndoResponse } from '../../../../client/history-types.js';
 import { REGISTERED_AGAIN } from '../../../../client/history/undo.js';
+import { isCompacted } from '../../../../client/history/undo-plan.js';
 import { QuorateError } from '../../../../common/api/errors.js';
 import { MomentError, parseMoment } from '../../../../common/text/moments.js';
 import { realClock } from '../../../../server/process/clock.js';
@@ -14,6 +15,7 @@ import { type CommandContext, defineCommand, type Run } from '../../command-cont
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
 import { boolFlag, countFlag, fileFlag, nameFlag } from '../../command-line/flags.js';
 import { leaseOf } from '../put.js';
+import { undoAdvice } from './archive-advice.js';
 import { keyOf, refuseNegative } from './arguments.js';
 import { revisionFlag, revisionOf } from './revision-flag.js';
 import { undoPlanned } from './undo-planned.js';
@@ -104,7 +106,8 @@ const undo: Run<UndoFlags> = async (context, words, flags) => {
   }
 
   const client = await context.client();
-  const response = await client.kv.undo(key, options).catch((error: unknown) => {
+  const response = await client.kv.undo(key, options).catch((error: Error) => {
+    if (isCompacted(error)) throw new CommandFailure(exitCodes.error, `${error.message}; ${undoAdvice(String(to))}`);
     if (!(error instanceof QuorateError) || error.code !== 'NotFound' || lease !== '') throw error;
     // The lease that the key had then is gone, so the user has to choose another.
     const advice = error.message.includes(REGISTERED_AGAIN) ? '--lease ID' : '--lease ID or --lease 0';
