@@ -218,6 +218,10 @@ export const limits = {
   event_feed_unsent_bytes_max: 64 * MiB,
   event_feed_beat_ms: 1_000,
 
+  /* CPU profiles */
+  profile_ms_max: 300_000,
+  profile_idle_ms: 5_000,
+
   /* inspection */
   inspections_max: 8,
   inspection_for_ms_max: 3_600_000,

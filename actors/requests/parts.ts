@@ -17,6 +17,7 @@ import { PendingReads } from './reads/pending-reads.js';
 import { Reader } from './reads/reader.js';
 import { Responder } from './responder.js';
 import { Rounds } from './rounds/rounds.js';
+import { Profiles } from './status/profiles.js';
 import { LeadershipTransfers } from './transfers.js';
 import { LogFormat } from './writes/log-format.js';
 import { PendingWrites } from './writes/pending-writes.js';
@@ -33,7 +34,8 @@ export function createParts({ applied, ...input }: RequestsInput, system: System
   const responder = new Responder(services.logs.failed, authLog, (error, op) => failIn(system, 'requests', op)(error));
   const writeLimits = new WriteLimits(context);
 
-  const reader = new Reader({ ...context, writeLimits }, responder);
+  const profiles = new Profiles(context);
+  const reader = new Reader({ ...context, writeLimits, profiles }, responder);
   const reads = new PendingReads(context, reader, applied);
   const permissions = new Permissions(context, reads);
 
@@ -53,6 +55,7 @@ export function createParts({ applied, ...input }: RequestsInput, system: System
     status,
     authLog,
     writeLimits,
+    profiles,
     reader,
     reads,
     transfers,

@@ -102,10 +102,11 @@ class Requests implements Actor<RequestsMessage> {
   }
 
   close(): void {
-    const { context, rounds, admission, reads, writeLine } = this.#parts;
+    const { context, rounds, admission, reads, writeLine, profiles } = this.#parts;
     rounds.cancelTimers();
     writeLine.close();
     reads.close();
+    profiles.drop();
     admission.close();
     context.owner.steppedDown();
   }
@@ -195,5 +196,6 @@ function tick(parts: Parts, now_ms: number): void {
   parts.reads.expire(now_ms);
   parts.reader.running.reportProgress();
   parts.transfers.tick(now_ms);
+  parts.profiles.tick(now_ms);
   if (status.draining) parts.drain.tick(parts.admission.waiting + ports.clientApi.queue.size);
 }

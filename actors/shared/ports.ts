@@ -70,12 +70,21 @@ export interface HostFacts {
   certificates(): Promise<
     readonly { readonly flag: string; readonly file: string; readonly left_ms: number; readonly lifetime_ms: number }[]
   >;
+  readonly profiler?: Profiler;
   /** Why the etcd API cannot use its connection to NATS; empty if it can. */
   readonly etcdApiTrouble?: (() => Promise<string>) | undefined;
   /** The latest warnings and errors of this process's log. */
   readonly warnings?: () => readonly LoggedWarning[];
   /** The recent notable lines of that log. */
   readonly events?: () => readonly LoggedEvent[];
+}
+
+/** Takes CPU profiles of the node's process. */
+export interface Profiler {
+  /** A cautious estimate of how long `record` would block the event loop when it begins. */
+  startPause_ms(): number;
+  /** Calls `wait` once it samples, and samples until that resolves. Returns the content of a `.cpuprofile`. */
+  record(interval_ms: number, wait: () => Promise<void>): Promise<Uint8Array>;
 }
 
 /** The cryptography of passwords and tokens. Both promises reject with a QuorateError if too many wait. */

@@ -28,6 +28,7 @@ import { lsCommand } from './commands/ls.js';
 import { makeMirrorCommand } from './commands/mirror/make-mirror.js';
 import { memberCommand } from './commands/member/member.js';
 import { moveLeaderCommand } from './commands/move-leader.js';
+import { profileCommand } from './commands/profile.js';
 import { putCommand } from './commands/put.js';
 import { replicaCommand } from './commands/replica.js';
 import { defineCommand } from './command-context.js';
@@ -57,7 +58,7 @@ export function buildProgram(): Command {
     Keys: [getCommand(), putCommand(), delCommand(), lsCommand(), txnCommand(), watchCommand()],
     History: [logCommand(), diffCommand(), undoCommand(), compactionCommand()],
     'Leases and locks': [leaseCommand(), lockCommand(), locksCommand(), electCommand()],
-    Diagnostics: [doctorCommand(), topCommand(), usageCommand(), endpointCommand(), checkCommand()],
+    Diagnostics: [doctorCommand(), topCommand(), usageCommand(), endpointCommand(), checkCommand(), profileCommand()],
     Cluster: [memberCommand(), moveLeaderCommand(), replicaCommand(), defragCommand()],
     'Backups and copies': [snapshotCommand(), archiveCommand(), exportCommand(), importCommand(), makeMirrorCommand()],
     'Access control': [authCommand(), userCommand(), roleCommand()],

@@ -1,5 +1,7 @@
 /** The maintenance operations: a member's status, its hash, releasing its free space, and transferring leadership. */
-import { field } from '../fields/field.js';
+import { badRequest } from '../api/errors.js';
+import { limits } from '../limits.js';
+import { checked, field } from '../fields/field.js';
 import { message } from '../fields/message.js';
 import { operation } from './operation.js';
 import { report } from '../fields/report.js';
@@ -93,6 +95,11 @@ const status = message('status', {
   queue,
 });
 
+const profileDuration = checked(field.integer, (value) => {
+  if (value >= 0 && value <= limits.profile_ms_max) return;
+  throw badRequest(`profile: duration_ms is ${value}; it must be from 0 to ${limits.profile_ms_max}`);
+});
+
 /** The member that a request names answers from what it knows itself. */
 const aboutMember = { request: {}, servedBy: 'named', route: 'local', effect: 'read' } as const;
 
@@ -136,6 +143,21 @@ export const maintenanceOperations = [
     effect: 'idempotent',
     needs: 'root',
     attempt_ms: 5_000,
+  }),
+  operation('maintenance.profile', {
+    ...aboutMember,
+    request: {
+      /** The caller chooses it. */
+      id: field.text,
+      /** 0 only asks for the profile, and never starts one. */
+      duration_ms: profileDuration,
+      /** Start even at the risk of an election. */
+      force: field.flag,
+    },
+    response: { profile: field.bytes },
+    effect: 'idempotent',
+    urgent: true,
+    needs: 'root',
   }),
   operation('maintenance.moveleader', {
     request: { target: field.memberId },

@@ -16,6 +16,7 @@ const headings: Readonly<Record<string, string>> = {
   snapshot_idle_ms: 'Snapshots and backups',
   watch_sessions_max: 'Watches',
   event_feed_subject_bytes_max: 'The event feed',
+  profile_ms_max: 'CPU profiles',
   inspections_max: 'Inspections',
   etcd_api_watchers_per_stream_max: 'Watches of etcd clients',
   client_urls_max: 'Members',

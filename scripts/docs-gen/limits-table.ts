@@ -146,6 +146,8 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   traffic_flows_reported_max: ['combinations that a member reports to `quoratectl top`', 'it reports a sample'],
   traffic_prefix_bytes_max: ['a prefix in `quoratectl top`', 'a shorter prefix is shown'],
   snapshot_idle_ms: ['how long the sender of a snapshot waits for the next request', 'the snapshot is dropped'],
+  profile_ms_max: ['the duration of a CPU profile', 'InvalidArgument'],
+  profile_idle_ms: ['how long a CPU profile is kept without a request for it', 'it is stopped and dropped'],
   inspections_max: ['inspections of one member at a time', BUSY],
   inspection_for_ms_max: ['the duration of one inspection', 'InvalidArgument'],
   inspection_frame_ms: TUNING,

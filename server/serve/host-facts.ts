@@ -4,6 +4,7 @@ import type { HostFacts } from '../../actors/shared/ports.js';
 import { type EtcdApiListener, openToOthers } from '../options/listeners.js';
 import { CertificateFiles, type CertificateFlags } from '../tls/certificate-files.js';
 import { timeLeft_ms } from '../tls/time-left.js';
+import { profiler } from './profiler.js';
 
 /** A node's own NATS server always asks for a password, so only the etcd API can be open. */
 export const hostFacts = (
@@ -12,6 +13,7 @@ export const hostFacts = (
   listeners: readonly EtcdApiListener[],
 ): HostFacts => ({
   open_listeners: openToOthers(listeners),
+  profiler,
   diskSpace: () =>
     statfs(directory).then(
       ({ bavail, blocks, bsize }) => ({ free_bytes: bavail * bsize, total_bytes: blocks * bsize }),

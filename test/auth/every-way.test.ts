@@ -177,6 +177,7 @@ const bodies: Record<Operation, readonly Json[] | typeof OPEN> = {
   'maintenance.traffic': [{}],
   'maintenance.hashkv': [{}],
   'maintenance.defragment': [{}],
+  'maintenance.profile': [{ id: 'a', duration_ms: 1 }],
   'maintenance.moveleader': [{ target: 1 }],
   'snapshot.begin': [{}],
   'snapshot.read': [{ id: 'x' }],

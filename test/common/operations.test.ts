@@ -66,7 +66,7 @@ test('no two operations share a name or a gRPC method', () => {
 test('the leader serves every operation that is batched or changes the cluster', () => {
   for (const each of declarations) {
     // These change only the member that serves them.
-    if (each.name.startsWith('snapshot.') || each.name === 'maintenance.defragment') continue;
+    if (/^snapshot\.|^maintenance\.(defragment|profile)$/.test(each.name)) continue;
     if (each.batched || each.effect !== 'read') assert.equal(each.servedBy, 'leader', each.name);
   }
 });

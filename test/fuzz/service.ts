@@ -24,7 +24,7 @@ export async function fuzzService(raw: RawNats, cluster: string, seed: number, r
   const send = async (words: Words, attempt = 1): Promise<void> => {
     tally.background += backgroundOf(words);
     const { endpoint } = words;
-    const subject = ['maintenance.report', 'maintenance.traffic', 'maintenance.usage'].includes(endpoint)
+    const subject = /^maintenance\.(report|traffic|usage|profile)$/.test(endpoint)
       ? memberSubject(cluster, 'n1', endpoint)
       : clusterSubject(cluster, endpoint);
     const answer = await raw.ask(subject, words.body, words.headers ?? null, deadline_ms);

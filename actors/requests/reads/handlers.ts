@@ -15,6 +15,7 @@ import { membersNow } from '../../shared/views/views.js';
 import { committedConfiguration, raftNow } from '../../shared/views/raft.js';
 import type { WriteLimits } from '../limits/write-limits.js';
 import { listMembers } from '../../shared/responses/member-list.js';
+import type { Profiles } from '../status/profiles.js';
 import { reportOf } from '../status/report.js';
 import type { Context } from '../context.js';
 import { statusOf } from '../status/status.js';
@@ -30,6 +31,7 @@ import { type FollowedStore, readFollowed } from './follow-page.js';
 
 export interface ReadContext extends Context {
   readonly writeLimits: WriteLimits;
+  readonly profiles: Profiles;
 }
 
 /** An exception fails the request (responder.ts). */
@@ -74,6 +76,7 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
     return services.traffic.report(user, watchers);
   },
   'maintenance.usage': (_, node, _applied, principal) => usageOf(node, principal),
+  'maintenance.profile': (request, { profiles }) => ({ profile: profiles.request(request) }),
   'maintenance.hashkv': (body, { ports, system }) =>
     flushNow(system, ports.kv).then(() => ports.kv.hashKv(body.revision)),
   'maintenance.defragment': async (_, { ports, system }) => {

@@ -8,6 +8,7 @@ const HOUSEKEEPING: ReadonlySet<Operation> = new Set([
   'maintenance.report',
   'maintenance.traffic',
   'maintenance.usage',
+  'maintenance.profile',
   'cluster.list',
   'auth.renew',
 ]);

@@ -24,6 +24,7 @@ import { badArguments, CommandFailure, exitCodes } from '../command-error.js';
 import { loginOf, namesIn, shownServers } from '../../../server/config/client-settings.js';
 import type { Globals } from '../globals.js';
 import { type Absence, searchCluster } from './cluster-discovery.js';
+import { type ProfileOptions, takeProfile } from './take-profile.js';
 import { fetchTop } from '../../../client/maintenance.js';
 import type { Top } from '../../../common/traffic/top.js';
 
@@ -49,6 +50,7 @@ export interface Connection extends Client {
   /** The last message of each subject of a JetStream stream, by a consumer on a NATS connection of its own. */
   consumeLatest(reading: Reading): AsyncIterable<StreamMessage>;
   top(members: readonly string[], timeout_ms: number): Promise<Top>;
+  profile(options: ProfileOptions): Promise<Uint8Array>;
   /** Resolves when the lock is held. */
   lock(name: string, options: HoldOptions): Promise<Held>;
   listLocks(prefix: Uint8Array): Promise<LockList>;
@@ -89,6 +91,7 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     runningMembers: () => runningMembers(connection.state.link, globals.clusterName, connection.state.cluster),
     isGone: (member) => isGone(connection.state.link, connection.state.cluster, member),
     top: (members, timeout_ms) => fetchTop(connection, members, timeout_ms),
+    profile: (options) => takeProfile(connection, options),
     clusterWithoutLogin: () => createClusterApi(withToken(connection, '')),
     requestNats: async (subject, body) =>
       (await connection.state.link.request(subject, body, new Map(), globals.commandTimeout)).body,

@@ -6,7 +6,7 @@ import { didYouMean, listed } from '../../../common/base/suggestions.js';
 const laterCommands = ['alarm', 'downgrade'];
 
 /** Commands that only their whole name selects, so that `lo` is `lock`, as in etcdctl. */
-const wholeNames = ['log', 'locks', 'replica', 'top', 'usage'];
+const wholeNames = ['log', 'locks', 'profile', 'replica', 'top', 'usage'];
 
 /** What other tools call our commands. These names run nothing, but get a suggestion. */
 const otherNames = new Map([

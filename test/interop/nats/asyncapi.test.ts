@@ -168,6 +168,7 @@ test('members', async () => {
   await change('cluster.remove', { id: (member as Body)['id'] });
   await call('kv.timeline', { timeline: 1, revision: 1 });
   await call('maintenance.usage');
+  await call('maintenance.profile', { id: 'a', duration_ms: 1 });
   await call('maintenance.report');
   await call('maintenance.traffic');
 });

@@ -1,0 +1,45 @@
+/** Has a member take a CPU profile, and fetches it. */
+import { randomUUID } from 'node:crypto';
+import type { Connection } from '../../../client/connection/connection.js';
+import { pause } from '../../../client/connection/wait.js';
+import { call } from '../../../client/operation-call.js';
+import { detailedError, isError, type QuorateError, silentMember } from '../../../common/api/errors.js';
+
+const POLL_MS = 250;
+
+export interface ProfileOptions {
+  readonly member: string;
+  readonly duration_ms: number;
+  readonly force: boolean;
+  readonly signal: AbortSignal;
+  readonly onStarted: () => void;
+}
+
+export async function takeProfile(connection: Connection, options: ProfileOptions): Promise<Uint8Array> {
+  const { member, force, signal } = options;
+  const { clock } = connection.state;
+  const id = randomUUID();
+  const request = (duration_ms: number) =>
+    call(connection, 'maintenance.profile', { id, duration_ms, force }, { member, signal });
+
+  // Every version serves this, so it tells an old member from one that is down.
+  await call(connection, 'maintenance.status', {}, { member, signal });
+  await request(options.duration_ms).catch((error: QuorateError) => {
+    const isOld = error.code === 'Unimplemented' || error.message === silentMember(member).message;
+    throw isOld ? detailedError('NotCapable', `${member} runs a version that takes no profiles: upgrade it`) : error;
+  });
+  options.onStarted();
+
+  const end_ms = clock.now_ms() + options.duration_ms;
+  for (;;) {
+    await pause(clock, POLL_MS, signal);
+    const isRecording = clock.now_ms() < end_ms;
+    try {
+      const { profile } = await request(0);
+      if (profile.length > 0) return profile;
+    } catch (error) {
+      // A long stall may be just what the profile is to explain.
+      if (!isRecording || !isError(error, 'Timeout')) throw error;
+    }
+  }
+}
