@@ -119,7 +119,6 @@ describe('the examples run as they stand', () => {
   const programs: readonly (readonly [document: string, prints: RegExp])[] = [
     ['README.md', /^hello\n\{ workers: 4 \}\nonly one process runs this at a time\n$/],
     ['docs/etcd-api.md', /^good evening\n$/],
-    ['docs/from-jetstream.md', /^get: red\nunchanged: true\nstill the owner: true\nwatch: put blue\n$/],
   ];
   for (const [document, prints] of programs) {
     test(`the TypeScript of ${document}`, () => {

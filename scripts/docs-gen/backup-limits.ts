@@ -1,14 +1,13 @@
 /** The rows of docs/reference/limits.md for snapshot files. */
-import { TUNING } from './limits-format.js';
+import { ELSEWHERE, TUNING } from './limits-format.js';
 
-const FAILS = 'the snapshot fails; the member keeps serving';
 const REFUSED = 'ResourceExhausted: `quorate: this member has … open`';
 
 export const backupRows = {
   backup_bytes_per_second_max: TUNING,
   backup_sync_bytes: TUNING,
-  backup_copy_ms_max: ['writing a snapshot file, including the wait for other copies', FAILS],
-  backup_free_bytes_min: ['disk space that a snapshot file must leave free, in addition to its own size', FAILS],
+  backup_copy_ms_max: ELSEWHERE,
+  backup_free_bytes_min: ELSEWHERE,
   backup_free_bytes_max: TUNING,
   backup_idle_ms: ['how long a snapshot download may go unread', 'it ends, and its file is dropped'],
   backup_downloads_max: ['snapshot downloads at one member', REFUSED],

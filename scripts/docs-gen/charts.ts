@@ -10,7 +10,7 @@ import { lifecycleMachine } from '../../machines/node-lifecycle.machine.js';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 import { writeBehindMachine } from '../../machines/write-behind.machine.js';
 import { replicaMachine } from '../../machines/replica/replica.machine.js';
-import { type Chart, drawLevels } from './mermaid.js';
+import { type Chart, drawLevel, drawLevels } from './mermaid.js';
 import { changeMachine } from '../../machines/members/change.machine.js';
 
 interface Drawn {
@@ -18,6 +18,8 @@ interface Drawn {
   /** The machine's purpose. */
   readonly purpose: string;
   readonly root: Chart;
+  /** Operators meet its states in the inspector or in metrics, so the page explains them all. */
+  readonly isExplained?: boolean;
 }
 
 const charts: readonly Drawn[] = [
@@ -26,6 +28,7 @@ const charts: readonly Drawn[] = [
     purpose: 'A node, from its start to its end.',
     // Only the shape is drawn, so any machine can stand in for the node's actors.
     root: lifecycleMachine(raftChart).root,
+    isExplained: true,
   },
   {
     source: 'machines/write-behind.machine.ts',
@@ -41,6 +44,7 @@ const charts: readonly Drawn[] = [
     source: 'machines/watch-hub.machine.ts',
     purpose: 'The watch hub, which takes new watchers only while its member can serve them.',
     root: watchHubMachine.root,
+    isExplained: true,
   },
   {
     source: 'machines/members/change.machine.ts',
@@ -51,11 +55,13 @@ const charts: readonly Drawn[] = [
     source: 'machines/replica/replica.machine.ts',
     purpose: 'A replica, which keeps a copy of some prefixes.',
     root: replicaMachine.root,
+    isExplained: true,
   },
   {
     source: 'machines/nats/connection.machine.ts',
     purpose: 'A connection to NATS, of a node, a replica or a client. [NATS servers](nats-servers.md) has its rules.',
     root: connectionMachine.root,
+    isExplained: true,
   },
   {
     source: 'machines/client/watch-session.machine.ts',
@@ -75,12 +81,12 @@ const charts: readonly Drawn[] = [
   { source: 'machines/client/task.machine.ts', purpose: 'A task of the TaskScheduler.', root: taskMachine.root },
 ];
 
-/** One section a machine: its diagrams, and what its states mean. */
+/** One section a machine. */
 export const drawCharts = (): string =>
   charts
-    .flatMap(({ source, purpose, root }) => [
+    .flatMap(({ source, purpose, root, isExplained }) => [
       `## ${root.key}`,
       `${purpose} [${source}](../../${source})`,
-      ...drawLevels(root, (state) => `Inside \`${state.key}\`:`),
+      ...(isExplained ? drawLevels(root, (state) => `Inside \`${state.key}\`:`) : [drawLevel(root)]),
     ])
     .join('\n\n');

@@ -3,7 +3,11 @@
 /** For a value that only sizes or paces internal work. Nobody can set it and nothing fails at it, so it gets no row. */
 export const TUNING = 'tuning';
 
-export type LimitDescription = readonly [appliesTo: string, atTheLimit?: string, flag?: string] | typeof TUNING;
+/** For a limit that the manual states beside its flag or feature. It gets no second row here. */
+export const ELSEWHERE = 'elsewhere';
+
+export type LimitDescription =
+  readonly [appliesTo: string, atTheLimit?: string, flag?: string] | typeof TUNING | typeof ELSEWHERE;
 
 /** The table's headings, by the first limit below each. */
 const headings: Readonly<Record<string, string>> = {
@@ -11,15 +15,15 @@ const headings: Readonly<Record<string, string>> = {
   log_entries_kept: 'The log',
   request_bytes_max: 'Requests',
   read_bytes_max: 'Answers',
-  unflushed_bytes_max: 'The store',
-  lease_ttl_ms_max: 'Leases and locks',
+  quota_bytes: 'The store',
+  keepalive_leases_max: 'Leases and locks',
   snapshot_idle_ms: 'Snapshots and backups',
   watch_sessions_max: 'Watches',
   event_feed_subject_bytes_max: 'The event feed',
   profile_ms_max: 'CPU profiles',
   inspections_max: 'Inspections',
   etcd_api_watchers_per_stream_max: 'Watches of etcd clients',
-  client_urls_max: 'Members',
+  client_url_length_max: 'Members',
 };
 
 export function table(
@@ -28,7 +32,7 @@ export function table(
 ): string {
   const lines = Object.entries(values).flatMap(([name, value]) => {
     const row = rows[name];
-    if (row === TUNING) return [];
+    if (row === TUNING || row === ELSEWHERE) return [];
     const [appliesTo = '', atTheLimit = '', flag] = row ?? [];
     const heading = name in headings ? `| **${headings[name]}** | | | |\n` : '';
     const shownFlag = flag === undefined ? '' : ` (\`${flag}\`)`;

@@ -3,7 +3,7 @@ import { bounds } from '../../client/connection/call.js';
 import { limits } from '../../common/limits.js';
 import { authRows } from './auth-limits.js';
 import { backupRows } from './backup-limits.js';
-import { type LimitDescription, table, TUNING } from './limits-format.js';
+import { ELSEWHERE, type LimitDescription, table, TUNING } from './limits-format.js';
 import { watchRows } from './watch-limits.js';
 
 const BUSY = '`etcdserver: too many requests`';
@@ -17,7 +17,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'an election starts. A late probe causes a reconnect. A late write fails health checks, and a leader steps down',
     '--election-timeout',
   ],
-  transfer_ticks_max: ['ticks for a leadership transfer', 'the transfer is abandoned'],
+  transfer_ticks_max: ELSEWHERE,
   leader_probe_ms: TUNING,
   entries_per_append_max: TUNING,
   bytes_per_append_max: TUNING,
@@ -26,7 +26,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   commit_notice_ms: TUNING,
   uncommitted_bytes_max: ['uncommitted entries in the leader’s log; one batch always fits', BUSY],
   log_entries_kept: ['entries kept when the log is trimmed: at most half of the flag’s value', '', '--snapshot-count'],
-  log_entries_before_trim: ['entries in the log', 'the log is trimmed', '--snapshot-count'],
+  log_entries_before_trim: ELSEWHERE,
   log_bytes_before_trim: [
     'the size of the log. The limit is eight times higher while a reachable member still needs the entries, ' +
       'up to `log_bytes_max`',
@@ -50,7 +50,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   ],
   txn_depth_max: ['the nesting of transactions', 'InvalidArgument'],
   entries_per_apply_max: TUNING,
-  request_timeout_ms: ['the default timeout of a request', '`etcdserver: request timed out`'],
+  request_timeout_ms: ELSEWHERE,
   client_slice_ms: TUNING,
   client_reading_ms: TUNING,
   client_reading_bytes: TUNING,
@@ -61,7 +61,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   write_bytes_in_flight_min: TUNING,
   write_bytes_in_flight_max: TUNING,
   scans_running_max: TUNING,
-  work_off_max_ms: ['how long a leader works off queued writes before it hands over', '`etcdserver: not leader`'],
+  work_off_max_ms: ELSEWHERE,
   queued_requests_max: [
     'requests in the request queue, or fewer in a small heap. The limit is doubled for a client with none waiting',
     BUSY,
@@ -75,7 +75,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'the size of the messages with unanswered requests. Those of up to 256 bytes are exempt',
     '`etcdserver: too many requests`, for the whole message',
   ],
-  batch_requests_max: ['requests in one message', 'InvalidArgument; the TypeScript client sends several messages'],
+  batch_requests_max: ELSEWHERE,
   request_memory_bytes_max: [
     'memory for the keys that one request reads or deletes; [less in a small heap](../planning.md#memory)',
     'ResourceExhausted, and nothing is changed: see [below](#what-a-write-may-cost)',
@@ -101,7 +101,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'answers that have not yet passed the NATS server',
     'if its answer exceeds 64 KiB, a read fails with `etcdserver: too many requests`. A write returns only its header',
   ],
-  unflushed_bytes_max: ['changes that are applied and not flushed', 'applying waits for the flush'],
+  unflushed_bytes_max: TUNING,
   unflushed_entries_max: TUNING,
   unflushed_bytes_before_flush: TUNING,
   quota_bytes: [
@@ -129,22 +129,22 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   timelines_max: ['the remembered timelines, one for each election', 'an older position counts as compacted'],
   timelines_kept: ['the timelines that a compaction leaves', 'an older position counts as compacted'],
   leases_max: ['leases; separately, keys with a lease', '`etcdserver: mvcc: database space exceeded`'],
-  lease_ttl_ms_max: ['the TTL of a lease', '`etcdserver: too large lease TTL`'],
+  lease_ttl_ms_max: ELSEWHERE,
   leases_expired_per_tick_max: TUNING,
   leases_noted_per_tick_max: TUNING,
   contenders_max: ['requests that wait for a lock or an election', BUSY],
   observers_max: ['requests that wait for an election’s next leader', BUSY],
   holder_bytes_max: ['the name of a `holder`', 'the request is refused'],
   held_name_bytes_max: ['the name of a lock or an election, in a request with `holder`', 'the request is refused'],
-  loop_wait_ms_max: ['`wait_ms` of a repeated request', 'the response comes earlier'],
+  loop_wait_ms_max: ELSEWHERE,
   keepalive_leases_max: ['leases in one keepalive', 'the request is refused'],
   snapshot_chunk_bytes: TUNING,
   ...backupRows,
   ...authRows,
   ...watchRows,
-  traffic_flows_max: ['combinations of client, user and prefix that a member counts in 5 s', 'it keeps a sample'],
-  traffic_flows_reported_max: ['combinations that a member reports to `quoratectl top`', 'it reports a sample'],
-  traffic_prefix_bytes_max: ['a prefix in `quoratectl top`', 'a shorter prefix is shown'],
+  traffic_flows_max: TUNING,
+  traffic_flows_reported_max: TUNING,
+  traffic_prefix_bytes_max: TUNING,
   snapshot_idle_ms: ['how long the sender of a snapshot waits for the next request', 'the snapshot is dropped'],
   profile_ms_max: ['the duration of a CPU profile', 'InvalidArgument'],
   profile_idle_ms: ['how long a CPU profile is kept without a request for it', 'it is stopped and dropped'],
@@ -162,14 +162,14 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'the frame is dropped, and its number skipped',
   ],
   drill_ms_max: ['the duration of a drill', 'InvalidArgument'],
-  client_urls_max: ['client URLs of one member', 'refused at start', '--listen-client-urls, --advertise-client-urls'],
+  client_urls_max: ELSEWHERE,
   client_url_length_max: ['characters of one client URL', 'refused at start'],
   hash_check_rest_ms: TUNING,
   client_urls_interval_ms: TUNING,
   drain_max_ms: ['a clean shutdown', 'the node closes anyway'],
   members_max: ['members', 'refused at start, or when added', '--initial-members'],
-  name_length_max: ['characters of a cluster’s name', 'refused at start', '--cluster-name'],
-  member_name_length_max: ['characters of a member’s name', 'refused', '--name'],
+  name_length_max: ELSEWHERE,
+  member_name_length_max: ELSEWHERE,
 };
 
 const clientRows: Record<keyof typeof bounds, LimitDescription> = {

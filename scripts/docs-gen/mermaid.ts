@@ -77,7 +77,8 @@ export function drawLevels(parent: Chart, heading: (state: Chart) => string, lab
   return [drawLevel(parent, label), meanings.join('\n'), ...insides];
 }
 
-function drawLevel(parent: Chart, label: Label): string {
+/** The diagram of the states directly inside `parent`. */
+export function drawLevel(parent: Chart, label: Label = eventsAndGuards): string {
   const lines = [
     `[*] --> ${initialOf(parent)}`,
     ...arrowsIn(parent).map((arrow) => [`${arrow.from} --> ${arrow.to}`, label(arrow)].filter(Boolean).join(': ')),

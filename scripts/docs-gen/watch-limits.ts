@@ -1,5 +1,5 @@
 /** The rows of docs/reference/limits.md for watches and the event feed. */
-import { TUNING } from './limits-format.js';
+import { ELSEWHERE, TUNING } from './limits-format.js';
 
 export const watchRows = {
   watch_sessions_max: [
@@ -15,10 +15,7 @@ export const watchRows = {
     'canceled: `quorate: too many watchers on this stream (limit 50000); open another stream`',
   ],
   watch_ranges_max: ['ranges of one watcher', 'InvalidArgument'],
-  watch_window_bytes_max: [
-    'unacknowledged bytes on a stream; one message always fits',
-    'its watchers fall behind, and later catch up from the store',
-  ],
+  watch_window_bytes_max: ELSEWHERE,
   watch_bytes_per_second: [
     'events to a stream without `window_bytes`, after the first 16 MiB; the pieces of a long response',
     'its watchers fall behind; the next piece waits',
@@ -29,30 +26,20 @@ export const watchRows = {
   watch_fragment_bytes: TUNING,
   watch_slice_events: TUNING,
   watch_reads_max: TUNING,
-  watch_read_bytes: [
-    'keys and values in one read of a watcher that catches up, or in one `watch.history` or `kv.history`',
-    'the rest follow later',
-  ],
+  watch_read_bytes: TUNING,
   watch_read_revisions: TUNING,
   follow_page_bytes: TUNING,
   watch_previous_bytes_max: TUNING,
   watch_rest_each_ms: TUNING,
   watch_rest_ms_max: TUNING,
   watch_heartbeat_ms: TUNING,
-  watch_heartbeats_unanswered_max: [
-    'unanswered heartbeats in a row, if the client has promised to answer them',
-    'the stream ends; a live client opens another',
-  ],
+  watch_heartbeats_unanswered_max: ELSEWHERE,
   leader_wait_ms: TUNING,
   leader_waiters_max: TUNING,
-  watch_progress_ms: [
-    'idle time before a progress notification, for a watcher that requested them',
-    '',
-    '--watch-progress-notify-interval',
-  ],
+  watch_progress_ms: ELSEWHERE,
   watch_progress_ms_min: ['the shortest interval between progress notifications', 'the flag is refused'],
   event_feed_subject_bytes_max: ['the key in an event’s subject', 'the tokens that do not fit become one: `%long`'],
-  event_feed_levels_max: ['prefixes of one key that have a sequence number', 'longer prefixes have none'],
+  event_feed_levels_max: ELSEWHERE,
   event_feed_prefixes_max: [
     'remembered sequence numbers; at least the more recently used half is kept',
     'a forgotten prefix’s subscribers see a gap',

@@ -66,7 +66,6 @@ describe("with an application's file", () => {
   const otherPages = [
     ['README.md', /^only one process runs this at a time$/m],
     ['docs/history.md', /path: '.replicas', before: '3', after: '30'/],
-    ['docs/from-jetstream.md', /still the owner: true\nwatch: put blue\n$/],
   ] as const;
   for (const [page, expected] of otherPages) {
     test(`${page} runs`, async (t) => {

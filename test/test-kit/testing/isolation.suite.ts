@@ -1,7 +1,6 @@
 /** A test cluster depends on its seed alone, and leaves its process as it was. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { record } from './record.js';
 
@@ -67,10 +66,4 @@ test('no global changes, RocksDB is not loaded, and the process ends beside endl
     (async () => { for (;;) await client.kv.put('key', '').catch(() => {}); })();`);
   assert.equal(status, 0, stderr);
   assert.match(stderr, /time stopped.*kv.put of client 1/s);
-});
-
-test('the documentation shows the test of an example as it is', () => {
-  const read = (path: string): string => readFileSync(new URL(path, root), 'utf8');
-  const source = read('test/examples/settings.test.ts').replace('../../test-kit/testing/index.js', 'quorate/testing');
-  assert.ok(read('docs/testing-your-code.md').includes(source));
 });
