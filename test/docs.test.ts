@@ -31,7 +31,7 @@ const documents = [
   ...['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'client/recipes/README.md'],
   ...topFolders.map(readmeOf),
   ...['common/network', 'common/operations', 'deploy/client-package', 'test/kubernetes'].map(readmeOf),
-  ...['actors/inspector', 'examples/test-server', 'transport/http2'].map(readmeOf),
+  ...['actors/inspector', 'actors/requests', 'examples/test-server', 'transport/http2'].map(readmeOf),
   ...['bench/figures', 'model-check', 'mutation', 'process/chaos', 'process/disk', 'process/sites'].map((folder) =>
     readmeOf(`test/${folder}`),
   ),
