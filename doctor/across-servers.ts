@@ -1,9 +1,11 @@
 /** Examines a cluster through a NATS server that reaches it, and finds the known servers that do not. */
+import { hostAndPort, isAddress } from '../transport/nats/server-urls.js';
 import type { ClientLink } from '../transport/ports/link.js';
 import { clusterSubject } from '../transport/subjects.js';
 import { probeService } from '../transport/wire/probe.js';
 import { pause, within } from '../server/process/clock.js';
 import { examine, type ExamineOptions } from './examine.js';
+import { portState } from './local-node.js';
 import type { Examination } from './rules/examination.js';
 
 /** Each costs a login. */
@@ -14,6 +16,19 @@ const OTHERS_WITHIN_MS = 300;
 const BETWEEN_PROBES_MS = 100;
 
 export async function examineAcrossServers(link: ClientLink, options: ExamineOptions): Promise<Examination> {
+  const [examination, dead_servers] = await Promise.all([examineAtBest(link, options), deadAmong(options.servers)]);
+  return { ...examination, dead_servers };
+}
+
+/** A silent server may only be far away. The members wait longer for theirs. */
+async function deadAmong(list: string): Promise<readonly string[]> {
+  const servers = list.split(',').filter(isAddress);
+  if (servers.length < 2) return [];
+  const states = await Promise.all(servers.map((server) => portState(hostAndPort(server))));
+  return servers.filter((_, at) => states[at] === 'closed' || states[at] === 'unresolved');
+}
+
+async function examineAtBest(link: ClientLink, options: ExamineOptions): Promise<Examination> {
   const subject = clusterSubject(options.root ?? options.cluster, 'maintenance.status');
   const others = visitOthers(link);
   try {

@@ -18,7 +18,7 @@ export interface ExamineOptions extends SurveyOptions {
   readonly timeout_ms?: number | undefined;
   /** The time for a second examination, if the first was unfinished. Without it there is none. */
   readonly busy_ms?: number | undefined;
-  /** Also tries the subjects that clients use. NATS logs each that it denies, so this is not for repeated use. */
+  /** Also tries the clients' subjects and the members' logins. NATS logs refusals, so this is not for repeated use. */
   readonly probes?: boolean;
 }
 
@@ -84,7 +84,8 @@ async function examineOnce(link: ClientLink, options: ExamineOptions, clock: Clo
     is_open: link.isOpenToAll === true,
   };
   const server_without_routes = link.hasNoRoutes ? link.server : undefined;
-  const ofNats = { nats, server_without_routes, streams, probes, one_response_subjects };
+  const logins = options.probes && found.has_read ? await survey.tryLogins() : [];
+  const ofNats = { nats, logins, server_without_routes, streams, probes, one_response_subjects };
   return { ...unconnected(options, null), ...ofNats, replicas, ...found };
 }
 

@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import type { LocalNode } from './rules/examination.js';
 import { parseIdentity, PATH } from '../store/identity-format.js';
-import { listenAddressOf } from '../server/process/listen.js';
+import { type ListenAddress, listenAddressOf } from '../server/process/listen.js';
 import { filesIn, readJson } from '../server/own-nats/files.js';
 import { ageOf, isRunningIn, NO_RUN, readLastRun, withAges } from '../server/serve/last-run.js';
 
@@ -36,7 +36,9 @@ export async function localNode(
     was_killed: !is_running && run.ended_ms < (run.starts.at(-1) ?? 0),
     warnings: withAges(run.warnings),
     disk_free_bytes: space === undefined ? null : space.bavail * space.bsize,
-    peers: await Promise.all(peers.map(async (peer) => ({ ...peer, port: await dial(peer.url) }))),
+    peers: await Promise.all(
+      peers.map(async (peer) => ({ ...peer, port: await portState(listenAddressOf(peer.url)) })),
+    ),
   };
 }
 
@@ -48,9 +50,9 @@ const peersOf = (directory: string) =>
 
 type PortState = LocalNode['peers'][number]['port'];
 
-function dial(url: string): Promise<PortState> {
+export function portState(address: ListenAddress): Promise<PortState> {
   return new Promise((resolve) => {
-    const socket = connect(listenAddressOf(url));
+    const socket = connect(address);
     const end = (state: PortState): void => {
       socket.destroy();
       resolve(state);

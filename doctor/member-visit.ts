@@ -49,6 +49,14 @@ export class MemberVisit {
     this.answer = { id: header.member_id, cluster_id: header.cluster_id, status, ...latest };
   }
 
+  /** After the visit. Version 0.7.0 and earlier reject the request. */
+  async tryLogins(questions: Questions): Promise<NonNullable<Examination['logins']>> {
+    if (!this.answer?.report) return [];
+    const address = this.addressOf('maintenance.report', await this.check.token.promise);
+    const { body } = await questions.request('maintenance.report', { try_logins: true }, address);
+    return body?.logins.map((trial) => ({ ...trial, member: this.name })) ?? [];
+  }
+
   private requestStatus() {
     return this.questions.request('maintenance.status', {}, this.addressOf('maintenance.status'));
   }
@@ -93,7 +101,11 @@ export class MemberVisit {
   private async requestReport(token: string) {
     const sent_ms = this.clock.wall_ms();
     const address = this.addressOf('maintenance.report', token);
-    const { body: report = null, error } = await this.questions.request('maintenance.report', {}, address);
+    const { body: report = null, error } = await this.questions.request(
+      'maintenance.report',
+      { try_logins: false },
+      address,
+    );
     this.isReportDenied ||= isAboutRights(error) || failedFor(error, 'denied');
     if (this.check.credentials.token && isError(error, 'InvalidAuthToken'))
       this.check.loginFailure = error?.message ?? '';

@@ -22,6 +22,9 @@ export interface SurveyOptions extends Credentials {
 /** No member has this name, so a NATS server that works reports "no responders" at once. */
 const NOBODY = '.nobody';
 
+/** Longer than a member waits for a NATS server. */
+const LOGINS_MS = 2_500;
+
 export class Survey {
   isNatsSilent = false;
   private readonly questions: Questions;
@@ -38,7 +41,7 @@ export class Survey {
   private hasSilentSubscribers = false;
 
   constructor(
-    link: ClientLink,
+    private readonly link: ClientLink,
     private readonly options: SurveyOptions,
     private readonly clock: Clock,
   ) {
@@ -67,6 +70,15 @@ export class Survey {
   end(): void {
     this.questions.end();
     this.check.token.resolve('');
+  }
+
+  /** Has each member that gave a report log in to NATS anew. */
+  async tryLogins(): Promise<NonNullable<Examination['logins']>> {
+    const questions = new Questions(this.link);
+    const trials = Promise.all(this.finished.map((visit) => visit.tryLogins(questions)));
+    await within(LOGINS_MS, trials, this.clock);
+    questions.end();
+    return (await trials).flat();
   }
 
   result() {

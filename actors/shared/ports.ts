@@ -2,7 +2,7 @@
 import type { LogCode } from '../../common/log-codes.js';
 import type { AutoCompaction } from '../../machines/auto-compaction.js';
 import type { Buckets } from '../../common/base/histogram.js';
-import type { LoggedEvent, LoggedWarning, VitalSigns } from '../../common/operations/status.js';
+import type { LoggedEvent, LoggedWarning, LoginTrial, VitalSigns } from '../../common/operations/status.js';
 import type { Clock, Random } from '../../common/base/clock.js';
 import type { BackupDirectory, CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../../store/ports.js';
 import type { ClientApi } from '../../transport/ports/client-api.js';
@@ -71,6 +71,8 @@ export interface HostFacts {
     readonly { readonly flag: string; readonly file: string; readonly left_ms: number; readonly lifetime_ms: number }[]
   >;
   readonly profiler?: Profiler;
+  /** Logs in anew at each listed NATS server, with the files as they are now. */
+  readonly tryLogins?: (() => Promise<readonly LoginTrial[]>) | undefined;
   /** Why the etcd API cannot use its connection to NATS; empty if it can. */
   readonly etcdApiTrouble?: (() => Promise<string>) | undefined;
   /** The latest warnings and errors of this process's log. */

@@ -21,7 +21,7 @@ async function unheardMembers(node: RunningNode, setup: NodeSetup, ports: NodePo
     const { members } = await call(connection, 'cluster.list', { linearizable: true }, {});
     const member = members.find(({ id }) => id === node.stats()?.status.leader)?.name;
     if (member === undefined) throw new Error('this member knows no leader');
-    return send(connection, { op: 'maintenance.report', body: {} }, { member }, readReport);
+    return send(connection, { op: 'maintenance.report', body: { try_logins: false } }, { member }, readReport);
   });
   return members
     .filter((member) => member.name !== name && member.state === 'voter')

@@ -85,6 +85,14 @@ const event = field.map('event', {
 export const fieldsText = (fields: readonly { readonly name: string; readonly value: string }[]): string =>
   fields.map(({ name, value }) => `${name}: ${value}`).join(', ');
 
+/** A new login at one NATS server. `wrong files`: TLS fails, or a file is unusable. `unknown`: NATS is full or slow. */
+const loginTrial = field.map('login', {
+  /** Empty if the configuration cannot be read. */
+  server: field.text,
+  outcome: field.oneOf(['unknown', 'accepted', 'wrong login', 'wrong files', 'unreachable']),
+  reason: field.text,
+});
+
 export const report = message('report', {
   wall_ms: field.number,
   uptime_ms: field.number,
@@ -97,6 +105,8 @@ export const report = message('report', {
   auth_enabled: field.flag,
   /** What NATS refuses this member now, such as a subscription, with the subject. */
   nats_refusals: field.texts,
+  /** Only with `try_logins`: what each listed NATS server makes of its files as they are now. */
+  logins: field.list(loginTrial),
   /** Why its etcd API cannot use its connection to NATS; empty if it can, or if there is no etcd API. */
   etcd_api_trouble: field.text,
   /** Its listeners that other machines reach without a certificate or a NATS password. */

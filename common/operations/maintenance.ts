@@ -113,7 +113,13 @@ export const maintenanceOperations = [
     urgent: true,
     needs: 'nothing',
   }),
-  operation('maintenance.report', { ...aboutMember, response: report, urgent: true, needs: 'root' }),
+  operation('maintenance.report', {
+    ...aboutMember,
+    request: { try_logins: field.flag },
+    response: report,
+    urgent: true,
+    needs: 'root',
+  }),
   operation('maintenance.traffic', { ...aboutMember, response: traffic, urgent: true, needs: 'user' }),
   operation('maintenance.hashkv', {
     request: {

@@ -6,8 +6,11 @@ export type StatusResult = ResultBody<'maintenance.status'>;
 export type VitalSigns = NonNullable<StatusResult['vitals']>;
 export type NatsServerStatus = NonNullable<StatusResult['nats_server']>;
 export type MemberReport = ResultBody<'maintenance.report'>;
+export type LoginTrial = MemberReport['logins'][number];
 export type LoggedWarning = MemberReport['warnings'][number];
 export type LoggedEvent = MemberReport['events'][number];
+
+export const isRefusal = ({ outcome }: LoginTrial): boolean => outcome === 'wrong login' || outcome === 'wrong files';
 
 /** The hash of a member's keys at one revision, by which members compare their states. */
 export interface StateHash {

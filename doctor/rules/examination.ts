@@ -2,7 +2,7 @@
 import type { ReplicaStatus } from '../../common/api/replica-status.js';
 import type { Usage } from '../../common/fields/usage.js';
 import type { Top } from '../../common/traffic/top.js';
-import type { LoggedEvent, LoggedWarning, MemberReport, StatusResult } from '../../common/operations/status.js';
+import type { LoggedEvent, LoggedWarning, LoginTrial, MemberReport, StatusResult } from '../../common/operations/status.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';
 
 export type Peer = MemberReport['members'][number];
@@ -55,6 +55,10 @@ export interface Examination {
   readonly server_without_routes?: string | undefined;
   /** The NATS servers at which nobody serves the cluster's subjects, while a member does at another. */
   readonly cut_off_servers?: readonly string[];
+  /** Those of `servers` whose port is closed, or whose name does not resolve. */
+  readonly dead_servers?: readonly string[];
+  /** The members' new logins at the NATS servers that they list, if they were tried. */
+  readonly logins?: readonly (LoginTrial & { readonly member: string })[];
   /** The JetStream streams that have stored the examination's requests. */
   readonly streams?: readonly string[];
   /** What NATS did not let the caller do, such as `publish to quorate.kv.range`. */

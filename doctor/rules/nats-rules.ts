@@ -1,4 +1,5 @@
-/** Rules about the NATS between clients and members: lost routes, JetStream streams, and the etcd API's connection. */
+/** Rules about the NATS between clients and members: its servers, routes and streams, and the members' logins. */
+import { isRefusal } from '../../common/operations/status.js';
 import { DANGER, type Rule, warning } from './cluster-view.js';
 
 const CHECK_ROUTES = ["Read that server's log.", 'Check its routes, its route password and the network.'];
@@ -43,7 +44,37 @@ const disconnectedEtcdApis: Rule = ({ reports }) =>
       }),
     );
 
+/** One member may be too busy to notice a greeting, so all that list a server must have missed it. */
+const deadServers: Rule = ({ logins = [], dead_servers = [] }) =>
+  [...new Set([...dead_servers, ...logins.map(({ server }) => server)])].flatMap((server) => {
+    const trials = logins.filter((trial) => trial.server === server);
+    const missed = trials.filter(({ outcome }) => outcome === 'unreachable');
+    const evidence = missed.map(({ member, reason }) => `${member}: ${reason}`).sort();
+    if (dead_servers.includes(server)) evidence.push('doctor cannot connect to it.');
+    else if (missed.length < trials.length) return [];
+    return warning('dead-nats-server', `The NATS server ${server} is listed, but does not respond.`, {
+      evidence,
+      remedy: ['Start it, or check the network.', 'If it is gone for good, remove it from --servers everywhere.'],
+    });
+  });
+
+const refusedLogins: Rule = ({ logins = [], reports }) =>
+  reports.flatMap(({ name }) => {
+    const refused = logins.filter((trial) => trial.member === name && isRefusal(trial));
+    if (refused.length === 0) return [];
+    return warning('cannot-reconnect', `${name} could not connect to NATS again with its current files.`, {
+      members: [name],
+      evidence: refused.map(({ server, reason }) => (server === '' ? reason : `${server}: ${reason}`)),
+      remedy: [
+        "If you are changing the nodes' password, update all nodes, and then reload NATS.",
+        `Otherwise, correct the settings, password or certificate of ${name} before it or NATS restarts.`,
+      ],
+    });
+  });
+
 export const natsRules: readonly Rule[] = [
+  refusedLogins,
+  deadServers,
   cutOffServers,
   serverWithoutRoutes,
   overlappingStreams,

@@ -2,7 +2,9 @@
 import { statSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../actors/shared/ports.js';
+import type { LoginTrial } from '../../common/operations/status.js';
 import { type ConnectionOptions, type Credentials, credentialsIn } from '../../transport/nats/credentials.js';
+import { tryLogin } from '../../transport/nats/dial/trial.js';
 import { isContent } from '../../transport/nats/given-content.js';
 import { ConfigError } from '../config/config.js';
 import { errorText } from '../process/error-text.js';
@@ -10,15 +12,42 @@ import { type AccessValues, natsAccess } from './nats-options.js';
 
 type Values = AccessValues & { readonly servers: readonly string[]; readonly 'config-file': string | undefined };
 
+/** `doctor` waits for the result. */
+const TRIAL_TIMEOUT_MS = 1_500;
+
+const sourcesOf = (values: Values): readonly string[] =>
+  [values['config-file'], values['nats-nkey']].filter((file) => file !== undefined);
+
+/** A pipe, as of `<(command)`, can be read only once. */
+const hasPipe = (values: Values): boolean =>
+  sourcesOf(values).some((file) => !isContent(file) && statSync(file, { throwIfNoEntry: false })?.isFile() === false);
+
+/** The result logs in as the node would after a restart. Calls that overlap share one trial. */
+export function loginCheck(values: Values, readValues: () => Values): () => Promise<readonly LoginTrial[]> {
+  const canReread = !hasPipe(values);
+  const check = async (): Promise<readonly LoginTrial[]> => {
+    try {
+      if (!canReread) return [];
+      const now = readValues();
+      return await tryLogin({ ...natsAccess(now, now.servers), dial_timeout_ms: TRIAL_TIMEOUT_MS });
+    } catch (error) {
+      return [{ server: '', outcome: 'wrong files', reason: errorText(error) }];
+    }
+  };
+  let running: Promise<readonly LoginTrial[]> | undefined;
+  return () => {
+    running ??= check().finally(() => (running = undefined));
+    return running;
+  };
+}
+
 /**
  * Like `natsAccess`. Before each login, and at SIGHUP, it takes the credentials from `readValues`, which reads the
  * configuration file. All other settings stay as they are in `values`.
  */
 export function followedNatsAccess(values: Values, readValues: () => Values, logger: Logger): ConnectionOptions {
   const access = natsAccess(values, values.servers);
-  const files = [values['config-file'], values['nats-nkey']].filter((file) => file !== undefined);
-  // A pipe, as of `<(command)`, can be read only once.
-  if (files.length === 0 || files.some((file) => !isContent(file) && !statSync(file).isFile())) return access;
+  if (sourcesOf(values).length === 0 || hasPipe(values)) return access;
   let current = credentialsIn(access);
   let problem = '';
   const currentCredentials = (): Credentials => {

@@ -16,7 +16,7 @@ import { errorText } from '../process/error-text.js';
 import { adviceAfter, exitCodeOf, exitCodes } from '../process/exit-codes.js';
 import type { Checks } from '../metrics/health.js';
 import { listen } from '../metrics/listener.js';
-import { followedNatsAccess } from '../options/current-credentials.js';
+import { followedNatsAccess, loginCheck } from '../options/current-credentials.js';
 import { isOpenToOthers } from '../options/nats-options.js';
 import { nodeSettings, serveOptions, type ServeValues } from '../options/node-options.js';
 import { limitGarbage } from '../process/memory-pressure.js';
@@ -116,6 +116,7 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
       ...hostFacts(directory, values, apiListeners ?? []),
       warnings: record.warnings,
       events: record.events,
+      tryLogins: own === null ? loginCheck(values, () => resolveOptions(serveOptions, given)) : undefined,
     };
     const expiries = new ExpiryWatch(values, access, unrecorded).follow();
     return await runNode(compose(setup), setup, { host, expiries, values, apiListeners, own, stopped, companion });

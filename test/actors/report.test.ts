@@ -38,7 +38,7 @@ async function start(t: TestContext, settings: Partial<NodeSettings> = {}) {
     );
     return answer.result.body as ResultBody<Op>;
   };
-  const report = (name: string): Promise<MemberReport> => ask(name, 'maintenance.report', {});
+  const report = (name: string): Promise<MemberReport> => ask(name, 'maintenance.report', { try_logins: false });
   return {
     cluster,
     send,

@@ -73,6 +73,12 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
   ['not-formed', { down: ['n1', 'n2', 'n3'], top: { has_waiting_nodes: true } }, /--initial-members/],
   ['mute-node', { down: ['n1', 'n2', 'n3'], top: { has_silent_subscribers: true } }, /unreachable from here.*paused/],
   ['cut-off-server', { top: { cut_off_servers: ['c:4222'] } }, /is up, but .* The NATS server c:4222 is cut off/],
+  ['dead-nats-server', { top: { dead_servers: ['c:4222'] } }, /c:4222 is listed, but does not respond/],
+  [
+    'cannot-reconnect',
+    { top: { logins: [{ member: 'n2', server: 'c:4222', outcome: 'wrong files', reason: 'TLS' }] } },
+    /n2 could not connect to NATS again/,
+  ],
   ['overlapping-stream', { top: { streams: ['KEPT'] } }, /The JetStream stream KEPT stores/],
   ['etcd-api-disconnected', { reports: { n2: { etcd_api_trouble: 'not connected' } } }, /The etcd API of n2 cannot/],
   ['mute-node', { top: { unresponsive: [{ name: 'n9', reason: 'no answer in time' }] } }, /is up, but .* n9 uses/],

@@ -38,6 +38,7 @@ export function examined(changes: Changes): Examination {
     ...changes.statuses?.[name],
   });
   const report = (name: string) => ({
+    logins: [],
     etcd_api_trouble: '',
     ...{ uptime_ms: 3_600_000, members, departures: [], wrong_key_from: [], nats_refusals: [], open_listeners: [] },
     ...{ awaited_locks: [], limited_prefixes: [], leases: 0, lease_bytes: 0 },

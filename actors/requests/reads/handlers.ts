@@ -67,7 +67,7 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'lock.list': ({ prefix }, node, _applied, principal) => listLocks(node, prefix, principal),
   'cluster.list': memberList,
   'maintenance.status': (_, node, applied) => statusOf(node, applied),
-  'maintenance.report': (_, node) => reportOf(node),
+  'maintenance.report': ({ try_logins }, node) => reportOf(node, try_logins),
   'maintenance.traffic': async (_, { services, ports, system }, _applied, principal) => {
     // Only root sees the traffic of other users.
     const isOrdinaryUser = principal.type === 'user' && deny(ports.kv, principal, 'root', null) !== null;

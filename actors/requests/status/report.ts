@@ -29,9 +29,10 @@ const LIMITED_PREFIXES_MAX = 3;
 
 type Node = Pick<Context, 'ports' | 'settings' | 'services' | 'system' | 'status'>;
 
-export async function reportOf(node: Node): Promise<MemberReport> {
+export async function reportOf(node: Node, triesLogins: boolean): Promise<MemberReport> {
   const { ports, settings, services, system, status } = node;
   const { clock, kv, host } = ports;
+  const logins = triesLogins ? await host?.tryLogins?.() : undefined;
   // Below a quarter of the quota, neither history nor any prefix is worth a finding.
   const isLarge = settings.quota_bytes > 0 && quotaUsed(ports) >= settings.quota_bytes / 4;
   const unlessSlow = <T>(work: Promise<T> | undefined) => work && orTimeout(clock, DISK_WAIT_MS, work);
@@ -58,6 +59,7 @@ export async function reportOf(node: Node): Promise<MemberReport> {
     has_peer_key: services.tokens.canSign,
     auth_enabled: kv.auth.enabled,
     nats_refusals: services.nats.refusals(),
+    logins: logins ?? [],
     etcd_api_trouble,
     open_listeners: host?.open_listeners ?? [],
     compact_revision: Math.max(0, kv.status.compact_revision),

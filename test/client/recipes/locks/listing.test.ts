@@ -52,7 +52,9 @@ test('each kind of lock is listed, and only a wait that is no standby is a findi
   await done(client.kv.put('sessions/abc', '', { ttlMs: 600_000 }));
   const findings = async () => {
     const read = createReader('maintenance.report', (_, { awaited_locks }) => ({ awaited_locks }));
-    const n1 = await done(send(connection, { op: 'maintenance.report', body: {} }, { member: 'n1' }, read));
+    const n1 = await done(
+      send(connection, { op: 'maintenance.report', body: { try_logins: false } }, { member: 'n1' }, read),
+    );
     return diagnose(examined({ reports: { n1 } })).findings.map(({ what }) => what);
   };
   assert.deepEqual(await findings(), []);
