@@ -9,7 +9,7 @@ export function connectToCluster(more: ConnectOptions = {}): Promise<Client> {
 
 /** With a file from `quorate init`. All keys get the application's prefix, such as `/orders/`. */
 async function connectAsApplication(file: string, more: ConnectOptions): Promise<Client> {
-  const options = JSON.parse(readFileSync(file, 'utf8')) as ConnectOptions;
+  const options = JSON.parse(text(readFileSync(file))) as ConnectOptions;
   if (!options.servers || !options.username) throw new Error(`${file} must have "servers" and "username"`);
   const client = await connect({ ...options, ...more });
   const [application] = options.username.split('.');

@@ -17,6 +17,7 @@ import { directories, tlsFileNames } from './options.js';
 import type { Cluster, Flags } from './plan.js';
 
 export const CONTEXT_FILE = 'context.yaml';
+export const NATS_CONTEXT_FILE = 'nats-context.json';
 export const appPath = (name: string): string => `apps/${name}.json`;
 
 /** The flags for TLS to NATS, and their names in an application's file. */
@@ -73,7 +74,7 @@ function contextPlace(cluster: Cluster, admin: ClientLogin, flags: Flags): objec
 }
 
 /** The administrator's login for the `nats` CLI, which takes certificates only as files. */
-export function natsContextFiles(folder: string, context: Flags): readonly File[] {
+export function natsContextFiles(folder: string, context: Flags, earlier: object = {}): readonly File[] {
   if (context['servers'] === undefined) return [];
   const files: File[] = [];
   const settings: Record<string, string | undefined> = {
@@ -92,7 +93,7 @@ export function natsContextFiles(folder: string, context: Flags): readonly File[
     files.push({ path, content: value });
     settings[clientTls[flag]] = resolve(folder, path);
   }
-  return [...files, jsonFile('nats-context.json', settings)];
+  return [...files, jsonFile(NATS_CONTEXT_FILE, { ...earlier, ...settings })];
 }
 
 /** All clients of the nodes' own servers share one NATS user. */

@@ -4,7 +4,7 @@ import { quoted } from '../../server/config/spellings.js';
 import { appFile, contextFile, contextOf, natsContextFiles } from './client-files.js';
 import { jsonFile } from './folder/draft.js';
 import { emptyState, STATE_FILE } from './folder/state.js';
-import type { Run } from './folder/writing.js';
+import { gitIgnore, type Run } from './folder/writing.js';
 import { commonSpaceNote, requireRoom } from './limits.js';
 import { ADMIN } from './logins.js';
 import { nscAdd, nscPush, USERS_FILE, usersFile } from './nats-users.js';
@@ -25,6 +25,7 @@ export async function creation(plan: Plan): Promise<Omit<Run, 'id'>> {
   const steps = `${stepsText(firstSteps(plan))}\n${notes.join('\n')}\n`;
   const adminFlags = plan.flagsFor(ADMIN);
   const files = [
+    gitIgnore,
     ...plan.members.flatMap((name) => nodeFiles(plan, name)),
     contextFile(plan, plan.admin, adminFlags),
     ...natsContextFiles(plan.folder, contextOf(plan, plan.admin, adminFlags)),

@@ -4,7 +4,7 @@
  */
 import { ROOT } from '../../common/auth/accounts.js';
 import { listed } from '../../common/text/amounts.js';
-import { namesIn } from '../../server/config/client-settings.js';
+import { namesIn, shownServers } from '../../server/config/client-settings.js';
 import { ConfigError } from '../../server/config/config.js';
 import { serveOptions } from '../../server/options/node-options.js';
 import { type AppOptions, appPath, CONTEXT_FILE } from './client-files.js';
@@ -64,14 +64,22 @@ export class ExistingCluster implements Cluster {
       ]),
     ];
     this.context = new YamlFile(draft, CONTEXT_FILE);
-    const servers = (this.context.exists ? this.context.flags['servers'] : undefined) ?? flags['servers'];
+    const servers =
+      (this.context.exists ? this.context.flags['servers'] : undefined) ?? shownServers(flags['servers'] ?? '');
     this.servers = servers ? namesIn(servers) : flags['listen-nats-urls'] ? ownServers(this.peerUrls) : [];
     this.etcdEndpoint = flags['listen-client-urls'] ?? LOCAL_ETCD_URL;
     this.usersFile = this.nats === 'passwords' ? new UsersFile(draft) : undefined;
   }
 
+  /** `setup.sh` has not yet seen it run. */
+  get isNew(): boolean {
+    return this.first.config.flags['initial-cluster-state'] === 'new';
+  }
+
   get peerKey(): string {
-    return this.draft.text(this.requireFile(this.first, 'peer-key-file')).trim();
+    const bytes = this.draft.bytes(this.requireFile(this.first, 'peer-key-file'));
+    // A node reads its key as UTF-8, whatever the file's encoding is.
+    return Buffer.from(bytes).toString().trim();
   }
 
   /** The applications that have a file. */
@@ -84,6 +92,12 @@ export class ExistingCluster implements Cluster {
     // A copy that the operator has made under another name is no application.
     const isApp = (name: string) => this.draft.has(appPath(name)) && ownerOf(this.app(name).username ?? '') === name;
     return [...new Set(names)].filter(isApp);
+  }
+
+  /** Those of them whose NATS user the operator has not revoked by hand. */
+  get appsInNats(): readonly string[] {
+    const isListed = this.usersFile !== undefined && this.draft.has(USERS_FILE);
+    return this.appsWithFile.filter((app) => !isListed || this.natsUsersOf(app).length > 0);
   }
 
   /** Also those of which only the NATS user is left, after the folder was lost. */

@@ -7,12 +7,19 @@ import { change, chosenFlags } from './changes/change.js';
 import { creation } from './create.js';
 import { isOwnFolder } from './existing.js';
 import { changeFolder, createFolder, hasUnfinishedRun, unfinishedRun, whileLocked } from './folder/writing.js';
-import { changeOptions } from './options.js';
+import { changeOptions, checkOptions } from './options.js';
 import { makePlan } from './plan.js';
+import { warn, warnOfCase } from './warnings.js';
 
 export async function init(given: Given, [word = '']: readonly string[]): Promise<number> {
   if (word.trim() === '') throw new ConfigError('the name of the folder is empty: use one such as prod');
   const folder = readPath(word);
+  const { 'install-step': step, 'skip-check': skipsCheck = false } = resolveOptions(checkOptions, given);
+  if (step !== undefined) {
+    const { runInstallStep } = await import('./machine/install-step.js');
+    for await (const line of runInstallStep(step, folder, skipsCheck)) await print(`${line}\n`);
+    return exitCodes.stopped;
+  }
   const id = createHash('sha256').update(JSON.stringify(given.flags)).digest('hex');
   if (hasUnfinishedRun(folder) || isOwnFolder(folder)) return whileLocked(folder, () => revisit(given, folder, id));
   const [flag] = chosenFlags(resolveOptions(changeOptions, given));
@@ -26,9 +33,11 @@ export async function init(given: Given, [word = '']: readonly string[]): Promis
   const run = { id, ...(await creation(plan)) };
   await createFolder(folder, run);
   const { length } = plan.members;
-  if (length % 2 === 0) {
-    process.stderr.write(`Warning: ${length} members tolerate no more failures than ${length - 1}.\n`);
-  }
+  if (length % 2 === 0) warn(`${length} members tolerate no more failures than ${length - 1}`);
+  warnOfCase(
+    plan.members,
+    plan.apps.map(({ name }) => name),
+  );
   return print(run.output);
 }
 

@@ -1,6 +1,6 @@
 /** The flags of `quorate init`. Most are those of `quorate serve`, and go into the file of each node. */
 import type { Options, Values } from '../../server/config/config.js';
-import { type Kind, listOf, memberName, size, token, yesOrNo } from '../../server/config/flag-types.js';
+import { type Kind, listOf, memberName, size, textSuchAs, token, yesOrNo } from '../../server/config/flag-types.js';
 import { serveOptions } from '../../server/options/node-options.js';
 
 /** As in the systemd unit, which lets a node write nowhere else. */
@@ -35,7 +35,7 @@ const withHelp = <Flag extends keyof typeof serveOptions>(flag: Flag, help: stri
 /** These describe the whole cluster. */
 export const planOptions = {
   'initial-members': withHelp('initial-members', 'Names of the members, for NATS servers that you run'),
-  servers: withHelp('servers', 'Your NATS servers, comma-separated'),
+  servers: withHelp('servers', 'Your NATS servers, comma-separated; also changes those of an existing folder'),
   'initial-cluster': withHelp('initial-cluster', 'Members and their peer URLs, for nodes with their own NATS servers'),
   'cluster-name': serveOptions['cluster-name'],
   apps: { help: 'Applications that each get a user, and the keys below /NAME/', kind: names },
@@ -93,8 +93,21 @@ export const changeOptions = {
   'drop-old-password': { help: 'Revoke the earlier passwords of applications, or of root', kind: names },
   'new-peer-key': { help: 'Generate a new peer key, for which all nodes must stop', kind: yesOrNo },
   'drop-old-ca': { help: 'Trust only the given CA files, instead of adding them to the earlier ones', kind: yesOrNo },
+  check: { help: 'Change nothing, but fail if the running cluster shows that the folder is outdated', kind: yesOrNo },
   setup: { help: "Give the running cluster the folder's users; setup.sh runs this", kind: yesOrNo },
 } satisfies Options;
-export type ChangeValues = Values<typeof changeOptions & typeof limitOptions>;
 
-export const initOptions = { ...planOptions, ...perNodeOptions, ...limitOptions, ...changeOptions } satisfies Options;
+export const checkOptions = {
+  'skip-check': { help: 'Make a change without comparing the folder with the running cluster', kind: yesOrNo },
+  'install-step': { help: "Read a node's file for install.sh, which runs this", kind: textSuchAs('step', 'a step') },
+} satisfies Options;
+
+export type ChangeValues = Values<typeof changeOptions & typeof limitOptions & Pick<typeof planOptions, 'servers'>>;
+
+export const initOptions = {
+  ...planOptions,
+  ...perNodeOptions,
+  ...limitOptions,
+  ...changeOptions,
+  ...checkOptions,
+} satisfies Options;

@@ -116,10 +116,15 @@ export function checkMemberName(name: string): void {
   throw new ConfigError(`the name ${name} is too long for a systemd unit: use up to ${NAME_LENGTH_MAX} characters`);
 }
 
+export function requireNoSecrets(servers: readonly string[]): void {
+  if (secretsIn(servers) === undefined) return;
+  throw new ConfigError('--servers: remove the credentials from the addresses, because Quorate gets its own users');
+}
+
 function natsOf({ servers, operator, 'initial-cluster': listed }: PlanValues): Plan['nats'] {
   if (servers !== undefined) {
-    if (secretsIn(servers) === undefined) return operator ? 'operator' : 'passwords';
-    throw new ConfigError('--servers: remove the credentials from the addresses, because Quorate gets its own users');
+    requireNoSecrets(servers);
+    return operator ? 'operator' : 'passwords';
   }
   if (listed === undefined || operator) {
     throw new ConfigError('--servers is required: list your NATS servers, such as nats://a:4222,nats://b:4222');

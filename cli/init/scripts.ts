@@ -9,6 +9,9 @@ export const INSTALL_SCRIPT = 'install.sh';
 /** The scripts of version 0.6.0 lack this line. They hold the settings of their day, and must be replaced. */
 export const SCRIPT_MARK = '# Written by quorate init, script format 2.';
 
+/** The `install.sh` of version 0.7.0 lacks this flag, and so tries no login. */
+export const INSTALL_STEP = '--install-step';
+
 export const setupScript: File = {
   path: 'setup.sh',
   content: `#!/bin/sh
@@ -59,6 +62,7 @@ is_store_open() {
 }
 is_installed() { [ -e "$etc/$1" ]; }
 is_same() { is_installed "$1" && [ "$(cat "./$1")" = "$(cat "$etc/$1")" ]; }
+keeping() { echo "Keeping $1, although the file in this folder differs."; }
 enable_unit() {
   [ -e /etc/systemd/system/${UNIT} ] || install -m 644 ${UNIT} /etc/systemd/system/
   systemctl daemon-reload
@@ -69,10 +73,22 @@ enable_unit() {
 const CHECKS = `[ "$(id -u)" = 0 ] || fail "run this as root"
 ! has_systemd || [ -x /usr/local/bin/quorate ] || fail "/usr/local/bin/quorate is missing: install Quorate first"
 [ -f "./$name.yaml" ] || fail "$name.yaml is missing in $PWD"
+# Quorate reads the node's file. With version 0.7.0 or earlier, this script reads lines of the form "flag: value".
+steps=$(quorate init --help 2>/dev/null | grep -e ${INSTALL_STEP} || true)
+has_steps() { [ -n "$steps" ]; }
+step() { quorate init ${INSTALL_STEP} "$1" -- "./$name.yaml" || exit 1; }
 # The node's configuration, and the files in $etc that it names.
-files="$(tr -d '\\r"\\047' <"./$name.yaml" |
-  awk -v etc="$etc/" '/^[a-z]/ && sub("^" etc, "", $2) && $2 !~ "/" { print $2 }')"
-files="$files $name.yaml"
+if has_steps; then
+  files=$(step files)
+else
+  echo "Warning: this machine has no Quorate newer than 0.7.0, so the node's login is not tried." >&2
+  files="$(tr -d '\\r"\\047' <"./$name.yaml" |
+    awk -v etc="$etc/" '/^[a-z]/ && sub("^" etc, "", $2) && $2 !~ "/" { print $2 }')"
+fi
+# One name a line, because a name may have spaces.
+IFS='
+'
+files="$files$IFS$name.yaml"
 
 # Each line is a time, then "file NAME DIGEST_BEFORE" or "setting KEY".
 changes=$(cat "./$name.changes" 2>/dev/null || true)
@@ -86,8 +102,11 @@ for file in $files; do
   [ -f "./$file" ] && is_installed "$file" && ! is_same "$file" || continue
   is_same peer.key || has_earlier_key ||
     fail "$etc/$file already exists, with other content. If no node uses it, move it away"
-  [ -n "$changes" ] || echo "Keeping $etc/$file, although the file in this folder differs."
+  [ "$file" = "$name.yaml" ] || is_changed file "$file" || keeping "$etc/$file"
 done
+[ ! -f "./$name.env" ] || is_same "$name.env" || echo "Not installing $name.env: copy it to $etc yourself."
+unit=/etc/systemd/system/${UNIT}
+[ ! -f "$unit" ] || [ "$(cat "$unit")" = "$(cat ${UNIT})" ] || keeping "$unit"
 if is_running; then
   [ -z "$backup" ] || fail "$name is running. Before a restore, stop all nodes: systemctl stop quorate@$name"
   is_same peer.key || fail "$name is running. Before the peer key changes, stop all nodes: systemctl stop quorate@$name"
@@ -99,6 +118,7 @@ if is_changed setting nats-password; then
   ! is_running || quorate init --help | grep -q -e --new-password ||
     fail "this version of Quorate cannot take a new password while it runs: upgrade the nodes first"
 fi
+if has_steps && is_installed "$name.yaml"; then step check; fi
 `;
 
 const INSTALL = `id quorate >/dev/null 2>&1 ||
@@ -126,11 +146,12 @@ for file in $files; do
   put "$etc/$file" <"./$file"
 done
 for key in $(changed setting); do
-  settings=$(with_setting "$key")
-  [ "$settings" != "$(cat "$config")" ] || continue
+  if has_steps; then settings=$(step "setting:$key"); else settings=$(with_setting "$key"); fi
+  [ -n "$settings" ] && [ "$settings" != "$(cat "$config")" ] || continue
   echo "Setting $key in $config."
   printf '%s\\n' "$settings" | put "$config"
 done
+has_steps || is_same "$name.yaml" || keeping "$config"
 if [ -n "$changes" ]; then
   applied=$(cat "$etc/$name.changes" 2>/dev/null || true; echo "$changes")
   echo "$applied" | put "$etc/$name.changes"
@@ -170,6 +191,11 @@ if ! systemctl is-active --quiet "quorate@$name"; then
   systemctl restart "quorate@$name" || unfinished
 fi
 # From now on, a node that has lost its disk never creates a second, empty cluster.
-sed -i 's/^initial-cluster-state: new$/initial-cluster-state: existing/' "$config"
+if has_steps; then
+  settings=$(step started)
+  [ -z "$settings" ] || printf '%s\\n' "$settings" | put "$config"
+else
+  sed -i 's/^initial-cluster-state: new$/initial-cluster-state: existing/' "$config"
+fi
 echo "$name is ready. If $PWD is only a copy, delete it, because it holds secrets."
 `;

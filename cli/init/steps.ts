@@ -33,6 +33,6 @@ export const installStep = (cluster: Cluster, text: string, members: readonly st
 
 export const reloadStep = (cluster: Cluster): Step => [
   'Copy the users to each NATS server, and reload it. If you have pasted them, paste them again.',
-  `scp ${inFolder(cluster, USERS_FILE)} root@HOST:/etc/nats/`,
+  `${initCommand(cluster, '--check')} && scp ${inFolder(cluster, USERS_FILE)} root@HOST:/etc/nats/`,
   `ssh root@HOST '${RELOAD_NATS}'`,
 ];

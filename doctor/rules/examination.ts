@@ -2,7 +2,13 @@
 import type { ReplicaStatus } from '../../common/api/replica-status.js';
 import type { Usage } from '../../common/fields/usage.js';
 import type { Top } from '../../common/traffic/top.js';
-import type { LoggedEvent, LoggedWarning, LoginTrial, MemberReport, StatusResult } from '../../common/operations/status.js';
+import type {
+  LoggedEvent,
+  LoggedWarning,
+  LoginTrial,
+  MemberReport,
+  StatusResult,
+} from '../../common/operations/status.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';
 
 export type Peer = MemberReport['members'][number];

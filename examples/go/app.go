@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -33,7 +34,7 @@ func readApp() application {
 	if err != nil {
 		log.Fatal(err)
 	}
-	if err := json.Unmarshal(content, &a); err != nil {
+	if err := json.Unmarshal(bytes.TrimPrefix(content, []byte("\uFEFF")), &a); err != nil {
 		log.Fatalf("%s: %v", path, err)
 	}
 	if len(a.Servers) == 0 {

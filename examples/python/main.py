@@ -18,7 +18,7 @@ def read_app():
     path = os.environ.get("QUORATE_APP_FILE")
     if not path:
         return {"servers": os.environ.get("QUORATE_SERVERS", "nats://127.0.0.1:4222").split(",")}
-    with open(path, encoding="utf-8") as file:
+    with open(path, encoding="utf-8-sig") as file:
         app = json.load(file)
     if "servers" not in app:
         sys.exit(f'{path} must have "servers"')

@@ -66,13 +66,22 @@ export function parseConfigFile(
 ): { readonly content: object; readonly document: Document } {
   let text: string;
   try {
-    // Text copied from a web page has no-break spaces, which YAML does not treat as spaces.
-    text = textOfFile(readFileSync(fileName)).replace(/^[\w \u00A0-]+:?[ \u00A0]+/gm, (start) =>
-      start.replaceAll('\u00A0', ' '),
-    );
+    text = textOfFile(readFileSync(fileName));
   } catch (error) {
     throw refusal(`${what}: cannot read ${JSON.stringify(fileName)}: ${(error as Error).message}`);
   }
+  return parseConfigText(text, what, fileName, refusal, options);
+}
+
+export function parseConfigText(
+  written: string,
+  what: string,
+  fileName: string,
+  refusal: Refusal,
+  options: ParseOptions = {},
+): { readonly content: object; readonly document: Document } {
+  // Text copied from a web page has no-break spaces, which YAML does not treat as spaces.
+  let text = written.replace(/^[\w \u00A0-]+:?[ \u00A0]+/gm, (start) => start.replaceAll('\u00A0', ' '));
   // [safety] Editors and etcd end a comment at these characters too, so what follows one is a setting.
   text = text.replace(/(^|\s)#[^\n]*/g, (comment) => comment.replace(/[\u0085\u2028\u2029]/g, '\n'));
   const { LineCounter, parseDocument } = loadYaml();

@@ -143,7 +143,8 @@ async function follow(heading: string, flags = ''): Promise<void> {
   unfollowed.delete(heading);
   for (const step of tasks.get(heading) ?? assert.fail(`the page has no steps for ${heading}`)) {
     if ('command' in step) {
-      await run(step.command.startsWith('quorate init') ? `${step.command} ${flags}` : step.command);
+      const isChange = step.command.startsWith('quorate init') && !step.command.includes('--check');
+      await run(isChange ? `${step.command} ${flags}` : step.command);
       continue;
     }
     const [, act] = sentences.find(([pattern]) => pattern.test(step.sentence)) ?? assert.fail(step.sentence);
@@ -230,6 +231,11 @@ task("the nodes take a new password, and keep the machine's edits", async () => 
 });
 
 task('certificates are renewed, and then replaced with their authority', async () => {
+  const working = installed('n1-nats-client.crt');
+  writeCertificates(join(home, 'wrong'), newAuthority('wrong'), ['n1'], []);
+  await shell(`quorate init prod ${CERTIFICATES.replaceAll('certs', 'wrong')}; scp -r prod/nodes/n1 root@a:`);
+  await assert.rejects(shell('ssh root@a sh n1/install.sh'), /n1 cannot log in/);
+  assert.equal(installed('n1-nats-client.crt'), working);
   issue(firstAuthority);
   await follow('Renew certificates');
   assert.equal(installed('n1-nats-client.crt'), read('certs/n1.crt'));

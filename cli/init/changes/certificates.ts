@@ -9,10 +9,12 @@ import { quoted, readPath } from '../../../server/config/spellings.js';
 import { isContent } from '../../../transport/nats/given-content.js';
 import { appPath } from '../client-files.js';
 import type { ExistingCluster } from '../existing.js';
+import { tryAtSetup } from '../folder/state.js';
 import { ADMIN } from '../logins.js';
 import { type ChangeValues, TLS_FLAGS, type TlsFlag } from '../options.js';
 import type { Flags, FlagsFor } from '../plan.js';
 import { initCommand, RELOAD_NATS, setupStep, type Step } from '../steps.js';
+import { warn } from '../warnings.js';
 import { changedNodesSteps, deploySteps, type Outcome } from './outcome.js';
 import { certificatesIn, givenPem, isAuthorityFlag, isTrusted, notIn, PAIRS, requirePairs } from './pem.js';
 import { type Holder, holdersOf, holdersWithPaths } from './tls-holders.js';
@@ -35,7 +37,10 @@ export function renewCertificates(cluster: ExistingCluster, values: ChangeValues
   }
   const holders = holdersOf(cluster);
   const unused = flags.find((flag) => holders.every((holder) => holder.read(flag) === undefined));
-  if (unused !== undefined) throw new ConfigError(`--${unused}: ${cluster.folder} has no such file to renew`);
+  if (unused !== undefined)
+    throw new ConfigError(
+      `--${unused}: ${cluster.folder} has no such file to renew. To turn on TLS, see docs/operating.md`,
+    );
   const checkTrust = trustCheck(holders);
   const kept = withoutNewFiles(holders, flagsFor);
   const replaced = holders.flatMap((holder) => {
@@ -44,6 +49,10 @@ export function renewCertificates(cluster: ExistingCluster, values: ChangeValues
   });
   checkTrust();
   const names = [...new Set(replaced.map(({ holder }) => holder.name))];
+  tryAtSetup(
+    cluster.draft,
+    cluster.appsWithFile.filter((app) => names.includes(app)),
+  );
   const lost = cluster.apps.filter((app) => !cluster.appsWithFile.includes(app));
   const notes = [
     names.length > 0 ? `Changed the TLS files of ${listed(names)}.` : `${cluster.folder} has these files already.`,
@@ -77,12 +86,31 @@ function renew(holder: Holder, flags: readonly TlsFlag[], given: Flags, dropsOld
     const added = notIn(pem, before).map((certificate) => certificate.toString());
     const after = isAuthorityFlag(flag) && !dropsOld ? [...added, before].join('') : pem;
     if (after === before) continue;
+    if (flag === 'cert-file' || flag === 'peer-cert-file') checkSuccessor(holder, flag, before, after);
     holder.write(flag, after);
     replaced.push({ holder, flag, before });
   }
   const ifReplaced = (flag: TlsFlag) => (replaced.some((each) => each.flag === flag) ? holder.read(flag) : undefined);
   requirePairs(holder.name, ifReplaced, (flag) => holder.read(flag));
   return replaced;
+}
+
+const USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' };
+
+/** No login can try a certificate that the node itself will serve, so it is compared with the earlier one. */
+function checkSuccessor(node: Holder, flag: TlsFlag, before: string, after: string): void {
+  const what = `the new ${flag} of ${node.name}`;
+  const allows = (pem: string, id: string): boolean => certificatesIn(pem)[0]?.keyUsage?.includes(id) ?? true;
+  const isUnverified = flag === 'peer-cert-file' && node.read('peer-trusted-ca-file') === undefined;
+  if (isUnverified) return;
+  for (const [usage, id] of Object.entries(USAGES)) {
+    const isNeeded = usage === 'serverAuth' || flag === 'peer-cert-file';
+    if (!isNeeded || !allows(before, id) || allows(after, id)) continue;
+    throw new ConfigError(`${what} would be refused: get one with the extended key usage ${usage}`);
+  }
+  const hostsIn = (pem: string) => certificatesIn(pem)[0]?.subjectAltName?.split(', ') ?? [];
+  const lost = hostsIn(before).filter((host) => !hostsIn(after).includes(host));
+  if (lost.length > 0) warn(`${what} no longer names ${listed(lost)}`);
 }
 
 /**
@@ -137,7 +165,8 @@ function stepsAfter(cluster: ExistingCluster, replaced: readonly Replaced[], giv
       RELOAD_NATS,
     ]);
   }
-  if (changed(ADMIN)) steps.push(setupStep(cluster, 'Save the new files in your context, and try them'));
+  if ([ADMIN, ...cluster.appsWithFile].some(changed))
+    steps.push(setupStep(cluster, 'Try the new files, and save yours in your context'));
   steps.push(...deploySteps(cluster, cluster.appsWithFile.filter(changed)));
   steps.push(...changedNodesSteps(cluster, "Install the files on each member's machine. The nodes keep running."));
   if (hasNewCa) {

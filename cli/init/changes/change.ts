@@ -1,21 +1,33 @@
 /** Chooses the change that the flags ask for, and makes it in a draft of the folder. */
+import { isDeepStrictEqual } from 'node:util';
 import { ROOT } from '../../../common/auth/accounts.js';
+import { listed } from '../../../common/text/amounts.js';
 import { ConfigError, type Given, resolveOptions } from '../../../server/config/config.js';
 import { realClock } from '../../../server/process/clock.js';
-import { CLIENT_TLS_FLAGS, natsContextFiles } from '../client-files.js';
+import { CLIENT_TLS_FLAGS, NATS_CONTEXT_FILE, natsContextFiles } from '../client-files.js';
 import { ExistingCluster } from '../existing.js';
 import { Draft } from '../folder/draft.js';
 import type { Run } from '../folder/writing.js';
 import { ADMIN } from '../logins.js';
-import { changeOptions, type ChangeValues, limitOptions, perNodeOptions, TLS_FLAGS } from '../options.js';
+import {
+  changeOptions,
+  type ChangeValues,
+  checkOptions,
+  limitOptions,
+  perNodeOptions,
+  planOptions,
+  TLS_FLAGS,
+} from '../options.js';
 import { type FlagsFor, perNodeFlags } from '../plan.js';
 import { initCommand, stepsText } from '../steps.js';
+import { warn, warnOfCase } from '../warnings.js';
 import { addApps, removeApps } from './apps.js';
 import { renewCertificates } from './certificates.js';
 import { addMember, removeMember } from './members.js';
 import type { Outcome } from './outcome.js';
 import { changePasswords } from './passwords.js';
 import { replacePeerKey } from './peer-key.js';
+import { changeServers } from './servers.js';
 import { changeSpace } from './space.js';
 import { addMissingNatsUsers, bringUpToDate } from './up-to-date.js';
 
@@ -26,6 +38,8 @@ interface Change {
   /** Any of these asks for the change. */
   readonly chosenBy: readonly string[];
   readonly alsoTakes?: readonly string[];
+  /** Its steps hand out no NATS login, so an outdated folder gets only a warning. */
+  readonly leavesLogins?: true;
   make(cluster: ExistingCluster, values: ChangeValues, flagsFor: FlagsFor): Outcome | Promise<Outcome>;
 }
 
@@ -34,10 +48,12 @@ const changes: readonly Change[] = [
   { chosenBy: ['add-app'], alsoTakes: ['app-space', ...CLIENT_TLS_FLAGS], make: addApps },
   { chosenBy: ['remove-app'], make: removeApps },
   { chosenBy: ['add-member'], alsoTakes: Object.keys(perNodeOptions), make: addMember },
-  { chosenBy: ['remove-member'], make: removeMember },
+  { chosenBy: ['remove-member'], leavesLogins: true, make: removeMember },
   { chosenBy: ['new-password', 'drop-old-password'], alsoTakes: CLIENT_TLS_FLAGS, make: changePasswords },
-  { chosenBy: ['new-peer-key'], make: replacePeerKey },
-  { chosenBy: ['app-space'], make: changeSpace },
+  { chosenBy: ['new-peer-key'], leavesLogins: true, make: replacePeerKey },
+  { chosenBy: ['app-space'], leavesLogins: true, make: changeSpace },
+  { chosenBy: ['servers'], alsoTakes: CLIENT_TLS_FLAGS, make: changeServers },
+  { chosenBy: ['check'], make: () => ({ notes: [], steps: [] }) },
   { chosenBy: [...TLS_FLAGS, 'drop-old-ca'], make: renewCertificates },
 ];
 
@@ -47,7 +63,7 @@ export const chosenFlags = (values: object): readonly string[] =>
 export async function change(given: Given, folder: string): Promise<Omit<Run, 'id'>> {
   const values = resolveOptions({ ...changeOptions, ...limitOptions }, given);
   // A variable such as QUORATE_CERT may be meant for another command, so it replaces no file.
-  const others = chosenFlags(given.flags).filter((flag) => !(flag in values));
+  const others = chosenFlags(given.flags).filter((flag) => !(flag in values) && !(flag in checkOptions));
   const chosen = choose(folder, [...chosenFlags(values), ...others]);
   const draft = new Draft(folder);
   const cluster = new ExistingCluster(draft);
@@ -55,8 +71,15 @@ export async function change(given: Given, folder: string): Promise<Omit<Run, 'i
     throw lostContext(cluster);
   }
   const earlier = [...bringUpToDate(cluster), ...(await addMissingNatsUsers(cluster))];
-  const { notes, steps } = await chosen.make(cluster, values, perNodeFlags({ flags: given.flags, environment: {} }));
-  for (const file of natsContextFiles(folder, cluster.context.flags)) draft.write(file);
+  const onlyFlags = { flags: given.flags, environment: {} };
+  const { servers } = resolveOptions(planOptions, onlyFlags);
+  const natsContext = editsOfNatsContext(cluster);
+  if (!resolveOptions(checkOptions, given)['skip-check']) await requireCurrent(cluster, chosen);
+  if (values.check) return { files: [], output: '' };
+  const { notes, steps } = await chosen.make(cluster, { ...values, servers }, perNodeFlags(onlyFlags));
+  for (const file of natsContextFiles(folder, cluster.context.flags, natsContext)) draft.write(file);
+  const added = values['add-member'] === undefined ? [] : [values['add-member'].name];
+  if (added.length > 0 || values['add-app']) warnOfCase([...cluster.members, ...added], cluster.apps);
   const summary = `${[...notes, ...earlier].join('\n')}\n`;
   if (steps.length === 0) return { files: draft.files, output: summary };
   const time = new Date(realClock.wall_ms()).toISOString();
@@ -65,6 +88,29 @@ export async function change(given: Given, folder: string): Promise<Omit<Run, 'i
     files: draft.files,
     output: `${summary}\nThese steps remain. ${HISTORY_FILE} has them too.\n\n${stepsText(steps)}`,
   };
+}
+
+async function requireCurrent(cluster: ExistingCluster, { leavesLogins }: Change): Promise<void> {
+  const { compare } = await import('../setup/comparison.js');
+  const { conflicts, warnings } = await compare(cluster);
+  if (conflicts.length === 0) return warnings.forEach(warn);
+  const problem = `${cluster.folder} looks like an outdated copy: ${conflicts.join('; ')}`;
+  if (leavesLogins) return warn(problem);
+  throw new ConfigError(
+    `${problem}.\nIts files could lock out nodes or applications, so nothing was changed. Use the current copy, ` +
+      'or see "The folder is lost" in docs/operating.md. If this copy is right, add --skip-check',
+  );
+}
+
+/** Returns its settings, of which those that the operator has added stay. */
+function editsOfNatsContext({ draft, folder, context }: ExistingCluster): object {
+  if (!draft.has(NATS_CONTEXT_FILE) || !context.exists) return {};
+  const settings = draft.json<Record<string, unknown>>(NATS_CONTEXT_FILE);
+  for (const file of natsContextFiles(folder, context.flags, settings)) draft.write(file);
+  const derived = draft.json<Record<string, unknown>>(NATS_CONTEXT_FILE);
+  const replaced = Object.keys(settings).filter((key) => !isDeepStrictEqual(settings[key], derived[key]));
+  if (replaced.length > 0) warn(`a change resets ${listed(replaced)} in ${NATS_CONTEXT_FILE} to fit ${context.path}`);
+  return settings;
 }
 
 export const lostContext = (cluster: ExistingCluster): ConfigError =>

@@ -108,11 +108,18 @@ async function renewNodes(cluster: ExistingCluster, nats: NatsChanges): Promise<
     return;
   }
   const { natsPassword } = newLogin(cluster.name, NODE);
-  for (const node of nodes) node.set('nats-password', natsPassword);
+  const { password: replaced = '' } = cluster.first.login;
+  for (const node of nodes) {
+    node.separateLogin();
+    node.set('nats-password', natsPassword);
+  }
   for (const user of new Set(nodes.map(({ config }) => config.flags['nats-user'] ?? nodeUserOf(cluster)))) {
     usersFile.replace(user, withLogin(usersFile.entryOf(user), user, await hashOf(natsPassword)));
   }
-  changeState(cluster.draft, () => ({ isNodePasswordNew: true }));
+  changeState(cluster.draft, ({ earlierNodePasswords }) => ({
+    isNodePasswordNew: true,
+    earlierNodePasswords: [replaced, ...earlierNodePasswords].filter(Boolean),
+  }));
 }
 
 /** The name in the JWT of the nodes' credentials. */

@@ -5,7 +5,7 @@ import { readSizeBytes, readWhole } from '../../../server/config/spellings.js';
 import type { ExistingCluster } from '../existing.js';
 import type { NodeFolder } from '../folder/node-folder.js';
 import { YamlFile } from '../folder/yaml-file.js';
-import { ALL_APPS, commonSpaceNote, limitsFileName, limitsText, requireRoom, ruleFor, spaceNote } from '../limits.js';
+import { ALL_APPS, limitsFileName, limitsText, requireRoom, ruleFor, spaceNote } from '../limits.js';
 import { type ChangeValues, directories } from '../options.js';
 import type { Step } from '../steps.js';
 import { changedNodesSteps, type Outcome } from './outcome.js';
@@ -28,7 +28,7 @@ export function spaceOf(cluster: ExistingCluster, app: string): string {
 
 export function checkRoom(cluster: ExistingCluster): void {
   const quota = cluster.first.config.flags['quota-backend-bytes'] ?? '0';
-  if (quota.trim() === '-1') return;
+  if (readWhole(quota) === -1) return;
   const spaces = cluster.apps.map((app) => limitOf(cluster, app, 'bytes'));
   requireRoom(spaces.filter(Number.isFinite), readSizeBytes(quota) || limits.quota_bytes);
 }
@@ -38,7 +38,7 @@ export function changeSpace(cluster: ExistingCluster, { 'app-space': space_bytes
   const unlimited = cluster.nodes.filter(({ config }) => !('limits-file' in config.flags));
   for (const node of cluster.nodes) {
     if (unlimited.includes(node)) addLimitsFile(cluster, node, space_bytes);
-    else changeLimitsFile(cluster, node, space_bytes);
+    changeLimitsFile(cluster, node, space_bytes);
   }
   checkRoom(cluster);
   const restart: Step = [
@@ -49,19 +49,30 @@ export function changeSpace(cluster: ExistingCluster, { 'app-space': space_bytes
     cluster,
     "Install the limits file on each member's machine. It replaces the file there.",
   );
-  return { notes: [commonSpaceNote(space_bytes)], steps: [...installing, ...(unlimited.length > 0 ? [restart] : [])] };
+  const exceptions = cluster.apps.filter((app) => limitOf(cluster, app, 'bytes') !== space_bytes);
+  const notes = [
+    spaceNote('Each application', space_bytes, limitOf(cluster, '*', 'keys')),
+    ...exceptions.map((app) => `${app} keeps the limit of its own rule.`),
+  ];
+  return { notes, steps: [...installing, ...(unlimited.length > 0 ? [restart] : [])] };
 }
 
 function addLimitsFile({ draft }: ExistingCluster, node: NodeFolder, space_bytes: number): void {
   const name = limitsFileName(node.name);
-  draft.write({ path: join(node.path, name), content: limitsText(space_bytes) });
-  node.noteFile(name);
+  const path = join(node.path, name);
+  if (!draft.has(path)) draft.write({ path, content: limitsText(space_bytes) });
   node.set('limits-file', join(directories.config, name));
 }
 
 /** The file is installed even if the rule stays, which takes the operator's other edits to the machine. */
 function changeLimitsFile(cluster: ExistingCluster, node: NodeFolder, space_bytes: number): void {
   const file = new YamlFile(cluster.draft, cluster.requireFile(node, 'limits-file'));
-  for (const [limit, value] of Object.entries(ruleFor(space_bytes))) file.setIn(['prefixes', ALL_APPS, limit], value);
+  const rule = ['prefixes', ALL_APPS];
+  const earlier_bytes = readSizeBytes(file.getIn([...rule, 'bytes']) ?? '');
+  const generated = earlier_bytes === undefined ? undefined : ruleFor(earlier_bytes).keys;
+  const { bytes, keys } = ruleFor(space_bytes);
+  file.setIn([...rule, 'bytes'], bytes);
+  // Any other number of keys is the operator's.
+  if (file.getIn([...rule, 'keys']) === generated) file.setIn([...rule, 'keys'], keys);
   node.noteFile(file.path);
 }

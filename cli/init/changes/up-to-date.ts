@@ -1,17 +1,20 @@
-/** Adds what a folder lacks if version 0.6.0 wrote it, or if it was put together from the files on the machines. */
-import { join } from 'node:path';
+/** Adds what a folder lacks if an earlier version wrote it, or if it was put together from the machines. */
+import { basename, join } from 'node:path';
+import { listed } from '../../../common/text/amounts.js';
 import { ConfigError } from '../../../server/config/config.js';
 import type { ExistingCluster } from '../existing.js';
 import { type Draft, jsonFile } from '../folder/draft.js';
-import { emptyState, STATE_FILE } from '../folder/state.js';
-import type { File } from '../folder/writing.js';
+import { emptyState, STATE_FILE, tryAtSetup } from '../folder/state.js';
+import { type File, gitIgnore } from '../folder/writing.js';
 import { natsUserOf, NODE, ownerOf } from '../logins.js';
 import { userEntry, USERS_FILE } from '../nats-users.js';
 import { contextNameOf } from '../plan.js';
-import { INSTALL_SCRIPT, installFiles, SCRIPT_MARK, setupScript } from '../scripts.js';
+import { INSTALL_SCRIPT, INSTALL_STEP, installFiles, SCRIPT_MARK, setupScript } from '../scripts.js';
 
 /** Returns notes for the operator. */
 export function bringUpToDate({ draft, nodes, folder }: ExistingCluster): readonly string[] {
+  // A folder of an earlier version may be in git on purpose, but one without its script has just been put together.
+  if (!draft.has(setupScript.path) && !draft.has(gitIgnore.path)) draft.write(gitIgnore);
   if (!draft.has(STATE_FILE)) {
     const script = draft.has(setupScript.path) ? draft.text(setupScript.path) : '';
     const context = /^# Saves the context (\S+) for quoratectl/m.exec(script)?.[1] ?? contextNameOf(folder);
@@ -22,16 +25,20 @@ export function bringUpToDate({ draft, nodes, folder }: ExistingCluster): readon
   );
   const files = [setupScript, ...ofNodes];
   const outdated = files.filter((file) => isOutdated(draft, file));
-  for (const { path } of outdated) draft.write({ path: `${path}.old`, content: draft.bytes(path) });
+  for (const { path } of outdated) draft.write({ path: oldName(draft, path), content: draft.bytes(path) });
   for (const file of files) if (outdated.includes(file) || !draft.has(file.path)) draft.write(file);
   if (outdated.length === 0) return [];
-  return [`The scripts were those of version 0.6.0. They are replaced, and kept as setup.sh.old and install.sh.old.`];
+  const names = listed([...new Set(outdated.map(({ path }) => basename(path)))]);
+  return [`Replaced ${names} of an earlier version. Your edits, if any, are in the copies with the suffix .old.`];
 }
 
-const isOutdated = (draft: Draft, { path }: File): boolean =>
-  (path === setupScript.path || path.endsWith(INSTALL_SCRIPT)) &&
-  draft.has(path) &&
-  !draft.text(path).includes(SCRIPT_MARK);
+const oldName = (draft: Draft, path: string): string => (draft.has(path) ? oldName(draft, `${path}.old`) : path);
+
+function isOutdated(draft: Draft, { path }: File): boolean {
+  if (!draft.has(path)) return false;
+  if (path === setupScript.path) return !draft.text(path).includes(SCRIPT_MARK);
+  return path.endsWith(INSTALL_SCRIPT) && !draft.text(path).includes(INSTALL_STEP);
+}
 
 /**
  * [safety] An application that was added by hand may be only in the NATS servers' copies of the file, which the
@@ -51,10 +58,11 @@ export async function addMissingNatsUsers(cluster: ExistingCluster): Promise<rea
     if (ownerOf(user) !== owner || words.some((word) => ownerOf(word) === owner)) continue;
     const entry = await userEntry(cluster.name, { name, natsUser: user, natsPassword: password });
     usersFile.addAfter(nodeUserOf(cluster), entry);
+    tryAtSetup(draft, [name]);
     notes.push(`${USERS_FILE} lacked the user of ${name}, and now has it.`);
   }
   return notes;
 }
 
 export const nodeUserOf = (cluster: ExistingCluster): string =>
-  cluster.first.config.flags['nats-user'] ?? natsUserOf(cluster.name, NODE);
+  cluster.first.login.user ?? natsUserOf(cluster.name, NODE);

@@ -4,7 +4,10 @@
  */
 import { createHash } from 'node:crypto';
 import { basename, dirname, join, resolve } from 'node:path';
+import { namesIn, shownServers } from '../../../server/config/client-settings.js';
+import { serveOptions } from '../../../server/options/node-options.js';
 import { realClock } from '../../../server/process/clock.js';
+import { secretsIn } from '../../../transport/nats/server-urls.js';
 import { directories } from '../options.js';
 import { type Cluster, peerList } from '../plan.js';
 import type { Draft } from './draft.js';
@@ -19,7 +22,7 @@ export class NodeFolder {
     readonly name: string,
   ) {
     this.path = join('nodes', name);
-    this.config = new YamlFile(draft, join(this.path, `${name}.yaml`));
+    this.config = new YamlFile(draft, join(this.path, `${name}.yaml`), serveOptions);
   }
 
   get isChanged(): boolean {
@@ -29,9 +32,9 @@ export class NodeFolder {
   /** The folder's copy of the file that this flag names, if there is one. */
   fileOf(flag: string): string | undefined {
     const installed = this.config.flags[flag];
-    if (installed === undefined) return undefined;
+    if (!installed?.startsWith('/')) return undefined;
     // A node on this machine can also run from the folder itself.
-    const isOurs = [directories.config, resolve(this.draft.shown(this.path))].includes(dirname(installed));
+    const isOurs = [directories.config, resolve(this.draft.shown(this.path))].includes(resolve(dirname(installed)));
     return isOurs ? join(this.path, basename(installed)) : undefined;
   }
 
@@ -39,6 +42,21 @@ export class NodeFolder {
     if (this.config.flags[flag] === value) return;
     this.config.set(flag, value);
     this.#note(`setting ${flag}`);
+  }
+
+  /** Its NATS login, which may be part of the servers' addresses. */
+  get login(): { readonly user: string | undefined; readonly password: string | undefined } {
+    const { 'nats-user': user, 'nats-password': password, servers = '' } = this.config.flags;
+    return { user, password, ...secretsIn(namesIn(servers)) };
+  }
+
+  /** Moves a login out of the addresses, so that either can change alone. */
+  separateLogin(): void {
+    const { servers = '' } = this.config.flags;
+    const secrets = secretsIn(namesIn(servers));
+    if (secrets === undefined) return;
+    this.set('servers', shownServers(servers));
+    for (const [name, value] of Object.entries(secrets)) this.set(`nats-${name}`, value);
   }
 
   /** Running nodes do not need this list, but a restore does. */
@@ -49,7 +67,7 @@ export class NodeFolder {
 
   /** By the digest of the earlier content, `install.sh` knows that an installed peer key is this cluster's. */
   replace(path: string, content: string): void {
-    const earlier = this.draft.bytes(path);
+    const earlier = this.draft.has(path) ? this.draft.bytes(path) : new Uint8Array();
     if (Buffer.from(content).equals(earlier)) return;
     this.draft.write({ path, content });
     this.noteFile(path, createHash('sha256').update(earlier).digest('hex'));

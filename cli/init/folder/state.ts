@@ -16,6 +16,12 @@ export interface State {
   readonly oldestValid: Readonly<Record<string, string>>;
   /** The nodes have a new password, and `setup.sh` has not yet seen that NATS accepts it. */
   readonly isNodePasswordNew: boolean;
+  /** Until then, NATS may have one of these. */
+  readonly earlierNodePasswords: readonly string[];
+  /** The applications whose changed NATS login `setup.sh` has yet to try. */
+  readonly toTry: readonly string[];
+  /** The lists that `--servers` has replaced. A saved context may still have one. */
+  readonly earlierServers: readonly string[];
 }
 
 export const emptyState = (context: string): State => ({
@@ -25,6 +31,9 @@ export const emptyState = (context: string): State => ({
   replaced: {},
   oldestValid: {},
   isNodePasswordNew: false,
+  earlierNodePasswords: [],
+  toTry: [],
+  earlierServers: [],
 });
 
 export const readState = (draft: Draft): State => ({ ...emptyState(''), ...draft.json(STATE_FILE) });
@@ -32,6 +41,10 @@ export const readState = (draft: Draft): State => ({ ...emptyState(''), ...draft
 export function changeState(draft: Draft, change: (state: State) => Partial<State>): void {
   const state = readState(draft);
   draft.write(jsonFile(STATE_FILE, { ...state, ...change(state) }));
+}
+
+export function tryAtSetup(draft: Draft, apps: readonly string[]): void {
+  changeState(draft, ({ toTry }) => ({ toTry: [...new Set([...toTry, ...apps])] }));
 }
 
 /** An application may be called `constructor`. */

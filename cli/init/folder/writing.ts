@@ -29,6 +29,11 @@ export interface Run {
   readonly output: string;
 }
 
+export const gitIgnore: File = {
+  path: '.gitignore',
+  content: '# This folder holds secrets. docs/operating.md says how to share it.\n*\n',
+};
+
 const JOURNAL = '.unfinished.json';
 
 export const hasUnfinishedRun = (folder: string): boolean => existsSync(join(folder, JOURNAL));

@@ -8,6 +8,7 @@ import { createMaintenanceApi } from '../../../client/maintenance.js';
 import type { Client } from '../../../client/types.js';
 import { isError } from '../../../common/api/errors.js';
 import { ROOT } from '../../../common/auth/accounts.js';
+import { isRefusal } from '../../../common/operations/status.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { rootToken, withToken } from '../../../server/auth/as-root.js';
 import { signerOf } from '../../../server/auth/secrets.js';
@@ -19,10 +20,10 @@ import { peerKeyOf } from '../../../server/options/peer-key.js';
 import { readOwnServer } from '../../../server/own-nats/client-access.js';
 import { errorText } from '../../../server/process/error-text.js';
 import type { ConnectionOptions } from '../../../transport/nats/credentials.js';
-import { Dialler } from '../../../transport/nats/dial/dialler.js';
+import { isAccepted, tryLogin } from '../../../transport/nats/dial/trial.js';
 import { isContent } from '../../../transport/nats/given-content.js';
 import { connectLink } from '../../../transport/nats/link.js';
-import { LinkError } from '../../../transport/ports/link.js';
+import { etcdApiInbox } from '../../../transport/subjects.js';
 import type { ExistingCluster } from '../existing.js';
 import { NODE } from '../logins.js';
 import { USERS_FILE } from '../nats-users.js';
@@ -57,20 +58,18 @@ function accessOfContext({ context }: ExistingCluster): ConnectionOptions {
 }
 
 /** Undefined if the login cannot be tried from here. Root's TLS files stand in for those on other machines. */
-function accessOfOwner(cluster: ExistingCluster, owner: string): ConnectionOptions | undefined {
+export function accessOfOwner(cluster: ExistingCluster, owner: string): ConnectionOptions | undefined {
   const admin = accessOfContext(cluster);
   if (owner === ROOT) return admin;
   if (cluster.nats === 'own') return undefined;
-  if (owner === NODE) {
-    const { flags } = cluster.first.config;
-    return { ...admin, user: flags['nats-user'], password: flags['nats-password'] };
-  }
+  // The nodes' NATS user may subscribe to no other inbox.
+  if (owner === NODE) return { ...admin, ...cluster.first.login, inbox_prefix: `${etcdApiInbox(cluster.name)}.init` };
   if (!cluster.appsWithFile.includes(owner)) return undefined;
-  const { user, password, credentials_file, tls } = accessOf(cluster.app(owner));
+  const { user, password, credentials_file, tls, inbox_prefix } = accessOf(cluster.app(owner));
   // The operator may have put in the path on the application's machine.
   if (credentials_file?.startsWith(resolve(cluster.folder)) === false) return undefined;
   const hasOwnTls = Object.values(tls ?? {}).every((value) => value === undefined || isContent(value));
-  return { ...admin, user, password, credentials_file, ...(hasOwnTls && { tls }) };
+  return { ...admin, user, password, credentials_file, inbox_prefix, ...(hasOwnTls && { tls }) };
 }
 
 /** Tries the NATS login of each owner at each server. A server that is down only gets a warning. */
@@ -86,12 +85,13 @@ export async function refusals(
   const check = async (server: string): Promise<readonly string[]> => {
     for (const owner of owners) {
       const access = accessOfOwner(cluster, owner);
-      const error = access && (await failureOf({ ...access, servers: [server], ignores_announced: true }));
-      if (error === undefined) continue;
-      if (error instanceof LinkError && error.reason === 'refused') {
-        return [`the login of ${owner} fails at the NATS server ${server}. ${advice}. (${errorText(error)})`];
+      const [trial] = access === undefined ? [] : await tryLogin({ ...access, servers: [server] });
+      if (trial === undefined || isAccepted(trial)) continue;
+      if (isRefusal(trial)) {
+        const step = trial.outcome === 'wrong login' ? advice : 'Check the certificates and credentials of both';
+        return [`the login of ${owner} fails at the NATS server ${trial.server}. ${step}. (${trial.reason})`];
       }
-      warn(`Warning: cannot check the NATS server ${server}: ${errorText(error)}`);
+      warn(`Warning: cannot check the NATS server ${trial.server}: ${trial.reason}`);
       break;
     }
     return [];
@@ -99,24 +99,14 @@ export async function refusals(
   return (await Promise.all(cluster.servers.map(check))).flat();
 }
 
-async function failureOf(access: ConnectionOptions): Promise<unknown> {
-  try {
-    const { nats } = await new Dialler(access, CONNECTION_NAME).dial(new AbortController().signal);
-    await nats.close();
-    return undefined;
-  } catch (error) {
-    return error;
-  }
-}
-
 export async function asRoot<T>(
   cluster: ExistingCluster,
   work: (auth: Auth, isEnabled: boolean) => Promise<T>,
+  access = accessOfContext(cluster),
+  timeoutMs = CALL_TIMEOUT_MS,
 ): Promise<T> {
-  const options = { clusterName: cluster.name, timeoutMs: CALL_TIMEOUT_MS };
-  const connection = await openConnection(options, (clock) =>
-    connectLink(accessOfContext(cluster), clock, CONNECTION_NAME),
-  );
+  const options = { clusterName: cluster.name, timeoutMs };
+  const connection = await openConnection(options, (clock) => connectLink(access, clock, CONNECTION_NAME));
   try {
     const { enabled } = await createAuthApi(connection)
       .status()

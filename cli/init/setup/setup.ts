@@ -36,12 +36,12 @@ async function apply({ environment }: Given, folder: string): Promise<readonly s
     bringUpToDate(existing).forEach(say);
   });
   const state = readState(cluster.draft);
-  const saved = new SavedContext(environment, state.context, cluster.context.flags);
+  const saved = new SavedContext(environment, state.context, cluster.context.flags, state.earlierServers);
   await saved.saveIfNew();
-  const problems = await refusals(cluster, [...new Set([ROOT, ...state.toAdd])], say);
+  const toTry = cluster.appsInNats.filter((app) => state.toTry.includes(app));
+  const problems = await refusals(cluster, [...new Set([ROOT, ...state.toAdd, ...toTry])], say);
   // [safety] A new cluster must not stay open to all. Later, a login is handed out only if every server accepts it.
-  const isFirstRun = cluster.first.config.flags['initial-cluster-state'] === 'new';
-  if (problems.length > 0 && !isFirstRun) return problems;
+  if (problems.length > 0 && !cluster.isNew) return problems;
   for (const problem of problems) say(`Warning: ${problem}`);
   const conflicts = new Map<string, string>();
   await asRoot(cluster, async (auth, isEnabled) => {
@@ -49,10 +49,11 @@ async function apply({ environment }: Given, folder: string): Promise<readonly s
     const users = new ClusterUsers(auth, cluster, isEnabled, say);
     const withoutRoot = await users.add(ROOT);
     if (withoutRoot !== undefined) throw new ConfigError(withoutRoot);
-    await saved.updateLogin();
+    await saved.update(say);
     for (const app of cluster.appsWithFile) {
       const conflict = await users.add(app);
-      if (conflict !== undefined) conflicts.set(app, conflict);
+      if (conflict === undefined) await users.mark(app);
+      else conflicts.set(app, conflict);
     }
     for (const app of state.toRemove) await users.remove(app);
     for (const [owner, user] of Object.entries(state.oldestValid)) {
@@ -63,7 +64,13 @@ async function apply({ environment }: Given, folder: string): Promise<readonly s
   });
   const isNodePasswordNew = state.isNodePasswordNew && (await refusals(cluster, [NODE], () => undefined)).length > 0;
   await edit(folder, ({ draft }) =>
-    changeState(draft, () => ({ toAdd: [...conflicts.keys()], toRemove: [], isNodePasswordNew })),
+    changeState(draft, () => ({
+      toAdd: [...conflicts.keys()],
+      toRemove: [],
+      toTry: [],
+      isNodePasswordNew,
+      earlierNodePasswords: isNodePasswordNew ? state.earlierNodePasswords : [],
+    })),
   );
   return [...conflicts.values()];
 }

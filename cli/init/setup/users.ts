@@ -7,6 +7,9 @@ import { ownerOf } from '../logins.js';
 import { initCommand } from '../steps.js';
 import { type Auth, logIn } from './connecting.js';
 
+/** It has no permissions. It tells the applications of `quorate init` from users that were added by hand. */
+export const MANAGED_ROLE = 'quorate.init';
+
 type Say = (line: string) => void;
 
 export class ClusterUsers {
@@ -25,13 +28,15 @@ export class ClusterUsers {
     const earlier = users.filter((each) => each < user).at(-1);
     const isNew = !isEnabled || readState(cluster.draft).toAdd.includes(owner);
     if (users.includes(user)) {
-      const isChecked = isEnabled && (isNew || owner === ROOT);
-      if (isChecked && (await logIn(auth, user, password)) === undefined) {
+      const isRequired = isNew || owner === ROOT;
+      if (isEnabled && (await logIn(auth, user, password)) === undefined) {
         const command = initCommand(cluster, `--new-password ${owner}`);
-        return `the cluster refuses the folder's password of ${user}. To get a new one, run: ${command}`;
+        const problem = `the cluster refuses the folder's password of ${user}. To get a new one, run: ${command}`;
+        if (isRequired) return problem;
+        this.say(`Warning: ${problem}`);
       }
       // Otherwise an interrupted run may have left the user without its roles.
-      if (!isNew && owner !== ROOT) return undefined;
+      if (!isRequired) return undefined;
     } else if (users.some((each) => each > user)) {
       return `the cluster has a newer user than ${user}, so this copy of the folder is outdated. Use the current one`;
     } else if (isNew || earlier !== undefined) {
@@ -47,6 +52,15 @@ export class ClusterUsers {
     for (const role of new Set(owner === ROOT ? [await this.#ownRole(ROOT), ...roles] : roles))
       await auth.userGrantRole(user, role);
     return undefined;
+  }
+
+  /** Lets an older copy of the folder see that it lacks this application. */
+  async mark(app: string): Promise<void> {
+    for (const user of await this.#usersOf(app)) {
+      if ((await this.auth.userGet(user)).roles.includes(MANAGED_ROLE)) continue;
+      await this.#addRole(MANAGED_ROLE);
+      await this.auth.userGrantRole(user, MANAGED_ROLE);
+    }
   }
 
   /** Deletes the users whose passwords were revoked. The user `root` cannot be deleted, so it gets the new password. */
@@ -86,11 +100,15 @@ export class ClusterUsers {
 
   /** Adds the role that has the owner's name, and returns that name. */
   async #ownRole(owner: string): Promise<string> {
-    await this.auth.roleAdd(owner).catch((error: unknown) => {
-      if (!isError(error, 'RoleAlreadyExist')) throw error;
-    });
+    await this.#addRole(owner);
     if (owner !== ROOT) await this.auth.roleGrantPermission(owner, `/${owner}/`, 'readwrite', { prefix: true });
     return owner;
+  }
+
+  async #addRole(role: string): Promise<void> {
+    await this.auth.roleAdd(role).catch((error: unknown) => {
+      if (!isError(error, 'RoleAlreadyExist')) throw error;
+    });
   }
 
   async #delete(user: string): Promise<void> {

@@ -7,7 +7,7 @@ import { connect as connectRaw } from 'nats';
 import { createFolder } from '../../../cli/init/folder/writing.js';
 import { blocksOf, openShells } from '../../access/guide-shell.js';
 import { freePorts } from '../../process/support/ports.js';
-import { assertOnlyItsPrefix, MEMBERS, OWN, workplace } from './workplace.js';
+import { assertOnlyItsPrefix, DEAD_SERVER, MEMBERS, OWN, workplace } from './workplace.js';
 
 test('a bad argument writes nothing', async (t) => {
   const { cwd, shell } = workplace(t);
@@ -83,7 +83,9 @@ test("without a certificate, a node's own server is open only to members", async
   const { shell, read, flagsOf } = workplace(t);
   await shell(`quorate init prod ${OWN} --apps orders`);
   await shell(`quorate init sockets ${MEMBERS} --listen-client-urls unix:///run/quorate.sock`);
-  await shell(`quorate init hosts --initial-members n1 --servers a --listen-client-urls http://127.0.0.2:2381`);
+  await shell(
+    `quorate init hosts --initial-members n1 --servers ${DEAD_SERVER} --listen-client-urls http://127.0.0.2:2381`,
+  );
   assert.match(read('prod/apps/orders.json'), /"etcdEndpoint": "http:\/\/127.0.0.1:2379"/);
   const listening = Object.entries(flagsOf('n3')).flatMap(([flag, url]) => (flag.startsWith('listen-') ? [url] : []));
   assert.deepEqual(listening.sort(), ['http://127.0.0.1:2379', 'http://127.0.0.1:2381', 'https://[::]:2390']);

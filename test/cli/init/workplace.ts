@@ -1,6 +1,8 @@
 /** A directory with certificates, in which tests run `quorate init`. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { parse } from 'yaml';
@@ -8,7 +10,13 @@ import { connect, type ConnectOptions } from '../../../client/index.js';
 import { newAuthority, writeCertificates } from '../../access/certificates.js';
 import { openShells } from '../../access/guide-shell.js';
 
-export const MEMBERS = '--initial-members n1,n2,n3 --servers nats://a:4222';
+/** A change connects to the folder's servers, so tests name only their own. This one hangs up. */
+const deadServer = createServer((socket) => socket.destroy()).unref();
+await once(deadServer.listen(0, '127.0.0.1'), 'listening');
+export const DEAD_SERVER = `nats://127.0.0.1:${(deadServer.address() as AddressInfo).port}`;
+
+export const MEMBERS = `--initial-members n1,n2,n3 --servers ${DEAD_SERVER}`;
+/** With the nodes' own servers, only `setup.sh` connects. Do not run it for these. */
 export const OWN = '--initial-cluster n1=https://a:2380,n2=https://b:2380,n3=https://[fd00::3]:2390';
 export const HOLDERS = ['n1', 'n2', 'n3', 'admin', 'orders', 'nats'];
 

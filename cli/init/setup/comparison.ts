@@ -1,0 +1,125 @@
+/**
+ * Compares the folder with what runs, before its file of users replaces that of the NATS servers.
+ *
+ * A refused login alone does not show which side is behind, so the cluster decides. The folder is outdated if the nodes
+ * answer although NATS refuses its password for them, or if the cluster's users have moved on. A cluster that does not
+ * answer proves nothing, because this folder may be what repairs it.
+ */
+import { ROOT } from '../../../common/auth/accounts.js';
+import { listed } from '../../../common/text/amounts.js';
+import { errorText } from '../../../server/process/error-text.js';
+import type { ConnectionOptions } from '../../../transport/nats/credentials.js';
+import { isAccepted, tryLogin } from '../../../transport/nats/dial/trial.js';
+import type { ExistingCluster } from '../existing.js';
+import { entryOf, readState } from '../folder/state.js';
+import { natsUserOf, NODE, ownerOf, stampOf } from '../logins.js';
+import { USERS_FILE } from '../nats-users.js';
+import { accessOfOwner, asRoot, type Auth } from './connecting.js';
+import { MANAGED_ROLE } from './users.js';
+
+/** What an operator without a network waits for. */
+const TIMEOUT_MS = 5_000;
+
+interface Comparison {
+  /** Each shows that the folder is outdated. */
+  readonly conflicts: string[];
+  readonly warnings: string[];
+}
+
+interface Login {
+  readonly owner: string;
+  /** Undefined unless a server has accepted it. */
+  readonly working?: ConnectionOptions;
+  /** A server has refused its password, and none has accepted it. */
+  readonly isRefused: boolean;
+  readonly reason: string;
+}
+
+export async function compare(cluster: ExistingCluster): Promise<Comparison> {
+  const found: Comparison = { conflicts: [], warnings: [] };
+  // In the other modes, no file of the folder replaces NATS's users.
+  if (cluster.usersFile === undefined) return found;
+  // A folder without its context has just been put together from the machines.
+  if (!cluster.context.exists) return found;
+  const logins = await Promise.all(
+    [ROOT, NODE, ...cluster.appsInNats].map((owner) =>
+      loginOf(cluster, owner).catch((error: unknown): Login => ({ owner, isRefused: false, reason: errorText(error) })),
+    ),
+  );
+  const refused = logins.filter(({ owner, isRefused }) => isRefused && !isPending(cluster, owner));
+  const owners = refused.map(({ owner }) => owner);
+  const access = logins.find(({ working }) => working)?.working;
+  const refusal = `NATS refuses the folder's password of ${listed(owners)}`;
+  const unchecked = (why: string) => `cannot check that ${cluster.folder} is the current copy: ${why}`;
+  if (access === undefined) {
+    if (cluster.isNew) return found;
+    if (owners.length > 0) found.conflicts.push(refusal);
+    else found.warnings.push(unchecked(logins[0]?.reason ?? ''));
+    return found;
+  }
+  const work = async (auth: Auth): Promise<void> => {
+    if (owners.includes(NODE)) found.conflicts.push('the nodes run with another NATS password');
+    await compareUsers(cluster, auth, owners, found);
+  };
+  await asRoot(cluster, work, access, TIMEOUT_MS).catch((error: unknown) => {
+    found.warnings.push(unchecked(errorText(error)));
+  });
+  if (owners.length > 0) found.warnings.push(`${refusal}: either the folder or NATS's ${USERS_FILE} is outdated`);
+  return found;
+}
+
+async function loginOf(cluster: ExistingCluster, owner: string): Promise<Login> {
+  const own = accessOfOwner(cluster, owner);
+  const earlier = owner === NODE ? readState(cluster.draft).earlierNodePasswords : [];
+  let login: Login = { owner, isRefused: false, reason: '' };
+  if (own === undefined) return login;
+  for (const password of [own.password, ...earlier]) {
+    const access = { ...own, password, dial_timeout_ms: TIMEOUT_MS };
+    const trials = await tryLogin(access);
+    const servers = trials.filter(isAccepted).map(({ server }) => server);
+    if (servers.length > 0) return { owner, working: { ...access, servers }, isRefused: false, reason: '' };
+    const reason = trials.map((trial) => `${trial.server}: ${trial.reason}`).join('; ');
+    login = { owner, isRefused: trials.some(({ outcome }) => outcome === 'wrong login'), reason };
+    if (!login.isRefused) break;
+  }
+  return login;
+}
+
+/** The folder has a login that NATS may not have got yet. Version 0.7.0 did not keep the nodes' earlier password. */
+function isPending({ draft }: ExistingCluster, owner: string): boolean {
+  const { toAdd, toTry, isNodePasswordNew, earlierNodePasswords } = readState(draft);
+  if (owner === NODE) return isNodePasswordNew && earlierNodePasswords.length === 0;
+  return toAdd.includes(owner) || toTry.includes(owner);
+}
+
+async function compareUsers(
+  cluster: ExistingCluster,
+  auth: Auth,
+  refused: readonly string[],
+  { conflicts, warnings }: Comparison,
+): Promise<void> {
+  const { users } = await auth.userList();
+  for (const user of users.filter((each) => !isKnown(cluster, each))) {
+    const { roles } = await auth.userGet(user);
+    const unknown = `the cluster has the user ${user}, whom the folder lacks`;
+    if (stampOf(user) !== '' || roles.includes(MANAGED_ROLE)) conflicts.push(unknown);
+    else if (roles.includes(user)) warnings.push(`${unknown}. If another copy has added that user, use that copy`);
+  }
+  for (const app of cluster.appsWithFile.filter((each) => !isPending(cluster, each))) {
+    const own = users.filter((user) => ownerOf(user) === app);
+    if (own.length === 0 && refused.includes(app)) conflicts.push(`${app} was removed from NATS and the cluster`);
+    if (own.length === 1 && cluster.natsUsersOf(app).length > 1) {
+      warnings.push(`only ${USERS_FILE} still has an old password of ${app}: use --drop-old-password ${app}`);
+    }
+  }
+}
+
+/** The folder has this user of the cluster, or has replaced or removed it. */
+function isKnown(cluster: ExistingCluster, user: string): boolean {
+  const owner = ownerOf(user);
+  const { oldestValid, toAdd } = readState(cluster.draft);
+  if (user === ROOT || user < (entryOf(oldestValid, owner) ?? '')) return true;
+  if (cluster.natsUsersOf(owner).includes(natsUserOf(cluster.name, owner) + stampOf(user))) return true;
+  // A new password that was made in an older copy is later than the one in use.
+  return !toAdd.includes(owner) && user <= (cluster.loginOf(owner)?.user ?? '');
+}
