@@ -3,6 +3,8 @@ import { Command, CommanderError, type Option } from 'commander';
 import type { Options } from '../server/config/config.js';
 import { flagSections } from '../server/config/flag-help.js';
 import { examplesOf, helpPage, section } from '../server/config/help-page.js';
+import { exit, handleSignals, onOutputFailure } from '../server/process/command-signals.js';
+import { shareStandardStreams } from '../server/process/command-streams.js';
 import { errorText } from '../server/process/error-text.js';
 import { exitCodeOf, exitCodes, failureText } from '../server/process/exit-codes.js';
 import { growHeap } from '../server/process/heap.js';
@@ -12,6 +14,8 @@ import { commands, otherNames, type Program, type Subcommand } from './commands.
 
 /** These commands drop output rather than wait for its reader. */
 const SERVERS = ['serve', 'pod', 'replica', 'gateway', 'inspect', 'test-server', 'up'];
+/** These commands handle signals themselves. */
+const DAEMONS = ['serve', 'pod', 'replica', 'gateway'];
 
 async function runProgram(given: readonly string[]): Promise<void> {
   let words = given;
@@ -84,20 +88,30 @@ function takeOptions(command: Command, { options, run }: Program): void {
 }
 
 async function main(): Promise<void> {
-  if (['serve', 'pod', 'replica'].includes(process.argv[2] ?? '')) growHeap();
-  if (SERVERS.includes(process.argv[2] ?? '')) bufferStandardStreams();
+  const name = process.argv[2] ?? '';
+  if (['serve', 'pod', 'replica'].includes(name)) growHeap();
+  if (!DAEMONS.includes(name)) handleSignals();
+  if (SERVERS.includes(name)) bufferStandardStreams();
+  else shareStandardStreams();
+  onOutputFailure((error) => {
+    if (error.code === 'EPIPE') return undefined;
+    report(new Error(`cannot write the output: ${error.message}`));
+    // The exit codes of `init` and `restore` tell whether their files were written.
+    return name in commands ? undefined : exitCodes.failed;
+  });
   try {
     await runProgram(process.argv.slice(2));
   } catch (error) {
     const code = report(error);
     process.exitCode = code;
-    if (process.argv[2] === 'serve' && code !== exitCodes.stopped) {
+    if (name === 'serve' && code !== exitCodes.stopped) {
       const { recordFailure } = await import('../server/serve/run-record.js');
       await recordFailure({ words: process.argv, variable: process.env['QUORATE_DATA_DIR'] }, code, errorText(error));
     }
   }
   // Leftover timers and sockets must not keep the process alive.
-  process.exit();
+  if (DAEMONS.includes(name)) process.exit();
+  await exit(Number(process.exitCode ?? exitCodes.stopped));
 }
 
 function report(error: unknown): number {

@@ -1,6 +1,7 @@
 /** The entry point of quoratectl. */
+import { exit } from '../../server/process/command-signals.js';
 import { exitCodes } from './command-error.js';
-import { COMPLETING, runCommandLine } from './run.js';
+import { runCommandLine } from './run.js';
 import { processTerminal } from './terminal/terminal.js';
 
 /* A command that is left with nothing to wait for, and so never finishes, must not report success. */
@@ -12,9 +13,4 @@ void runCommandLine(process.argv.slice(2), {
   terminal,
   environment: process.env,
   connect: async (globals) => (await import('./cluster/connect.js')).connectCluster(globals),
-}).then((exitCode) => {
-  process.exitCode = exitCode;
-  terminal.close();
-  /* A server that is slow to answer must not hold up the shell. */
-  if (process.argv[2] === COMPLETING) process.exit();
-});
+}).then(exit);

@@ -1,6 +1,7 @@
 /** Runs one command line from its words to an exit code. */
 import type { Command } from 'commander';
 import { isError } from '../../common/api/errors.js';
+import { within } from '../../server/process/clock.js';
 import { readCommandLine } from './command-line/arguments.js';
 import type { CommandLine } from './command-line/arguments.js';
 import { unknownCommandText } from './command-line/command-names.js';
@@ -26,7 +27,9 @@ export interface RunOptions {
 }
 
 /** The hidden command that completion scripts call. */
-export const COMPLETING = '__complete';
+const COMPLETING = '__complete';
+/** For a command that has lost its connections because the cluster is absent. */
+const CLEAN_UP_MS = 1_000;
 
 export async function runCommandLine(words: readonly string[], surroundings: RunOptions): Promise<number> {
   const { terminal, environment } = surroundings;
@@ -43,6 +46,7 @@ export async function runCommandLine(words: readonly string[], surroundings: Run
     return connection;
   };
   const program = buildProgram();
+  let running = Promise.resolve();
   try {
     if (words[0] === COMPLETING) {
       const { complete } = await import('./completion/complete.js');
@@ -51,13 +55,15 @@ export async function runCommandLine(words: readonly string[], surroundings: Run
     }
     warnOfVariables(program, surroundings);
     const line = await readLine(program, words, environment);
-    await Promise.race([runCommand(program, line, { terminal, environment, connect }), interrupted]);
+    running = runCommand(program, line, { terminal, environment, connect });
+    await Promise.race([running, interrupted]);
     return exitCodes.success;
   } catch (error) {
     const absent = connections.map(({ absence }) => absence?.suspicion()).find((found) => found !== undefined);
     return report(error, terminal, absent, firstGlobals);
   } finally {
     for (const connection of connections) await connection.close();
+    await within(CLEAN_UP_MS, Promise.allSettled([running]));
     terminal.flush();
   }
 }

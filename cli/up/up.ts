@@ -8,6 +8,7 @@ import { prepareDirectory } from '../../server/options/data-directory.js';
 import { explainOwner } from '../../server/options/file-owners.js';
 import { replaceFileAt } from '../../store/engine/file-disk.js';
 import { ignoreMissing } from '../../store/engine/ignore-missing.js';
+import { interruption } from '../../server/process/command-signals.js';
 import { checkListenable } from '../../server/process/listen.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
 import { ownNatsOptions } from '../../server/options/own-nats-options.js';
@@ -84,7 +85,7 @@ async function run(given: Given, values: UpValues, directory: string): Promise<n
   const logs = join(directory, 'logs');
   const showLogs = values['log-format'] !== undefined;
   const cluster = new UpCluster({ restart: values.restart ?? !values.drill, logs, showLogs });
-  stopOnSignals(cluster);
+  interruption('never').addEventListener('abort', () => void cluster.stop());
   try {
     const servers = values.servers ?? (await startNats(cluster, directory, values));
     const peerKeyFile = await makePeerKey(directory);
@@ -199,14 +200,6 @@ const ownUrls = (values: UpValues, index: number): Readonly<Record<string, strin
       return url === undefined ? [] : [[flag, url]];
     }),
   );
-
-/** Ctrl-C, the system's request, or the terminal closed. */
-function stopOnSignals(cluster: UpCluster): void {
-  const stop = () => void cluster.stop();
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, stop);
-  // A terminal that is gone takes no more output; that is no reason to end before the nodes have.
-  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
-}
 
 /** The given flags that are the same for every node, as they were written. */
 function forwardedTexts(given: Given): ReadonlyMap<string, string> {

@@ -1,8 +1,8 @@
 /** The outputs of this process's log. Each is opened once, however many loggers write to it. */
-import { fstatSync } from 'node:fs';
 import { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
 import { blockThread } from './clock.js';
+import { areStreamsJoined } from './command-streams.js';
 import { LogBuffer } from './log-buffer.js';
 import { inheritedSink, LogFile } from './log-sinks.js';
 
@@ -27,12 +27,6 @@ export function logOutput(name: string, reopenFailed?: (error: unknown) => void)
   if (outputs.size === 0) process.once('exit', flushLog);
   outputs.set(key, output);
   return output;
-}
-
-function areStreamsJoined(): boolean {
-  const stdout = fstatSync(DESCRIPTORS.stdout, { bigint: true });
-  const stderr = fstatSync(DESCRIPTORS.stderr, { bigint: true });
-  return stdout.ino !== 0n && stdout.ino === stderr.ino && stdout.dev === stderr.dev;
 }
 
 const inheritedOutput = (descriptor: number) => new LogBuffer(inheritedSink(descriptor), isatty(descriptor));

@@ -4,6 +4,7 @@ import type { ChildProcess } from 'node:child_process';
 import { closeSync, readFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { pause, within } from './clock.js';
+import { interruption } from './command-signals.js';
 
 let survivesHangup = false;
 
@@ -26,11 +27,13 @@ export function surviveHangup(): void {
  * test) that started it.
  */
 export function onStop(stop: (why: string) => void): void {
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop(signal));
-  if (!survivesHangup) process.once('SIGHUP', () => stop('SIGHUP'));
+  if (survivesHangup) {
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop(signal));
+  } else {
+    const signalled = interruption();
+    signalled.addEventListener('abort', () => stop(String(signalled.reason)));
+  }
   if (process.connected) process.once('disconnect', () => stop('quorate up exited'));
-  // A closed output pipe is no reason to abandon work in progress.
-  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
 }
 
 export function isAlive(pid: number): boolean {

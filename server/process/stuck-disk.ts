@@ -21,12 +21,14 @@ export function exitWithoutWaiting(isKnownStuck: boolean): void {
 
 const FILE_WORK_WAIT_MS = 5_000;
 
+export const hasFileWork = (): boolean =>
+  process.getActiveResourcesInfo().some((name) => /^(FSReq|CloseReq)/.test(name));
+
 /** For work of Node.js's own file functions that nothing has waited for. */
 export async function killAtExitIfDiskHangs(warn: () => void): Promise<void> {
-  const isBusy = (): boolean => process.getActiveResourcesInfo().some((name) => /^(FSReq|CloseReq)/.test(name));
   const deadline_ms = performance.now() + FILE_WORK_WAIT_MS;
-  while (isBusy() && performance.now() < deadline_ms) await pause(20);
-  if (!isBusy()) return;
+  while (hasFileWork() && performance.now() < deadline_ms) await pause(20);
+  if (!hasFileWork()) return;
   warn();
   process.prependOnceListener('exit', () => {
     flushLog();

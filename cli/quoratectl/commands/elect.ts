@@ -47,7 +47,7 @@ async function observe(context: CommandContext, name: string, signal: AbortSigna
   for await (const kv of client.observe(name, signal)) {
     const revision = Math.max(header.revision, kv.modRevision);
     print({ header: { ...header, revision }, kvs: [kv], more: false, count: 0 });
-    context.terminal.flush();
+    await context.terminal.drain();
   }
   if (!signal.aborted) throw new CommandFailure(exitCodes.error, 'elect: observer lost');
 }

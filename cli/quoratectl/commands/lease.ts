@@ -8,6 +8,7 @@ import type {
   RevokeResponse,
   TimeToLiveResponse,
 } from '../../../client/lease-types.js';
+import { isError } from '../../../common/api/errors.js';
 import { readDurationMs } from '../../../server/config/spellings.js';
 import { parseInt64, toCount } from '../go-format/numbers.js';
 import { quote } from '../go-format/quote.js';
@@ -117,8 +118,9 @@ async function untilLost(terminal: Terminal, print: Printer<KeepAliveResponse>, 
   // The lease is no longer renewed then.
   terminal.exitWhenOutputCloses(exitCodes.io);
   try {
-    await new Promise<void>((resolve, reject) => {
+    const reason = await new Promise<Error>((resolve, reject) => {
       kept.onRenewed((response) => {
+        if (terminal.isBacklogged()) return;
         try {
           print(response);
           terminal.flush();
@@ -126,8 +128,9 @@ async function untilLost(terminal: Terminal, print: Printer<KeepAliveResponse>, 
           reject(error instanceof Error ? error : new Error(String(error)));
         }
       });
-      void kept.lost.then(() => resolve());
+      void kept.lost.then(resolve);
     });
+    if (!isError(reason, 'LeaseNotFound')) terminal.complain(`Warning: ${reason.message}\n`);
   } finally {
     kept.stop();
   }

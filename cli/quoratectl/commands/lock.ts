@@ -9,7 +9,7 @@ import { CommandFailure, exitCodes, wrongWords } from '../command-error.js';
 import { timeFlag } from '../command-line/flags.js';
 import { getOutput } from './get.js';
 
-const description = `Without a command, this prints the lock's key and holds the lock until SIGINT, SIGTERM or SIGHUP.
+const description = `Without a command, this prints the lock's key and holds the lock until Ctrl-C or SIGTERM.
 
 With a command, it holds the lock while the command runs, and exits with the command's exit code.
 The command gets the key in ETCD_LOCK_KEY and a fencing token in ETCD_LOCK_REV. Before the lock is

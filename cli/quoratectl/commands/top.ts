@@ -75,7 +75,7 @@ const top: Run<Flags> = async (context, words, flags) => {
     const found = await fetch();
     terminal.out(CLEAR_SCREEN);
     print(found);
-    terminal.flush();
+    await terminal.drain();
     await sleep(flags.interval, undefined, { signal }).catch(() => undefined);
     // Members come and go. While they cannot be listed, the last list is used.
     if (!signal.aborted) members = await endpoints(context, 'status').catch(() => members);

@@ -6,13 +6,14 @@ import { badArguments, CommandFailure, exitCodes } from '../command-error.js';
 import { fromLatin1, readLine, splitWords } from './txn-operation.js';
 import { watchFlags, watchArguments } from './watch-arguments.js';
 import type { WatchFlags, WatchTarget } from './watch-arguments.js';
-import { optionsOf, showWatch } from './watch-run.js';
+import { type BegunWatch, optionsOf, showWatch } from './watch-run.js';
 import { startOf, type WithTime } from './history/revision-flag.js';
 
 /** Ends with the input, which is an error as in etcdctl, or when a program that was run has failed. */
 export async function watchInteractively(context: CommandContext, target: WatchTarget): Promise<void> {
   await context.client();
-  const watchers = new Set<Watcher>();
+  /** Each with the end of its output. */
+  const watchers = new Map<Watcher, Promise<void>>();
   let fail: (error: unknown) => void = () => undefined;
   const failed = new Promise<never>((_, reject) => (fail = reject));
   failed.catch(() => undefined); // handled where the next line is awaited
@@ -20,28 +21,25 @@ export async function watchInteractively(context: CommandContext, target: WatchT
     for (;;) {
       const line = await Promise.race([context.terminal.readLine(), failed]);
       if (line === undefined) throw new CommandFailure(exitCodes.invalidInput, 'Error reading watch request line: EOF');
-      const begun = await followLine(context, line.replace(/\n$/, ''), target, watchers);
+      const begun = await followLine(context, line.replace(/\n$/, ''), target, [...watchers.keys()]);
       if (begun === undefined) continue;
-      watchers.add(begun.watcher);
-      const shown = showWatch(context, begun.watcher, begun.program);
-      shown.catch(fail).finally(() => watchers.delete(begun.watcher));
+      const shown = showWatch(context, begun)
+        .catch(fail)
+        .finally(() => watchers.delete(begun.watcher));
+      watchers.set(begun.watcher, shown);
     }
   } finally {
-    for (const watcher of watchers) await watcher.cancel();
+    for (const watcher of watchers.keys()) await watcher.cancel();
+    await Promise.all(watchers.values());
   }
-}
-
-interface Begun {
-  readonly watcher: Watcher;
-  readonly program: readonly string[];
 }
 
 async function followLine(
   context: CommandContext,
   latin1: string,
   target: WatchTarget,
-  watchers: ReadonlySet<Watcher>,
-): Promise<Begun | undefined> {
+  watchers: readonly Watcher[],
+): Promise<BegunWatch | undefined> {
   const line = Buffer.from(latin1, 'latin1').toString();
   const [word, ...words] = splitWords(latin1);
   const refuse = (why: string): undefined =>
@@ -51,7 +49,7 @@ async function followLine(
     return undefined;
   }
   if (word === 'progress') {
-    await Promise.all([...watchers].map((watcher) => watcher.requestProgress()));
+    await Promise.all(watchers.map((watcher) => watcher.requestProgress()));
     return undefined;
   }
   if (word !== 'watch') return refuse('only support watch');
@@ -63,7 +61,7 @@ async function followLine(
   if (named.rangeEnd !== undefined && flags.prefix) return refuse('`range_end` and `--prefix` are mutually exclusive');
   const { key, ...options } = optionsOf(named, { ...flags, rev: await startOf(context, flags.rev) }, fromLatin1);
   const program = named.program.map((each) => Buffer.from(each, 'latin1').toString());
-  return { watcher: (await context.client()).watch(key, options), program };
+  return { key, watcher: (await context.client()).watch(key, options), program };
 }
 
 const targetInLatin1 = ({ key, rangeEnd }: WatchTarget): WatchTarget => ({

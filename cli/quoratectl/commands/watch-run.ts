@@ -2,12 +2,13 @@
 import type { ResponseHeader } from '../../../client/types.js';
 import type { CompactedError, Watcher, WatchEvent, WatchOptions, WatchResponse } from '../../../client/watch-types.js';
 import { NUL } from '../../../common/base/bytes.js';
+import { losesLeader } from '../cluster/leader-check.js';
 import { omitEmpty } from '../go-format/json.js';
 import type { Json } from '../go-format/json.js';
 import { quote, quoteText } from '../go-format/quote.js';
 import { runForwardingSignals } from '../job/forward-signals.js';
 import { explanationOf } from '../output/explain-errors.js';
-import { isAboutRights } from '../../../common/api/errors.js';
+import { errorOf, isAboutRights } from '../../../common/api/errors.js';
 import type { Output, Printer } from '../output/printer.js';
 import {
   field,
@@ -38,18 +39,31 @@ export function optionsOf(
     prevKv: flags.prevKv,
     progressNotify: flags.progressNotify,
     initialState: flags.initialState,
-    requireLeader: true,
   };
 }
 
+export interface BegunWatch {
+  readonly key: Uint8Array;
+  readonly watcher: Watcher;
+  readonly program: readonly string[];
+}
+
 /** Resolves when the watch has ended; rejects when a program that it ran failed. */
-export async function showWatch(context: CommandContext, watcher: Watcher, program: readonly string[]): Promise<void> {
+export async function showWatch(context: CommandContext, { key, watcher, program }: BegunWatch): Promise<void> {
+  const { kv } = await context.client();
+  let isLeaderless = false;
+  void losesLeader(kv, key, watcher).then((isLost) => {
+    isLeaderless = isLost;
+    return watcher.cancel();
+  });
   const print = await context.printer(output);
   try {
     for await (const response of watcher) {
       show(context, print, response);
+      await context.terminal.drain();
       for (const event of response.events) await runAt(context, response, event, program);
     }
+    if (isLeaderless) throw errorOf('NoLeader');
   } catch (error) {
     if (error instanceof CommandFailure) throw error;
     printEnd(context, print, error as Error, await watcher.created.catch(() => undefined));
@@ -65,7 +79,6 @@ function show(
 ): void {
   if (events.length === 0 && !initial) terminal.out(`progress notify: ${header.revision}\n`);
   print({ header, events, initial, canceled: false, compactRevision: 0 });
-  terminal.flush();
 }
 
 /** As with etcd, the header of the last response has no revision. */

@@ -26,6 +26,6 @@ const watch: Run<WithTime<WatchFlags> & { readonly interactive: boolean }> = asy
   const named = watchArguments(words, context.dashAt, target);
   const { key, ...options } = optionsOf(named, { ...flags, rev: await startOf(context, flags.rev) }, fromText);
   const client = await context.client();
-  await showWatch(context, client.watch(key, options), named.program);
+  await showWatch(context, { key, watcher: client.watch(key, options), program: named.program });
   throw new CommandFailure(exitCodes.interrupted, 'watch is canceled by the server');
 };

@@ -25,8 +25,8 @@ function end(tree: ProcessTree, kill_ms: number): void {
   void untilEnded(tree, (pids) => signalAll(machineTimeMs() >= kill_ms ? pids : [], 'SIGKILL'));
 }
 
-// A signal to all of a service's processes must leave the guard.
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => undefined);
+// A signal to all of a service's processes must leave the guard, and open no debugger.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1'] as const) process.on(signal, () => undefined);
 
 createInterface({ input: process.stdin })
   .on('line', (line) => {

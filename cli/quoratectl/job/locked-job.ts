@@ -1,14 +1,18 @@
 /** Runs the command of `lock` as a job that has ended before the lock's lease can. */
 import { realClock } from '../../../server/process/clock.js';
+import { ownProcess } from '../terminal/process-table.js';
+import { keepExitCode } from '../../../server/process/command-signals.js';
 import type { Held } from '../cluster/lock-session.js';
 import { CommandFailure, exitCodes } from '../command-error.js';
 import type { Terminal } from '../terminal/terminal.js';
-import { Job, ownProcess } from './job.js';
+import { Job } from './job.js';
 import { machineTimeMs } from './process-tree.js';
 
 /** The time to end for a job whose lock may have another holder already. */
 const LOST_GRACE_MS = 500;
 const RETRY_MS = 100;
+/** With this exit code, a program says that Ctrl-C has ended it. */
+const INTERRUPTED_CODE = 130;
 
 /** In `machineTimeMs`. */
 interface LeaseTimes {
@@ -60,7 +64,8 @@ export async function runLocked(terminal: Terminal, held: Held, words: readonly 
   renewed(times);
   void held.lost.then(() => lose(LOST_GRACE_MS));
   forwardInterruption(terminal.interruption(), job);
-  const { code, error } = await job.ended;
+  const { code, error, killedBy } = await job.ended;
+  if (killedBy === undefined && code !== INTERRUPTED_CODE) keepExitCode();
   // After a pause of this process, the job's end may be seen before the timer.
   const isLost = state !== 'running' || machineTimeMs() >= times.kill_ms;
   state = 'ended';

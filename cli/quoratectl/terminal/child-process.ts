@@ -1,6 +1,10 @@
 /** Runs a user's program for a command, and describes its exit in Go's words. */
 import { spawn } from 'node:child_process';
 import type { StdioOptions } from 'node:child_process';
+import { once } from 'node:events';
+import { getSystemErrorMap } from 'node:util';
+import { ignoresHangup } from '../../../server/process/command-signals.js';
+import { ignoringHangup, missingInterpreter } from './nohup.js';
 
 export interface ChildRun {
   /** The program and its arguments. */
@@ -18,6 +22,7 @@ export interface ChildEnd {
   readonly code: number;
   /** Empty if the program succeeded. */
   readonly error: string;
+  readonly killedBy?: NodeJS.Signals | null;
 }
 
 /** Where a child's output goes: to ours, or to a listener. */
@@ -26,8 +31,12 @@ export type ChildOutput = 'inherit' | { out(chunk: Uint8Array): void; complain(t
 /** The exit code for a program that a signal killed, as Go's os.Exit produces it. */
 const KILLED_CODE = 255;
 
-export function runChild(run: ChildRun, output: ChildOutput): Promise<ChildEnd> {
-  const [program = '', ...rest] = run.words;
+/** Never rejects. */
+export const runChild = (run: ChildRun, output: ChildOutput): Promise<ChildEnd> =>
+  runToEnd(run, output).catch((error: NodeJS.ErrnoException) => ({ code: 1, error: startError(run, error) }));
+
+async function runToEnd(run: ChildRun, output: ChildOutput): Promise<ChildEnd> {
+  const [program = '', ...rest] = ignoresHangup() ? ignoringHangup(run.words) : run.words;
   const pipe = output === 'inherit' ? 'inherit' : 'pipe';
   const given = Object.assign([run.readsInput === true ? 'inherit' : 'ignore', pipe, pipe], run.descriptors);
   const stdio = Array.from(given, (each) => each ?? 'ignore') as StdioOptions;
@@ -37,16 +46,24 @@ export function runChild(run: ChildRun, output: ChildOutput): Promise<ChildEnd> 
     child.stdout?.on('data', (chunk: Uint8Array) => output.out(chunk));
     child.stderr?.on('data', (chunk: Uint8Array) => output.complain(String(chunk)));
   }
-  return new Promise<ChildEnd>((resolve) => {
-    child.once('error', (error: NodeJS.ErrnoException) => resolve({ code: 1, error: startError(program, error) }));
-    child.once('close', (code, killedBy) => resolve(endOf(code, killedBy)));
-  });
+  const [code, killedBy] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
+  return endOf(code, killedBy);
 }
 
-function startError(program: string, error: NodeJS.ErrnoException): string {
-  if (!program.includes('/')) return `exec: ${JSON.stringify(program)}: executable file not found in $PATH`;
-  const why = error.code === 'ENOENT' ? 'no such file or directory' : 'permission denied';
-  return `fork/exec ${program}: ${why}`;
+function startError({ words: [program = ''], environment }: ChildRun, error: NodeJS.ErrnoException): string {
+  if (program === '') return 'exec: no command';
+  const reason = getSystemErrorMap().get(error.errno ?? 0)?.[1] ?? error.message;
+  const failure = `fork/exec ${program}: ${reason}`;
+  const interpreter = missingInterpreter(program);
+  if (interpreter !== undefined) return `${failure}; its interpreter ${JSON.stringify(interpreter)} cannot be run`;
+  if (error.code === 'E2BIG') {
+    const [name, value = ''] = Object.entries(environment).sort(([, a], [, b]) => b.length - a.length)[0] ?? [];
+    return name === undefined ? failure : `${failure}; the variable ${name} has ${Buffer.byteLength(value)} bytes`;
+  }
+  if (program.includes('/')) return failure;
+  const notFound = `exec: ${JSON.stringify(program)}: executable file not found in $PATH`;
+  if (error.code === 'EACCES') return `${notFound}; ${reason}`;
+  return error.code === 'ENOENT' ? notFound : failure;
 }
 
 const signalWords: Readonly<Record<string, string>> = {
@@ -61,5 +78,5 @@ const signalWords: Readonly<Record<string, string>> = {
 
 function endOf(code: number | null, killedBy: NodeJS.Signals | null): ChildEnd {
   if (code !== null) return { code, error: code === 0 ? '' : `exit status ${code}` };
-  return { code: KILLED_CODE, error: `signal: ${signalWords[killedBy ?? ''] ?? String(killedBy)}` };
+  return { code: KILLED_CODE, killedBy, error: `signal: ${signalWords[killedBy ?? ''] ?? String(killedBy)}` };
 }

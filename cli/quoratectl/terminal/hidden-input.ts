@@ -1,6 +1,7 @@
 /** Reads a password at a terminal without showing it. */
 import type { ReadStream } from 'node:tty';
 import { exitCodes, SilentFailure } from '../command-error.js';
+import { ownProcess } from './process-table.js';
 
 const CTRL_C = '\x03';
 const CTRL_D = '\x04';
@@ -14,6 +15,8 @@ export function hiddenInput(stdin: ReadStream, next: () => Promise<Buffer | unde
   const ahead: string[] = [];
   return async (showPrompt: () => void): Promise<string> => {
     const typed: string[] = [];
+    const restore = (): void => void stdin.setRawMode(false);
+    process.once('exit', restore);
     stdin.setRawMode(true);
     try {
       showPrompt();
@@ -24,13 +27,25 @@ export function hiddenInput(stdin: ReadStream, next: () => Promise<Buffer | unde
           if (chunk === undefined) return typed.join('');
           ahead.push(...decoder.decode(chunk, { stream: true }).replaceAll('\r\n', '\n'));
         } else if (['\r', '\n', CTRL_D].includes(character)) return typed.join('');
-        else if (character === CTRL_C) throw new SilentFailure(exitCodes.interrupted);
+        else if (character === CTRL_C) interrupt();
         else if (character === CTRL_U) typed.length = 0;
         else if (ERASE.includes(character)) typed.pop();
         else typed.push(character);
       }
     } finally {
-      stdin.setRawMode(false);
+      process.off('exit', restore);
+      restore();
     }
   };
+}
+
+/** Sends the signal that raw mode has kept from this process, and from the script around it. */
+function interrupt(): never {
+  if (ownProcess()?.isForeground === true) {
+    process.stdin.setRawMode(false);
+    process.kill(0, 'SIGINT');
+    // The command would end before the event loop delivers it.
+    process.emit('SIGINT', 'SIGINT');
+  }
+  throw new SilentFailure(exitCodes.interrupted);
 }

@@ -1,5 +1,7 @@
 /** A command's standard streams, signals and child programs. */
-import { fstatSync, writeFileSync } from 'node:fs';
+import { isatty } from 'node:tty';
+import { drained, handleSignals, interruption, onOutputFailure } from '../../../server/process/command-signals.js';
+import { isBacklogged, shareStandardStreams, standardInput } from '../../../server/process/command-streams.js';
 import { runChild } from './child-process.js';
 import type { ChildEnd, ChildRun } from './child-process.js';
 import { exitCodes } from '../command-error.js';
@@ -18,6 +20,8 @@ export interface Terminal extends Input {
   flush(): void;
   /** Flushes, and waits until the reader has taken it, so that a long output does not gather in memory. */
   drain(): Promise<void>;
+  /** The reader is so far behind that lines which only report progress should be left out. */
+  isBacklogged(): boolean;
   /** In characters; undefined where the output is no terminal. */
   readonly columns: number | undefined;
   /** A person can see the output, and answer a question. */
@@ -36,19 +40,23 @@ export interface Terminal extends Input {
   run(child: ChildRun): Promise<ChildEnd>;
 }
 
-export function processTerminal(): Terminal & { close(): void } {
-  let stdin: AsyncIterator<Buffer, undefined> | undefined;
-  const next = async (): Promise<Buffer | undefined> => {
-    stdin ??= process.stdin[Symbol.asyncIterator]() as AsyncIterator<Buffer, undefined>;
-    return (await stdin.next()).value;
-  };
+export function processTerminal(): Terminal {
+  shareStandardStreams();
+  handleSignals(exitCodes.interrupted);
+  const stdin = standardInput();
+  const next = async (): Promise<Buffer | undefined> => (await stdin.next()).value;
   const input = createInput(next);
   let readHidden: ReturnType<typeof hiddenInput> | undefined;
   let promptsOnStderr = false;
-  const output = standardOutput();
+  let exitCodeWhenClosed: number | undefined;
+  onOutputFailure((error) => {
+    if (error.code === 'EPIPE') return exitCodeWhenClosed;
+    process.stderr.write(`Error: cannot write the output: ${error.message}\n`);
+    return exitCodes.io;
+  });
   let chunks: (string | Uint8Array)[] = [];
   const flush = (): void => {
-    if (chunks.length > 0) output.write(Buffer.concat(chunks.map((chunk) => Buffer.from(chunk as string))));
+    if (chunks.length > 0) process.stdout.write(Buffer.concat(chunks.map((chunk) => Buffer.from(chunk as string))));
     chunks = [];
   };
   return {
@@ -56,19 +64,18 @@ export function processTerminal(): Terminal & { close(): void } {
     flush,
     drain: () => {
       flush();
-      return output.written();
+      return drained();
     },
+    isBacklogged: () => isBacklogged(process.stdout),
     columns: process.stdout.columns,
-    isInteractive: () => process.stdin.isTTY && process.stdout.isTTY && process.stderr.isTTY,
-    exitWhenOutputCloses: output.exitWhenClosed,
-    interruption: interruptions(),
+    isInteractive: () => [0, 1, 2].every((descriptor) => isatty(descriptor)),
+    exitWhenOutputCloses: (exitCode) => {
+      exitCodeWhenClosed = exitCode;
+    },
+    interruption,
     run: (child) => {
       flush();
       return runChild(child, 'inherit');
-    },
-    close: () => {
-      // An open standard input would keep the process alive.
-      if (stdin !== undefined) process.stdin.destroy();
     },
     complain: (text) => {
       flush();
@@ -82,10 +89,10 @@ export function processTerminal(): Terminal & { close(): void } {
         flush();
         if (prompt === '') return;
         if (promptsOnStderr) process.stderr.write(text);
-        else output.write(Buffer.from(text));
+        else process.stdout.write(text);
       };
       try {
-        if (process.stdin.isTTY) {
+        if (isatty(0)) {
           readHidden ??= hiddenInput(process.stdin, next);
           return await readHidden(() => show(prompt));
         }
@@ -101,54 +108,5 @@ export function processTerminal(): Terminal & { close(): void } {
       flush();
       return input.readLine();
     },
-  };
-}
-
-function standardOutput() {
-  const { stdout, stderr } = process;
-  const isFile = fstatSync(stdout.fd).isFile();
-  let exitCodeWhenClosed: number | undefined;
-  let written = Promise.resolve();
-  const fail = (error: NodeJS.ErrnoException): void => {
-    if (error.code !== 'EPIPE') {
-      stderr.write(`Error: cannot write the output: ${error.message}\n`);
-      process.exit(exitCodes.io);
-    }
-    if (exitCodeWhenClosed !== undefined) process.exit(exitCodeWhenClosed);
-  };
-  stdout.on('error', fail);
-  stderr.on('error', () => undefined);
-  return {
-    write: (bytes: Uint8Array): void => {
-      if (!isFile) {
-        written = new Promise((resolve) => stdout.write(bytes, () => resolve()));
-        return;
-      }
-      // [safety] process.stdout ignores it when a full disk takes only a part of a write.
-      try {
-        writeFileSync(stdout.fd, bytes);
-      } catch (error) {
-        fail(error as NodeJS.ErrnoException);
-      }
-    },
-    written: () => written,
-    exitWhenClosed: (exitCode: number): void => {
-      exitCodeWhenClosed = exitCode;
-    },
-  };
-}
-
-/** A command that awaits an interruption ends cleanly at the first signal; a second one ends the process. */
-function interruptions(): () => AbortSignal {
-  let waiting: AbortController | undefined;
-  const interrupt = (signal: NodeJS.Signals): void => {
-    if (waiting === undefined || waiting.signal.aborted) process.exit(exitCodes.interrupted);
-    waiting.abort(signal);
-  };
-  process.on('SIGINT', interrupt);
-  return () => {
-    if (waiting === undefined) process.on('SIGTERM', interrupt).on('SIGHUP', interrupt);
-    waiting ??= new AbortController();
-    return waiting.signal;
   };
 }

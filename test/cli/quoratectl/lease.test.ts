@@ -1,6 +1,7 @@
 /** The lease commands: what they ask for, and how each format shows it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { errorOf } from '../../../common/api/errors.js';
 import type { KeepAlive, KeepAliveResponse, Leases } from '../../../client/lease-types.js';
 import { decodeFields } from './decode-protobuf.js';
 import { header, runCtl } from './fake-cluster.js';
@@ -94,7 +95,7 @@ test('keep-alive shows each renewal, and ends well when the lease is gone', asyn
   const keepAlive = (): KeepAlive => {
     const listeners: ((answer: KeepAliveResponse) => void)[] = [];
     const renewed = (): void => listeners.forEach((listen) => listen({ header, id, ttlMs: 2_000 }));
-    const lost = Promise.resolve().then(() => (renewed(), renewed(), new Error('gone')));
+    const lost = Promise.resolve().then(() => (renewed(), renewed(), errorOf('LeaseNotFound')));
     return {
       id,
       alive: true,

@@ -24,6 +24,7 @@ export function scriptedTerminal(stdin: string | Buffer = ''): ScriptedTerminal 
     out: notify,
     complain,
     columns: undefined,
+    isBacklogged: () => false,
     isInteractive: () => false,
     exitWhenOutputCloses: () => undefined,
     interruption: () => interruption.signal,

@@ -47,8 +47,8 @@ test('watch hands over every option', async () => {
   await runCtl(['watch', '', '--prefix'], { cluster: { watch } });
   const [[key, options] = assert.fail(), [first, all] = assert.fail()] = requests;
   assert.deepEqual([Buffer.from(key).toString(), Buffer.from(options.rangeEnd as Uint8Array).toString()], ['a', 'c']);
-  const { startRevision, prevKv, progressNotify, initialState, requireLeader } = options;
-  assert.deepEqual([startRevision, prevKv, progressNotify, initialState, requireLeader], [7, true, true, true, true]);
+  const { startRevision, prevKv, progressNotify, initialState } = options;
+  assert.deepEqual([startRevision, prevKv, progressNotify, initialState], [7, true, true, true]);
   assert.deepEqual([Buffer.from(first).toString(), all.fromKey], ['\0', true]);
 });
 

@@ -19,7 +19,7 @@ async function nothingLeft(): Promise<void> {
   assert.equal((await client.kv.get('', { prefix: true, countOnly: true })).count, 0);
 }
 
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   test(`${signal} ends a lock and an election well, and nothing of them is left`, async () => {
     for (const words of [
       ['lock', 'l'],

@@ -29,7 +29,7 @@ interface Filter extends RevisionRange {
   readonly prefix: string;
 }
 
-const FLUSH_REVISIONS = 256;
+const PROGRESS_REVISIONS = 256;
 
 export const list: Run<ListFlags> = async (context, words, flags) => {
   const { terminal } = context;
@@ -46,16 +46,15 @@ export const list: Run<ListFlags> = async (context, words, flags) => {
     for await (const change of changesOf(archive, survey, filter, terminal)) {
       const { revision, time_ms } = change.stamp;
       read++;
-      if (read % FLUSH_REVISIONS === 0) {
-        terminal.flush();
-        progress('revision', revision, survey.archived.at(-1)?.last ?? revision);
-      }
+      if (read % PROGRESS_REVISIONS === 0) progress('revision', revision, survey.archived.at(-1)?.last ?? revision);
       if (time_ms < filter.since_ms || time_ms > filter.until_ms) continue;
       if ((user !== '' && change.stamp.user !== user) || (filter.prefix !== '' && change.events.length === 0)) continue;
       if (limit > 0 && listed >= limit) {
         return terminal.complain(`There are more changes: continue with --since ${revision}\n`);
       }
       print(change);
+      terminal.flush();
+      if (terminal.isBacklogged()) await terminal.drain();
       listed++;
     }
   }

@@ -55,6 +55,7 @@ export async function checkDatascale(context: CommandContext, flags: CheckFlags)
     () => randomKey(prefix, PAIR_BYTES / 2),
     new Uint8Array(PAIR_BYTES / 2),
     countWrite,
+    terminal.interruption(),
   );
   bar.finish();
   const after = await memoryOf(context, member, 'after');

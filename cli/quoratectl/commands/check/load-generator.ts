@@ -39,12 +39,13 @@ export async function runLoad(
   makeKey: () => Uint8Array,
   value: Uint8Array,
   written: () => void,
+  signal: AbortSignal,
 ): Promise<LoadReport> {
   const began_ms = realClock.now_ms();
   const took_s: number[] = [];
   const errors = new Map<string, number>();
   const write = async (writer: Client): Promise<void> => {
-    while (await pace()) {
+    while (!signal.aborted && (await pace())) {
       const sent_ms = realClock.now_ms();
       try {
         await writer.kv.put(makeKey(), value);

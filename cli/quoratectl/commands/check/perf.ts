@@ -37,7 +37,14 @@ export async function checkPerf(context: CommandContext, flags: CheckFlags, seco
   const prefix = fromText(flags.prefix);
   const key = (): Uint8Array => randomKey(prefix, KEY_BYTES);
   const pace = steadily(load.perSecond, seconds * 1_000);
-  const report = await runLoad(writers, pace, key, new Uint8Array(VALUE_BYTES), () => undefined);
+  const report = await runLoad(
+    writers,
+    pace,
+    key,
+    new Uint8Array(VALUE_BYTES),
+    () => undefined,
+    terminal.interruption(),
+  );
   bar.finish();
   await cleanUp(client, terminal, flags);
   const passed = judge(terminal, report, load);

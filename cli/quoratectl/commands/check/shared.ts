@@ -3,7 +3,7 @@ import type { Client } from '../../../../client/types.js';
 import { fromText } from '../../../../common/base/bytes.js';
 import { quoted } from '../../../../server/config/spellings.js';
 import { quoteText } from '../../go-format/quote.js';
-import { CommandFailure, exitCodes } from '../../command-error.js';
+import { CommandFailure, exitCodes, SilentFailure } from '../../command-error.js';
 import type { LoadReport } from './load-generator.js';
 import { takes } from '../../../../common/base/suggestions.js';
 import type { Terminal } from '../../terminal/terminal.js';
@@ -38,6 +38,7 @@ export async function refuseKeys(client: Client, prefix: string): Promise<void> 
 
 export async function cleanUp(client: Client, terminal: Terminal, flags: CheckFlags): Promise<void> {
   const { header } = await client.kv.delete(fromText(flags.prefix), { prefix: true });
+  if (terminal.interruption().aborted) throw new SilentFailure(exitCodes.interrupted);
   const { revision } = header;
   if (!flags.autoCompact) return;
   terminal.out(`Compacting with revision ${revision}\n`);

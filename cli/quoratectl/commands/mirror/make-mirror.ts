@@ -92,6 +92,7 @@ const makeMirror: Run<WithTime<MirrorFlags>> = async (context, words, typed) => 
   terminal.exitWhenOutputCloses(exitCodes.io);
   let total = 0;
   every(REPORT_MS, () => {
+    if (terminal.isBacklogged()) return;
     terminal.out(`${total}\n`);
     terminal.flush();
   });

@@ -16,6 +16,8 @@ export interface ProcessEntry {
 /** Without zombies, which do no work. */
 export const listProcesses = (): readonly ProcessEntry[] => (existsSync('/proc/self/stat') ? fromProc() : fromPs());
 
+export const ownProcess = () => listProcesses().find(({ pid }) => pid === process.pid);
+
 /** The path of an open file of a process; empty where that is not known. */
 export const openFileOf = (pid: number, descriptor: number): string =>
   orEmpty(() => readlinkSync(`/proc/${pid}/fd/${descriptor}`));

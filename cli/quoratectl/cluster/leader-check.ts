@@ -1,0 +1,53 @@
+/**
+ * Decides when a watch gives up. As in etcdctl, it ends if members run without a leader, and waits while none can be
+ * reached. The client's `requireLeader` would end it in both cases.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Kv } from '../../../client/types.js';
+import type { Watcher } from '../../../client/watch-types.js';
+import { isError, QuorateError } from '../../../common/api/errors.js';
+
+/** The pause before a check, and its wait for a leader. */
+const CHECK_MS = 1_000;
+/** Longer than the client avoids a member that a watch has left. */
+const REACH_MS = 4_000;
+/** How many checks may find no leader. After an outage, members return one by one. */
+const CHECKS_MAX = { usually: 2, afterOutage: 30 };
+
+type ClusterState = 'serving' | 'leaderless' | 'unreachable';
+
+/** Resolves to true if the watch should end for lack of a leader, and to false after it has ended otherwise. */
+export async function losesLeader(kv: Kv, key: Uint8Array, watcher: Watcher): Promise<boolean> {
+  let hasBegun = false;
+  let hasEnded = false;
+  let isInDoubt = false;
+  let checksLeft = CHECKS_MAX.usually;
+  watcher.on('connected', () => (hasBegun = true));
+  watcher.on('disconnected', () => (isInDoubt = true));
+  watcher.on('end', () => (hasEnded = true));
+  for (;;) {
+    await sleep(CHECK_MS, undefined, { ref: false });
+    if (hasEnded) return false;
+    const mustAsk = isInDoubt || !hasBegun;
+    isInDoubt = false;
+    const state = mustAsk ? await stateOf(kv, key) : 'serving';
+    if (state !== 'serving') isInDoubt = true;
+    if (state === 'serving') checksLeft = CHECKS_MAX.usually;
+    else if (state === 'leaderless') checksLeft--;
+    else if (hasBegun) checksLeft = CHECKS_MAX.afterOutage;
+    else return true;
+    if (checksLeft < 0) return true;
+  }
+}
+
+async function stateOf(kv: Kv, key: Uint8Array): Promise<ClusterState> {
+  const read = (options: { readonly serializable?: boolean; readonly timeoutMs: number }) =>
+    kv.get(key, { ...options, countOnly: true }).catch((error: unknown) => error);
+  const outcome = await read({ timeoutMs: CHECK_MS });
+  if (!isUnserved(outcome)) return 'serving';
+  if (isUnserved(await read({ serializable: true, timeoutMs: REACH_MS }))) return 'unreachable';
+  return isError(outcome, 'NoLeader') ? 'leaderless' : 'serving';
+}
+
+const isUnserved = (outcome: unknown): boolean =>
+  outcome instanceof QuorateError && ['Unavailable', 'DeadlineExceeded'].includes(outcome.code);

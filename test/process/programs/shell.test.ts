@@ -1,0 +1,164 @@
+/** Our programs in shell scripts: with shared, slow and closed pipes, at a terminal, under nohup, and in an outage. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { constants, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, test } from 'node:test';
+import { isAlive } from '../../../server/process/process-control.js';
+import { temporaryDirectory } from '../../support/directories.js';
+import { flagsFor, Program, quoratectlPath } from '../../support/programs.js';
+import { inTime, until } from '../../support/until.js';
+import { withCluster } from '../support/with-cluster.js';
+
+const cluster = await withCluster({ clusterName: 'shell', nodes: 1 });
+const client = await cluster.connect();
+const cwd = temporaryDirectory();
+const env = {
+  PATH: `${dirname(quoratectlPath)}:${dirname(process.execPath)}:${process.env['PATH']}`,
+  QUORATECTL_SERVERS: cluster.servers.join(','),
+  QUORATECTL_CLUSTER_NAME: cluster.clusterName,
+  QUORATECTL_COMMAND_TIMEOUT: '1m',
+  QUORATECTL_DIAL_TIMEOUT: '1m',
+};
+const LARGE_BYTES = 1_100_000;
+await client.kv.put('large', 'x'.repeat(LARGE_BYTES));
+await client.kv.put('small', 'value');
+
+const shell = (script: string) => new Program('bash', ['-c', script], { cwd, env, detached: true });
+const outputOf = async (script: string) => (await shell(script).ended).stdout.trim();
+const keysUnder = async (prefix: string) => (await client.kv.get(prefix, { prefix: true, countOnly: true })).count;
+
+function atTerminal(script: string): Program {
+  writeFileSync(join(cwd, 'script.sh'), script);
+  return shell(`exec script -qec 'exec bash script.sh' /dev/null`);
+}
+
+test('the output is whole and in order in a pipe that another program has made non-blocking', async () => {
+  const unblock = `node -e 'process.stdout; process.kill(process.pid, 9)'`;
+  const output = await outputOf(`{ ${unblock}; quoratectl export large 2>&1; } | dd bs=64`);
+  assert.match(output, new RegExp(`"x{${LARGE_BYTES}}"}\n.*}\nExported 1 key`, 's'));
+});
+
+test('a closed pipe ends a watch and an export with their exit codes, and without a word', async () => {
+  const closed = (words: string) => outputOf(`{ quoratectl ${words} | true; echo $PIPESTATUS; } 2>&1`);
+  assert.equal(await closed('watch large --rev 1'), '0');
+  assert.equal(await closed('export large'), '6');
+});
+
+test('SIGINT ends a command that waits for a pipe with code 5', async () => {
+  const writing = shell('exec quoratectl get large');
+  await writing.printed(/x/);
+  writing.child.stdout.pause();
+  assert.equal((await writing.stop('SIGINT')).code, 5);
+  const reading = shell('exec quoratectl txn -i');
+  await reading.printed(/compares/);
+  assert.equal((await reading.stop('SIGINT')).code, 5);
+});
+
+test('the program of a watch starts after its event is written', async () => {
+  await client.kv.put('shrunk', 'x'.repeat(LARGE_BYTES));
+  const { header } = await client.kv.put('shrunk', 'small now');
+  const words = `watch shrunk --rev ${header.revision} --prev-kv -- sh -c 'echo ran; false'`;
+  assert.equal(await outputOf(`quoratectl ${words} | dd bs=64 | tail -n 2`), 'small now\nran');
+});
+
+test('a program that cannot start is reported with the cause, and its lock is released', async () => {
+  writeFileSync(join(cwd, 'dos.sh'), '#!/bin/sh\r\n', { mode: 0o755 });
+  const causes = {
+    'lock start -- ./dos.sh': /its interpreter "\/bin\/sh\\r" cannot be run/,
+    'lock start -- ./dos.sh/x': /not a directory/,
+    'lock start -- ""': /no command/,
+    'watch large --rev 1 -- true': /argument list too long; the variable ETCD_WATCH_VALUE has/,
+  };
+  for (const [words, cause] of Object.entries(causes)) {
+    const { code, stderr } = await shell(`exec quoratectl ${words}`).ended;
+    assert.match(stderr, cause);
+    assert.equal(code, 1);
+  }
+  assert.equal(await keysUnder('start/'), 0);
+});
+
+test('under nohup, a lock and its command outlive a hang-up', async () => {
+  const job = `sh -c 'kill -HUP 0; quoratectl get hangup/ --prefix --keys-only'`;
+  const { code, stdout } = await shell(`exec nohup quoratectl lock hangup -- ${job}`).ended;
+  assert.match(stdout, /^hangup\//);
+  assert.equal(code, 0);
+});
+
+test('SIGINT makes a check delete its keys', async () => {
+  const check = shell('exec quoratectl check perf --prefix check/');
+  await until('it writes', async () => (await keysUnder('check/')) > 0);
+  assert.equal((await check.stop('SIGINT')).code, 5);
+  assert.equal(await keysUnder('check/'), 0);
+});
+
+const noScript = spawnSync('script', ['--version']).status !== 0 && "needs util-linux's script";
+
+describe('on Linux', { skip: noScript }, () => {
+  test('all three streams stay blocking', async () => {
+    const watch = shell('exec quoratectl watch -i');
+    watch.child.stdin.write('wrong\nwatch small --rev 1\n');
+    await watch.printed(/value/);
+    for (const descriptor of [0, 1, 2]) {
+      const info = readFileSync(`/proc/${watch.child.pid}/fdinfo/${descriptor}`, 'utf8');
+      const [, flags = ''] = /flags:\s+(\d+)/.exec(info) ?? assert.fail(info);
+      assert.equal(parseInt(flags, 8) & constants.O_NONBLOCK, 0);
+    }
+    await watch.stop();
+  });
+
+  test('a full disk fails a command, which releases its lock', async () => {
+    assert.equal(
+      await outputOf('quoratectl lock full >/dev/full; echo $?; quorate version >/dev/full; echo $?'),
+      '6\n1',
+    );
+    assert.equal(await keysUnder('full/'), 0);
+  });
+
+  const begun = {
+    'quoratectl watch small --rev 1': /value/,
+    'quoratectl lock typed': /typed\//,
+    'quoratectl lock typed -- sh -c "echo begun; exec sleep 600"': /begun/,
+    'quoratectl --user somebody get small': /Password/,
+    'quorate test-server --members 1 --port 0 --control-port 0': /ready/,
+  };
+  for (const [command, sign] of Object.entries(begun)) {
+    test(`Ctrl-C stops the script around ${command}`, async () => {
+      const terminal = atTerminal(`${command}\necho went on`);
+      await terminal.printed(sign);
+      terminal.child.stdin.write('\x03');
+      assert.doesNotMatch((await terminal.ended).stdout, /went on/);
+      assert.equal(await keysUnder('typed/'), 0);
+    });
+  }
+
+  test('a lock is released when its terminal hangs up', async () => {
+    const terminal = atTerminal('echo $$; exec quoratectl lock closed --ttl 600');
+    const [, pid] = await terminal.printed(/(\d+)\s+closed\//);
+    await terminal.stop('SIGKILL');
+    await until('it ends', () => !isAlive(Number(pid)));
+    assert.equal(await keysUnder('closed/'), 0);
+  });
+});
+
+test('a watch outlives an outage of all members, and ends if they stay without a leader', async (t) => {
+  const pair = await withCluster({ clusterName: 'pair', nodes: 2 }, t);
+  const { kv } = await pair.connect();
+  const start = () => new Program(process.execPath, [quoratectlPath, ...flagsFor(pair), 'watch', 'key', '--rev=1']);
+  await kv.put('key', 'before');
+  const watch = start();
+  await watch.printed(/before/);
+  await Promise.all([pair.kill('n1'), pair.kill('n2')]);
+  // A watch that has never begun gives up, and so shows that the outage is long enough.
+  assert.equal((await start().ended).code, 5);
+  await Promise.all([pair.start('n1'), pair.start('n2')]);
+  await kv.put('key', 'after', { timeoutMs: 60_000 });
+  await watch.printed(/after/);
+  assert.equal((await watch.stop()).stdout, 'PUT\nkey\nbefore\nPUT\nkey\nafter\n');
+  const next = start();
+  await next.printed(/after/);
+  await pair.kill('n2');
+  const { code, stderr } = await inTime('it gives up', next.ended);
+  assert.equal(code, 5);
+  assert.match(stderr, /watch was canceled \(etcdserver: no leader\)/);
+});
