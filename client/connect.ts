@@ -7,6 +7,7 @@ import { type ClientLink, LinkError } from '../transport/ports/link.js';
 import type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
 import { connectOptionsOf } from './arguments/connect.js';
 import { createClient, openConnection } from './client.js';
+import { watchForStall, withStall } from './connection/stalls.js';
 import { withCallHook } from './connection/tracing.js';
 import { accessOf, DEFAULT_CLUSTER } from './convert/connect-options.js';
 import { linkOver } from './convert/given-connection.js';
@@ -38,9 +39,20 @@ export async function connect(target?: unknown, more?: ConnectOptions): Promise<
 }
 
 const dial = (options: ConnectOptions, clock: Clock): Promise<ClientLink> =>
-  options.nats === undefined
-    ? connectLink(accessOf(options), clock, options.name)
-    : linkOver(options.nats, options, clock);
+  options.nats === undefined ? dialServers(options, clock) : linkOver(options.nats, options, clock);
+
+async function dialServers(options: ConnectOptions, clock: Clock): Promise<ClientLink> {
+  const endWatch = watchForStall(clock);
+  try {
+    const link = await connectLink(accessOf(options), clock, options.name);
+    endWatch();
+    return link;
+  } catch (error) {
+    const stall = endWatch();
+    const isTimeout = error instanceof LinkError && error.message.includes('no answer in time');
+    throw isTimeout ? new LinkError(error.reason, withStall(error.message, stall), { cause: error.cause }) : error;
+  }
+}
 
 /**
  * `connect` reached no NATS server that lets it in. The `code` is `Unavailable` if trying again may help,

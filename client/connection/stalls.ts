@@ -1,6 +1,6 @@
 /**
- * Notices when the program itself stands still, so that errors do not blame the cluster for that. It has no timer of
- * its own: a stall is the time by which one of the client's timers is overdue.
+ * Notices when the program itself stands still, so that errors do not blame the cluster for that. A stall is the
+ * time by which one of the client's timers is overdue.
  */
 import { QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
@@ -9,7 +9,7 @@ import { brandClass } from '../../common/base/copies.js';
 const STALL_MIN_MS = 50;
 const STALLS_KEPT = 128;
 
-/** Only ever the `cause` of another error. */
+/** It is never thrown, but explains another error. */
 class StallError extends QuorateError {
   static {
     brandClass(this, 'StallError');
@@ -30,6 +30,22 @@ export function stallOfWait(timeout_ms: number, waited_ms: number): StallError |
 /** Adds the cause to an error's text, if it is a stall. */
 export const withStall = (text: string, cause: unknown): string =>
   cause instanceof StallError ? `${text}; ${cause.message.replace('quorate: ', '')}` : text;
+
+/** For work that has no timer of the client's. The returned function ends the watch, and gives the stall, if any. */
+export function watchForStall(clock: Clock): () => StallError | undefined {
+  const stalls = new Stalls(clock);
+  const start_ms = clock.now_ms();
+  let timer: unknown;
+  const sweep = (): void => {
+    stalls.expect('sweep', STALL_MIN_MS);
+    timer = clock.setTimeout(sweep, STALL_MIN_MS);
+  };
+  sweep();
+  return () => {
+    clock.clearTimeout(timer);
+    return stalls.between(start_ms, Infinity);
+  };
+}
 
 export class Stalls {
   readonly #clock: Clock;

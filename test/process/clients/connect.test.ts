@@ -4,6 +4,8 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { connect as connectNats } from 'nats';
 import { type Client, connect, ConnectError } from '../../../client/index.js';
+import { blockThread } from '../../../server/process/clock.js';
+import { withListener } from '../../support/listener.js';
 import { leaderOf } from '../support/cluster.js';
 import { withNatsServer } from '../support/nats-server.js';
 import { withCluster } from '../support/with-cluster.js';
@@ -29,6 +31,12 @@ test('errors of connect have a class and a code, and keep their name and reason'
   await assert.rejects(connect(server.url, { token: 'wrong' }), refused);
   await server.stop();
   await assert.rejects(connect(server.url), { ...refused, code: 'Unavailable', reason: 'disconnected' });
+});
+
+test('a dial that times out while the program blocks its event loop says so', async (t) => {
+  const { server, address } = await withListener(t);
+  server.once('connection', () => blockThread(6_000));
+  await assert.rejects(connect(address), { code: 'Unavailable', message: /no answer in time; .*loop was blocked/ });
 });
 
 test('a wrong cluster name is named, with the clusters that are there', async () => {
