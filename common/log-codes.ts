@@ -18,6 +18,8 @@ export type LogCode =
   /** The leader gives way, or was replaced, while it is in contact. */
   | 'leader-handover'
   | 'event-loop-stalled'
+  /** It explains the stall that may follow. */
+  | 'cpu-profile'
   | 'lease-expired'
   /** Logged at the start: how the node's last process ended. */
   | 'previous-run'

@@ -1,5 +1,6 @@
 /** V8's CPU profiler, through a session inside this process. No debugger port is opened. */
 import type { Profiler } from '../../actors/shared/ports.js';
+import { pause } from '../process/clock.js';
 
 /** V8 walks the whole heap for its functions when the profiler starts. This was measured on a slow core. */
 const START_MS_PER_MIB = 3;
@@ -14,6 +15,8 @@ export const profiler: Profiler = {
     try {
       await session.post('Profiler.enable');
       await session.post('Profiler.setSamplingInterval', { interval: Math.round(interval_ms * 1_000) });
+      // Responses and heartbeats that are due go out before the loop is blocked.
+      await pause(0);
       await session.post('Profiler.start');
       await wait();
       const { profile } = await session.post('Profiler.stop');

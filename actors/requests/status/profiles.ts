@@ -69,7 +69,7 @@ export class Profiles {
     }
     if (!force) this.#refuseToRiskElection(host.profiler);
 
-    logger.info('taking a CPU profile, which begins and ends with a pause', { duration_ms });
+    logger.info('taking a CPU profile, which begins and ends with a pause', { code: 'cpu-profile', duration_ms });
     const profile: Profile = { id, unasked_ticks: 0, isFetched: false };
     this.#current = profile;
     const wait = () =>
