@@ -37,7 +37,7 @@ export function ClusterPage({ store }: { readonly store: PageStore }) {
             <MembershipPanel view={view} />
             <Replicas view={view} />
             <Lazy>
-              <div className="columns">
+              <div className="stacked">
                 <SequencePanel store={store} view={view} names={names} opened={opened} open={open} />
                 <EventList store={store} view={view} />
               </div>

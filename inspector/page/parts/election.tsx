@@ -9,11 +9,9 @@ import { canBeStarted, StartButton } from './drills.js';
 interface Props {
   readonly store: PageStore;
   readonly view: View;
-  /** Whether the current view has the list of events further down. */
-  readonly hasEventList: boolean;
 }
 
-export function ElectionLine({ store, view, hasEventList }: Props) {
+export function ElectionLine({ store, view }: Props) {
   const { election } = view;
   if (election === undefined) return null;
   const leader = leaderOf(view.members, view.ages_ms);
@@ -28,12 +26,6 @@ export function ElectionLine({ store, view, hasEventList }: Props) {
       {ended.map((name) => (
         <StartButton key={name} store={store} name={name} />
       ))}
-      <span className="space" />
-      {hasEventList && (
-        <button type="button" className="small" onClick={() => document.getElementById('happened')?.scrollIntoView()}>
-          Events ↓
-        </button>
-      )}
     </div>
   );
 }

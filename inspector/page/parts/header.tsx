@@ -23,11 +23,16 @@ export function Header({ store, view, current }: Props & { readonly current: 'cl
         {view.cluster !== '' && <Names cluster={view.file ?? view.cluster} caller={view.caller} />}
         <Moment store={store} view={view} />
         <span className="space" />
+        {current === 'cluster' && view.bytes > 0 && (
+          <button type="button" onClick={() => document.getElementById('happened')?.scrollIntoView()}>
+            Events ↓
+          </button>
+        )}
         <Files store={store} view={view} />
         <ThemeButton />
       </div>
       <Verdict view={view} />
-      <ElectionLine store={store} view={view} hasEventList={current === 'cluster'} />
+      <ElectionLine store={store} view={view} />
     </header>
   );
 }
