@@ -13,6 +13,7 @@ import { limits } from '../common/limits.js';
 import { routeOf } from '../common/operations/registry.js';
 import type { Position } from '../common/operations/timeline.js';
 import type { ClusterPort } from '../transport/etcd-api/cluster-port.js';
+import { reportBug } from '../transport/etcd-api/status-codes.js';
 import { NatsReplicaApi, type ReplicaApiOptions } from '../transport/nats/replica-api.js';
 import type { Answer, ClientApiHandlers, PendingRequest } from '../transport/ports/client-api.js';
 import { encodeReplicaStatus } from '../transport/wire/replica-status.js';
@@ -45,6 +46,7 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(
   const failures = createLogThrottle<unknown>(clock, (error) =>
     warn(`a request over NATS failed: ${errorText(error)}`, bugReport(error)),
   );
+  const failed = (error: unknown): void => failures.note('failed', error);
   const source: WatchSource = {
     router,
     clock,
@@ -56,7 +58,7 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(
   const stop = new AbortController();
   const handlers: ClientApiHandlers = {
     ...onlyForMembers,
-    received: requestsTo(router, clock, stop.signal),
+    received: requestsTo(router, clock, stop.signal, failed),
     watching: (stream, { create, window_bytes }, principal) => {
       const merged = new MergedStream(source, stream, window_bytes);
       if (source.streams.size <= limits.watch_sessions_max) merged.received({ type: 'create', create }, principal);
@@ -67,7 +69,7 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(
       return merged;
     },
     refused: (kind, reason) => warnings.note(kind, `NATS clients may be unable to reach this replica: ${reason}`),
-    failed: (error) => failures.note('failed', error),
+    failed,
   };
   const taken = `another replica is named ${JSON.stringify(parts.name)}: give this one a --name of its own`;
   let isTaken = false as boolean;
@@ -114,7 +116,12 @@ function unlessStopped(answer: Promise<Answer>, stopped: AbortSignal, maybe_appl
 }
 
 /** As at the leader, a linearizable read sees the writes that its client has sent before it. */
-function requestsTo(router: NatsApiParts['router'], clock: Clock, stopped: AbortSignal): ClientApiHandlers['received'] {
+function requestsTo(
+  router: NatsApiParts['router'],
+  clock: Clock,
+  stopped: AbortSignal,
+  failed: (bug: unknown) => void,
+): ClientApiHandlers['received'] {
   /** By client: settles when all of its open writes have their answers. */
   const openWrites = new Map<string, Promise<unknown>>();
   const noteWrite = (client: string, answered: Promise<void>): void => {
@@ -137,7 +144,10 @@ function requestsTo(router: NatsApiParts['router'], clock: Clock, stopped: Abort
       const route = routeOf(pending.request);
       const answered = run(pending, route === 'readIndex' ? openWrites.get(client) : undefined).then(
         (answer) => pending.answer(answer),
-        (error: unknown) => pending.answer({ ok: false, error: asQuorateError(error, 'Internal') }),
+        (error: unknown) => {
+          reportBug(error, failed);
+          pending.answer({ ok: false, error: asQuorateError(error, 'Internal') });
+        },
       );
       if (client !== '' && route === 'propose') noteWrite(client, answered);
     }

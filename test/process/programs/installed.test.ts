@@ -97,7 +97,8 @@ async function tryOwnServer({ cwd, programs, env }: Installation): Promise<void>
 
 /** Checks its files, runs a cluster from them, writes by quoratectl and reads by the client. */
 async function tryOut({ cwd, folder, programs, env }: Installation): Promise<void> {
-  for (const path of ['docs/running.md', 'dist/client/index.d.ts']) assert.ok(existsSync(join(folder, path)), path);
+  for (const path of ['docs/running.md', 'dist/client/index.d.ts', 'dist/bundle/quorate.js.map'])
+    assert.ok(existsSync(join(folder, path)), path);
   for (const path of ['dist/test', 'node_modules/rocksdb/build']) assert.ok(!existsSync(join(folder, path)), path);
   const [port] = await freePorts(1);
   const servers = `nats://127.0.0.1:${port}`;
