@@ -28,7 +28,7 @@ import { lsCommand } from './commands/ls.js';
 import { makeMirrorCommand } from './commands/mirror/make-mirror.js';
 import { memberCommand } from './commands/member/member.js';
 import { moveLeaderCommand } from './commands/move-leader.js';
-import { profileCommand } from './commands/profile.js';
+import { profileCommand } from './commands/diagnostics/profile.js';
 import { putCommand } from './commands/put.js';
 import { replicaCommand } from './commands/replica.js';
 import { defineCommand } from './command-context.js';
@@ -37,10 +37,10 @@ import { snapshotCommand } from './commands/snapshot/snapshot.js';
 import { exportCommand, importCommand } from './commands/transfer/commands.js';
 import { txnCommand } from './commands/txn.js';
 import { usageOf } from './output/usage.js';
-import { usageCommand } from './commands/usage.js';
+import { usageCommand } from './commands/diagnostics/usage.js';
 import { versionCommand } from './commands/version.js';
 import { watchCommand } from './commands/watch.js';
-import { topCommand } from './commands/top.js';
+import { topCommand } from './commands/diagnostics/top.js';
 
 const examples = examplesOf('quoratectl', [
   ['Write a key', 'put /app/color blue'],

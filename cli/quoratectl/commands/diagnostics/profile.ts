@@ -1,11 +1,11 @@
 /** `profile`: saves a CPU profile of a running member. */
 import type { Command } from 'commander';
-import { limits } from '../../../common/limits.js';
-import { defineCommand, type Run } from '../command-context.js';
-import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-error.js';
-import { boolFlag, durationFlag } from '../command-line/flags.js';
-import { formatDuration } from '../go-format/numbers.js';
-import { type Output, unsupportedFormat } from '../output/printer.js';
+import { limits } from '../../../../common/limits.js';
+import { defineCommand, type Run } from '../../command-context.js';
+import { badArguments, CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
+import { boolFlag, durationFlag } from '../../command-line/flags.js';
+import { formatDuration } from '../../go-format/numbers.js';
+import { type Output, unsupportedFormat } from '../../output/printer.js';
 
 interface Flags {
   readonly duration: number;
@@ -35,7 +35,7 @@ const profile: Run<Flags> = async (context, words, { duration, force }) => {
   }
   if (!(context.format() in output)) throw unsupportedFormat(context.format());
 
-  const { openDestination, writeFailure } = await import('./snapshot/destination.js');
+  const { openDestination, writeFailure } = await import('../snapshot/destination.js');
   const client = await context.client();
   const signal = terminal.interruption();
   const file = await openDestination(path);

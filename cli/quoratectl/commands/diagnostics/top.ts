@@ -1,14 +1,14 @@
 /** `top`: the clients, prefixes and users that ask most of the cluster right now. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { bytesOf, costOf, FIGURES, type Load } from '../../../common/traffic/load.js';
-import { topNotes, topTables } from '../../../common/tables/top.js';
-import type { Top, TopRow } from '../../../common/traffic/top.js';
-import { defineCommand, type Run } from '../command-context.js';
-import { badArguments, exitCodes, SilentFailure, wrongWords } from '../command-error.js';
-import { boolFlag, choiceFlag, countFlag, durationFlag } from '../command-line/flags.js';
-import { type Output, unsupportedFormat } from '../output/printer.js';
-import { endpoints } from './endpoint/each-member.js';
+import { bytesOf, costOf, FIGURES, type Load } from '../../../../common/traffic/load.js';
+import { topNotes, topTables } from '../../../../common/tables/top.js';
+import type { Top, TopRow } from '../../../../common/traffic/top.js';
+import { defineCommand, type Run } from '../../command-context.js';
+import { badArguments, exitCodes, SilentFailure, wrongWords } from '../../command-error.js';
+import { boolFlag, choiceFlag, countFlag, durationFlag } from '../../command-line/flags.js';
+import { type Output, unsupportedFormat } from '../../output/printer.js';
+import { endpoints } from '../endpoint/each-member.js';
 
 interface Flags {
   readonly once: boolean;

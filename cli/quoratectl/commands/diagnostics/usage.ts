@@ -1,13 +1,13 @@
 /** `usage`: each rule of the members' `--limits-file`, with its use. */
 import type { Command } from 'commander';
-import { toText } from '../../../common/base/bytes.js';
-import type { Usage } from '../../../common/fields/usage.js';
-import { scopeText, usageTable } from '../../../common/tables/usage.js';
-import { clusterRows } from '../../../common/traffic/usage-rows.js';
-import { defineCommand, type Run } from '../command-context.js';
-import { alignedLines, type Output } from '../output/printer.js';
-import { requestEach } from './endpoint/each-member.js';
-import type { MemberUsage } from '../../../client/types.js';
+import { toText } from '../../../../common/base/bytes.js';
+import type { Usage } from '../../../../common/fields/usage.js';
+import { scopeText, usageTable } from '../../../../common/tables/usage.js';
+import { clusterRows } from '../../../../common/traffic/usage-rows.js';
+import { defineCommand, type Run } from '../../command-context.js';
+import { alignedLines, type Output } from '../../output/printer.js';
+import { requestEach } from '../endpoint/each-member.js';
+import type { MemberUsage } from '../../../../client/types.js';
 
 export const usageCommand = (): Command =>
   defineCommand('usage', 'Show usage against the limits of each prefix and user', usage);
