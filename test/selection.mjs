@@ -53,6 +53,7 @@ const slow = [
   'auth/every-way.',
   'auth/wrong-clocks.',
   'client/arguments/',
+  'client/connection/causes.',
   'client/connection/slow-link.',
   'client/failover/',
   'client/history/history.',
