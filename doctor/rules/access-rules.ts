@@ -193,7 +193,7 @@ const certificates: Rule = ({ reports }) =>
         return warning('certificate-ends', `A certificate of ${name} ${when}.`, {
           members: [name],
           evidence: [`--${flag} ${file}`],
-          remedy: ['Renew that file.', `Send SIGHUP to ${name}.`],
+          remedy: ['Renew that file. If it came from quorate init, follow docs/operating.md#certificates.'],
         });
       }),
   );

@@ -8,6 +8,7 @@ const targets = {
   'own-connection.html': 'client-in-production.html#your-own-connection',
   'reference/adding-an-operation.html': 'source/common/operations/README.html',
   'reference/failover.html': 'failover.html',
+  'systemd.html': 'operating.html#the-systemd-unit',
 };
 
 /** Each page also has a plain link, so that the check for dead links covers its target. */
