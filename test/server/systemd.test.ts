@@ -39,5 +39,5 @@ test('a missing notification socket causes a warning, but an empty name does not
   for (const socket of ['', `/tmp/quorate-${randomUUID()}`]) {
     await notifyReady({ warn: (_, fields) => void errors.push(fields?.['error']) }, socket);
   }
-  assert.deepEqual(errors, [new Error('ENOENT')]);
+  assert.deepEqual(errors, [Object.assign(new Error('ENOENT'), { code: 'ENOENT' })]);
 });
