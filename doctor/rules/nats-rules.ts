@@ -1,6 +1,7 @@
 /** Rules about the NATS between clients and members: its servers, routes and streams, and the members' logins. */
 import { isRefusal } from '../../common/operations/status.js';
 import { DANGER, type Rule, warning } from './cluster-view.js';
+import type { Examination } from './examination.js';
 
 const CHECK_ROUTES = ["Read that server's log.", 'Check its routes, its route password and the network.'];
 
@@ -44,11 +45,15 @@ const disconnectedEtcdApis: Rule = ({ reports }) =>
       }),
     );
 
-/** One member may be too busy to notice a greeting, so all that list a server must have missed it. */
+/** No server has greeted it in time, although it is connected to one. */
+const wasBusy = (member: string, logins: NonNullable<Examination['logins']>): boolean =>
+  logins.every((trial) => trial.member !== member || trial.reason === 'no answer in time');
+
+/** A server may only be far from one member, so all that list it must have missed it. */
 const deadServers: Rule = ({ logins = [], dead_servers = [] }) =>
   [...new Set([...dead_servers, ...logins.map(({ server }) => server)])].flatMap((server) => {
     const trials = logins.filter((trial) => trial.server === server);
-    const missed = trials.filter(({ outcome }) => outcome === 'unreachable');
+    const missed = trials.filter(({ member, outcome }) => outcome === 'unreachable' && !wasBusy(member, logins));
     const evidence = missed.map(({ member, reason }) => `${member}: ${reason}`).sort();
     if (dead_servers.includes(server)) evidence.push('doctor cannot connect to it.');
     else if (missed.length < trials.length) return [];

@@ -15,7 +15,7 @@ export interface Certified {
 
 export interface Authority extends Certified {
   /** `hosts`: names and IPv4 addresses that a server's certificate is good for; none for a client's. */
-  issue(name: string, hosts: readonly string[], years?: number): Certified;
+  issue(name: string, hosts: readonly string[], years?: number, usage?: 'servers only'): Certified;
   /** An intermediate authority, valid for so many years from now. */
   delegate(name: string, years?: number): Authority;
   /** A revocation list in DER, whose next update is overdue. */
@@ -35,9 +35,10 @@ export function newAuthority(name: string, parent?: Issuer, years?: number): Aut
     delegate: (subject, itsYears) => newAuthority(subject, issuer, itsYears),
     key: pemOf(privateKey),
     revoke: (...revoked) => revocationList(issuer, revoked),
-    issue: (subject, hosts, itsYears) => {
+    issue: (subject, hosts, itsYears, usage) => {
       const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
       const extensions = [basicConstraints(false), ...(hosts.length === 0 ? [] : [alternativeNames(hosts)])];
+      if (usage !== undefined) extensions.push(sequence(EXTENDED_KEY_USAGE, octets(sequence(SERVER_AUTH))));
       return {
         certificate: certificate(subject, pair.publicKey, issuer, extensions, itsYears),
         key: pemOf(pair.privateKey),
@@ -82,6 +83,8 @@ const whole = (bytes: Uint8Array): Uint8Array => der(0x02, bytes);
 const COMMON_NAME = oid(0x55, 0x04, 0x03);
 const BASIC_CONSTRAINTS = oid(0x55, 0x1d, 0x13);
 const SUBJECT_ALT_NAME = oid(0x55, 0x1d, 0x11);
+const EXTENDED_KEY_USAGE = oid(0x55, 0x1d, 0x25);
+const SERVER_AUTH = oid(0x2b, 0x06, 0x01, 0x05, 0x05, 0x07, 0x03, 0x01);
 const ECDSA_WITH_SHA256 = sequence(oid(0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x02));
 
 const nameOf = (text: string): Uint8Array => sequence(der(0x31, sequence(COMMON_NAME, der(0x0c, Buffer.from(text)))));

@@ -360,6 +360,9 @@ const harmless: Readonly<Record<string, Changes>> = {
     peers: { n2: { round_trip_ms: 120 } },
     vitals: { n2: { event_loop_delay_p99_ms: 90 } },
   },
+  'a member that is too busy for a new login': {
+    top: { logins: [{ member: 'n2', server: 'c:4222', outcome: 'unreachable', reason: 'no answer in time' }] },
+  },
   'a report that comes too late': { answers: { n3: { report: null } } },
   'a rolling restart': {
     reports: { n1: { departures: departed('handed over', 2, 3, 4) } },

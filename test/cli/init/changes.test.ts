@@ -107,14 +107,19 @@ test('a run that is killed halfway is finished by the next, with the same passwo
 });
 
 test('a node is never given a peer certificate that the others do not trust yet', async (t) => {
-  const { cwd, shell, read, flagsOf, optionsOf } = workplace(t);
+  const { cwd, shell, read, write, flagsOf, optionsOf } = workplace(t);
   const certificates = (from: string) => `--peer-cert-file ${from}{name}.crt --peer-cert-key-file ${from}{name}.key`;
   const forClients = '--cacert ca.crt --cert-file {name}.crt --key-file {name}.key';
   await shell(`quorate init prod ${OWN} --apps orders ${forClients} ${certificates('')} --peer-trusted-ca-file ca.crt`);
-  writeCertificates(join(cwd, 'new'), newAuthority('new'), [...HOLDERS, 'n4'], []);
+  const authority = newAuthority('new');
+  writeCertificates(join(cwd, 'new'), authority, [...HOLDERS, 'n4'], []);
   const trust = 'quorate init prod --peer-trusted-ca-file new/ca.crt';
   await assert.rejects(shell(`${trust} ${certificates('new/')}`), /would not trust/);
   await shell(trust);
+  const { certificate, key } = authority.issue('n1', [], 1, 'servers only');
+  write('server-n1.crt', certificate);
+  write('server-n1.key', key);
+  await assert.rejects(shell(`quorate init prod ${certificates('server-')}`), /extended key usage clientAuth/);
   await assert.rejects(shell(`${trust} --drop-old-ca`), /would not trust/);
   await shell(`quorate init prod ${certificates('new/')}; ${trust} --drop-old-ca`);
   assert.equal(read('prod/nodes/n2/n2-peer-ca.crt'), read('new/ca.crt'));
