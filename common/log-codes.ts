@@ -36,6 +36,7 @@ export type LogCode =
   | 'certificate-expiring'
   | 'certificate-expired'
   | 'overloaded'
+  | 'slow-request'
   /** A bug in the request queue. The process goes on. */
   | 'assertion-failed'
   | 'log-lines-dropped'

@@ -37,6 +37,9 @@ import { replicaOptions, type ReplicaValues } from './options.js';
 import { replicaPages } from './pages.js';
 import { withoutRetriedLeaseReads } from './router/own-answers.js';
 import { Router } from './router/router.js';
+import type { RequestLog } from '../actors/shared/request-log/request-log.js';
+import { slowThresholds } from '../server/options/slow-request-options.js';
+import { openRequestLog } from '../server/etcd-api/logged-calls.js';
 
 /** How long a start waits for a silent NATS server before the copy is served without it. */
 const FIRST_DIAL_MS = 1_000;
@@ -50,6 +53,7 @@ interface Setup {
   readonly values: ReplicaValues;
   readonly access: ConnectionOptions;
   readonly logger: Logger;
+  readonly requestLog: RequestLog;
   /** Registers a part to be closed at the end. Parts are closed in the reverse order of their opening. */
   readonly keep: <Part extends Closable>(part: Part) => Part;
 }
@@ -74,6 +78,7 @@ export async function runReplica(given: Given): Promise<number> {
     parts.unshift(part);
     return part;
   };
+  const requestLog = keep(openRequestLog(logger, slowThresholds(values)));
   const stop = new AbortController();
   onStop((why) => {
     logger.info('stopping', { why });
@@ -81,7 +86,7 @@ export async function runReplica(given: Given): Promise<number> {
   });
   const run = async (): Promise<void> => {
     try {
-      await serveUntilStopped({ name, values, access, logger, keep }, stop.signal);
+      await serveUntilStopped({ name, values, access, logger, requestLog, keep }, stop.signal);
     } catch (error) {
       if (!stop.signal.aborted || !isError(error, 'Canceled')) throw error;
     } finally {
@@ -102,7 +107,7 @@ async function giveUpAfter(stop: AbortSignal): Promise<void> {
 
 /** Rejects as canceled at the stop. That waits for work on the disk, but not for NATS. */
 async function serveUntilStopped(setup: Setup, stopped: AbortSignal): Promise<void> {
-  const { name, values, access, logger, keep } = setup;
+  const { name, values, access, logger, requestLog, keep } = setup;
   const cluster_name = values['cluster-name'];
   const clock = realClock;
   const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(name), (text) => logger.warn(text));
@@ -150,7 +155,7 @@ async function serveUntilStopped(setup: Setup, stopped: AbortSignal): Promise<vo
   const request_bytes_max = values['max-request-bytes'];
   const warn: Logger['warn'] = (...line) => logger.warn(...line);
   const api = { cluster_name, name, connection: access, clock, request_bytes_max, router, replica, isNew, warn };
-  const natsApi = keep(await unlessAborted(serveOverNats({ ...api, queue }), stopped));
+  const natsApi = keep(await unlessAborted(serveOverNats({ ...api, queue, requestLog }), stopped));
   servesNats = () => natsApi.isConnected();
   void replica.ready().then(() => {
     if (stopped.aborted) return undefined;
@@ -164,7 +169,7 @@ async function serveUntilStopped(setup: Setup, stopped: AbortSignal): Promise<vo
 
 /** Opens the port of the metrics, and those of the etcd API if the flags name any. */
 async function openPorts(
-  { values, access, logger, keep }: Setup,
+  { values, access, logger, requestLog, keep }: Setup,
   replica: Replica,
   router: Router,
   queue: RequestQueue,
@@ -191,7 +196,7 @@ async function openPorts(
   // Clients that take their endpoints from the member list must stay at the replica.
   const named = nameGateway(withoutRetriedLeaseReads(router), { urls: advertisedUrls(values), given: true });
   const request_bytes_max = values['max-request-bytes'];
-  const settings = { listeners, http, own: null, request_bytes_max, otherwise: () => pages, logger };
+  const settings = { listeners, http, own: null, request_bytes_max, otherwise: () => pages, logger, requestLog };
   const api = keep(await serveEtcdApi(named, settings));
   grpc = api.meters;
 }

@@ -21,9 +21,12 @@ import { ConfigError } from '../server/config/config.js';
 import { bugReport } from '../server/process/logger.js';
 import { errorText } from '../server/process/error-text.js';
 import { MergedStream, type WatchSource } from './nats-watches.js';
+import type { RequestLog } from '../actors/shared/request-log/request-log.js';
+import { withLoggedRequests } from '../server/etcd-api/logged-calls.js';
 
 interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 'status' | 'nameTaken'> {
-  readonly router: Pick<ClusterPort, 'request' | 'watch'>;
+  readonly router: ClusterPort;
+  readonly requestLog: RequestLog;
   readonly replica: {
     readonly isConnected: boolean;
     readonly age_ms: number | null;
@@ -41,7 +44,7 @@ interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 
  * name in use. A replica with a copy then goes on, and serves only etcd's clients.
  */
 export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(): boolean; close(): Promise<void> }> {
-  const { router, replica, clock, warn } = parts;
+  const { router, replica, clock, warn, requestLog } = parts;
   const warnings = createLogThrottle(clock, (text) => warn(text));
   const failures = createLogThrottle<unknown>(clock, (error) =>
     warn(`a request over NATS failed: ${errorText(error)}`, bugReport(error)),
@@ -58,7 +61,8 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(
   const stop = new AbortController();
   const handlers: ClientApiHandlers = {
     ...onlyForMembers,
-    received: requestsTo(router, clock, stop.signal, failed),
+    received: requestsTo(withLoggedRequests(router, requestLog), clock, stop.signal, failed),
+    rejected: (finished) => requestLog.note(finished),
     watching: (stream, { create, window_bytes }, principal) => {
       const merged = new MergedStream(source, stream, window_bytes);
       if (source.streams.size <= limits.watch_sessions_max) merged.received({ type: 'create', create }, principal);
@@ -131,11 +135,12 @@ function requestsTo(
     openWrites.set(client, all);
   };
   const run = async (pending: PendingRequest, after: Promise<unknown> | undefined): Promise<Answer> => {
-    const { request, principal, sender, isPublisher, id } = pending;
+    const { request, principal, sender, isPublisher, id, arrived_ms } = pending;
     const origin = pending.origin && withSender(pending.origin, sender);
     if (after !== undefined) await after;
     const timeout_ms = timeLeft(pending, clock.now_ms());
-    const answer = router.request(request, { principal, origin, sender, isPublisher, id: id ?? undefined, timeout_ms });
+    const how = { principal, origin, sender, isPublisher, id: id ?? undefined, arrived_ms, timeout_ms };
+    const answer = router.request(request, how);
     return 'wait_ms' in request.body ? unlessStopped(answer, stopped, request.op !== 'watch.follow') : answer;
   };
   return (requests) => {

@@ -13,6 +13,8 @@ import { countApplied } from '../shared/services/metric-counters.js';
 import { ApplySummarizer } from './apply-summary.js';
 import { FlushTracker } from './flush-tracker.js';
 
+type QueuedJob = ApplyJob & { readonly queued_ms: number | undefined };
+
 /** The result of one group of jobs. */
 export interface Applied {
   readonly applied: readonly AppliedEntry[];
@@ -23,7 +25,7 @@ export interface Applied {
 
 /** [safety] Entries arrive committed and durable in this node's own log, so the state never runs ahead of it. */
 class Apply implements Actor<ApplyMessage> {
-  readonly #queue: GroupCommit<ApplyJob>;
+  readonly #queue: GroupCommit<QueuedJob>;
   readonly #flushes: FlushTracker;
   readonly #summarizer = new ApplySummarizer();
   readonly #subscribers = new Set<Subscriber>();
@@ -33,11 +35,11 @@ class Apply implements Actor<ApplyMessage> {
   #lastTerm = 0;
 
   constructor(
-    private readonly input: { readonly ports: Pick<NodePorts, 'kv' | 'snapshots' | 'vitals'> },
+    private readonly input: { readonly ports: Pick<NodePorts, 'kv' | 'snapshots' | 'vitals' | 'clock'> },
     private readonly system: System,
     { self }: AnyActorScope,
   ) {
-    this.#queue = new GroupCommit(self, groupSize, this.#applyGroup.bind(this));
+    this.#queue = new GroupCommit<QueuedJob>(self, groupSize, this.#applyGroup.bind(this));
     this.#flushes = new FlushTracker(system);
   }
 
@@ -51,7 +53,7 @@ class Apply implements Actor<ApplyMessage> {
     switch (message.type) {
       case 'apply': // from raft
       case 'switch': // from log
-        return this.#queue.add(message);
+        return this.#queue.add({ ...message, queued_ms: this.input.ports.clock.now_ms() });
       case 'written': // from its own queue
         return this.#finishGroup(message.outcome);
       case 'flushStarted': // from state
@@ -104,9 +106,10 @@ class Apply implements Actor<ApplyMessage> {
   }
 
   #finishGroup({ applied, switched, left }: Applied): void {
-    if (switched === null) this.#announceApplied(applied);
+    const queued_ms = this.#queue.writing[0]?.queued_ms;
+    if (switched === null) this.#announceApplied(applied, queued_ms);
     else this.#announceSwitch(switched);
-    this.#queue.next(left.length > 0 ? { type: 'apply', entries: left } : undefined);
+    this.#queue.next(left.length > 0 ? { type: 'apply', entries: left, queued_ms } : undefined);
   }
 
   #announceSwitch(mark: SnapshotMark): void {
@@ -116,7 +119,7 @@ class Apply implements Actor<ApplyMessage> {
   }
 
   /** Responses and events do not wait for the flush. */
-  #announceApplied(applied: readonly AppliedEntry[]): void {
+  #announceApplied(applied: readonly AppliedEntry[], committed_ms: number | undefined): void {
     const { kv, vitals } = this.input.ports;
     const last = applied.at(-1);
     if (last === undefined) return;
@@ -129,7 +132,7 @@ class Apply implements Actor<ApplyMessage> {
     const writes: Pick<AppliedEntry, 'revision' | 'events'>[] = [];
     for (const { revision, events } of applied) if (events.length > 0) writes.push({ revision, events });
     this.#publish({ index: last.index, revision: last.revision, events: writes });
-    post(this.system, 'requests', { type: 'applied', index: last.index, entries: applied });
+    post(this.system, 'requests', { type: 'applied', index: last.index, entries: applied, committed_ms });
     this.#flushes.applied(kv.unflushed_bytes);
   }
 

@@ -1,5 +1,4 @@
 /** Turns what clients send into messages for the actors. [safety] Every principal from outside is identified here. */
-import { newTally } from '../../common/api/cost.js';
 import { errorOf } from '../../common/api/errors.js';
 import type { Drill } from '../../common/api/inspection.js';
 import type { Principal } from '../../common/api/principal.js';
@@ -14,6 +13,7 @@ import { inspectionsNow } from '../shared/views/views.js';
 import { type NodeStats, statusNow } from '../shared/views/status.js';
 import { countRequest } from './count-request.js';
 import { followAtMember } from './follow.js';
+import { RequestTrace } from '../../common/api/trace.js';
 
 /** The most characters to log of a subject that a client chose. */
 const SHOWN_MAX = 128;
@@ -21,9 +21,9 @@ const SHOWN_MAX = 128;
 export function clientHandlers(
   system: System,
   { kv, clock, drill: faults }: Pick<NodePorts, 'kv' | 'clock' | 'drill'>,
-  services: Pick<NodeServices, 'tokens' | 'traffic' | 'nats' | 'logs'>,
+  services: Pick<NodeServices, 'tokens' | 'traffic' | 'nats' | 'logs' | 'requestLog'>,
 ): ClientApiHandlers {
-  const { tokens, nats, logs } = services;
+  const { tokens, nats, logs, requestLog } = services;
   /** Throws unless the principal may inspect this member, or order that drill. */
   const authorize = (op: 'inspect.start' | `drill.${Drill}`, principal: Principal): void => {
     const status = statusNow(system);
@@ -34,11 +34,11 @@ export function clientHandlers(
   };
   return {
     received: (incoming) => {
+      const requests = incoming.map((each) => withUserAndAccounting(system, clock, services, each));
       if (system.get('requests') === undefined) {
-        for (const pending of incoming) pending.answer({ ok: false, error: errorOf('NoLeader') });
+        for (const pending of requests) pending.answer({ ok: false, error: errorOf('NoLeader') });
         return;
       }
-      const requests = incoming.map((each) => withUserAndAccounting(system, services, each));
       const [first] = requests;
       // A `watch.follow` is never part of a batch, so it comes alone.
       if (first !== undefined && isFollow(first)) followAtMember(system, clock, first, logs.failed);
@@ -48,6 +48,7 @@ export function clientHandlers(
       if (system.get('requests') === undefined) write.run();
       else post(system, 'requests', { type: 'arrivedUndecoded', write });
     },
+    rejected: (finished) => requestLog.note(finished),
     watching: (stream, opening, opener) => {
       if (system.get('watchHub') === undefined) throw errorOf('NoLeader');
       post(system, 'watchHub', { type: 'opened', stream, opening, principal: tokens.identify(opener) });
@@ -82,19 +83,24 @@ export function clientHandlers(
 const isFollow = (pending: PendingRequest): pending is PendingRequest<'watch.follow'> =>
   pending.request.op === 'watch.follow';
 
-/** Identifies the request's user. When it is answered, counts it in that user's traffic, and explains its error. */
+/** Identifies the request's user. When it is answered, counts and logs it, and explains its error. */
 function withUserAndAccounting(
   system: System,
-  { tokens, traffic }: Pick<NodeServices, 'tokens' | 'traffic'>,
+  clock: NodePorts['clock'],
+  { tokens, traffic, requestLog }: Pick<NodeServices, 'tokens' | 'traffic' | 'requestLog'>,
   original: PendingRequest,
 ): PendingRequest {
+  const { request, origin } = original;
+  const principal = tokens.identify(original.principal, request.op);
+  const trace = original.trace ?? new RequestTrace(clock, original.arrived_ms);
   const pending: PendingRequest = {
     ...original,
-    principal: tokens.identify(original.principal, original.request.op),
-    // The store counts in this how many bytes it examines for the request.
-    tally: newTally(),
+    principal,
+    trace,
+    tally: trace.tally,
     answer: (answer) => {
       countRequest(traffic, pending, answer);
+      if (original.trace === undefined) requestLog.note({ op: request.op, request, principal, origin, trace, answer });
       if (answer.ok) return original.answer(answer);
       const error = statusNow(system)?.explain(answer.error, original) ?? answer.error;
       original.answer({ ok: false, error });

@@ -1,13 +1,12 @@
 /** Adds an answered request to its client's traffic statistics, which `quoratectl top` shows. */
 import { isError, isAboutRights, type QuorateError } from '../../common/api/errors.js';
-import type { TxnRequest } from '../../common/api/store-types.js';
 import { changesNothing } from '../../common/api/transactions.js';
-import { contenders } from '../../common/operations/lock-queue.js';
 import { declarationOf } from '../../common/operations/registry.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import { answerCost, requestBytes, weightOf } from '../../transport/ports/message-size.js';
 import { isHousekeeping } from '../shared/services/housekeeping.js';
 import { sourceOf, type TrafficCounter } from '../shared/services/traffic-counter.js';
+import { rangeOf } from '../shared/services/request-keys.js';
 
 /** After these errors the request goes to another member, which counts it. */
 const PASSED_ON = [
@@ -44,25 +43,3 @@ const isRead = ({ op, body }: Request): boolean =>
   op === 'kv.txn' ? changesNothing(body) : declarationOf(op).effect !== 'write';
 
 const isRejection = (error: QuorateError): boolean => error.code === 'ResourceExhausted' || isAboutRights(error);
-
-type Keys = Parameters<typeof sourceOf>[1];
-
-/** The keys under whose prefix the request is counted. */
-function rangeOf({ op, body }: Request): Keys {
-  if (op === 'kv.txn') return rangeOfTxn(body);
-  if (op === 'watch.history' || op === 'watch.follow') return body.ranges[0];
-  if (op === 'lock.lock' || op === 'election.campaign') return contenders(body.name);
-  if ('holder' in body) return contenders(body.name);
-  if (op === 'kv.register') return body;
-  return op === 'kv.range' || op === 'kv.put' || op === 'kv.delete' || op === 'kv.history' ? body : undefined;
-}
-
-/** Its first write, or else its first read. */
-function rangeOfTxn({ compare, success, failure }: TxnRequest): Keys {
-  const operations = [...success, ...failure];
-  const first = operations.find((operation) => !('range' in operation)) ?? operations[0];
-  if (first === undefined) return compare[0];
-  if ('txn' in first) return rangeOfTxn(first.txn);
-  if ('put' in first) return first.put;
-  return 'range' in first ? first.range : first.delete;
-}

@@ -63,7 +63,7 @@ class Requests implements Actor<RequestsMessage> {
         return rounds.schedule();
       case 'applied':
         rounds.writesApplied(message.index);
-        writes.applied(message.entries);
+        writes.applied(message.entries, message.committed_ms);
         reads.advanceTo(message.index);
         parts.context.ports.clientApi.queue.resume();
         return rounds.schedule();
@@ -108,6 +108,7 @@ class Requests implements Actor<RequestsMessage> {
     reads.close();
     profiles.drop();
     admission.close();
+    context.services.requestLog.close();
     context.owner.steppedDown();
   }
 
@@ -187,6 +188,7 @@ function tick(parts: Parts, now_ms: number): void {
     parts.authLog.tick();
     services.rates.tick(now_ms);
   }
+  services.requestLog.tick(now_ms);
   const missesLeader = status.countLeaderlessTick();
   ports.clientApi.missLeader(missesLeader && !status.draining);
   parts.timeline.proposeIfDue();

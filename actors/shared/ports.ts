@@ -130,6 +130,23 @@ export interface RuntimeStats {
   cpu_ms?(): number;
   /** Incremented by the actors, read by metrics. */
   readonly counts: Counts;
+  /** Absent in virtual time. */
+  readonly delays?: RecentDelays;
+}
+
+/** In milliseconds: how late the event loop was in all, and the longest write of each kind. */
+export type Delays = Readonly<Record<'event_loop_delay' | 'log_sync' | 'store_write', number>>;
+
+export interface RecentDelays {
+  between(from_ms: number, to_ms: number): Delays;
+  /** A request that is read right after a stall may have been in its socket since the stall began. */
+  earliestArrival(read_ms: number): number;
+}
+
+/** A request is slow if it takes longer to apply or read, or longer in all. */
+export interface SlowThresholds {
+  readonly apply_ms: number;
+  readonly request_ms: number;
 }
 
 /** Writing the log, flushing the store, or applying committed entries. At most one of each runs at a time. */
@@ -215,6 +232,7 @@ export interface NodeSettings {
   readonly hash_check_ms: number;
   /** The idle time after which a watcher with `progress_notify` is sent its progress. */
   readonly watch_progress_ms: number;
+  readonly slow_thresholds?: SlowThresholds;
   /** The URLs of this node's etcd API, which every member lists. Empty if it serves none. */
   readonly client_urls: readonly string[];
   /** Whether the leader publishes every event on the event feed. */

@@ -37,7 +37,7 @@ const KEY_OF_GO_FIELD = new Map([
 ]);
 
 /** In the file, Go writes a duration as a number of nanoseconds. */
-const DURATION = /(watch-progress-notify-interval|corrupt-check-time)$/;
+const DURATION = /(watch-progress-notify-interval|corrupt-check-time|warning-.*-duration)$/;
 
 export function readEtcdFile(given: string, notes: Note[]): Settings {
   const file = readPath(given);

@@ -43,7 +43,7 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
     force-new-cluster? listen-client-http-urls enable-grpc-gateway? host-whitelist cors
     max-concurrent-streams auto-tls?
     self-signed-cert-validity cipher-suites tls-min-version tls-max-version client-crl-file client-cert-allowed-cn
-    client-cert-allowed-hostname`,
+    client-cert-allowed-hostname ${alsoExperimental('warning-apply-duration warning-unary-request-duration')}`,
     (to) => ({ is: 'passed', to }),
   ),
   // [safety] Under its own name it would be the secret that the members share.
@@ -92,10 +92,7 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
     `experimental-initial-corrupt-check? experimental-compact-hash-check-enabled?
     ${alsoExperimental('compact-hash-check-time')}`,
   ),
-  ...ignored(
-    "it tunes etcd's log",
-    `logger log-package-levels ${alsoExperimental('warning-apply-duration warning-unary-request-duration')}`,
-  ),
+  ...ignored("it tunes etcd's log", 'logger log-package-levels'),
   ...ignored('log files are not rotated', 'enable-log-rotation? log-rotation-config-json'),
   ...ignored(
     'there is no profiler and no tracing',

@@ -24,12 +24,15 @@ import type { Request, Result } from '../../transport/ports/client-api.js';
 import { sizeOfResult } from '../../transport/ports/message-size.js';
 import type { Tracker } from './tracker.js';
 import type { Waiters, WaitLimit } from './waiters.js';
+import type { RequestTrace } from '../../common/api/trace.js';
+import type { Tally } from '../../common/api/cost.js';
 
 export type Read = Request<'kv.range'> | Request<'kv.txn'>;
 export type LocalAnswer = Answered & { readonly result: Result; readonly age_ms: number | null };
 
 export interface ReadLimit extends WaitLimit {
   readonly origin?: Origin | undefined;
+  readonly trace?: RequestTrace | undefined;
 }
 
 export interface ReadParts {
@@ -63,7 +66,9 @@ export async function readLocally(parts: ReadParts, request: Read, limit: ReadLi
   const { state } = tracker;
   // [safety] The replica may have lost its cluster or its copy during a wait in the queue.
   return inTurnToRead(parts, request, limit, () =>
-    tracker.state === state ? readCopy(parts, request, mayBeStale) : readLocally(parts, request, limit),
+    tracker.state === state
+      ? readCopy(parts, request, mayBeStale, limit.trace?.tally)
+      : readLocally(parts, request, limit),
   );
 }
 
@@ -71,22 +76,31 @@ export async function readLocally(parts: ReadParts, request: Read, limit: ReadLi
 export function inTurnToRead<Answer extends { readonly result: Result } | null>(
   { queue, laneOf, clock }: ReadParts,
   request: Request,
-  { origin = '', timeout_ms }: ReadLimit,
+  { origin = '', timeout_ms, trace }: ReadLimit,
   read: () => Promise<Answer>,
 ): Promise<Answer> {
   const lane = laneOf(request);
   const sizeOf = (answer: Answer) => (answer === null ? { pairs: 0, bytes: 0 } : sizeOfResult(answer.result));
   const deadline_ms = timeout_ms === undefined ? undefined : clock.now_ms() + timeout_ms;
-  return inTurn(queue, lane, { client: origin, deadline_ms, bytes: 0 }, () => lane.meter(read(), sizeOf));
+  trace?.enter('queue');
+  return inTurn(queue, lane, { client: origin, deadline_ms, bytes: 0 }, () => {
+    trace?.enter('read');
+    return lane.meter(read(), sizeOf);
+  });
 }
 
-async function readCopy(parts: ReadParts, request: Read, mayBeStale: boolean): Promise<LocalAnswer | null> {
+async function readCopy(
+  parts: ReadParts,
+  request: Read,
+  mayBeStale: boolean,
+  tally?: Tally,
+): Promise<LocalAnswer | null> {
   const { store, tracker } = parts;
   if (!store.hasCopy) throw cutOff('has no copy');
   const age_ms = tracker.age.ms;
   if (mayBeStale) requireStaleReads(parts);
   try {
-    const result = await readStore(store.kv, request);
+    const result = await readStore(store.kv, request, tally);
     return { ok: true, header: parts.header(result.body.revision), result, age_ms };
   } catch (error) {
     if (!(error instanceof QuorateError)) tracker.fail(error);
@@ -104,8 +118,9 @@ export function requireStaleReads({ tracker, stale_reads_ms }: ReadParts): void 
 }
 
 /** Waits for the revision that the read must see. Returns false if the replica does not follow, or is far behind. */
-export async function catchUp({ tracker, waiters, clock }: ReadParts, serializable: boolean, limit: WaitLimit) {
+export async function catchUp({ tracker, waiters, clock }: ReadParts, serializable: boolean, limit: ReadLimit) {
   if (tracker.state !== 'following') return false;
+  limit.trace?.enter('copy');
   let needed = Infinity;
   let deadline_ms = Infinity;
   // On a slow link the wait could take all of the caller's time, and leave none to ask the cluster.
@@ -120,7 +135,7 @@ export async function catchUp({ tracker, waiters, clock }: ReadParts, serializab
   return isReached();
 }
 
-async function readStore(kv: KvStore, { op, body }: Read) {
-  if (op === 'kv.txn') return { op, body: await kv.read(body) };
-  return { op, body: await kv.range(body) };
+async function readStore(kv: KvStore, { op, body }: Read, tally?: Tally) {
+  if (op === 'kv.txn') return { op, body: await kv.read(body, tally) };
+  return { op, body: await kv.range(body, tally) };
 }

@@ -152,6 +152,7 @@ export class Router implements ClusterPort {
       const showsKeys = request.op === 'kv.txn' || !isHeaderProbe(request.body);
       if (route === 'readIndex' && showsKeys) throw errorOf('NoLeader');
     }
+    how.trace?.enter('copy');
     try {
       await this.replica.awaitCopy(answered.header, changed, how);
     } catch {

@@ -17,7 +17,7 @@ import { requestBytes } from '../../transport/ports/message-size.js';
 /** `timeout_ms` is the time that the request has left. `onHeld` is for the option of that name. */
 type Send = (timeout_ms: number, onHeld?: () => void) => Promise<Answered>;
 
-type Caller = Pick<RequestOptions, 'origin' | 'sender' | 'isPublisher'> & TimeLimit;
+type Caller = Pick<RequestOptions, 'origin' | 'sender' | 'isPublisher' | 'trace'> & TimeLimit;
 
 export class Forwarding {
   #writes = 0;
@@ -34,14 +34,19 @@ export class Forwarding {
   }
 
   inTurn(request: Request, options: Caller, send: Send): Promise<Answered> {
-    const { origin = '', sender, isPublisher, deadline_ms } = options;
-    if (routeOf(request) !== 'propose') return send(timeLeft(options, this.clock.now_ms()));
+    const { origin = '', sender, isPublisher, deadline_ms, trace } = options;
+    if (routeOf(request) !== 'propose') {
+      trace?.enter('forward');
+      return send(timeLeft(options, this.clock.now_ms()));
+    }
+    trace?.enter('queue');
     const bytes = requestBytes(request);
     const job = { client: origin, sender, isPublisher, deadline_ms, bytes };
     return inTurn(this.queueOf(), this.#lane, job, async () => {
       // A write that waits for a rate limit at the leader must not keep those of other teams out.
       const release = this.#hold(bytes);
       const sent_ms = this.clock.now_ms();
+      trace?.enter('forward', sent_ms);
       try {
         const answered = await send(timeLeft(options, sent_ms), release);
         this.#window.noteRoundTrip(answered.header.raft_term, this.clock.now_ms() - sent_ms);

@@ -98,11 +98,11 @@ async function callLeader(router: Router, call: Call): Promise<Answered> {
 
   connection.state.identity.pin(status.cluster);
   const id = connection.state.calls.newRequestId(status.commit);
-  const { principal, origin } = options;
+  const { principal, origin, trace } = options;
   const result = await new Promise<Answer>((answer) => {
     openAtLeader.set(id.number, answer);
     const writeId = needsRequestId(request) ? id : null;
-    node.request({ request, principal, origin, id: writeId, deadline_ms, timeout_ms, term: null, answer });
+    node.request({ request, principal, origin, trace, id: writeId, deadline_ms, timeout_ms, term: null, answer });
   });
   openAtLeader.delete(id.number);
   // [safety] A forwarded retry keeps the id, so the write is applied at most once.
@@ -142,10 +142,21 @@ async function readSerializably(router: Router, call: Call): Promise<Answer> {
 /** The node answers once it has applied the log up to `after_index`. */
 function requestAtNode({ node }: Router, call: Call, after_index: number, wait_ms: number): Promise<Answer> {
   const { request, options, deadline_ms } = call;
-  const { principal, origin } = options;
+  const { principal, origin, trace } = options;
   const timeout_ms = Math.min(call.timeout_ms, wait_ms);
   return new Promise((answer) =>
-    node.request({ request, principal, origin, id: null, deadline_ms, timeout_ms, term: null, after_index, answer }),
+    node.request({
+      request,
+      principal,
+      origin,
+      trace,
+      id: null,
+      deadline_ms,
+      timeout_ms,
+      term: null,
+      after_index,
+      answer,
+    }),
   );
 }
 
@@ -187,8 +198,10 @@ function forward(router: Router, call: Call, id?: RequestId): Promise<Answered> 
       noteIndex,
       id,
     );
+  const { origin, trace } = options;
+  trace?.enter('forward');
   if (options.untilOutcome) return send(timeout_ms);
   // [safety] A write that the node has tried may be applied, and the queue's errors would deny that.
   if (id !== undefined) return send(timeLeft(call, connection.state.clock.now_ms()));
-  return router.forwarding.inTurn(request, { origin: options.origin, deadline_ms, timeout_ms }, send);
+  return router.forwarding.inTurn(request, { origin, trace, deadline_ms, timeout_ms }, send);
 }

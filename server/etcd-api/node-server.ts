@@ -11,6 +11,7 @@ import { etcdApiInbox } from '../../transport/subjects.js';
 import { startingPages } from '../metrics/listener.js';
 import type { Listener } from '../metrics/listener.js';
 import type { EtcdApiListener } from '../options/listeners.js';
+import type { RequestLog } from '../../actors/shared/request-log/request-log.js';
 
 export interface NodeEtcdApi extends Listener {
   /** Where it listens, with the ports that it got for 0. */
@@ -29,6 +30,7 @@ export async function openNodeEtcdApi(
   access: ConnectionOptions,
   { name, cluster_name, request_bytes_max }: NodeSettings,
   logger: Logger,
+  requestLog: RequestLog,
 ): Promise<NodeEtcdApi> {
   // gRPC is loaded only when needed: it would slow every start.
   const { openEtcdApi } = await import('./server.js');
@@ -61,6 +63,7 @@ export async function openNodeEtcdApi(
     request_bytes_max,
     otherwise: () => pages.listener,
     logger,
+    requestLog,
   });
   return {
     urls: api.urls,

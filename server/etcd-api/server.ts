@@ -24,6 +24,8 @@ import { listenAtUrl } from '../process/listen.js';
 import { etcdVersion } from '../process/version.js';
 import { type EtcdApiListener, listenFlag, socketsOf, hasTwin } from '../options/listeners.js';
 import { keepTlsCurrent, TLS_CHECK_MS, tlsOptions } from '../tls/tls-files.js';
+import type { RequestLog } from '../../actors/shared/request-log/request-log.js';
+import { withLoggedCalls, withLoggedRequests } from './logged-calls.js';
 
 /** The time that open calls get when the server closes; streams never end by themselves. */
 const GRACE_MS = 5_000;
@@ -48,6 +50,7 @@ export interface EtcdApiSettings {
   /** Answers HTTP requests that are no part of etcd's gateway. */
   readonly otherwise: (cluster: ClusterPort) => HttpListener;
   readonly logger: Logger;
+  readonly requestLog: RequestLog;
 }
 
 export interface EtcdApi {
@@ -83,7 +86,7 @@ export async function serveEtcdApi(
   cluster: ClusterPort & Partial<Pick<ClusterClient, 'close'>>,
   settings: Omit<EtcdApiSettings, 'access' | 'clusterName' | 'wrap'>,
 ): Promise<EtcdApi> {
-  const { own, logger } = settings;
+  const { own, logger, requestLog } = settings;
   const listeners = socketsOf(settings.listeners);
   const failures = createLogThrottle<unknown>(realClock, (error, times) =>
     logger.error('failed to serve an etcd client', { reason: errorText(error), times, ...bugReport(error) }),
@@ -92,7 +95,8 @@ export async function serveEtcdApi(
     logger.warn('TLS handshake with an etcd client failed', { event: REJECTED, ...refusal, times }),
   );
   const api = openEtcdServer({
-    cluster,
+    cluster: withLoggedRequests(cluster, requestLog),
+    intercept: (service) => withLoggedCalls(service, requestLog),
     member: own?.name ?? null,
     isLearner: settings.isLearner,
     hasCertifiedUsers: own !== null && listeners.some(({ namesUser }) => namesUser),

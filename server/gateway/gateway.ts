@@ -14,6 +14,9 @@ import { gatewayUrls, nameGateway } from './gateway-members.js';
 import { gatewayPages } from './gateway-pages.js';
 import { gatewayApiOptions } from '../options/etcd-api-options.js';
 import { etcdApiListeners, httpSettings } from '../options/listeners.js';
+import { slowRequestOptions, slowThresholds } from '../options/slow-request-options.js';
+import { openRequestLog } from '../etcd-api/logged-calls.js';
+import { sampleLags } from '../metrics/event-loop-lag.js';
 
 export const gatewayOptions = {
   ...gatewayApiOptions,
@@ -24,6 +27,7 @@ export const gatewayOptions = {
   ...natsOptions,
   'log-format': clusterOptions['log-format'],
   'log-level': clusterOptions['log-level'],
+  ...slowRequestOptions,
   'config-file': serveOptions['config-file'],
 } satisfies Options;
 
@@ -51,6 +55,8 @@ export async function gateway(given: Given): Promise<number> {
   const access = followedNatsAccess(values, () => resolveOptions(gatewayOptions, given), logger);
   new ExpiryWatch(values, access, logger).follow();
   const { openEtcdApi } = await import('../etcd-api/server.js');
+  sampleLags();
+  const requestLog = openRequestLog(logger, slowThresholds(values));
   const api = await openEtcdApi({
     listeners,
     http: httpSettings(values),
@@ -61,10 +67,12 @@ export async function gateway(given: Given): Promise<number> {
     request_bytes_max: values['max-request-bytes'],
     otherwise: gatewayPages,
     logger,
+    requestLog,
   });
   process.stdout.write(`ready: gateway, cluster ${clusterName}, ${urls.join(',')}\n`);
   void notifyReady(logger);
   logger.info('stopping', { why: await new Promise<string>(onStop) });
   await api.close();
+  requestLog.close();
   return exitCodes.stopped;
 }

@@ -5,6 +5,7 @@
 import { createHistogram } from 'node:perf_hooks';
 import { every } from '../process/clock.js';
 import { gauge, type Metric } from './metric.js';
+import { recentDelays } from './recent-delays.js';
 
 const SAMPLE_MS = 100;
 
@@ -12,7 +13,10 @@ const SAMPLE_MS = 100;
 const lags_us = createHistogram({ figures: 2 });
 
 /** A timer fired this much too late. */
-export const noteLag = (late_ms: number): void => lags_us.record(Math.max(1, Math.round(late_ms * 1_000)));
+export function noteLag(late_ms: number): void {
+  lags_us.record(Math.max(1, Math.round(late_ms * 1_000)));
+  recentDelays.noteLag(late_ms);
+}
 
 export const resetLags = (): void => lags_us.reset();
 

@@ -6,6 +6,7 @@ import { count, type Buckets } from '../../common/base/histogram.js';
 import { every } from '../process/clock.js';
 import { residentBytes } from '../process/memory-size.js';
 import { noteLag } from './event-loop-lag.js';
+import { recentDelays, type Write } from './recent-delays.js';
 
 const WINDOW_MS = 30_000;
 /** About 30 KB each, and true to 1 %. */
@@ -38,9 +39,10 @@ export function openRuntimeStats(): RuntimeStats {
   const delays = recentDurations();
   const counts = newCounts();
   const { took } = counts;
-  const writes = { log: timeWrites(took.log), store: timeWrites(took.store) };
+  const writes = { log: timeWrites('log_sync', took.log), store: timeWrites('store_write', took.store) };
   return {
     counts,
+    delays: recentDelays,
     noteDelay: (late_ms) => {
       delays.record(late_ms);
       noteLag(late_ms);
@@ -90,7 +92,7 @@ function timeApply(counts: Counts): () => void {
 const RUN_WRITES = 3;
 
 /** Writes that come one at a time. */
-function timeWrites(took: Buckets) {
+function timeWrites(kind: Write, took: Buckets) {
   const recent = recentDurations();
   let began_ms: number | null = null;
   const run = { took_ms: Array<number>(RUN_WRITES).fill(0), writes: 0, ended_ms: 0 };
@@ -98,6 +100,7 @@ function timeWrites(took: Buckets) {
     begin: () => {
       const began = performance.now();
       began_ms = began;
+      recentDelays.begin(kind, began);
       return () => {
         run.ended_ms = performance.now();
         run.took_ms[run.writes % RUN_WRITES] = run.ended_ms - (began_ms ?? began);
@@ -106,6 +109,7 @@ function timeWrites(took: Buckets) {
         const took_ms = run.ended_ms - began;
         count(took, took_ms / 1_000);
         recent.record(took_ms);
+        recentDelays.end(kind, run.ended_ms);
       };
     },
     /** The end of a write goes unnoticed while the event loop stands still, so that time is no part of its age. */

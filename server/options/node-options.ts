@@ -33,6 +33,7 @@ import { backupOptions, backupSchedule } from './backup-options.js';
 import { defaultDirectory } from './data-directory.js';
 import { firstMembers, memberOptions, ownPeerUrls } from './member-options.js';
 import { authOptions } from './auth-options.js';
+import { slowRequestOptions, slowThresholds } from './slow-request-options.js';
 
 const MiB = 1024 * 1024;
 
@@ -133,6 +134,7 @@ export const clusterOptions = {
     kind: oneOf('json', 'console', 'etcd'),
   },
   'log-level': { help: 'Lowest level to log', kind: oneOf('debug', 'info', 'warn', 'error'), preset: 'info' },
+  ...slowRequestOptions,
 } satisfies Options;
 
 export const serveOptions = {
@@ -190,6 +192,7 @@ export function nodeSettings(values: ServeValues): NodeSettings {
     auto_compaction: readAutoCompaction(values['auto-compaction-mode'], values['auto-compaction-retention']),
     client_urls: advertisedUrls(values),
     ...backupSchedule(values, values['data-dir'] ?? defaultDirectory(name)),
+    slow_thresholds: slowThresholds(values),
     event_feed: values['event-feed'],
     hash_check_ms: readHashCheck(values['corrupt-check-time']),
     watch_progress_ms: readProgress(values['watch-progress-notify-interval']),

@@ -156,7 +156,10 @@ async function runNode(
   const http = httpSettings(values);
   const listener = await listen(urls ?? [], metricsTls(withoutNatsCertificate(values), apiListeners), http, logger);
   // It logs in at NATS, which may be stalled.
-  const opening = apiListeners === null ? null : openNodeEtcdApi(apiListeners, http, access, settings, logger);
+  const opening =
+    apiListeners === null
+      ? null
+      : openNodeEtcdApi(apiListeners, http, access, settings, logger, parts.services.requestLog);
   const api = await Promise.race([opening, stopped]);
   if (api === undefined) return recordEnd(exitCodes.stopped);
   const ports = { ...parts.ports, host: { ...host, etcdApiTrouble: api?.trouble } };

@@ -7,8 +7,8 @@ import { isLarge, rowsOf, weightOf } from '../ports/message-size.js';
 import { type Outbound, SMALL_BYTES, whyHeldBack, withoutResult } from './responses.js';
 import type { RequestMessage } from './types.js';
 import { answerTooLarge, type LargeAnswer, wholeBytes } from './large-responses.js';
-import { failure } from './failure.js';
-import { takesPieces } from './headers.js';
+import { failure, reportRejected } from './failure.js';
+import { claimedClientOf, takesPieces } from './headers.js';
 import type { Operation } from '../ports/client-api.js';
 import { type BatchAnswer, encodeBatchAnswers, encodeNotice, lateBatchAnswer } from '../wire/batch.js';
 import { type Encoding, headerNames, NO_HEADERS, shortened } from '../wire/codec.js';
@@ -199,7 +199,9 @@ export class BatchResponses {
   }
 
   private shorten({ number, answer }: BatchAnswer, reason: QuorateError): BatchAnswer {
-    return { number, answer: shortened(answer, this.operations.get(number) ?? 'kv.range', reason) };
+    const op = this.operations.get(number) ?? 'kv.range';
+    reportRejected(this.outbound, op, reason, { origin: claimedClientOf(this.message) });
+    return { number, answer: shortened(answer, op, reason) };
   }
 
   /* ---- large answers, which do not delay the others ------------------------------------------------------------- */

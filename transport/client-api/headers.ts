@@ -16,6 +16,15 @@ const TIMEOUT_MAX_MS = 3_600_000;
 export const clientOf = (message: SessionMessage): Origin =>
   originOf(message.header(headerNames.client), message.inbox);
 
+/** Like `clientOf`, for a message whose headers may be malformed. */
+export function claimedClientOf(message: SessionMessage): Origin {
+  try {
+    return clientOf(message);
+  } catch {
+    return originOf('', message.inbox);
+  }
+}
+
 /** How long the client says that it waits. */
 function givenTimeout(message: RequestMessage): number | undefined {
   const text = message.header(headerNames.timeoutMs);

@@ -17,6 +17,8 @@ import { clientOf, timeLimitOf } from './headers.js';
 import type { OpenRequests } from './open-requests.js';
 import type { Senders } from './senders.js';
 import type { RequestMessage } from './types.js';
+import type { Origin } from '../../common/api/origin.js';
+import type { RejectedRequest } from './failure.js';
 
 const READS: Lane = { kind: 'read' };
 const URGENT_WRITES: Lane = { kind: 'urgent' };
@@ -41,7 +43,7 @@ interface IntakeParts {
   readonly handlers: Pick<ClientApiHandlers, 'receivedUndecoded'>;
   /** Never throws. */
   readonly decode: (arrival: Arrival, stage?: Stage) => void;
-  readonly reject: (target: ReplyTarget, error: QuorateError, encoding: Encoding) => void;
+  readonly reject: (target: ReplyTarget, error: QuorateError, encoding: Encoding, known: RejectedRequest) => void;
 }
 
 /** Throws if the header with the timeout is malformed. */
@@ -66,7 +68,7 @@ export class Intake {
     const lane = isUrgent(message) ? URGENT : READS;
     if (!queue.isOverloaded && queue.mayStart(lane)) return decode(arrival);
     const caller = { client: clientOf(message), deadline_ms };
-    if (queue.turnsAway(lane.kind, caller)) return this.#turnAway(arrival);
+    if (queue.turnsAway(lane.kind, caller)) return this.#turnAway(arrival, caller);
     this.#enqueue(lane, arrival, caller);
   }
 
@@ -82,7 +84,7 @@ export class Intake {
     if (isUrgent(message)) {
       return queue.mayStart(URGENT_WRITES) ? decode(arrival) : this.#enqueue(URGENT_WRITES, arrival, caller);
     }
-    if (queue.turnsAway('write', caller)) return this.#turnAway(arrival);
+    if (queue.turnsAway('write', caller)) return this.#turnAway(arrival, caller);
     const isPlain = KEY_WRITES.has(endpoint) && body.length <= URGENT_BYTES_MAX;
     // The sender of a forwarded write is known only once it is decoded.
     const mayWait = isPlain && message.header(headerNames.origins) === '';
@@ -91,9 +93,9 @@ export class Intake {
   }
 
   /** The queue would shed the request anyway, after it has cost more. */
-  #turnAway({ message, deadline_ms }: Arrival): void {
+  #turnAway(arrival: Arrival, { client, deadline_ms }: Caller): void {
     this.parts.open.begin();
-    this.parts.queue.turnAway({ deadline_ms, bytes: 0, reject: this.#rejecter(message) });
+    this.parts.queue.turnAway({ deadline_ms, bytes: 0, reject: this.#rejecter(arrival, client) });
   }
 
   #enqueue(lane: Lane, arrival: Arrival, caller: Caller): void {
@@ -109,16 +111,17 @@ export class Intake {
     };
     this.parts.open.begin();
     const bytes = message.body.length;
-    return { client, sender, deadline_ms, isPublisher, bytes, run, reject: this.#rejecter(message) };
+    return { client, sender, deadline_ms, isPublisher, bytes, run, reject: this.#rejecter(arrival, client) };
   }
 
   /** A method of its own, because closures that are made in one scope keep each other's variables alive. */
-  #rejecter({ endpoint, tally, reply, body }: RequestMessage): (error: QuorateError) => void {
+  #rejecter({ message, arrived_ms }: Arrival, origin: Origin): (error: QuorateError) => void {
+    const { endpoint, tally, reply, body } = message;
     const encoding = encodingOf(body);
     return (given) => {
       // This error would end a client's watchers. After the plain one it opens its stream elsewhere.
       const error = given === OVERLOADED && endpoint === 'watch.create' ? QUEUE_FULL : given;
-      this.parts.reject({ endpoint, tally, reply }, error, encoding);
+      this.parts.reject({ endpoint, tally, reply }, error, encoding, { origin, arrived_ms });
       this.parts.open.end();
     };
   }

@@ -11,7 +11,15 @@ import { RequestQueue } from '../../common/overload/request-queue.js';
 import { BatchResponses } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
-import { acknowledges, checkCluster, mayBeOurClient, originsIn, principalIn, requestId } from './headers.js';
+import {
+  acknowledges,
+  checkCluster,
+  claimedClientOf,
+  mayBeOurClient,
+  originsIn,
+  principalIn,
+  requestId,
+} from './headers.js';
 import { type Arrival, arrivalOf, Intake, type ReplyTarget } from './intake.js';
 import { createClientApiCounter, type EndpointTally, newTally } from './metrics.js';
 import { ProgressNotices } from './progress-notices.js';
@@ -31,7 +39,7 @@ import { openInspection, runDrill } from './inspection.js';
 import { Outlets } from './watch/lanes.js';
 import { Senders } from './senders.js';
 import type { Sessions } from './sessions.js';
-import { failure } from './failure.js';
+import { failure, type RejectedRequest, reportRejected } from './failure.js';
 import { createLargeRequests, type LargeRequests } from './large-requests.js';
 import { LeaderWaiters } from './leader-waiters.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
@@ -73,7 +81,7 @@ export class RequestHandler {
       senders: this.#senders,
       handlers,
       decode: (arrival, stage) => this.#decode(arrival, stage),
-      reject: (target, error, encoding) => this.#reject(target, error, encoding),
+      reject: (...rejection) => this.#reject(...rejection),
     });
     this.#memory = createRequestMemory(budgets.transactions);
     const large = new LargeResponses(options, this.sessions, this.#open, budgets.answers, queue);
@@ -136,7 +144,7 @@ export class RequestHandler {
       else if (isDrillEndpoint(endpoint)) runDrill(options, message, drillOf(endpoint));
       else this.#receiveOne(arrival, endpoint, stage);
     } catch (error) {
-      this.#refuse(message, error);
+      this.#refuse(message, error, { arrived_ms: arrival.arrived_ms });
     }
   }
 
@@ -155,13 +163,15 @@ export class RequestHandler {
     message.reply(EMPTY, NO_HEADERS);
   }
 
-  #refuse(message: RequestMessage, thrown: unknown): void {
-    this.#reject(message, failure(this.options.handlers, thrown), encodingOf(message.body));
+  #refuse(message: RequestMessage, thrown: unknown, known?: Omit<RejectedRequest, 'origin'>): void {
+    const rejected = { ...known, origin: claimedClientOf(message) };
+    this.#reject(message, failure(this.options.handlers, thrown), encodingOf(message.body), rejected);
   }
 
-  #reject(target: ReplyTarget, error: QuorateError, encoding: Encoding): void {
+  #reject(target: ReplyTarget, error: QuorateError, encoding: Encoding, known: RejectedRequest): void {
     this.#countError(target, error);
     replyError(target, error, encoding);
+    reportRejected(this.options, target.endpoint, error, known);
   }
 
   receiveAtSession(name: string, message: SessionMessage): void {
@@ -191,7 +201,7 @@ export class RequestHandler {
     const request =
       given.op === 'watch.follow' ? inOneMessage(given, wholeBytes(message, options.maxPayload())) : given;
     const refusal = tooLarge(request, options.request_bytes_max);
-    if (refusal !== null) throw refusal;
+    if (refusal !== null) return this.#refuse(message, refusal, { request, arrived_ms });
     const id = requestId(message);
     const principal = principalIn(message);
     const origin = originsIn(message)(0);
@@ -204,7 +214,7 @@ export class RequestHandler {
     });
     const { term, isPublished: isPublisher } = message;
     options.handlers.received([
-      { request, principal, origin, sender, isPublisher, stage, id, deadline_ms, timeout_ms, term, answer },
+      { request, principal, origin, sender, isPublisher, stage, id, arrived_ms, deadline_ms, timeout_ms, term, answer },
     ]);
   }
 
@@ -239,7 +249,15 @@ export class RequestHandler {
         const answer = this.#answerOnce(message, kind, arrived_ms, release, (given) =>
           answers.add({ number, answer: given }),
         );
-        refused.push(() => answer({ ok: false, error: error ?? errorOf('RequestTooLarge') }));
+        const refusal = error ?? errorOf('RequestTooLarge');
+        const known = {
+          request: decoded[at] ?? undefined,
+          principal: principals[at],
+          origin: originAt(at),
+          arrived_ms,
+        };
+        reportRejected(this.options, message.endpoint, refusal, known);
+        refused.push(() => answer({ ok: false, error: refusal }));
         continue;
       }
       operations.set(number, item.request.op);
@@ -251,6 +269,7 @@ export class RequestHandler {
         isPublisher: message.isPublished,
         id: client !== null && isWrite(item.request) ? { client, number, since: item.since } : null,
         batch,
+        arrived_ms,
         deadline_ms,
         timeout_ms,
         term: message.term,

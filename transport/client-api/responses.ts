@@ -5,13 +5,14 @@ import { OVERLOADED } from '../../common/overload/job.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 import { isLarge, rowsOf, weightOf } from '../ports/message-size.js';
 import { answerTooLarge, type LargeResponses, pieceBytes, wholeBytes } from './large-responses.js';
-import { takesPieces } from './headers.js';
+import { claimedClientOf, takesPieces } from './headers.js';
 import type { ProgressNotices } from './progress-notices.js';
 import { writeLater } from '../wire/long-lists.js';
 import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
 import type { Answer, Operation } from '../ports/client-api.js';
 import { writeAnswer } from '../wire/responses.js';
 import { encodeAnswer, encodeError, type Encoding, shortened } from '../wire/codec.js';
+import { reportRejected } from './failure.js';
 
 /** The sending side of the client API. */
 export interface Outbound extends Pick<RequestHandlerOptions, 'clock' | 'handlers' | 'maxPayload' | 'unsentBytes'> {
@@ -35,6 +36,7 @@ export function replyOne(
   const whole = hopeless ? null : encodeAnswer(answer, encoding);
   const fits = takesPieces(message) || (whole !== null && whole.body.length <= wholeBytes(message, max_payload));
   const reason = whole === null || !fits ? answerTooLarge(message, max_payload) : whyHeldBack([whole.body], outbound);
+  if (reason !== null) reportRejected(outbound, op, reason, { origin: claimedClientOf(message) });
   const sent = reason === null ? whole : encodeAnswer(shortened(answer, op, reason), encoding);
   if (sent !== null) sendBody(message, sent.body, sent.headers, max_payload);
 }
@@ -54,6 +56,7 @@ function replyLarge(
     weight: weightOf(answer),
     pairs: rowsOf(answer),
     refuse: (reason) => {
+      reportRejected(outbound, op, reason, { origin: claimedClientOf(message) });
       const { body, headers } = encodeAnswer(shortened(without, op, reason), encoding);
       message.reply(body, headers);
     },

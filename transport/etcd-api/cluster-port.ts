@@ -5,6 +5,7 @@ import type { Principal } from '../../common/api/principal.js';
 import type { WatchCreate, WatchEvent, WatchResponse } from '../../common/api/watch-types.js';
 import type { Answer, Request } from '../ports/client-api.js';
 import type { Origin, Sender } from '../../common/api/origin.js';
+import type { RequestTrace } from '../../common/api/trace.js';
 
 export type Answered = Extract<Answer, { readonly ok: true }>;
 
@@ -14,6 +15,9 @@ export interface RequestOptions {
   /** For a write that came over NATS, as in `PendingRequest`. */
   readonly sender?: Sender | undefined;
   readonly isPublisher?: boolean | undefined;
+  /** Both as in `PendingRequest`. */
+  readonly arrived_ms?: number | undefined;
+  readonly trace?: RequestTrace | undefined;
   /** The time budget over all attempts. */
   readonly timeout_ms: number;
   readonly signal?: AbortSignal | undefined;

@@ -61,6 +61,7 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
   const send = async (request: Request, timeout_ms: number, caller?: Caller): Promise<Answered> => {
     const principal = caller?.principal ?? MEMBER;
     const origin = caller?.connection.origin;
+    if (caller !== undefined) caller.hasRequested = true;
     let answered: Answered;
     try {
       answered = await cluster.request(request, { principal, origin, timeout_ms, member: name });

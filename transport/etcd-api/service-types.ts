@@ -13,6 +13,8 @@ export interface Caller {
   /** Aborts when the client has gone or no longer waits. */
   readonly signal: AbortSignal;
   readonly connection: Connection;
+  /** Set once the call has led to a request, which is then logged in its place. */
+  hasRequested?: boolean;
   /** Tells the client, in the response's metadata, how old a replica's answer may be. */
   reportAge?(age_ms: number): void;
 }

@@ -14,6 +14,7 @@ import type { Origin, Sender } from '../../common/api/origin.js';
 import type { Job, Place } from '../../common/overload/job.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { Tally } from '../../common/api/cost.js';
+import type { RequestTrace } from '../../common/api/trace.js';
 
 export type { Operation, Request, Result };
 export { isWrite } from '../../common/operations/registry.js';
@@ -59,6 +60,10 @@ export interface PendingRequest<Op extends Operation = Operation> extends TimeLi
   readonly after_index?: number;
   /** What the store has examined for it. */
   readonly tally?: Tally | undefined;
+  /** When its message was read, if it may have waited since. */
+  readonly arrived_ms?: number | undefined;
+  /** The code that creates the trace also reports the request to the log. */
+  readonly trace?: RequestTrace | undefined;
   /** The batch that it came in. */
   readonly batch?: {
     /** The id of a client that expects its requests to run in order. */
@@ -69,6 +74,19 @@ export interface PendingRequest<Op extends Operation = Operation> extends TimeLi
     readonly progressed?: ((request: Request) => void) | undefined;
   };
   answer(answer: Answer): void;
+}
+
+/** What the request log is told. A request that was rejected early has only some of the fields. */
+export interface FinishedRequest {
+  readonly op: string;
+  readonly trace: RequestTrace;
+  readonly origin: Origin | undefined;
+  readonly principal?: Principal | undefined;
+  readonly request?: Request | undefined;
+  /** In place of `request`. */
+  readonly keys?: { readonly key: Uint8Array; readonly range_end?: Uint8Array } | undefined;
+  /** Absent for a success without a result. */
+  readonly answer?: Answer | undefined;
 }
 
 /** Under a flood, most writes are shed. They cost less if they wait without being decoded. */
@@ -144,6 +162,8 @@ export interface ClientApiHandlers {
   received(requests: readonly PendingRequest[]): void;
   /** A write arrives while requests wait. Without this handler, it is decoded at once. */
   receivedUndecoded?(write: UndecodedWrite): void;
+  /** A request was shed or found invalid before `received`, or its response could not be sent. */
+  rejected?(finished: FinishedRequest): void;
   link(state: 'silent' | 'heard'): void;
   /** The data that `$SRV.STATS` shows beside the counters. */
   stats(): Record<string, unknown>;

@@ -107,6 +107,7 @@ export class Admission {
     const { checks, permissions, responder } = this.parts;
     // A renewal or a revocation keeps its leases from expiring from now on, unless its caller may not make it.
     const pending = permissions.leaseDenial(given) === null ? holdLeases(this.context.system, given) : given;
+    pending.trace?.enter('raft', now_ms);
     try {
       this.#carryOut(checks.decide(pending), pending, batch, now_ms);
     } catch (error) {

@@ -86,6 +86,7 @@ export class RateGate {
       return null;
     }
     heldBy.waiting_bytes += bytes;
+    pending.trace?.enter('rate_limit', now_ms);
     const end_ms = now_ms + Math.min(WAIT_MS, SHARE_OF_TIMEOUT * (endOf(pending, now_ms) - now_ms));
     this.#addWaiter({ pending, costs, exits, lane: laneOf(pending), heldBy, bytes, end_ms }, heldBy);
     pending.batch?.held(pending.request);
@@ -107,6 +108,7 @@ export class RateGate {
         continue;
       }
       waiter.heldBy.waiting_bytes -= waiter.bytes;
+      pending.trace?.enter('queue', now_ms);
       const rest = { ...pending, stage: undefined };
       if (blocker === undefined) exits.admit([this.#charge(rest, costs, now_ms)]);
       else exits.reject(rest, blocker);

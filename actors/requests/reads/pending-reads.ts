@@ -168,16 +168,19 @@ export class PendingReads {
     const { queue } = this.context.ports.clientApi;
     const { pending } = read;
     if (read.index > this.#applied) {
+      pending.trace?.enter('apply');
       this.#awaitingState.push(read);
       return;
     }
     if (skipsQueue(pending)) return this.#serve(read, null);
     const lane = this.#laneOf(pending.request);
-    if (queue.mayStart(lane, pending.origin)) this.#serve(read, lane);
-    else queue.add(lane, this.#jobFor(read, lane));
+    if (queue.mayStart(lane, pending.origin)) return this.#serve(read, lane);
+    pending.trace?.enter('queue');
+    queue.add(lane, this.#jobFor(read, lane));
   }
 
   #serve(read: PendingRead, lane: ReadLane | null): void {
+    read.pending.trace?.enter('read');
     const isServed = this.reader.tryToServe(read.pending, lane);
     if (!isServed) this.#awaitingState.push(read);
   }

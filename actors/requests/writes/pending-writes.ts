@@ -11,10 +11,12 @@ import type { AppliedEntry } from '../../../store/ports.js';
 import type { ProposalResult } from '../../shared/messages/proposals.js';
 import type { Counts } from '../../shared/ports.js';
 import { TransientMap } from '../../../common/base/transient-map.js';
+import type { RequestTrace } from '../../../common/api/trace.js';
 
 /** The origin of a write: a client, or the node itself. */
 export interface Writer extends TimeLimit {
   done(outcome: ProposalResult): void;
+  readonly trace?: RequestTrace | undefined;
   /** Frees what was reserved for the write. After a timeout, that is once its entry is applied or replaced. */
   readonly release?: (() => void) | undefined;
 }
@@ -164,7 +166,7 @@ export class PendingWrites {
    * [safety] An entry is matched by index and term, never by index alone, because another leader's entry may have
    * replaced ours. A write that was appended and replaced ends as "may have been applied".
    */
-  applied(entries: readonly AppliedEntry[]): void {
+  applied(entries: readonly AppliedEntry[], committed_ms?: number): void {
     const last = entries.at(-1);
     if (last !== undefined && this.#overdue.length > 0) this.#releaseOverdue(last);
     if (this.#appended.size === 0) return;
@@ -173,6 +175,7 @@ export class PendingWrites {
       if (!write) continue;
       this.#appended.delete(entry.index);
       this.#release(write);
+      if (write.term === entry.term) write.writer.trace?.applied(entry.events.length, committed_ms);
       this.#finish(write, write.term === entry.term ? { ok: true, entry } : { ok: false, error: REPLACED });
     }
   }

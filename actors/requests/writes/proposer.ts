@@ -69,7 +69,8 @@ export class Proposer {
         .then((read) => this.#answerOf(pending, read))
         .then(finish, () => responder.fail(pending, errorOf('Timeout', true)));
     };
-    const writer = { deadline_ms: pending.deadline_ms, timeout_ms: pending.timeout_ms, done, release };
+    const { deadline_ms, timeout_ms, trace } = pending;
+    const writer = { deadline_ms, timeout_ms, trace, done, release };
     if (pending.id === null) return writes.gather(writer, term, logged.data, now_ms);
     return writes.gatherOnce(writer, term, logged.data, now_ms);
   }

@@ -31,7 +31,13 @@ export type RequestsMessage =
   /** The gathered writes and reads go to Raft, if their round is due. */
   | { readonly type: 'flush' }
   /** The state has reached `index`. There are no entries if a snapshot replaced it. */
-  | { readonly type: 'applied'; readonly index: Index; readonly entries: readonly AppliedEntry[] }
+  | {
+      readonly type: 'applied';
+      readonly index: Index;
+      readonly entries: readonly AppliedEntry[];
+      /** When the first of the entries reached the apply actor. */
+      readonly committed_ms?: number | undefined;
+    }
   /** Another member is to lead. Without a `target`, Raft chooses it. */
   | { readonly type: 'handOver'; readonly target: MemberId | null; readonly why: string }
   /** The node is shutting down. */

@@ -13,7 +13,7 @@ const HOUSEKEEPING: ReadonlySet<Operation> = new Set([
   'auth.renew',
 ]);
 
-export function isHousekeeping({ request, principal }: PendingRequest): boolean {
+export function isHousekeeping({ request, principal }: Pick<PendingRequest, 'request' | 'principal'>): boolean {
   if (principal.type === 'member' || HOUSEKEEPING.has(request.op)) return true;
   return request.op === 'kv.range' && isHeaderProbe(request.body);
 }

@@ -6,6 +6,7 @@ import type { NodePorts, NodeSettings } from '../ports.js';
 import { NatsProblems } from './nats-problems.js';
 import { createLogThrottle, type LogThrottle } from '../logging/log-throttle.js';
 import { TrafficCounter } from './traffic-counter.js';
+import { RequestLog } from '../request-log/request-log.js';
 
 export interface NodeServices {
   readonly started_ms: number;
@@ -15,6 +16,7 @@ export interface NodeServices {
   readonly traffic: TrafficCounter;
   readonly nats: NatsProblems;
   readonly logs: RequestLogs;
+  readonly requestLog: RequestLog;
 }
 
 type Fields = Record<string, unknown>;
@@ -31,18 +33,26 @@ interface RequestLogs {
   readonly leasesFull: LogThrottle<Fields>;
 }
 
-export function createServices(ports: NodePorts, settings: Pick<NodeSettings, 'token_ttl_ms'>): NodeServices {
-  const { clock, logger, secrets, kv } = ports;
+export function createServices(
+  ports: NodePorts,
+  settings: Pick<NodeSettings, 'token_ttl_ms' | 'slow_thresholds'>,
+): NodeServices {
+  const { clock, logger, secrets, kv, vitals } = ports;
   const eachMinute = (what: string, kinds_max = 1): LogThrottle<Fields> =>
     createLogThrottle<Fields>(clock, (fields, times) => logger.warn(what, { ...fields, times }), {
       quiet_ms: 60_000,
       kinds_max,
     });
   const time = new ClusterTime(clock);
+  const tokens = new Tokens({ secrets, kv, clock: time }, settings.token_ttl_ms);
   return {
     started_ms: clock.now_ms(),
     time,
-    tokens: new Tokens({ secrets, kv, clock: time }, settings.token_ttl_ms),
+    tokens,
+    requestLog: new RequestLog(
+      { clock, logger, delays: vitals.delays, identify: tokens.identify },
+      settings.slow_thresholds,
+    ),
     rates: new Rates(ports, eachMinute('request rejected by a rule in the limits file', 16)),
     traffic: new TrafficCounter(clock),
     nats: new NatsProblems(clock, logger),

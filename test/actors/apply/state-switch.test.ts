@@ -15,6 +15,7 @@ import type { AppliedEntry } from '../../../store/ports.js';
 import { stillVitals } from '../../../test-kit/testing/simulated/still-vitals.js';
 import { Driver, eagerClock, entryOf, memberOf, put, putRequest } from '../../store/kv-steps.js';
 import { memoryStore } from '../../support/memory-store.js';
+import { manualClock } from '../../client/manual-clock.js';
 
 type Received = MessagesByActor['raft'] | MessagesByActor['requests'] | MessagesByActor['leaseTicker'];
 
@@ -52,7 +53,11 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
       { src: 'bystander', systemId: 'eventFeed' },
       { src: 'bystander', systemId: 'beat' },
       { src: 'state', systemId: 'state' },
-      { src: 'apply', systemId: 'apply', input: { ports: { kv, snapshots, vitals: stillVitals } } },
+      {
+        src: 'apply',
+        systemId: 'apply',
+        input: { ports: { kv, snapshots, vitals: stillVitals, clock: manualClock() } },
+      },
     ],
   });
   const actor = createActor(actors);

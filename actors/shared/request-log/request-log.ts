@@ -1,0 +1,169 @@
+/**
+ * Logs slow requests, and at the debug level every request.
+ *
+ * One expensive request slows many cheap ones, which may finish first and take longer. So slow requests are grouped,
+ * and each group logs only its worst one per period. Expensive requests have groups of their own, and are ranked by
+ * cost. Lines are written at a tick, because a stall of the event loop is measured only after it has ended.
+ */
+import { readOrigin } from '../../../common/api/origin.js';
+import type { Principal } from '../../../common/api/principal.js';
+import type { Phase } from '../../../common/api/trace.js';
+import type { Clock } from '../../../common/base/clock.js';
+import type { FinishedRequest } from '../../../transport/ports/client-api.js';
+import type { Delays, Logger, RecentDelays, SlowThresholds } from '../ports.js';
+import { isHousekeeping } from '../services/housekeeping.js';
+import { aboveZero, costOf, requestFields } from './fields.js';
+import type { KeyRange } from '../../../common/api/watch-types.js';
+
+/** The same as etcd's. */
+export const DEFAULT_THRESHOLDS: SlowThresholds = { apply_ms: 100, request_ms: 300 };
+/** The least time between two lines of one group. */
+const QUIET_MS = 10_000;
+/** Of cheap requests, and again of expensive ones. Any further groups count as one. */
+const GROUPS_MAX = 8;
+const EXPENSIVE_BYTES = 256 * 1024;
+
+/** These wait for another client, for a set time, or for a password hash. Some have the names of etcd's methods. */
+const WAITS_ON_PURPOSE: ReadonlySet<string> = new Set([
+  ...['lock.lock', 'election.campaign', 'election.observe', 'Lock', 'Campaign'],
+  ...['snapshot.begin', 'snapshot.read', 'snapshot.end', 'maintenance.profile'],
+  ...['auth.authenticate', 'auth.useradd', 'auth.userchangepassword'],
+]);
+
+const CAUSES: Readonly<Record<Phase, string>> = {
+  queue: 'waited in the request queue',
+  rate_limit: 'waited for a rate limit',
+  raft: 'waited for other members',
+  apply: 'waited for entries to be applied',
+  read: 'waited for the store',
+  forward: 'waited for the cluster after being forwarded',
+  copy: "waited for the replica's copy to catch up",
+};
+
+interface SlowRequest {
+  readonly fields: Record<string, unknown>;
+  readonly rank: number;
+  /** The longest of its phases. */
+  readonly phase: Phase;
+  readonly isExpensive: boolean;
+  /** Its arrival, or the start of a stall during which it may have arrived. */
+  readonly from_ms: number;
+  readonly to_ms: number;
+}
+
+interface Group {
+  worst: SlowRequest | null;
+  times: number;
+  due_ms: number;
+}
+
+interface RequestLogParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly delays?: RecentDelays | undefined;
+  /** Only a member can tell the user of a token. */
+  readonly identify?: (principal: Principal) => Principal;
+}
+
+export class RequestLog {
+  readonly #expensive = new Map<string, Group>();
+  readonly #cheap = new Map<string, Group>();
+
+  constructor(
+    private readonly parts: RequestLogParts,
+    private readonly thresholds = DEFAULT_THRESHOLDS,
+  ) {}
+
+  note(finished: FinishedRequest): void {
+    const { clock, logger, delays } = this.parts;
+    const { trace, principal } = finished;
+    if (principal?.type === 'member') return;
+    const to_ms = clock.now_ms();
+    const spent_ms = trace.end(to_ms);
+    logger.debug?.('request', this.#fieldsOf(finished, to_ms));
+    const from_ms = delays?.earliestArrival(trace.arrived_ms) ?? trace.arrived_ms;
+    const { request_ms, apply_ms } = this.thresholds;
+    const isSlow = to_ms - from_ms > request_ms || spent_ms.apply + spent_ms.read > apply_ms;
+    if (isSlow && !isExempt(finished)) this.#noteSlow(finished, longestOf(spent_ms), from_ms, to_ms);
+  }
+
+  /** Writes the lines that are due. */
+  tick(now_ms: number): void {
+    for (const groups of [this.#expensive, this.#cheap]) {
+      for (const [name, { worst, times, due_ms }] of groups) {
+        if (now_ms < due_ms) continue;
+        if (worst === null) {
+          groups.delete(name);
+          continue;
+        }
+        this.#write(worst, times);
+        groups.set(name, { worst: null, times: 0, due_ms: this.parts.clock.now_ms() + QUIET_MS });
+      }
+    }
+  }
+
+  /** Writes the lines that are still held back. */
+  close(): void {
+    this.tick(Infinity);
+  }
+
+  #noteSlow(finished: FinishedRequest, phase: Phase, from_ms: number, to_ms: number): void {
+    const cost = costOf(finished);
+    const isExpensive = cost >= EXPENSIVE_BYTES;
+    const groups = isExpensive ? this.#expensive : this.#cheap;
+    const own = `${finished.op} ${phase} ${readOrigin(finished.origin ?? '').name}`;
+    const name = groups.has(own) || groups.size < GROUPS_MAX ? own : 'others';
+    const group = groups.get(name) ?? { worst: null, times: 0, due_ms: -Infinity };
+    groups.set(name, group);
+    group.times++;
+    const rank = isExpensive ? cost : Math.round(to_ms - from_ms);
+    if (group.worst !== null && rank <= group.worst.rank) return;
+    const unread = aboveZero({ unread_ms_max: finished.trace.arrived_ms - from_ms });
+    const fields = { ...this.#fieldsOf(finished, to_ms), ...unread };
+    group.worst = { fields, rank, phase, isExpensive, from_ms, to_ms };
+  }
+
+  #fieldsOf(finished: FinishedRequest, ended_ms: number): Record<string, unknown> {
+    const { principal, trace } = finished;
+    const user = principal && this.parts.identify?.(principal);
+    return requestFields({ ...finished, principal: user ?? principal }, trace.end(ended_ms));
+  }
+
+  #write(slow: SlowRequest, times: number): void {
+    const { clock, logger, delays } = this.parts;
+    const during = delays?.between(slow.from_ms, slow.to_ms) ?? { event_loop_delay: 0, log_sync: 0, store_write: 0 };
+    logger.warn(`slow request: ${causeOf(slow, during)}`, {
+      code: 'slow-request',
+      ...slow.fields,
+      ...aboveZero({ ...during, ago: clock.now_ms() - slow.to_ms }, '_ms'),
+      times,
+    });
+  }
+}
+
+/** It waits on purpose, or no application has sent it. */
+function isExempt({ op, request, principal }: FinishedRequest): boolean {
+  if (WAITS_ON_PURPOSE.has(op)) return true;
+  if (request === undefined) return false;
+  if (request.op === 'kv.compact') return request.body.physical;
+  if (request.op === 'kv.range' && isReplicaProbe(request.body)) return true;
+  if ('wait_ms' in request.body) return request.body.wait_ms > 0;
+  return principal !== undefined && isHousekeeping({ request, principal });
+}
+
+const isReplicaProbe = ({ key, range_end }: KeyRange): boolean =>
+  key.length === 1 && key[0] === 0 && range_end.length === 0;
+
+const longestOf = (spent_ms: Readonly<Record<Phase, number>>): Phase =>
+  (Object.keys(spent_ms) as Phase[]).reduce((longest, each) => (spent_ms[each] > spent_ms[longest] ? each : longest));
+
+/** An expensive request comes first, because it may itself have stalled the event loop. */
+function causeOf({ phase, isExpensive, from_ms, to_ms }: SlowRequest, during: Delays): string {
+  const took_ms = to_ms - from_ms;
+  if (isExpensive && (phase === 'read' || phase === 'apply')) return 'it read or changed a lot of data';
+  if (during.event_loop_delay > took_ms / 2) return 'the event loop was blocked, or the process was paused';
+  // A write may wait for the sync before its own too.
+  if (during.log_sync > took_ms / 3 && (phase === 'raft' || phase === 'apply'))
+    return 'the disk was slow to sync the Raft log';
+  return CAUSES[phase];
+}

@@ -1,0 +1,87 @@
+/** Remembers when this process's event loop was late and its writes were slow, to explain slow requests. */
+import type { Delays, RecentDelays } from '../../actors/shared/ports.js';
+import type { Clock } from '../../common/base/clock.js';
+import { realClock } from '../process/clock.js';
+
+/** A shorter delay is normal. */
+const DELAY_MS_MIN = 20;
+/** Of each kind. They cover 20 s or more, which is longer than a log line is held back. */
+const SPANS_MAX = 1_024;
+
+export type Write = 'log_sync' | 'store_write';
+
+interface Span {
+  readonly from_ms: number;
+  readonly to_ms: number;
+}
+
+interface Stall extends Span {
+  /** When the event loop had read what arrived during the stall. */
+  drained_ms: number;
+}
+
+export class DelayHistory implements RecentDelays {
+  readonly #stalls: Stall[] = [];
+  readonly #writes: Record<Write, Span[]> = { log_sync: [], store_write: [] };
+  readonly #began_ms = { log_sync: Infinity, store_write: Infinity };
+
+  constructor(private readonly clock: Clock) {}
+
+  noteLag(late_ms: number): void {
+    if (late_ms < DELAY_MS_MIN) return;
+    const { clock } = this;
+    const to_ms = clock.now_ms();
+    const stall = { from_ms: to_ms - late_ms, to_ms, drained_ms: Infinity };
+    remember(this.#stalls, stall);
+    // A new connection is accepted in one turn, and read in the next.
+    clock.soon(() => clock.soon(() => (stall.drained_ms = clock.now_ms())));
+  }
+
+  begin(write: Write, at_ms: number): void {
+    this.#began_ms[write] = at_ms;
+  }
+
+  end(write: Write, to_ms: number): void {
+    const from_ms = this.#began_ms[write];
+    this.#began_ms[write] = Infinity;
+    if (to_ms - from_ms >= DELAY_MS_MIN) remember(this.#writes[write], { from_ms, to_ms });
+  }
+
+  earliestArrival(read_ms: number): number {
+    let earliest_ms = read_ms;
+    for (let at = this.#stalls.length - 1; at >= 0; at--) {
+      const { from_ms, drained_ms } = this.#stalls[at] as Stall;
+      if (drained_ms < read_ms) break;
+      earliest_ms = Math.min(earliest_ms, from_ms);
+    }
+    return earliest_ms;
+  }
+
+  between(from_ms: number, to_ms: number): Delays {
+    const period = { from_ms, to_ms };
+    const stalled_ms = (span: Span): number =>
+      within(span, this.#stalls).reduce((sum, each) => sum + lengthOf(each), 0);
+    const longest = (write: Write): number => {
+      const unfinished = { from_ms: this.#began_ms[write], to_ms };
+      const spans = within(period, [...this.#writes[write], unfinished]);
+      // The end of a write goes unnoticed during a stall.
+      return Math.max(0, ...spans.map((span) => lengthOf(span) - stalled_ms(span)));
+    };
+    return { event_loop_delay: stalled_ms(period), log_sync: longest('log_sync'), store_write: longest('store_write') };
+  }
+}
+
+export const recentDelays = new DelayHistory(realClock);
+
+function remember<Kind extends Span>(spans: Kind[], span: Kind): void {
+  spans.push(span);
+  if (spans.length > SPANS_MAX) spans.shift();
+}
+
+const lengthOf = ({ from_ms, to_ms }: Span): number => to_ms - from_ms;
+
+/** The parts of the spans that lie in the period. */
+const within = ({ from_ms, to_ms }: Span, spans: readonly Span[]): Span[] =>
+  spans
+    .filter((span) => span.to_ms > from_ms && span.from_ms < to_ms)
+    .map((span) => ({ from_ms: Math.max(from_ms, span.from_ms), to_ms: Math.min(to_ms, span.to_ms) }));
