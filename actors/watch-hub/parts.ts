@@ -41,7 +41,15 @@ export function buildParts(input: WatchHubInput, system: System, isLearner: () =
 
   // What clients ask for.
   const progress = new Progress({ ...context, sessions, watch_progress_ms });
-  const requests = new StreamRequests({ ...context, sessions, catchUp, progress, delivery, isLearner });
+  const requests = new StreamRequests({
+    ...context,
+    requestLog: input.services.requestLog,
+    sessions,
+    catchUp,
+    progress,
+    delivery,
+    isLearner,
+  });
   const timelineOf = (revision: number): number => context.status.header(revision).timeline ?? 0;
   const polls = new Polls({ ...context, timelineOf, later: postSoon('continuePolls') }, kv.applied.revision);
 

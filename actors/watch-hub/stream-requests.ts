@@ -1,5 +1,5 @@
 /** Handles the requests on a watch stream: create, cancel, progress, acknowledge and end. */
-import { errors, NO_MEMORY_FOR_WATCHER } from '../../common/api/errors.js';
+import { errors, NO_MEMORY_FOR_WATCHER, stacklessError } from '../../common/api/errors.js';
 import { indexOf, type Principal } from '../../common/api/principal.js';
 import { normalize } from '../../common/api/ranges.js';
 import { type WatchCreate, type WatchRequest, watchResponse } from '../../common/api/watch-types.js';
@@ -14,9 +14,12 @@ import type { Delivery } from './delivery.js';
 import type { Progress } from './progress.js';
 import { beginsInPast, type Session, type WaitingRequest } from './session.js';
 import type { Sessions } from './sessions.js';
+import { RequestTrace } from '../../common/api/trace.js';
+import type { RequestLog } from '../shared/request-log/request-log.js';
 
 interface StreamRequestsContext extends HubContext {
   readonly sessions: Sessions;
+  readonly requestLog: RequestLog;
   readonly catchUp: CatchUp;
   readonly progress: Progress;
   readonly delivery: Pick<Delivery, 'appliedIndex' | 'appliedRevision'>;
@@ -82,6 +85,7 @@ export class StreamRequests {
         this.#create(session, request.create, principal);
         break;
       case 'noMemory':
+        this.#log(request.create, principal, NO_MEMORY_FOR_WATCHER);
         this.#reject(session, request.create, NO_MEMORY_FOR_WATCHER);
         break;
       case 'cancel': {
@@ -115,6 +119,7 @@ export class StreamRequests {
     const { revision, compact_revision } = kv.applied;
     const reason = this.#reasonToReject(session, create, principal);
     traffic.countCreate(create, principal, reason !== null);
+    this.#log(create, principal, reason);
     if (reason !== null) return this.#reject(session, create, reason);
     const id = session.assignId(create.watch_id);
     session.enqueue(watchResponse([id], revision, { created: true }));
@@ -128,6 +133,13 @@ export class StreamRequests {
     }
     sessions.addWatcher(session, { id, create, principal, first });
     catchUp.startReads();
+  }
+
+  #log({ ranges, origin }: WatchCreate, principal: Principal, reason: string | null): void {
+    const { requestLog, clock } = this.context;
+    const answer =
+      reason === null ? undefined : ({ ok: false, error: stacklessError('Canceled', reason, false) } as const);
+    requestLog.note({ op: 'watch.create', keys: ranges[0], principal, origin, answer, trace: new RequestTrace(clock) });
   }
 
   #reasonToReject(session: Session, create: WatchCreate, principal: Principal): string | null {

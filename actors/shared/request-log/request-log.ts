@@ -13,7 +13,6 @@ import type { FinishedRequest } from '../../../transport/ports/client-api.js';
 import type { Delays, Logger, RecentDelays, SlowThresholds } from '../ports.js';
 import { isHousekeeping } from '../services/housekeeping.js';
 import { aboveZero, costOf, requestFields } from './fields.js';
-import type { KeyRange } from '../../../common/api/watch-types.js';
 
 /** The same as etcd's. */
 export const DEFAULT_THRESHOLDS: SlowThresholds = { apply_ms: 100, request_ms: 300 };
@@ -26,7 +25,7 @@ const EXPENSIVE_BYTES = 256 * 1024;
 /** These wait for another client, for a set time, or for a password hash. Some have the names of etcd's methods. */
 const WAITS_ON_PURPOSE: ReadonlySet<string> = new Set([
   ...['lock.lock', 'election.campaign', 'election.observe', 'Lock', 'Campaign'],
-  ...['snapshot.begin', 'snapshot.read', 'snapshot.end', 'maintenance.profile'],
+  ...['watch.create', 'snapshot.begin', 'snapshot.read', 'snapshot.end', 'maintenance.profile'],
   ...['auth.authenticate', 'auth.useradd', 'auth.userchangepassword'],
 ]);
 
@@ -146,13 +145,9 @@ function isExempt({ op, request, principal }: FinishedRequest): boolean {
   if (WAITS_ON_PURPOSE.has(op)) return true;
   if (request === undefined) return false;
   if (request.op === 'kv.compact') return request.body.physical;
-  if (request.op === 'kv.range' && isReplicaProbe(request.body)) return true;
   if ('wait_ms' in request.body) return request.body.wait_ms > 0;
   return principal !== undefined && isHousekeeping({ request, principal });
 }
-
-const isReplicaProbe = ({ key, range_end }: KeyRange): boolean =>
-  key.length === 1 && key[0] === 0 && range_end.length === 0;
 
 const longestOf = (spent_ms: Readonly<Record<Phase, number>>): Phase =>
   (Object.keys(spent_ms) as Phase[]).reduce((longest, each) => (spent_ms[each] > spent_ms[longest] ? each : longest));

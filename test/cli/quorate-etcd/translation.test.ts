@@ -44,6 +44,24 @@ function gives(start: users.Start, expected: Partial<Outcome>): string {
   return found.log;
 }
 
+test('the thresholds for slow requests work in each spelling, and an invalid one only gives a warning', () => {
+  const expected = { slow_thresholds: { apply_ms: 20, request_ms: 2_000 } };
+  const defaults = { slow_thresholds: { apply_ms: 100, request_ms: 300 } };
+  for (const start of ['warning', 'experimental-warning']) {
+    gives(line(`--${start}-apply-duration 20ms --${start}-unary-request-duration=2s`), expected);
+    gives(file(`${start}-apply-duration: 20000000\n${start}-unary-request-duration: 2s`), expected);
+    gives(file(`${start}-apply-duration: 0`), defaults);
+    for (const invalid of ['-1s', '100', 'soon']) {
+      assert.match(gives(line(`--${start}-apply-duration=${invalid}`), defaults), /ignoring an invalid value/);
+    }
+  }
+  gives(
+    line('--name a', { ETCD_WARNING_APPLY_DURATION: '20ms', QUORATE_WARNING_UNARY_REQUEST_DURATION: '2s' }),
+    expected,
+  );
+  gives(line('--name a', { QUORATE_WARNING_APPLY_DURATION: 'soon' }), defaults);
+});
+
 describe("etcd's users", () => {
   test('kubeadm: the key of the peer certificate is not the peer key', () => {
     const expected = { 'peer-key-file': undefined, 'peer-cert-key-file': join(directory, 'a.key') };
