@@ -37,7 +37,7 @@ import { replicaOptions, type ReplicaValues } from './options.js';
 import { replicaPages } from './pages.js';
 import { withoutRetriedLeaseReads } from './router/own-answers.js';
 import { Router } from './router/router.js';
-import type { RequestLog } from '../actors/shared/request-log/request-log.js';
+import type { RequestLog } from '../actors/shared/services/request-log.js';
 import { slowThresholds } from '../server/options/slow-request-options.js';
 import { openRequestLog } from '../server/etcd-api/logged-calls.js';
 

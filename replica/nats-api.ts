@@ -21,8 +21,9 @@ import { ConfigError } from '../server/config/config.js';
 import { bugReport } from '../server/process/logger.js';
 import { errorText } from '../server/process/error-text.js';
 import { MergedStream, type WatchSource } from './nats-watches.js';
-import type { RequestLog } from '../actors/shared/request-log/request-log.js';
+import type { RequestLog } from '../actors/shared/services/request-log.js';
 import { withLoggedRequests } from '../server/etcd-api/logged-calls.js';
+import { RequestTrace } from '../common/api/trace.js';
 
 interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 'status' | 'nameTaken'> {
   readonly router: ClusterPort;
@@ -139,7 +140,8 @@ function requestsTo(
     const origin = pending.origin && withSender(pending.origin, sender);
     if (after !== undefined) await after;
     const timeout_ms = timeLeft(pending, clock.now_ms());
-    const how = { principal, origin, sender, isPublisher, id: id ?? undefined, arrived_ms, timeout_ms };
+    const trace = new RequestTrace(clock, arrived_ms);
+    const how = { principal, origin, sender, isPublisher, id: id ?? undefined, trace, timeout_ms };
     const answer = router.request(request, how);
     return 'wait_ms' in request.body ? unlessStopped(answer, stopped, request.op !== 'watch.follow') : answer;
   };

@@ -21,7 +21,7 @@ export type WatchedStore = Pick<
 export interface WatchHubInput {
   readonly ports: Pick<NodePorts, 'clock' | 'logger'> & { readonly kv: WatchedStore };
   readonly settings: Pick<NodeSettings, 'watch_progress_ms'>;
-  readonly services: Pick<NodeServices, 'traffic' | 'rates'>;
+  readonly services: Pick<NodeServices, 'traffic' | 'rates' | 'requestLog'>;
   readonly cluster: ClusterId;
   readonly self: { readonly member: { readonly id: MemberId } };
   /** The commit index at startup. Clients may have seen that much from this member, even if it lost its state. */

@@ -15,7 +15,7 @@ import type { Progress } from './progress.js';
 import { beginsInPast, type Session, type WaitingRequest } from './session.js';
 import type { Sessions } from './sessions.js';
 import { RequestTrace } from '../../common/api/trace.js';
-import type { RequestLog } from '../shared/request-log/request-log.js';
+import type { RequestLog } from '../shared/services/request-log.js';
 
 interface StreamRequestsContext extends HubContext {
   readonly sessions: Sessions;

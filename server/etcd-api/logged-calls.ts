@@ -1,6 +1,6 @@
 /** Reports the calls of the etcd API, and a replica's requests over NATS, to the request log. */
 import type { Logger, SlowThresholds } from '../../actors/shared/ports.js';
-import { RequestLog } from '../../actors/shared/request-log/request-log.js';
+import { RequestLog } from '../../actors/shared/services/request-log.js';
 import { asQuorateError } from '../../common/api/errors.js';
 import { RequestTrace } from '../../common/api/trace.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
@@ -26,8 +26,7 @@ const failed = (error: unknown): Answer => ({ ok: false, error: asQuorateError(e
 export const withLoggedRequests = (cluster: ClusterPort, log: RequestLog): ClusterPort => ({
   ...cluster,
   request: (request, how) => {
-    const { principal, origin, arrived_ms } = how;
-    const trace = new RequestTrace(realClock, arrived_ms);
+    const { principal, origin, trace = new RequestTrace(realClock) } = how;
     const note = (answer: Answer): void => log.note({ op: request.op, request, principal, origin, trace, answer });
     const answered = cluster.request(request, { ...how, trace });
     answered.then(note, (error: unknown) => note(failed(error)));

@@ -11,7 +11,7 @@ import { etcdApiInbox } from '../../transport/subjects.js';
 import { startingPages } from '../metrics/listener.js';
 import type { Listener } from '../metrics/listener.js';
 import type { EtcdApiListener } from '../options/listeners.js';
-import type { RequestLog } from '../../actors/shared/request-log/request-log.js';
+import type { RequestLog } from '../../actors/shared/services/request-log.js';
 
 export interface NodeEtcdApi extends Listener {
   /** Where it listens, with the ports that it got for 0. */

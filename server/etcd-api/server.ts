@@ -24,7 +24,7 @@ import { listenAtUrl } from '../process/listen.js';
 import { etcdVersion } from '../process/version.js';
 import { type EtcdApiListener, listenFlag, socketsOf, hasTwin } from '../options/listeners.js';
 import { keepTlsCurrent, TLS_CHECK_MS, tlsOptions } from '../tls/tls-files.js';
-import type { RequestLog } from '../../actors/shared/request-log/request-log.js';
+import type { RequestLog } from '../../actors/shared/services/request-log.js';
 import { withLoggedCalls, withLoggedRequests } from './logged-calls.js';
 
 /** The time that open calls get when the server closes; streams never end by themselves. */

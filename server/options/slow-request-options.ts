@@ -1,6 +1,6 @@
 /** etcd's flags for the time from which a request is logged as slow. */
 import type { SlowThresholds } from '../../actors/shared/ports.js';
-import { DEFAULT_THRESHOLDS } from '../../actors/shared/request-log/request-log.js';
+import { DEFAULT_THRESHOLDS } from '../../actors/shared/services/request-log.js';
 import type { Option, Options, Values } from '../config/config.js';
 import { readDurationMs } from '../config/spellings.js';
 

@@ -15,8 +15,6 @@ export interface RequestOptions {
   /** For a write that came over NATS, as in `PendingRequest`. */
   readonly sender?: Sender | undefined;
   readonly isPublisher?: boolean | undefined;
-  /** Both as in `PendingRequest`. */
-  readonly arrived_ms?: number | undefined;
   readonly trace?: RequestTrace | undefined;
   /** The time budget over all attempts. */
   readonly timeout_ms: number;

@@ -13,6 +13,7 @@ import { leaderCheck } from './election-wait.js';
 import { fromId } from './int64.js';
 import type { Message } from './schema.js';
 import type { ResultBody } from '../../common/operations/registry.js';
+import { RequestTrace } from '../../common/api/trace.js';
 
 export interface ServiceContextOptions {
   readonly cluster: ClusterPort;
@@ -58,13 +59,18 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
   let own: bigint | null = null;
   const name = member ?? undefined;
   const latest = { header: NONE };
-  const send = async (request: Request, timeout_ms: number, caller?: Caller): Promise<Answered> => {
+  const send = async (
+    request: Request,
+    timeout_ms: number,
+    caller?: Caller,
+    trace?: RequestTrace,
+  ): Promise<Answered> => {
     const principal = caller?.principal ?? MEMBER;
     const origin = caller?.connection.origin;
     if (caller !== undefined) caller.hasRequested = true;
     let answered: Answered;
     try {
-      answered = await cluster.request(request, { principal, origin, timeout_ms, member: name });
+      answered = await cluster.request(request, { principal, origin, timeout_ms, member: name, trace });
     } catch (error) {
       throw refusalOfRequest(request, principal, error);
     }
@@ -110,7 +116,9 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
       const timeout_ms = Math.max(1, Math.min(budget_ms, caller.remaining_ms));
       if (member !== null && own === null && !learning) void learnMember();
       if (!caller.requireLeader || cluster.hasLeader?.()) return send(request, timeout_ms, caller);
-      return checkLeader(timeout_ms).then(() => send(request, timeout_ms, caller));
+      const trace = new RequestTrace(clock);
+      trace.enter('raft');
+      return checkLeader(timeout_ms).then(() => send(request, timeout_ms, caller, trace));
     },
     header: (header, revision = header.revision) => ({
       cluster_id: fromId(header.cluster_id),

@@ -62,7 +62,7 @@ export interface PendingRequest<Op extends Operation = Operation> extends TimeLi
   readonly tally?: Tally | undefined;
   /** When its message was read, if it may have waited since. */
   readonly arrived_ms?: number | undefined;
-  /** The code that creates the trace also reports the request to the log. */
+  /** A request that reaches the node with a trace is logged by the etcd API, and not by the node. */
   readonly trace?: RequestTrace | undefined;
   /** The batch that it came in. */
   readonly batch?: {

@@ -6,7 +6,7 @@ import type { NodePorts, NodeSettings } from '../ports.js';
 import { NatsProblems } from './nats-problems.js';
 import { createLogThrottle, type LogThrottle } from '../logging/log-throttle.js';
 import { TrafficCounter } from './traffic-counter.js';
-import { RequestLog } from '../request-log/request-log.js';
+import { RequestLog } from './request-log.js';
 
 export interface NodeServices {
   readonly started_ms: number;

@@ -1,7 +1,7 @@
 /** Which requests are logged, and what their lines say. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { RequestLog } from '../../../actors/shared/request-log/request-log.js';
+import { RequestLog } from '../../../actors/shared/services/request-log.js';
 import { badRequest, detailedError } from '../../../common/api/errors.js';
 import { ANONYMOUS, MEMBER, userBy } from '../../../common/api/principal.js';
 import { type Phase, RequestTrace } from '../../../common/api/trace.js';
@@ -163,7 +163,8 @@ async function lineOnSlowDisks(t: TestContext, timeout_ms: number): Promise<Line
   leader.node?.request([
     { request: put('a'), principal: ANONYMOUS, id: null, term: null, timeout_ms, answer: () => undefined },
   ]);
-  await cluster.advance(3_000);
+  // One long step would stretch the ticks, at which writes expire.
+  for (let step = 0; step < 40; step++) await cluster.advance(50);
   assert.equal(lines.length, 1);
   return lines[0] as Line;
 }

@@ -11,8 +11,8 @@ import type { Phase } from '../../../common/api/trace.js';
 import type { Clock } from '../../../common/base/clock.js';
 import type { FinishedRequest } from '../../../transport/ports/client-api.js';
 import type { Delays, Logger, RecentDelays, SlowThresholds } from '../ports.js';
-import { isHousekeeping } from '../services/housekeeping.js';
-import { aboveZero, costOf, requestFields } from './fields.js';
+import { isHousekeeping } from './housekeeping.js';
+import { aboveZero, costOf, requestFields } from './request-fields.js';
 
 /** The same as etcd's. */
 export const DEFAULT_THRESHOLDS: SlowThresholds = { apply_ms: 100, request_ms: 300 };

@@ -8,7 +8,7 @@ import { printable, shownBytes } from '../../../common/text/escaping.js';
 import { clientOf } from '../../../common/traffic/top.js';
 import type { FinishedRequest, Request } from '../../../transport/ports/client-api.js';
 import { answerCost, requestBytes, rowsOf, weightOf } from '../../../transport/ports/message-size.js';
-import { type Keys, rangeOf } from '../services/request-keys.js';
+import { type Keys, rangeOf } from './request-keys.js';
 
 const FIXED_TEXTS: ReadonlySet<string> = new Set(Object.values(errors).map(({ message }) => message));
 
