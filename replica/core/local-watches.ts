@@ -17,6 +17,7 @@ import type { Revision } from '../../common/raft-types.js';
 import type { AppliedChanges } from '../../store/ports.js';
 import type { ReplicaStore } from '../../store/replica/replica-store.js';
 import type { WatchListener, WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
+import { RequestLog } from '../../actors/shared/services/request-log.js';
 
 interface Parts {
   readonly store: ReplicaStore;
@@ -40,9 +41,11 @@ export class LocalWatches {
   #revision = 0;
 
   constructor(private readonly parts: Parts) {
-    const { clock, store } = parts;
+    const { clock, store, logger } = parts;
     const rates = new Rates({ clock, kv: store.kv }, { note: ignore, tick: ignore });
-    this.#services = { traffic: new TrafficCounter(clock), rates };
+    // A watcher is never slow, so this log needs no ticks.
+    const requestLog = new RequestLog({ clock, logger });
+    this.#services = { traffic: new TrafficCounter(clock), rates, requestLog };
   }
 
   get count(): number {

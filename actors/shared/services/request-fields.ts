@@ -9,15 +9,20 @@ import { clientOf } from '../../../common/traffic/top.js';
 import type { FinishedRequest, Request } from '../../../transport/ports/client-api.js';
 import { answerCost, requestBytes, rowsOf, weightOf } from '../../../transport/ports/message-size.js';
 import { type Keys, rangeOf } from './request-keys.js';
+import { isHeaderProbe } from '../../../common/api/default-requests.js';
 
 const FIXED_TEXTS: ReadonlySet<string> = new Set(Object.values(errors).map(({ message }) => message));
 
+const isProbe = (request?: Request): boolean => request?.op === 'kv.range' && isHeaderProbe(request.body);
+
+export const operationOf = ({ op, request }: FinishedRequest): string => (isProbe(request) ? 'probe' : op);
+
 /** Sizes and phases of 0 are left out. */
 export function requestFields(finished: FinishedRequest, spent_ms: Readonly<Record<Phase, number>>) {
-  const { op, request, principal, origin, answer, trace } = finished;
+  const { request, principal, origin, answer, trace } = finished;
   const { key, range_end } = (request ? keysOf(request) : finished.keys) ?? {};
   return {
-    op,
+    op: operationOf(finished),
     ...(key && { key: shownBytes(key) }),
     ...(range_end && range_end.length > 0 && { range_end: shownBytes(range_end) }),
     ...(request?.op === 'lease.revoke' && { lease: request.body.id }),
@@ -50,6 +55,7 @@ export function aboveZero(figures: Readonly<Record<string, number>>, suffix = ''
 
 function keysOf(request: Request): Keys {
   const { op, body } = request;
+  if (isProbe(request)) return undefined;
   if (op === 'lock.unlock') return body;
   if (op === 'election.proclaim' || op === 'election.resign') return body.leader;
   return op === 'election.leader' || op === 'election.observe' ? { key: body.name } : rangeOf(request);

@@ -12,7 +12,7 @@ import type { Clock } from '../../../common/base/clock.js';
 import type { FinishedRequest } from '../../../transport/ports/client-api.js';
 import type { Delays, Logger, RecentDelays, SlowThresholds } from '../ports.js';
 import { isHousekeeping } from './housekeeping.js';
-import { aboveZero, costOf, requestFields } from './request-fields.js';
+import { aboveZero, costOf, operationOf, requestFields } from './request-fields.js';
 
 /** The same as etcd's. */
 export const DEFAULT_THRESHOLDS: SlowThresholds = { apply_ms: 100, request_ms: 300 };
@@ -110,7 +110,7 @@ export class RequestLog {
     const cost = costOf(finished);
     const isExpensive = cost >= EXPENSIVE_BYTES;
     const groups = isExpensive ? this.#expensive : this.#cheap;
-    const own = `${finished.op} ${phase} ${readOrigin(finished.origin ?? '').name}`;
+    const own = `${operationOf(finished)} ${phase} ${readOrigin(finished.origin ?? '').name}`;
     const name = groups.has(own) || groups.size < GROUPS_MAX ? own : 'others';
     const group = groups.get(name) ?? { worst: null, times: 0, due_ms: -Infinity };
     groups.set(name, group);
@@ -146,6 +146,8 @@ function isExempt({ op, request, principal }: FinishedRequest): boolean {
   if (request === undefined) return false;
   if (request.op === 'kv.compact') return request.body.physical;
   if ('wait_ms' in request.body) return request.body.wait_ms > 0;
+  // A client holds its write back until its header probe has a response, so a slow probe may be all that shows.
+  if (request.op === 'kv.range') return false;
   return principal !== undefined && isHousekeeping({ request, principal });
 }
 

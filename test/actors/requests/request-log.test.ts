@@ -71,11 +71,21 @@ test("a wait on purpose and the member's own request are not slow", () => {
   const hold = (wait_ms: number) => requestOf('lock.lock', { name: 'a', holder: 'h', ttl_ms: 5_000, wait_ms });
   finish(requestOf('lock.lock', { name: 'a', lease: '1' }), 'raft', 900);
   finish(requestOf('snapshot.begin', {}), 'read', 900);
+  finish(requestOf('maintenance.profile', {}), 'read', 900);
   finish(hold(900), 'raft', 900);
   finish(put('a'), 'raft', 900, { principal: MEMBER });
   assert.deepEqual(linesAfter(), []);
   finish(hold(0), 'raft', 900);
   assert.equal(linesAfter().length, 1);
+});
+
+test('the probe that a write waits for in its client is logged too', () => {
+  const { finish, linesAfter } = open();
+  finish(requestOf('kv.range', { key: '\0', keys_only: true, limit: 1 }), 'raft', 900);
+  assert.deepEqual(
+    linesAfter().map(({ op, key, client }) => [op, key, client]),
+    [['probe', undefined, 'billing']],
+  );
 });
 
 test('a group logs its slowest request once per period, and at the end', () => {
