@@ -162,19 +162,18 @@ test('names are escaped and shortened, and no value, token or free text of an er
   assert.doesNotMatch(JSON.stringify(lines), /secret/);
 });
 
-/** Sends a request to the leader of a cluster in memory whose disks need 600 ms for a sync. */
+/** Sends a request to the leader of a cluster in memory whose disks are slow to sync. */
 async function lineOnSlowDisks(t: TestContext, timeout_ms: number): Promise<Line> {
   const { lines, logger } = collect();
   const cluster = await startMemoryCluster({ members: 1, seed: 1, logger: () => logger });
   t.after(() => cluster.close());
   await cluster.advance(500);
   const leader = cluster.member('leader');
-  leader.slowDisk(600);
+  leader.slowDisk(2_000);
   leader.node?.request([
     { request: put('a'), principal: ANONYMOUS, id: null, term: null, timeout_ms, answer: () => undefined },
   ]);
-  // One long step would stretch the ticks, at which writes expire.
-  for (let step = 0; step < 40; step++) await cluster.advance(50);
+  await cluster.advance(5_000);
   assert.equal(lines.length, 1);
   return lines[0] as Line;
 }
