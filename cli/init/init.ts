@@ -53,7 +53,7 @@ async function revisit(given: Given, folder: string, id: string): Promise<number
     }
   }
   if (resolveOptions(changeOptions, given).setup) {
-    const { setUp } = await import('./setup/setup.js');
+    const { setUp } = await import('./setup.js');
     return setUp(given, folder);
   }
   const run = { id, ...(await change(given, folder)) };

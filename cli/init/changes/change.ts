@@ -91,7 +91,7 @@ export async function change(given: Given, folder: string): Promise<Omit<Run, 'i
 }
 
 async function requireCurrent(cluster: ExistingCluster, { leavesLogins }: Change): Promise<void> {
-  const { compare } = await import('../setup/comparison.js');
+  const { compare } = await import('../running/comparison.js');
   const { conflicts, warnings } = await compare(cluster);
   if (conflicts.length === 0) return warnings.forEach(warn);
   const problem = `${cluster.folder} looks like an outdated copy: ${conflicts.join('; ')}`;

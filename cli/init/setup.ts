@@ -1,18 +1,18 @@
 /** What `setup.sh` runs: makes the running cluster and the saved context agree with the folder. */
-import { ROOT } from '../../../common/auth/accounts.js';
-import { ConfigError, type Given } from '../../../server/config/config.js';
-import { errorText } from '../../../server/process/error-text.js';
-import { exitCodes } from '../../../server/process/exit-codes.js';
-import { chosenFlags, lostContext } from '../changes/change.js';
-import { bringUpToDate } from '../changes/up-to-date.js';
-import { ExistingCluster } from '../existing.js';
-import { Draft } from '../folder/draft.js';
-import { changeState, readState } from '../folder/state.js';
-import { changeFolder } from '../folder/writing.js';
-import { NODE } from '../logins.js';
-import { asRoot, refusals } from './connecting.js';
-import { SavedContext } from './saved-context.js';
-import { ClusterUsers } from './users.js';
+import { ROOT } from '../../common/auth/accounts.js';
+import { ConfigError, type Given } from '../../server/config/config.js';
+import { errorText } from '../../server/process/error-text.js';
+import { exitCodes } from '../../server/process/exit-codes.js';
+import { chosenFlags, lostContext } from './changes/change.js';
+import { bringUpToDate } from './changes/up-to-date.js';
+import { ExistingCluster } from './existing.js';
+import { Draft } from './folder/draft.js';
+import { changeState, readState } from './folder/state.js';
+import { changeFolder } from './folder/writing.js';
+import { NODE } from './logins.js';
+import { asRoot, refusals } from './running/connecting.js';
+import { SavedContext } from './running/saved-context.js';
+import { ClusterUsers } from './running/users.js';
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
