@@ -28,7 +28,7 @@ test('the add-ons load whose absence would not stop a node', () => {
 
 test('the bill of materials and the notices have parts of every kind', () => {
   const read = (file: string) => readFileSync(join(unpacked, file), 'utf8');
-  for (const name of ['node-linux', 'libatomic1', 'github.com/nats-io/nats-server', 'RocksDB', 'pino', 'elkjs']) {
+  for (const name of ['node-linux', 'libatomic1', 'github.com/nats-io/nats-server', 'RocksDB', 'xstate', 'elkjs']) {
     assert.ok(read('sbom.cdx.json').includes(`"name": "${name}`), name);
     assert.ok(read('THIRD-PARTY-NOTICES').includes(`==== ${name}`), name);
   }
