@@ -52,7 +52,7 @@ test('a member stops cleanly during a profile, and the command fails', async () 
   assert.deepEqual(readdirSync(cwd), []);
 });
 
-test('a leader whose heap is large enough for an election needs --force, and a follower does not', async (t) => {
+test('a voter whose heap is large enough for an election needs --force', async (t) => {
   const cwd = temporaryDirectory();
   const hugeHeap = 'const m=process.memoryUsage;process.memoryUsage=Object.assign(()=>({...m(),heapUsed:2**33}),m)';
   const large = await withCluster(
@@ -63,5 +63,5 @@ test('a leader whose heap is large enough for an election needs --force, and a f
   const take = (...words: string[]) => quoratectl([...flagsFor(large), 'profile', '--duration=1ms', ...words], { cwd });
   assert.match((await take(leader)).stderr, /may pause it for 25 s, and the election timeout is 10 s/);
   await outputOf(take(leader, '--force'));
-  await outputOf(take(leader === 'n1' ? 'n2' : 'n1'));
+  assert.match((await take(leader === 'n1' ? 'n2' : 'n1')).stderr, /use --force if the other voters have a quorum/);
 });

@@ -84,18 +84,18 @@ export class Profiles {
     return profile;
   }
 
-  /** A sole voter has no rival. Of two voters, the leader needs the other for its quorum. */
+  /** A sole voter has no rival. A follower cannot tell whether the leader needs it for its quorum. */
   #refuseToRiskElection(profiler: Profiler): void {
     const { role, configuration } = this.context.status;
     const { name, tick_ms, election_ticks, heartbeat_ticks } = this.context.settings;
     const voters = configuration?.voters.length ?? 0;
-    const isNeeded = role === 'leader' ? voters > 1 : role === 'follower' && voters === 2;
+    const mayBeNeeded = voters > 1 && (role === 'leader' || role === 'follower');
     const pause_ms = profiler.startPause_ms();
-    if (!isNeeded || pause_ms < (election_ticks - heartbeat_ticks) * tick_ms) return;
+    if (!mayBeNeeded || pause_ms < (election_ticks - heartbeat_ticks) * tick_ms) return;
+    const when = role === 'follower' && voters > 2 ? 'if the other voters have a quorum' : 'to risk an election';
     throw refusal(
       `${name} has so large a heap that starting the profiler may pause it for ${durationText(pause_ms)}, and the ` +
-        `election timeout is ${durationText(election_ticks * tick_ms)}; ` +
-        `${voters > 2 ? 'profile a follower, or ' : ''}use --force to risk an election`,
+        `election timeout is ${durationText(election_ticks * tick_ms)}; use --force ${when}`,
     );
   }
 }
