@@ -4,6 +4,7 @@ import { noArchive } from '../../../../common/api/errors.js';
 import { toText } from '../../../../common/base/bytes.js';
 import { printable } from '../../../../common/text/escaping.js';
 import { quoted } from '../../../../server/config/spellings.js';
+import { CommandFailure, exitCodes } from '../../command-error.js';
 
 /** A member that is down must not hold up a command that already has its result. */
 const TIMEOUT_MS = 500;
@@ -18,6 +19,11 @@ export async function archiveAdvice({ kv }: Client, key: Uint8Array): Promise<st
   const text = toText(key);
   const filter = text && printable(text) === text ? ` --prefix ${quoted(text)}` : '';
   return `the archive in a member's --backup-dir may have older changes: quoratectl archive list DIR${filter}`;
+}
+
+export async function compactedFailure(client: Client, key: Uint8Array, message: string): Promise<CommandFailure> {
+  const advice = await archiveAdvice(client, key);
+  return new CommandFailure(exitCodes.error, advice === undefined ? message : `${message}; ${advice}`);
 }
 
 export const undoAdvice = (revision: string): string =>

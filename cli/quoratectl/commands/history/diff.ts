@@ -9,7 +9,7 @@ import type { Output } from '../../output/printer.js';
 import { field, headerFields, headerShape, pairFields, pairShape } from '../../output/response-parts.js';
 import { defineCommand, type Run } from '../../command-context.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
-import { archiveAdvice } from './archive-advice.js';
+import { compactedFailure } from './archive-advice.js';
 import { keyOf, refuseNegative } from './arguments.js';
 import { byteDifference, differenceLines, differenceShape } from './difference.js';
 import { revisionFlag, revisionOf } from './revision-flag.js';
@@ -67,11 +67,6 @@ async function lastChange(client: Client, key: Uint8Array, upTo: number): Promis
   const message = `key ${quote(key)} has no change up to revision ${upTo || header.revision}`;
   if (compactRevision <= 0) throw new CommandFailure(exitCodes.error, message);
   throw await compactedFailure(client, key, `${message} that is newer than the compaction at ${compactRevision}`);
-}
-
-async function compactedFailure(client: Client, key: Uint8Array, message: string): Promise<CommandFailure> {
-  const advice = await archiveAdvice(client, key);
-  return new CommandFailure(exitCodes.error, advice === undefined ? message : `${message}; ${advice}`);
 }
 
 function titleOf(revision: number, kv: KeyValue | null): string {
