@@ -17,7 +17,7 @@ class StallError extends QuorateError {
 
   constructor(stalled_ms: number, cause?: unknown) {
     const what = `this process was paused, or its event loop was blocked, for at least ${Math.floor(stalled_ms)} ms`;
-    super('DeadlineExceeded', `quorate: ${what}`, false, cause === undefined ? undefined : { cause });
+    super('DeadlineExceeded', what, false, cause === undefined ? undefined : { cause });
   }
 }
 
@@ -29,7 +29,7 @@ export function stallOfWait(timeout_ms: number, waited_ms: number): StallError |
 
 /** Adds the cause to an error's text, if it is a stall. */
 export const withStall = (text: string, cause: unknown): string =>
-  cause instanceof StallError ? `${text}; ${cause.message.replace('quorate: ', '')}` : text;
+  cause instanceof StallError ? `${text}; ${cause.message}` : text;
 
 /** For work that has no timer of the client's. The returned function ends the watch, and gives the stall, if any. */
 export function watchForStall(clock: Clock): () => StallError | undefined {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { testCluster } from 'quorate/testing';
 import { createElection, createMutex, exclusively, openSession } from '../../../client/index.js';
+import { errorText } from '../../../server/process/error-text.js';
 import { benchOf, errorOfCall, follow } from '../client-of.js';
 
 const STALL = /this process was paused, or its event loop was blocked, for at least \d+ ms/;
@@ -61,6 +62,7 @@ test('a pause is named by all that it has cost, and an outage is not taken for o
     const texts = [lost, signal.reason, await cluster.until(job), (await waiting).cause].map(String);
     for (const text of texts) assert.equal(STALL.test(text), fault === 'pause', text);
     if (fault === 'cutOff') assert.match(String(lost.cause), /timed out/);
+    else assert.equal(errorText(lost), lost.message, 'the pause is named once');
   }
 });
 
