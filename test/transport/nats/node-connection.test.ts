@@ -58,6 +58,19 @@ test('a connection that a server ends since it is not read counts as a slow cons
   await ended;
 });
 
+test('a connection that is closed for missed pings is not reported as refused', async () => {
+  const server = await start({ config: 'ping_interval: "100ms"\nping_max: 1' });
+  const troubles: (string | undefined)[] = [];
+  const connection = nodeConnection([server.url], { refused: (_, __, trouble) => void troubles.push(trouble) });
+  open.push(connection);
+  await connection.open();
+  await until('the server closes the connection of this paused process', () => {
+    if (troubles.length === 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600);
+    return troubles.length > 0;
+  });
+  assert.equal(troubles[0], 'slow');
+});
+
 test('a connection that ends with its server does not count as a slow one', async () => {
   const server = await start({});
   const { connection, reasons } = await openNode(server, 'quick');

@@ -210,6 +210,9 @@ export class NodeConnection {
     const { name, refused } = this.settings;
     const refusal = refusalIn(status, nats);
     if (refusal === undefined || this.#echoes === undefined) return;
+    if (/^stale connection/i.test(refusal.text)) {
+      return refused('stale', `${name}: this process did not respond to pings in time (${refusal.text})`, 'slow');
+    }
     refused(`${name}: ${refusal.key}`, `${name}: ${refusal.text}`);
     if (refusal.publish !== undefined) this.#deniedSubjects.add(refusal.publish);
     if (refusal.subscription === undefined || nats !== this.nats) return;
