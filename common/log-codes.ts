@@ -18,8 +18,9 @@ export type LogCode =
   /** The leader gives way, or was replaced, while it is in contact. */
   | 'leader-handover'
   | 'event-loop-stalled'
-  /** It explains the stall that may follow. */
+  /** These two explain the stall that may follow. */
   | 'cpu-profile'
+  | 'first-inspection'
   | 'lease-expired'
   /** Logged at the start: how the node's last process ended. */
   | 'previous-run'
@@ -41,6 +42,8 @@ export type LogCode =
   | 'assertion-failed'
   | 'log-lines-dropped'
   | 'disk-slow'
+  /** One sync of the Raft log, on a disk that is not slow as a rule. */
+  | 'slow-sync'
   | 'quota-full'
   | 'memory-low'
   | 'memory-full'

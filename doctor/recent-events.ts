@@ -2,7 +2,7 @@
 import { DAY_MS, durationText } from '../common/text/durations.js';
 import type { PastEvent } from './rules/examination.js';
 
-const LINES_MAX = 20;
+const LINES_MAX = 30;
 /** These come with every start, or only accompany an event that has the cause. */
 const ROUTINE = /^(role-changed|leader-elected|recovered|peer-unreachable|waiting-.*)$/;
 
@@ -10,18 +10,30 @@ const ROUTINE = /^(role-changed|leader-elected|recovered|peer-unreachable|waitin
 const kindOf = ({ text, details }: PastEvent): string =>
   `${text} ${/^why: [^,]*/.exec(details)?.[0] ?? ''}`.replace(/\d+( \w+)?/g, '');
 
-/** The latest event of each kind, oldest first, unless it is among the `printed` warnings. */
+/** How long a stall, a sync or a request took. 0 for any other event. */
+const durationOf = ({ details }: PastEvent): number => Number(/\b(?:stalled|took)_ms: (\d+)/.exec(details)?.[1] ?? 0);
+
+/** The latest and the longest event of each kind, oldest first, unless it is among the `printed` warnings. */
 export function recentEventLines(events: readonly PastEvent[], printed: readonly string[]): readonly string[] {
-  const kinds = new Map<string, { readonly latest: PastEvent; readonly count: number }>();
+  const kinds = new Map<string, { readonly latest: PastEvent; readonly longest: PastEvent; readonly count: number }>();
   for (const event of events) {
     if (event.age_ms >= DAY_MS || ROUTINE.test(event.code)) continue;
     if (printed.some((line) => line.includes(event.text))) continue;
     const kind = kindOf(event);
-    kinds.set(kind, { latest: event, count: (kinds.get(kind)?.count ?? 0) + 1 });
+    const { longest, count } = kinds.get(kind) ?? { longest: event, count: 0 };
+    const isLongest = durationOf(event) >= durationOf(longest);
+    kinds.set(kind, { latest: event, longest: isLongest ? event : longest, count: count + 1 });
   }
   if (kinds.size === 0) return [];
-  const shown = [...kinds.values()].sort((a, b) => a.latest.at_ms - b.latest.at_ms).slice(-LINES_MAX);
-  return ['', 'Recent events (-w json lists all):', ...shown.map(({ latest, count }) => lineOf(latest, count))];
+  const rows = [...kinds.values()].flatMap(({ latest, longest, count }) => {
+    if (longest === latest) return [{ event: latest, count }];
+    return [
+      { event: longest, count: 1 },
+      { event: latest, count: count - 1 },
+    ];
+  });
+  const shown = rows.sort((a, b) => a.event.at_ms - b.event.at_ms).slice(-LINES_MAX);
+  return ['', 'Recent events (-w json lists all):', ...shown.map(({ event, count }) => lineOf(event, count))];
 }
 
 function lineOf({ age_ms, member, text, details }: PastEvent, count: number): string {

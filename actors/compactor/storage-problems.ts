@@ -1,14 +1,17 @@
 /** Logs a slow disk, a full quota and full memory, each once when it begins and once when it ends. */
 import { diskTrouble, fillsMemory, fillsQuota, MEMORY_WARNING_SHARE } from '../../common/operations/status.js';
+import { createLogThrottle } from '../shared/logging/log-throttle.js';
 import { ongoingWarning } from '../shared/logging/ongoing-warning.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import { quotaUsed } from '../shared/limits/quota.js';
 
 const CHECK_EVERY_MS = 1_000;
+/** A follower has no slow request to log, so only a line about such a sync shows that its disk held up a write. */
+const SLOW_SYNC_MS = 300;
 
 /** Returns the function to call at each tick. */
 export function logStorageProblems(
-  ports: Pick<NodePorts, 'kv' | 'clientApi' | 'limits' | 'logger' | 'vitals'>,
+  ports: Pick<NodePorts, 'kv' | 'clientApi' | 'clock' | 'limits' | 'logger' | 'vitals'>,
   { quota_bytes, election_ticks, tick_ms }: NodeSettings,
 ): (now_ms: number) => void {
   const { logger } = ports;
@@ -32,15 +35,21 @@ export function logStorageProblems(
       'during an upgrade, do so before you restart the next member',
     'memory is no longer full',
   );
+  const slowSyncs = createLogThrottle<number>(ports.clock, (took_ms, times) =>
+    logger.warn('a sync of the Raft log was slow', { code: 'slow-sync', took_ms, ...(times > 1 && { times }) }),
+  );
   let checked_ms = -Infinity;
   return (now_ms) => {
     if (now_ms - checked_ms < CHECK_EVERY_MS) return;
+    const sync_ms = ports.vitals.delays?.longestSyncSince(checked_ms) ?? 0;
     checked_ms = now_ms;
     const vitals = ports.vitals.read();
     const { log_sync_p50_ms, log_sync_under_way_ms, store_write_p50_ms, store_write_under_way_ms } = vitals;
     const { wasBusy } = ports.clientApi.queue.status;
     const isSlow = diskTrouble(vitals, election_ticks * tick_ms, wasBusy) !== null;
     disk(now_ms, isSlow, { log_sync_p50_ms, log_sync_under_way_ms, store_write_p50_ms, store_write_under_way_ms });
+    if (sync_ms > SLOW_SYNC_MS && !isSlow) slowSyncs.note('sync', Math.round(sync_ms));
+    slowSyncs.tick();
     const db_size_in_use = quotaUsed(ports);
     quota(now_ms, fillsQuota(db_size_in_use, quota_bytes), { db_size_in_use, quota_bytes });
     const { memory } = ports.kv;

@@ -38,6 +38,7 @@ class Inspector implements Actor<InspectorMessage> {
   /** The open inspections, each with the function that ends it. */
   readonly #open = new Map<InspectionStream, (why: string) => void>();
   readonly #collectSummaries;
+  #wasInspected = false;
 
   constructor(
     private readonly input: InspectorInput,
@@ -51,6 +52,7 @@ class Inspector implements Actor<InspectorMessage> {
       case 'opened':
         this.#open.set(message.stream, () => undefined);
         if (this.#open.size === 1) this.#announce(true);
+        this.#logFirstInspection();
         // Loaded on first use, because most nodes are never inspected.
         import('@statelyai/inspect').then(
           ({ createInspector }) => this.#begin(message, createInspector as unknown as CreateInspector),
@@ -75,6 +77,14 @@ class Inspector implements Actor<InspectorMessage> {
   summary(): BriefSummary {
     const drills = this.input.ports.drill === null ? 'off' : 'allowed';
     return { state: 'reporting', queued: 0, facts: { 'open inspections': this.#open.size, drills } };
+  }
+
+  #logFirstInspection(): void {
+    if (this.#wasInspected) return;
+    this.#wasInspected = true;
+    this.input.ports.logger.info('starting the first inspection, which begins with a pause', {
+      code: 'first-inspection',
+    });
   }
 
   #endAll(why: string): void {

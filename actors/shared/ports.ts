@@ -141,6 +141,8 @@ export interface RecentDelays {
   between(from_ms: number, to_ms: number): Delays;
   /** A request that is read right after a stall may have been in its socket since the stall began. */
   earliestArrival(read_ms: number): number;
+  /** Of the syncs of the Raft log that have ended since that time. */
+  longestSyncSince(from_ms: number): number;
 }
 
 /** A request is slow if it takes longer to apply or read, or longer in all. */

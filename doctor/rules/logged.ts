@@ -14,8 +14,6 @@ const PASSING =
   /^(waiting|nats|memory|member-(silent|behind)|name-taken|leader-lost|peer-unreachable|overloaded|disk-slow|quota)/;
 /** These end when the node enters a cluster. Until then another rule has the remedy. */
 const BEFORE_ENTERING = /^(cluster-exists|restored-beside-cluster|restored-states-differ|member-lists-differ)$/;
-/** These are over when they are logged, so they appear only as events. */
-const OVER = /^(event-loop-stalled|slow-request|previous-run)$/;
 /** The fields of the refusals that `doctor` itself causes when it runs without the role root. */
 const OWN_REQUEST = /^op: (maintenance\.(report|usage|traffic)|cluster\.list)(,|$)/;
 
@@ -83,7 +81,7 @@ export function recentlyLogged({ reports, local }: ClusterView): readonly Logged
 export const loggedLines = (view: ClusterView): readonly string[] =>
   recentlyLogged(view)
     .filter((each) => !view.has_read || !(PASSING.test(codeOf(each)) || BEFORE_ENTERING.test(codeOf(each))))
-    .filter(({ code, details }) => !OVER.test(code) && !OWN_REQUEST.test(details))
+    .filter(({ details }) => !OWN_REQUEST.test(details))
     .map(lineOf);
 
 /** The events of all members in one time line. */

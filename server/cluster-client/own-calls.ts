@@ -91,7 +91,12 @@ async function callLeader(router: Router, call: Call): Promise<Answered> {
   const { request, options, deadline_ms, timeout_ms } = call;
   if (!node.status()?.isLeader) return forward(router, call);
   const subject = subjectOf(connection.state.cluster, forwardingDestination(request, options.member), name);
-  const refusal = await router.checkPermission(subject);
+  const verdict = router.checkPermission(subject);
+  // The queue must not be blamed for a wait for NATS.
+  const waiting = verdict instanceof Promise ? options.trace : undefined;
+  waiting?.enter('raft');
+  const refusal = await verdict;
+  waiting?.enter('queue');
   // The node may have stepped down during the check.
   const status = node.status();
   if (refusal !== null || !status?.isLeader) return forward(router, call);

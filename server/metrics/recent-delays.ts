@@ -59,15 +59,28 @@ export class DelayHistory implements RecentDelays {
 
   between(from_ms: number, to_ms: number): Delays {
     const period = { from_ms, to_ms };
-    const stalled_ms = (span: Span): number =>
-      within(span, this.#stalls).reduce((sum, each) => sum + lengthOf(each), 0);
     const longest = (write: Write): number => {
       const unfinished = { from_ms: this.#began_ms[write], to_ms };
-      const spans = within(period, [...this.#writes[write], unfinished]);
-      // The end of a write goes unnoticed during a stall.
-      return Math.max(0, ...spans.map((span) => lengthOf(span) - stalled_ms(span)));
+      return this.#longestOf(within(period, [...this.#writes[write], unfinished]));
     };
-    return { event_loop_delay: stalled_ms(period), log_sync: longest('log_sync'), store_write: longest('store_write') };
+    return {
+      event_loop_delay: this.#stalled_ms(period),
+      log_sync: longest('log_sync'),
+      store_write: longest('store_write'),
+    };
+  }
+
+  longestSyncSince(from_ms: number): number {
+    return this.#longestOf(this.#writes.log_sync.filter(({ to_ms }) => to_ms > from_ms));
+  }
+
+  /** The end of a write goes unnoticed during a stall, so stalls do not count. */
+  #longestOf(writes: readonly Span[]): number {
+    return Math.max(0, ...writes.map((span) => lengthOf(span) - this.#stalled_ms(span)));
+  }
+
+  #stalled_ms(period: Span): number {
+    return within(period, this.#stalls).reduce((sum, each) => sum + lengthOf(each), 0);
   }
 }
 

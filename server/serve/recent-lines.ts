@@ -22,8 +22,11 @@ interface Line {
 export const textOf = (value: unknown): string =>
   (typeof value === 'string' ? value : (JSON.stringify(value) ?? '')).slice(0, TEXT_MAX);
 
-export const isWarning = (level: string, code: string | undefined): boolean =>
-  level !== 'info' || code === 'waiting-for-members';
+/** These are over when they are logged. They are only events, so that they cannot push out a problem that lasts. */
+const OVER = /^(event-loop-stalled|slow-request|slow-sync|previous-run)$/;
+
+export const isWarning = (level: string, code = ''): boolean =>
+  level === 'info' ? code === 'waiting-for-members' : !OVER.test(code);
 
 export class RecentLines {
   /** Oldest first. */

@@ -34,6 +34,19 @@ test('a flood pushes out only its own kind, and the memory stays bounded', () =>
   assert.ok(Buffer.byteLength(JSON.stringify(lines.events())) < 70_000);
 });
 
+test('slow requests and stalls do not push out the warnings that doctor quotes', () => {
+  const lines = new RecentLines();
+  lines.add(0, 'warn', 'a peer was refused', { code: 'peer-refused' });
+  for (const code of ['slow-request', 'slow-sync', 'event-loop-stalled', 'previous-run']) {
+    for (let n = 0; n < 12; n++) lines.add(n, 'warn', `${code} ${n}`, { code });
+  }
+  assert.deepEqual(
+    lines.warnings().map(({ code }) => code),
+    ['peer-refused'],
+  );
+  assert.equal(lines.events().length, 49);
+});
+
 test('a line whose fields cannot be written is kept without them', () => {
   const fields: Record<string, unknown> = { code: 'overloaded' };
   fields['circle'] = fields;
@@ -51,8 +64,6 @@ test('a node remembers how its previous run ended, whatever its log level', asyn
     if (exit_code !== undefined) record.end(exit_code, error);
     return JSON.stringify(record.events());
   };
-  // The earlier runs of this test must not write the file later.
-  t.mock.timers.enable({ apis: ['setTimeout'] });
   assert.equal(await run(0), '[]');
   assert.match(await run(1, 'a bug'), /"info".*told to stop/);
   assert.match(await run(), /failed.*a bug/);
@@ -75,6 +86,19 @@ test('doctor lists the events of old and new members in order, escaped, and stay
     '  8 h ago, n1: stalled (stalled_ms: 900), and 1 more like it',
     '  60 s ago, n2: the leader changed (why: handed over, former_leader: n3)',
     '  5 s ago, n1: lease expired (key: \\x1b[2J)',
+  ]);
+});
+
+test('doctor shows the longest stall beside the latest', () => {
+  const n1 = reportOf(
+    [9 * HOUR_MS, 'stalled', { stalled_ms: 600 }],
+    [8 * HOUR_MS, 'stalled', { stalled_ms: 9_000 }],
+    [5_000, 'stalled', { stalled_ms: 700 }],
+  );
+  const { events = [] } = diagnose(examined({ reports: { n1 } }));
+  assert.deepEqual(recentEventLines(events, []).slice(2), [
+    '  8 h ago, n1: stalled (stalled_ms: 9000)',
+    '  5 s ago, n1: stalled (stalled_ms: 700), and 1 more like it',
   ]);
 });
 

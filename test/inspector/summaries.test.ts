@@ -11,11 +11,12 @@ import { ANONYMOUS } from '../../common/api/principal.js';
 import { WatchAdapter } from '../../server/cluster-client/watch-adapter.js';
 import { memberSubject } from '../../transport/subjects.js';
 import { start as startCluster } from '../actors/requests/limits/limited-cluster.js';
+import { silentLogger } from '../actors/test-ports.js';
 
 const SECRET = 'a value that nobody may see';
 
-async function start(t: TestContext, members = 1) {
-  const { cluster, run } = await startCluster(t, {}, { members });
+async function start(t: TestContext, members = 1, logger = silentLogger) {
+  const { cluster, run } = await startCluster(t, {}, { members, logger: () => logger });
   const { link } = cluster.connect('operator');
   /** Resolves once the member reports. */
   const inspect = async (member: string, filter: object = {}, for_ms = 60_000) => {
@@ -59,6 +60,17 @@ test('every actor but raft has a summary, and a filter selects among them', asyn
   assert.equal(Object.keys(all).sort().join(' '), expected);
   assert.deepEqual(Object.keys(await (await inspect(leader, { actors: ['log'] })).next()), ['log']);
   assert.deepEqual(await (await inspect(leader, { kinds: ['letter'] })).next(), {});
+});
+
+test('only the first inspection is logged as the cause of a pause', async (t) => {
+  const codes: unknown[] = [];
+  const { inspect, leader } = await start(t, 1, {
+    ...silentLogger,
+    info: (_, fields) => void codes.push(fields?.code),
+  });
+  await inspect(leader);
+  await inspect(leader);
+  assert.equal(codes.filter((code) => code === 'first-inspection').length, 1);
 });
 
 test('log and apply list the last entries with printable keys and no values', async (t) => {

@@ -10,6 +10,7 @@ import { Observer } from '../../actors/peers/observer.js';
 import { RoleLog } from '../../actors/peers/role-log.js';
 import { StallLog } from '../../actors/peers/stall-log.js';
 import { logStorageProblems } from '../../actors/compactor/storage-problems.js';
+import { DelayHistory } from '../../server/metrics/recent-delays.js';
 import { openRuntimeStats } from '../../server/metrics/runtime.js';
 import { routeCertificates } from '../../server/tls/certificate.js';
 import { hostFacts } from '../../server/serve/host-facts.js';
@@ -99,10 +100,27 @@ test('short stalls hide no long one, and the CPU time tells work from a pause', 
   assert.match(lines.join('\n'), /^.*paused.*"stalled_ms":600.*\n.*busy.*"stalled_ms":5000,"cpu_ms":4900}$/);
 });
 
+test('a single slow sync is logged once, unless the process was paused during it', () => {
+  const { lines, time, clock, logger } = recorder();
+  const delays = new DelayHistory(clock);
+  const vitals = { ...openRuntimeStats(), delays };
+  const check = logStorageProblems({ ...testPorts({ kv: storeAt(1) }), clock, vitals, logger }, testSettings());
+  const linesAfterSync = (took_ms: number, paused_ms: number): string[] => {
+    delays.begin('log_sync', time.now_ms);
+    delays.end('log_sync', (time.now_ms += took_ms));
+    delays.noteLag(paused_ms);
+    check((time.now_ms += 20_000));
+    return lines.splice(0);
+  };
+  assert.deepEqual(linesAfterSync(800, 0), ['a sync of the Raft log was slow']);
+  assert.deepEqual(linesAfterSync(100, 0), []);
+  assert.deepEqual(linesAfterSync(800, 750), []);
+});
+
 test('a slow disk is detected after three writes, logged once, and cleared when it is idle', (t) => {
   const { lines, time, logger } = recorder();
   t.mock.method(performance, 'now', () => time.now_ms);
-  const vitals = openRuntimeStats();
+  const vitals = { ...openRuntimeStats(), delays: new DelayHistory(manualClock()) };
   const check = logStorageProblems({ ...testPorts({ kv: storeAt(1) }), vitals, logger }, testSettings());
   const write = (count: number, took_ms: number): void => {
     for (let n = 0; n < count; n++) {

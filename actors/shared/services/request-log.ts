@@ -25,14 +25,14 @@ const EXPENSIVE_BYTES = 256 * 1024;
 /** These wait for another client, for a set time, or for a password hash. Some have the names of etcd's methods. */
 const WAITS_ON_PURPOSE: ReadonlySet<string> = new Set([
   ...['lock.lock', 'election.campaign', 'election.observe', 'Lock', 'Campaign'],
-  ...['watch.create', 'snapshot.begin', 'snapshot.read', 'snapshot.end', 'maintenance.profile'],
+  ...['watch.create', 'snapshot.begin', 'snapshot.read', 'snapshot.end'],
   ...['auth.authenticate', 'auth.useradd', 'auth.userchangepassword'],
 ]);
 
 const CAUSES: Readonly<Record<Phase, string>> = {
   queue: 'waited in the request queue',
   rate_limit: 'waited for a rate limit',
-  raft: 'waited for other members',
+  raft: 'waited for other members, or for NATS',
   apply: 'waited for entries to be applied',
   read: 'waited for the store',
   forward: 'waited for the cluster after being forwarded',
@@ -110,7 +110,9 @@ export class RequestLog {
     const cost = costOf(finished);
     const isExpensive = cost >= EXPENSIVE_BYTES;
     const groups = isExpensive ? this.#expensive : this.#cheap;
-    const own = `${operationOf(finished)} ${phase} ${readOrigin(finished.origin ?? '').name}`;
+    const op = operationOf(finished);
+    // Every client that waits sends probes, which would use up the groups.
+    const own = op === 'probe' ? op : `${op} ${phase} ${readOrigin(finished.origin ?? '').name}`;
     const name = groups.has(own) || groups.size < GROUPS_MAX ? own : 'others';
     const group = groups.get(name) ?? { worst: null, times: 0, due_ms: -Infinity };
     groups.set(name, group);

@@ -17,7 +17,8 @@ Otherwise, with authentication enabled, you need the root role to see all findin
 It takes up to 3 s, or 11 s if the leader is very busy or paused. A distant NATS server gets more
 time. To choose the times, set --dial-timeout and --command-timeout.
 
-It also lists the last day's events, such as elections and stalls. They do not affect the exit code.
+It also lists the last day's events, which do not affect the exit code. But a long stall remains a
+warning for a minute, and repeated elections for 15 minutes.
 
 Exit codes: 0 healthy, 1 warnings, 2 down or unreachable.
 

@@ -88,6 +88,20 @@ test('the probe that a write waits for in its client is logged too', () => {
   );
 });
 
+test('the probes of many clients hide no request that has a key', () => {
+  const { finish, linesAfter } = open();
+  const probe = requestOf('kv.range', { key: '\0', keys_only: true, limit: 1 });
+  for (let at = 0; at < 20; at++) finish(probe, 'raft', 900, { origin: `|client ${at}|` });
+  finish(put('a'), 'raft', 800);
+  assert.deepEqual(
+    linesAfter().map(({ op, times }) => [op, times]),
+    [
+      ['probe', 20],
+      ['kv.put', 1],
+    ],
+  );
+});
+
 test('a group logs its slowest request once per period, and at the end', () => {
   const { finish, linesAfter, log } = open();
   finish(put('first'), 'raft', 400);
