@@ -6,7 +6,7 @@
  * lost its data, and would restore a different state.
  */
 import { readdir } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { REVISION_JUMP } from '../../actors/node/succession/successor.js';
 import { ConfigError } from '../../server/config/config.js';
 import { storedIdentity } from '../../server/options/data-directory.js';
@@ -18,21 +18,25 @@ import { type RestoreReport, warn } from './report.js';
 /** [safety] Throws a ConfigError if clients may have seen a higher revision than the restored one. */
 export async function refuseLowerRevision(
   { revision, file_revision }: RestoreReport,
-  directory: string,
+  { directory, salvaged }: { readonly directory: string; readonly salvaged: string | undefined },
   target: RestoreTarget,
   signal: AbortSignal,
 ): Promise<void> {
+  const isMove = revision === file_revision;
   let highest = { revision, path: directory };
   for (const path of await movedAside(directory)) {
+    // A move needs a complete salvage, whose revision is exact.
+    if (isMove && salvaged !== undefined && resolve(salvaged) === path) continue;
     try {
       if (!mayHaveServed(path, target)) continue;
-      const { stored, possible } = await findLastRevision(path, () => signal.throwIfAborted());
+      const { likely, possible, isStoreLost } = await findLastRevision(path, () => signal.throwIfAborted());
+      if (isStoreLost) warnOfDoubt(path, 'its store is empty or damaged');
       // A planned move keeps the revision, so an estimate from above would always refuse it.
-      const last = revision === file_revision ? stored : possible;
+      const last = isMove ? likely : possible;
       if (last > highest.revision) highest = { revision: last, path };
     } catch (error) {
       signal.throwIfAborted();
-      warn(`cannot tell whether ${path} has a higher revision than the restored data: ${errorText(error)}`);
+      warnOfDoubt(path, errorText(error));
     }
   }
   if (highest.revision === revision) return;
@@ -42,8 +46,16 @@ export async function refuseLowerRevision(
   throw new ConfigError(
     `fencing tokens would go down: the restored revision is ${revision}, but the earlier data in ${highest.path} ` +
       `may reach revision ${highest.revision}.\nRestore every member with --bump-revision ${bump} ` +
-      "(or QUORATE_BUMP_REVISION, or the Helm chart's restore.bumpRevision). " +
-      'If that data had other clients, move it to another folder instead.',
+      "(or QUORATE_BUMP_REVISION, or the Helm chart's restore.bumpRevision), " +
+      'or with the highest number that a member names. ' +
+      'If none of your clients has seen those revisions, move that data to another folder instead.',
+  );
+}
+
+function warnOfDoubt(path: string, reason: string): void {
+  warn(
+    `cannot tell whether ${path} has a higher revision than the restored data: ${reason}. ` +
+      'If a cluster was restored or forced since the backup, restore again with a higher --bump-revision',
   );
 }
 

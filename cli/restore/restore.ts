@@ -62,7 +62,7 @@ export async function restore(given: Given, paths: readonly string[]): Promise<n
     };
     const fill = async (engine: Engine) => {
       const report = await read(engine);
-      await refuseLowerRevision(report, directory, target, signal);
+      await refuseLowerRevision(report, { directory, salvaged: old }, target, signal);
       return report;
     };
     printReport(await whileLocked(directory, target, () => restoreDirectory(target, fill)), directory, target, values);

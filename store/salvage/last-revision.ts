@@ -1,4 +1,7 @@
 /** Finds out how far the revisions in a data directory go. It only reads, and the directory may be damaged. */
+import { isKeyOperation } from '../../common/api/transactions.js';
+import { decodeCommand } from '../../common/formats/codec.js';
+import type { Entry } from '../../common/raft-types.js';
 import { journalPrefix, keyLayout, numberOfKey, revisionPrefix } from '../rows/keys.js';
 import { BytesReader } from '../rows/varint.js';
 import { EMPTY_MARK, type Mark, readLink } from '../state/index-journal.js';
@@ -8,10 +11,12 @@ import type { FoundRow } from './found-row.js';
 import { listStores, scanStore } from './store-files.js';
 
 export interface LastRevision {
-  /** The highest revision in the store. */
-  readonly stored: number;
+  /** The store's revision, plus one for each later write of keys in the Raft log. */
+  readonly likely: number;
   /** The highest that the later entries of the Raft log can have made. */
   readonly possible: number;
+  /** Nothing is left of the store's revision, so both may be far too low. */
+  readonly isStoreLost: boolean;
 }
 
 /** `step` is called for each row, and may throw to cancel. */
@@ -26,13 +31,22 @@ export async function findLastRevision(root: string, step: () => void): Promise<
     const mark = markIn(key, value);
     if (mark !== undefined && isLater(mark, latest)) latest = mark;
   };
-  for (const store of await listStores(root)) await scanStore(root, store, { add });
+  const stores = await listStores(root);
+  for (const store of stores) await scanStore(root, store, { add });
 
   const stored = Math.max(latest.revision, recorded);
-  // An entry makes at most one revision.
-  const entries = (await findLog(root)).last - latest.index;
-  return { stored, possible: Math.max(stored, latest.revision + entries) };
+  const log = await findLog(root);
+  const writes = log.entries.filter((entry) => entry.index > latest.index && writesKeys(entry));
+  return {
+    likely: Math.max(stored, latest.revision + writes.length),
+    // An entry makes at most one revision.
+    possible: Math.max(stored, latest.revision + log.last - latest.index),
+    isStoreLost: latest === EMPTY_MARK && (stores.length > 0 || log.last > 0),
+  };
 }
+
+const writesKeys = (entry: Entry): boolean =>
+  entry.kind === 'command' && isKeyOperation(decodeCommand(entry.data).operation);
 
 const kindOf = (key: Buffer): string => key.toString('latin1', 0, 1);
 

@@ -5,7 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { quorate } from '../interop/backup/tools.js';
 import { withCluster } from '../process/support/with-cluster.js';
-import { copyOf } from '../store/salvage/old-member.js';
+import { put } from '../store/kv-steps.js';
+import { copyOf, fresh, OldMember, removeFiles } from '../store/salvage/old-member.js';
+import { Program, quoratePath } from '../support/programs.js';
 
 const cluster = await withCluster({ nodes: 1 });
 const data = cluster.dataDirectory('n1');
@@ -40,4 +42,33 @@ test('a restore never repeats the revisions of the data that it replaces', async
   await assert.rejects(restore(backup, '--bump-revision=0'), refusal);
   assert.equal(existsSync(data), false);
   assert.match(await restore(backup, '--bump-revision=2000000000'), /revision +2000000002 /);
+});
+
+/** Moves the data aside, and returns its new path and the flags that restore beside it. */
+function replace(directory: string) {
+  const target = join(fresh(), 'n1');
+  renameSync(directory, `${target}.old`);
+  return { old: `${target}.old`, flags: ['--name=n1', `--data-dir=${target}`] };
+}
+
+test('a planned move is stopped by a write that only the Raft log has, and not by a failed one', async () => {
+  const failing = put('failing', 'value', { lease: 7n });
+  const member = await OldMember.start();
+  await member.run(put('saved'));
+  const backup = copyOf(member.directory);
+  await member.run(failing);
+  await quorate('restore', backup, '--bump-revision=0', ...replace(copyOf(member.directory)).flags);
+
+  await member.log(put('late'), failing);
+  const { old, flags } = replace((await member.kill()).directory);
+  await assert.rejects(quorate('restore', backup, '--bump-revision=0', ...flags), { stderr: /tokens would go down/ });
+  assert.match(await quorate('restore', old, '--bump-revision=0', ...flags), /revision +3\n/);
+});
+
+test('a restore warns if damage hides the earlier revision', async () => {
+  const { directory } = await (await OldMember.restored(['key'], 1_000_000_000)).kill();
+  const { old, flags } = replace(copyOf(directory));
+  removeFiles(old, /^store.*\.(sst|log)$/);
+  const { stderr } = await new Program(process.execPath, [quoratePath, 'restore', directory, ...flags]).ended;
+  assert.match(stderr, /cannot tell whether .*n1.old has a higher revision/);
 });
