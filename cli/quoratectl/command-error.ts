@@ -31,6 +31,12 @@ export const badArguments = (message: string): CommandFailure => new CommandFail
 export const wrongWords = (message: string, takes: string, example: string): CommandFailure =>
   badArguments(`${message}; it takes ${takes}, for example: quoratectl ${example}`);
 
+/** Why a lease or a lock was lost. It has its own line, because scripts match etcdctl's text in the next. */
+export function lossWarning({ message, cause }: Error): string {
+  const reason = cause instanceof Error ? cause.message.replace('quorate: ', '') : '';
+  return message.includes(reason) ? `Warning: ${message}\n` : `Warning: ${message}: ${reason}\n`;
+}
+
 /** Ends the command with an exit code; the error has been printed already. */
 export class SilentFailure extends CommandFailure {
   override readonly name = 'SilentFailure';

@@ -71,7 +71,7 @@ describe('where NATS passes on only one response', { concurrency: true }, () => 
       'sh',
       ...deleteKey,
     ]);
-    assert.equal(stderr, 'Error: session expired\n');
+    assert.match(stderr, /^Warning: job\/\w+ was deleted\nError: session expired\n$/);
   });
 
   test('a member that was denied a piece sends later responses whole, for clients that cannot adapt', async (t) => {

@@ -6,7 +6,7 @@ import type { Run, CommandContext } from '../command-context.js';
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-error.js';
 import { boolFlag } from '../command-line/flags.js';
 import { getOutput } from './get.js';
-import { isInterrupted, showHeld, unlessInterrupted, whileHeld } from './lock.js';
+import { showHeld, unlessInterrupted, untilInterrupted, whileHeld } from './lock.js';
 
 const TTL_MS = 60_000;
 
@@ -34,7 +34,7 @@ async function campaign(context: CommandContext, name: string, proposal: string,
   const held = await unlessInterrupted(signal, client.campaign(name, proposal, { ttlMs: TTL_MS, signal }));
   await whileHeld(held, async () => {
     await showHeld(context, held, 'elect: session expired');
-    if (!(await isInterrupted(held, signal))) throw new CommandFailure(exitCodes.error, 'elect: session expired');
+    await untilInterrupted(context, held, 'elect: session expired');
   });
 }
 

@@ -26,7 +26,7 @@ import type { Output, Printer } from '../output/printer.js';
 import { field, headerFields, headerShape, idText } from '../output/response-parts.js';
 import { defineCommand, defineGroup } from '../command-context.js';
 import type { Run } from '../command-context.js';
-import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-error.js';
+import { badArguments, CommandFailure, exitCodes, wrongWords, lossWarning } from '../command-error.js';
 import { boolFlag, timeFlag } from '../command-line/flags.js';
 import type { Terminal } from '../terminal/terminal.js';
 
@@ -130,7 +130,7 @@ async function untilLost(terminal: Terminal, print: Printer<KeepAliveResponse>, 
       });
       void kept.lost.then(resolve);
     });
-    if (!isError(reason, 'LeaseNotFound')) terminal.complain(`Warning: ${reason.message}\n`);
+    if (!isError(reason, 'LeaseNotFound')) terminal.complain(lossWarning(reason));
   } finally {
     kept.stop();
   }

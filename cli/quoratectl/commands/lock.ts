@@ -1,11 +1,12 @@
 /** `lock`: holds a named lock until it is interrupted, or for as long as a program runs. */
+import { once } from 'node:events';
 import type { Command } from 'commander';
 import type { KeyValue } from '../../../client/types.js';
 import { EMPTY, fromText } from '../../../common/base/bytes.js';
 import type { Held } from '../cluster/lock-session.js';
 import { defineCommand } from '../command-context.js';
 import type { Run, CommandContext } from '../command-context.js';
-import { CommandFailure, exitCodes, wrongWords } from '../command-error.js';
+import { CommandFailure, exitCodes, lossWarning, wrongWords } from '../command-error.js';
 import { timeFlag } from '../command-line/flags.js';
 import { getOutput } from './get.js';
 
@@ -46,7 +47,7 @@ const lock: Run<{ readonly ttl: number; readonly killAfter: number }> = async (c
     client.lock(name, { ttlMs: (ttl > 0 ? ttl : SESSION_TTL_SECONDS) * 1_000, signal }),
   );
   await whileHeld(held, async () => {
-    if (program.length === 0) return show(context, held, signal);
+    if (program.length === 0) return show(context, held);
     const { runLocked } = await import('../job/locked-job.js');
     await runLocked(context.terminal, held, program, killAfter * 1_000);
   });
@@ -72,10 +73,10 @@ export async function whileHeld(held: Held, work: () => Promise<void>): Promise<
   await held.release();
 }
 
-async function show(context: CommandContext, held: Held, signal: AbortSignal): Promise<void> {
+async function show(context: CommandContext, held: Held): Promise<void> {
   // etcdctl prints an empty value, and scripts rely on that.
   await showHeld(context, held, 'lock lost on init', { value: EMPTY });
-  if (!(await isInterrupted(held, signal))) throw new CommandFailure(exitCodes.error, 'session expired');
+  await untilInterrupted(context, held, 'session expired');
 }
 
 /** Prints the key as it is stored, but for the fields of `shown`, unless it is lost before the answer comes. */
@@ -92,11 +93,12 @@ export async function showHeld(
   context.terminal.flush();
 }
 
-/** Waits until the lock or leadership is lost, or the signal aborts. */
-export async function isInterrupted(held: Held, signal: AbortSignal): Promise<boolean> {
-  const interrupted = new Promise<true>((resolve) => {
-    if (signal.aborted) resolve(true);
-    else signal.addEventListener('abort', () => resolve(true), { once: true });
-  });
-  return Promise.race([interrupted, held.lost.then(() => false)]);
+/** Waits for a signal. Fails with the text `lost` if the lock or leadership is lost before. */
+export async function untilInterrupted({ terminal }: CommandContext, held: Held, lost: string): Promise<void> {
+  const signal = terminal.interruption();
+  if (signal.aborted) return;
+  const end = await Promise.race([once(signal, 'abort'), held.lost]);
+  if (!(end instanceof Error)) return;
+  terminal.complain(lossWarning(end));
+  throw new CommandFailure(exitCodes.error, lost);
 }

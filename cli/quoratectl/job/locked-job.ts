@@ -3,7 +3,7 @@ import { realClock } from '../../../server/process/clock.js';
 import { ownProcess } from '../terminal/process-table.js';
 import { keepExitCode } from '../../../server/process/command-signals.js';
 import type { Held } from '../cluster/lock-session.js';
-import { CommandFailure, exitCodes } from '../command-error.js';
+import { CommandFailure, exitCodes, lossWarning } from '../command-error.js';
 import type { Terminal } from '../terminal/terminal.js';
 import { Job } from './job.js';
 import { machineTimeMs } from './process-tree.js';
@@ -40,6 +40,8 @@ export async function runLocked(terminal: Terminal, held: Held, words: readonly 
   while (machineTimeMs() >= times.stop_ms) times = await renew(held);
   const job = await Job.start(terminal, { words, environment }, { deadline_ms: times.kill_ms, grace_ms });
   let state: 'running' | 'lost' | 'ended' = 'running';
+  let loss: Error | undefined;
+  let renewalFailure: unknown;
   const lose = (left_ms: number): void => {
     if (state === 'ended') return;
     state = 'lost';
@@ -51,18 +53,25 @@ export async function runLocked(terminal: Terminal, held: Held, words: readonly 
     if (state === 'running') timers[name] = realClock.setTimeout(run, Math.max(0, time_ms - machineTimeMs()));
   };
   const keep = (): void => {
-    const retry = (): void => at('renew', machineTimeMs() + RETRY_MS, keep);
+    const retry = (error: unknown): void => {
+      renewalFailure = error;
+      at('renew', machineTimeMs() + RETRY_MS, keep);
+    };
     renew(held).then(renewed, retry);
   };
   const renewed = (next: LeaseTimes): void => {
     if (state !== 'running') return;
     times = next;
+    renewalFailure = undefined;
     job.extend(next.kill_ms);
     at('renew', next.renew_ms, keep);
     at('stop', next.stop_ms, () => lose(Infinity));
   };
   renewed(times);
-  void held.lost.then(() => lose(LOST_GRACE_MS));
+  void held.lost.then((reason) => {
+    loss = reason;
+    lose(LOST_GRACE_MS);
+  });
   forwardInterruption(terminal.interruption(), job);
   const { code, error, killedBy } = await job.ended;
   if (killedBy === undefined && code !== INTERRUPTED_CODE) keepExitCode();
@@ -70,7 +79,11 @@ export async function runLocked(terminal: Terminal, held: Held, words: readonly 
   const isLost = state !== 'running' || machineTimeMs() >= times.kill_ms;
   state = 'ended';
   for (const timer of Object.values(timers)) realClock.clearTimeout(timer);
-  if (isLost) throw new CommandFailure(exitCodes.error, 'session expired');
+  if (isLost) {
+    loss ??= new Error('the lease was not renewed in time', { cause: renewalFailure });
+    terminal.complain(lossWarning(loss));
+    throw new CommandFailure(exitCodes.error, 'session expired');
+  }
   if (error !== '') throw new CommandFailure(code, error);
 }
 

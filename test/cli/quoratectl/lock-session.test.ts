@@ -74,7 +74,7 @@ test('a program that runs is asked to end by SIGTERM, and when the lock is lost'
   assert.deepEqual([scripted.stderr(), code, stopped.released], ['Error: signal: terminated\n', 255, ['l']]);
   const { released, cluster } = holding(Promise.resolve(new Error('over')));
   const result = await runCtl(['lock', 'l', '--', 'sleep', '60'], { cluster });
-  assert.deepEqual([result.stderr, result.code], ['Error: session expired\n', 1]);
+  assert.deepEqual([result.stderr, result.code], ['Warning: over\nError: session expired\n', 1]);
   assert.deepEqual(released, ['l']);
 });
 
@@ -89,7 +89,10 @@ test('a program is ended before a lease that cannot be renewed runs out', async 
     release: async () => undefined,
   });
   const result = await runCtl(['lock', 'l', '--', 'sh', '-c', 'trap "" TERM; sleep 600; :'], { cluster: { lock } });
-  assert.deepEqual([result.stderr, result.code], ['Error: session expired\n', 1]);
+  assert.deepEqual(
+    [result.stderr, result.code],
+    ['Warning: the lease was not renewed in time: no leader\nError: session expired\n', 1],
+  );
 });
 
 test('[safety] an answer that comes after the lease has ended starts no program and shows no key', async () => {
@@ -115,9 +118,11 @@ test('[safety] an answer that comes after the lease has ended starts no program 
 test('a lock that is lost, or that a format cannot show, is released too', async () => {
   const { released, cluster } = holding(Promise.resolve(new Error('over')));
   const lost = await runCtl(['lock', 'l'], { cluster });
-  assert.deepEqual([lost.stderr, lost.code], ['Error: session expired\n', 1]);
+  assert.deepEqual([lost.stderr, lost.code], ['Warning: over\nError: session expired\n', 1]);
   assert.equal((await runCtl(['lock', 'm', '-w', 'table'], { cluster })).code, 4);
   assert.deepEqual(released, ['l', 'm']);
+  const deposed = await runCtl(['elect', 'l', 'mine'], { cluster });
+  assert.equal(deposed.stderr, 'Warning: over\nError: elect: session expired\n');
 });
 
 test('an interrupted wait is reported', async () => {

@@ -96,7 +96,8 @@ test('a command is ended when the key of its lock is deleted', async () => {
   await pidOf(holder);
   await client.kv.delete('l/', { prefix: true });
   const { code, stderr } = await holder.ended;
-  assert.deepEqual([code, stderr], [1, 'Error: session expired\n']);
+  assert.equal(code, 1);
+  assert.match(stderr, /^Warning: l\/\w+ was deleted\nError: session expired\n$/);
   await nothingLeft();
 });
 
