@@ -10,7 +10,7 @@ import { closeSync, constants as files, openSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
-import { pause } from './clock.js';
+import { pause, realClock } from './clock.js';
 import { loadLibc } from './libc.js';
 import { hasFileWork } from './stuck-disk.js';
 import { written } from './command-streams.js';
@@ -119,9 +119,20 @@ export async function exit(code: number): Promise<never> {
   if (!stop.signal.aborted) ends = 'at once';
   await writtenInTime(process.stdout);
   await writtenInTime(process.stderr);
+  await receiveLastSignals();
   // A program that holds all our streams has sent SIGINT itself, to ask for the regular end.
   if (code === 0 && terminals.length === 0) keepExitCode();
   return exitNow(outputFailureCode || code);
+}
+
+const nextTurn = () => new Promise<void>((resolve) => realClock.soon(resolve));
+
+/** [safety] A signal that came during the last stretch of work waits for the event loop. An exit would swallow it. */
+async function receiveLastSignals(): Promise<void> {
+  // Only between two of these is the loop sure to look for signals.
+  await nextTurn();
+  await nextTurn();
+  if (hasControllingTerminal()) process.removeAllListeners('SIGINT');
 }
 
 function exitNow(wanted: number | NodeJS.Signals): never {

@@ -39,7 +39,7 @@ function outputTo(fd: number): Writable {
     writev: (writes, done) => {
       const chunks = writes.map(({ chunk }) => chunk as Buffer);
       // A failure does not destroy the stream: a full disk may have space for the next line.
-      void writeAll(Buffer.concat(chunks))
+      void writeAll(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks))
         .catch((error: unknown) => stream.emit('error', error))
         .then(() => done());
     },

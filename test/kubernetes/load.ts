@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { handleSignals } from '../../server/process/command-signals.js';
 import { errorText } from '../../server/process/error-text.js';
 import { onStop } from '../../server/process/process-control.js';
 import { freePorts } from '../process/support/ports.js';
@@ -26,6 +27,7 @@ const directory = newDirectory(controlPlanePrograms);
 const abandon = (reason: string) => fail(`${reason}\nlogs are kept in ${directory}`);
 process.on('exit', killAll);
 process.on('uncaughtException', (error) => abandon(errorText(error)));
+handleSignals();
 onStop((why) => abandon(`stopped: ${why}`));
 setTimeout(() => abandon(`not done after ${run_max_s} s`), run_max_s * 1_000);
 

@@ -109,10 +109,11 @@ async function runAt(
     ETCD_WATCH_KEY: quote(kv.key),
     ETCD_WATCH_VALUE: quote(kv.value),
   };
-  const { error } = await runForwardingSignals(terminal, { words, environment });
+  const { error, isTooLarge } = await runForwardingSignals(terminal, { words, environment });
   if (error === '') return;
   terminal.complain(`command [${words.map(quoteText).join(' ')}] error (${error})\n`);
-  throw new SilentFailure(exitCodes.error);
+  // A new watch would work, as after a cancellation, and scripts start one at this code.
+  throw new SilentFailure(isTooLarge ? exitCodes.interrupted : exitCodes.error);
 }
 
 /** A response of a watch, or how the watch ended. */

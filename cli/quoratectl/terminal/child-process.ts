@@ -23,6 +23,8 @@ export interface ChildEnd {
   /** Empty if the program succeeded. */
   readonly error: string;
   readonly killedBy?: NodeJS.Signals | null;
+  /** The program did not start, because its arguments or variables are too large. */
+  readonly isTooLarge?: boolean;
 }
 
 /** Where a child's output goes: to ours, or to a listener. */
@@ -33,7 +35,11 @@ const KILLED_CODE = 255;
 
 /** Never rejects. */
 export const runChild = (run: ChildRun, output: ChildOutput): Promise<ChildEnd> =>
-  runToEnd(run, output).catch((error: NodeJS.ErrnoException) => ({ code: 1, error: startError(run, error) }));
+  runToEnd(run, output).catch((error: NodeJS.ErrnoException) => ({
+    code: 1,
+    error: startError(run, error),
+    isTooLarge: error.code === 'E2BIG',
+  }));
 
 async function runToEnd(run: ChildRun, output: ChildOutput): Promise<ChildEnd> {
   const [program = '', ...rest] = ignoresHangup() ? ignoringHangup(run.words) : run.words;

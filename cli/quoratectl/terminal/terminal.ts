@@ -56,7 +56,8 @@ export function processTerminal(): Terminal {
   });
   let chunks: (string | Uint8Array)[] = [];
   const flush = (): void => {
-    if (chunks.length > 0) process.stdout.write(Buffer.concat(chunks.map((chunk) => Buffer.from(chunk as string))));
+    const parts = chunks.map((chunk) => (typeof chunk === 'string' ? Buffer.from(chunk) : chunk));
+    if (parts.length > 0) process.stdout.write(Buffer.concat(parts));
     chunks = [];
   };
   return {

@@ -73,7 +73,7 @@ test('a program that cannot start is reported with the cause, and its lock is re
   for (const [words, cause] of Object.entries(causes)) {
     const { code, stderr } = await shell(`exec quoratectl ${words}`).ended;
     assert.match(stderr, cause);
-    assert.equal(code, 1);
+    assert.equal(code, words.startsWith('watch') ? 5 : 1);
   }
   assert.equal(await keysUnder('start/'), 0);
 });
@@ -131,6 +131,18 @@ describe('on Linux', { skip: noScript }, () => {
       assert.equal(await keysUnder('typed/'), 0);
     });
   }
+
+  test('Ctrl-C during the last write to a file stops the script', async () => {
+    const ctrlCAtWrite = `const fs = require('fs');
+      const write = fs.writeFileSync;
+      fs.writeFileSync = (file, bytes, options) => {
+        if (file === 1 && bytes.length > 0) process.kill(0, 'SIGINT');
+        write(file, bytes, options);
+      };`;
+    writeFileSync(join(cwd, 'ctrl-c.cjs'), ctrlCAtWrite);
+    const terminal = atTerminal(`NODE_OPTIONS='-r ./ctrl-c.cjs' quoratectl get small >saved\necho went on`);
+    assert.equal((await terminal.ended).stdout.trim(), '');
+  });
 
   test('a lock is released when its terminal hangs up', async () => {
     const terminal = atTerminal('echo $$; exec quoratectl lock closed --ttl 600');
