@@ -93,7 +93,7 @@ export const changeOptions = {
   'drop-old-password': { help: 'Revoke the earlier passwords of applications, or of root', kind: names },
   'new-peer-key': { help: 'Generate a new peer key, for which all nodes must stop', kind: yesOrNo },
   'drop-old-ca': { help: 'Trust only the given CA files, instead of adding them to the earlier ones', kind: yesOrNo },
-  check: { help: 'Change nothing, but fail if the running cluster shows that the folder is outdated', kind: yesOrNo },
+  check: { help: "Change nothing, but fail if the folder's NATS users could lock anyone out", kind: yesOrNo },
   setup: { help: "Give the running cluster the folder's users; setup.sh runs this", kind: yesOrNo },
 } satisfies Options;
 

@@ -106,7 +106,7 @@ for file in $files; do
 done
 [ ! -f "./$name.env" ] || is_same "$name.env" || echo "Not installing $name.env: copy it to $etc yourself."
 unit=/etc/systemd/system/${UNIT}
-[ ! -f "$unit" ] || [ "$(cat "$unit")" = "$(cat ${UNIT})" ] || keeping "$unit"
+[ ! -f "$unit" ] || [ "$(grep -v '^#' "$unit")" = "$(grep -v '^#' ${UNIT})" ] || keeping "$unit"
 if is_running; then
   [ -z "$backup" ] || fail "$name is running. Before a restore, stop all nodes: systemctl stop quorate@$name"
   is_same peer.key || fail "$name is running. Before the peer key changes, stop all nodes: systemctl stop quorate@$name"

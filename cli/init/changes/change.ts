@@ -74,7 +74,7 @@ export async function change(given: Given, folder: string): Promise<Omit<Run, 'i
   const onlyFlags = { flags: given.flags, environment: {} };
   const { servers } = resolveOptions(planOptions, onlyFlags);
   const natsContext = editsOfNatsContext(cluster);
-  if (!resolveOptions(checkOptions, given)['skip-check']) await requireCurrent(cluster, chosen);
+  if (!resolveOptions(checkOptions, given)['skip-check']) await requireCurrent(cluster, chosen, values);
   if (values.check) return { files: [], output: '' };
   const { notes, steps } = await chosen.make(cluster, { ...values, servers }, perNodeFlags(onlyFlags));
   for (const file of natsContextFiles(folder, cluster.context.flags, natsContext)) draft.write(file);
@@ -90,10 +90,17 @@ export async function change(given: Given, folder: string): Promise<Omit<Run, 'i
   };
 }
 
-async function requireCurrent(cluster: ExistingCluster, { leavesLogins }: Change): Promise<void> {
+async function requireCurrent(
+  cluster: ExistingCluster,
+  { leavesLogins }: Change,
+  { check }: Pick<ChangeValues, 'check'>,
+): Promise<void> {
   const { compare } = await import('../running/comparison.js');
-  const { conflicts, warnings } = await compare(cluster);
-  if (conflicts.length === 0) return warnings.forEach(warn);
+  const { conflicts, risks, warnings } = await compare(cluster);
+  if (conflicts.length === 0) {
+    if (!check || risks.length === 0) return [...risks, ...warnings].forEach(warn);
+    throw new ConfigError(`${risks.join('; ')}.\nTo give NATS this folder's users anyway, add --skip-check`);
+  }
   const problem = `${cluster.folder} looks like an outdated copy: ${conflicts.join('; ')}`;
   if (leavesLogins) return warn(problem);
   throw new ConfigError(

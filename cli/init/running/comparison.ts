@@ -1,10 +1,12 @@
 /**
  * Compares the folder with what runs, before its file of users replaces that of the NATS servers.
  *
- * A refused login alone does not show which side is behind, so the cluster decides. The folder is outdated if the nodes
- * answer although NATS refuses its password for them, or if the cluster's users have moved on. A cluster that does not
- * answer proves nothing, because this folder may be what repairs it.
+ * A refused login alone does not show which side is behind, so the cluster decides. The folder is outdated if NATS
+ * refuses its password for the nodes but not the one on their machines, or if the cluster's users have moved on.
+ * A cluster that does not answer proves nothing, because this folder may be what repairs it.
  */
+import type { Connection } from '../../../client/connection/connection.js';
+import { createReader, send } from '../../../client/operation-call.js';
 import { ROOT } from '../../../common/auth/accounts.js';
 import { listed } from '../../../common/text/amounts.js';
 import { errorText } from '../../../server/process/error-text.js';
@@ -23,6 +25,8 @@ const TIMEOUT_MS = 5_000;
 interface Comparison {
   /** Each shows that the folder is outdated. */
   readonly conflicts: string[];
+  /** The folder may be right, but a reload of NATS with it could do harm now. */
+  readonly risks: string[];
   readonly warnings: string[];
 }
 
@@ -36,7 +40,7 @@ interface Login {
 }
 
 export async function compare(cluster: ExistingCluster): Promise<Comparison> {
-  const found: Comparison = { conflicts: [], warnings: [] };
+  const found: Comparison = { conflicts: [], risks: [], warnings: [] };
   // In the other modes, no file of the folder replaces NATS's users.
   if (cluster.usersFile === undefined) return found;
   // A folder without its context has just been put together from the machines.
@@ -52,13 +56,22 @@ export async function compare(cluster: ExistingCluster): Promise<Comparison> {
   const refusal = `NATS refuses the folder's password of ${listed(owners)}`;
   const unchecked = (why: string) => `cannot check that ${cluster.folder} is the current copy: ${why}`;
   if (access === undefined) {
-    if (cluster.isNew) return found;
-    if (owners.length > 0) found.conflicts.push(refusal);
+    const causes = 'either the folder is outdated, or NATS has lost its users';
+    if (owners.length > 0 && !cluster.isNew) found.risks.push(`${refusal}: ${causes}`);
     else found.warnings.push(unchecked(logins[0]?.reason ?? ''));
     return found;
   }
-  const work = async (auth: Auth): Promise<void> => {
-    if (owners.includes(NODE)) found.conflicts.push('the nodes run with another NATS password');
+  const work = async (auth: Auth, _isEnabled: boolean, connection: Connection): Promise<void> => {
+    const inNats = logins.find(({ owner }) => owner === NODE)?.working;
+    if (owners.includes(NODE)) {
+      const installed = await tryInstalledLogins(cluster, connection);
+      const isNatsBehind = installed.accepted.length === 0 && installed.refused.length > 0;
+      if (!isNatsBehind) found.conflicts.push('the nodes run with another NATS password');
+    } else if (inNats !== undefined && inNats.password !== cluster.first.login.password) {
+      const { accepted } = await tryInstalledLogins(cluster, connection);
+      const risk = `the nodes' new password is not installed on ${listed(accepted)}: run install.sh there first`;
+      if (accepted.length > 0) found.risks.push(risk);
+    }
     await compareUsers(cluster, auth, owners, found);
   };
   await asRoot(cluster, work, access, TIMEOUT_MS).catch((error: unknown) => {
@@ -85,6 +98,20 @@ async function loginOf(cluster: ExistingCluster, owner: string): Promise<Login> 
   return login;
 }
 
+const readLogins = createReader('maintenance.report', (_header, { logins }) => logins);
+
+/** Has the members try the passwords in their own files. Those that are down, or run 0.7.0, are in neither list. */
+async function tryInstalledLogins({ members }: ExistingCluster, connection: Connection) {
+  const request = { op: 'maintenance.report', body: { try_logins: true } } as const;
+  const trials = await Promise.all(
+    members.map((member) => send(connection, request, { member }, readLogins).catch(() => [])),
+  );
+  return {
+    accepted: members.filter((_, at) => trials[at]?.some(isAccepted)),
+    refused: members.filter((_, at) => trials[at]?.some(({ outcome }) => outcome === 'wrong login')),
+  };
+}
+
 /** The folder has a login that NATS may not have got yet. Version 0.7.0 did not keep the nodes' earlier password. */
 function isPending({ draft }: ExistingCluster, owner: string): boolean {
   const { toAdd, toTry, isNodePasswordNew, earlierNodePasswords } = readState(draft);
@@ -102,7 +129,8 @@ async function compareUsers(
   for (const user of users.filter((each) => !isKnown(cluster, each))) {
     const { roles } = await auth.userGet(user);
     const unknown = `the cluster has the user ${user}, whom the folder lacks`;
-    if (stampOf(user) !== '' || roles.includes(MANAGED_ROLE)) conflicts.push(unknown);
+    const isManaged = stampOf(user) !== '' || roles.includes(MANAGED_ROLE);
+    if (isManaged) conflicts.push(`${unknown} (if it is no longer used, delete it with quoratectl)`);
     else if (roles.includes(user)) warnings.push(`${unknown}. If another copy has added that user, use that copy`);
   }
   for (const app of cluster.appsWithFile.filter((each) => !isPending(cluster, each))) {

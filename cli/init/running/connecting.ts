@@ -62,8 +62,13 @@ export function accessOfOwner(cluster: ExistingCluster, owner: string): Connecti
   const admin = accessOfContext(cluster);
   if (owner === ROOT) return admin;
   if (cluster.nats === 'own') return undefined;
-  // The nodes' NATS user may subscribe to no other inbox.
-  if (owner === NODE) return { ...admin, ...cluster.first.login, inbox_prefix: `${etcdApiInbox(cluster.name)}.init` };
+  if (owner === NODE) {
+    const { login } = cluster.first;
+    // The operator may have moved the login to NAME.env.
+    if (login.password === undefined) return undefined;
+    // The nodes' NATS user may subscribe to no other inbox.
+    return { ...admin, ...login, inbox_prefix: `${etcdApiInbox(cluster.name)}.init` };
+  }
   if (!cluster.appsWithFile.includes(owner)) return undefined;
   const { user, password, credentials_file, tls, inbox_prefix } = accessOf(cluster.app(owner));
   // The operator may have put in the path on the application's machine.
@@ -101,7 +106,7 @@ export async function refusals(
 
 export async function asRoot<T>(
   cluster: ExistingCluster,
-  work: (auth: Auth, isEnabled: boolean) => Promise<T>,
+  work: (auth: Auth, isEnabled: boolean, connection: Connection) => Promise<T>,
   access = accessOfContext(cluster),
   timeoutMs = CALL_TIMEOUT_MS,
 ): Promise<T> {
@@ -116,7 +121,8 @@ export async function asRoot<T>(
         );
       });
     const token = enabled ? await tokenOfRoot(cluster, connection) : '';
-    return await work(createAuthApi(withToken(connection, token)), enabled);
+    const ofRoot = withToken(connection, token);
+    return await work(createAuthApi(ofRoot), enabled, ofRoot);
   } finally {
     await connection.close();
   }

@@ -45,10 +45,16 @@ function copyNode({ cwd, read, write }: ReturnType<typeof workplace>, to: string
 }
 
 test('an outdated copy of the folder is stopped, but the current one and a repair are not', async (t) => {
-  const { shell, startNode, restartNats, stopNats } = await withNats(t);
+  const { shell, read, write, flagsOf, startNode, restartNats, stopNats } = await withNats(t);
   let node = await startNode();
   await shell('sh prod/setup.sh');
   await shell(`${CTL} user add own --no-password; ${CTL} role add own; ${CTL} user grant-role own own`);
+  await shell('cp -a prod env; sed -i.old /^nats-/d env/nodes/n1/n1.yaml; quorate init env --check');
+  const installPassword = () =>
+    write(
+      'n1.yaml',
+      read('n1.yaml').replace(/^nats-password: .*/m, `nats-password: ${flagsOf('n1')['nats-password']}`),
+    );
   const changes: readonly (readonly [string, RegExp])[] = [
     ['--add-app billing', /has the user billing, whom/],
     ['--new-password orders', /has the user orders\.\d/],
@@ -60,6 +66,11 @@ test('an outdated copy of the folder is stopped, but the current one and a repai
   ];
   for (const [flags, stderr] of changes) {
     await shell(`rm -rf copy same; cp -a prod copy; cp -a prod same; quorate init prod ${flags}`);
+    if (flags.endsWith('node'))
+      await eventually('the skipped step is found', () =>
+        assert.rejects(shell('quorate init prod --check'), /not installed on n1/),
+      );
+    installPassword();
     await shell('quorate init prod --check');
     await node.stop();
     await restartNats();
@@ -74,8 +85,22 @@ test('an outdated copy of the folder is stopped, but the current one and a repai
   await shell('sh prod/setup.sh');
   await restartNats('copy');
   assert.match((await shell('quorate init prod --check')).stderr, /Warning: NATS refuses .* password of node/);
+  await shell(`quorate init other --initial-members n1 --servers ${DEAD_SERVER}`);
+  await restartNats('other');
+  assert.match((await shell('quorate init prod --new-password orders')).stderr, /Warning: .* NATS has lost its users/);
+  await assert.rejects(shell('quorate init prod --check'), /NATS has lost its users/);
   await stopNats();
+  assert.match((await shell('quorate init other --check')).stderr, /Warning: cannot check/);
   assert.match((await shell('quorate init prod --add-app stock')).stderr, /Warning: cannot check/);
+});
+
+test('the current folder repairs an outdated NATS, in which a node lives on with its earlier password', async (t) => {
+  const { shell, read, write, startNode, doctorSays } = await withNats(t);
+  await startNode();
+  await shell('sh prod/setup.sh');
+  for (const file of ['n1.yaml', 'prod/nodes/n1/n1.yaml']) write(file, read(file).replace('nats-password: ', '$&x'));
+  await doctorSays(/n1 could not connect to NATS again/);
+  assert.match((await shell('quorate init prod --check')).stderr, /Warning: NATS refuses .* password of node/);
 });
 
 test('a login that NATS refuses replaces no working one', async (t) => {
