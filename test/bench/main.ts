@@ -4,7 +4,7 @@
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, watch, stalled, leases,
  *                                  election, bulk, big, calls; only if --only names them: headline, kubernetes, crash,
  *                                  start, join, backup, rewind, memory, auth, hop, limits, archive, replica,
- *                                  followers, overload, http2, sites, three-sites, soak; none measures nothing
+ *                                  followers, overload, http2, sites, three-sites, soak, slow-disk; none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
@@ -14,6 +14,7 @@
  *   --rows full,lossy,far,bootstrap,join   --layouts etcd,external,own   --members 3 (or 5; all three of `sites`)
  *   --rows put-50,put-200,get,renewal,idle,lock,rivals,json-list,put-500,put-10kb,puts,own-puts,own-gets,new-cluster
  *     --rounds 10   --beside floor,DIRECTORY (further systems; all three of `headline`)   --pods 1000 (of `kubernetes`)
+ *   --rows put-50,get,lock,put-500,put-1500,puts   --syncs 2,8 (ms; of `slow-disk`, as are --rounds and --beside)
  *   --minutes 60 (of `soak`)   --restarts 3 (of `big`, `start` and `crash`)   --sync-ms 0.1 (known; else timed)
  *   --quick (every goal in less time: --seconds 2 --elections 5 --connections 1; 100 callers except for put and get)
  *   --write (records the parts that ran, and writes the docs' and the README's figures; other parts keep theirs)
@@ -63,6 +64,7 @@ import { asMarkdown } from './report.js';
 import { benchSecondHop } from './second-hop.js';
 import { benchSites } from './sites/sites.js';
 import { benchThreeSites } from './sites/three-sites.js';
+import { benchSlowDisk } from './slow-disk/slow-disk.js';
 import { measureAll } from './figures/sitting.js';
 import type { Cluster, System } from './system.js';
 import { benchWatching, measureDelay, watchingMeanings } from './watching.js';
@@ -135,6 +137,7 @@ function save(...remarks: readonly string[]): string {
   const report = { ...results, notes, took_minutes: (performance.now() - began_ms) / 60_000 };
   const markdown =
     (report.headline ? headlineAsMarkdown(report.headline) : '') +
+    (report.slowDisk ? headlineAsMarkdown(report.slowDisk) : '') +
     (report.calls ?? '') +
     (report.kubernetes ?? '') +
     backupAsMarkdown(report.backup) +
@@ -170,6 +173,7 @@ function record(): void {
     ...Object.fromEntries(options.cases.map(({ operation }) => [operation, method(options)])),
     ...watchingMeanings,
     ...(results.headline && { headline: headlineMethod(results.headline) }),
+    ...(results.slowDisk && { 'slow-disk': headlineMethod(results.slowDisk) }),
     calls: callsMethod,
     kubernetes: controlPlaneMethod,
   };
@@ -182,8 +186,9 @@ function record(): void {
   }));
   writeFigures({ ...readRecorded(), ...records });
   log(`recorded: ${Object.keys(records).join(', ') || 'nothing'}`);
-  const refused = refusalsOf(results.headline?.rows[ETCD] ?? []).map((refusal) => `not written: ${refusal}`);
-  if (refused.length > 0) refused.push('Stop other work on this machine, and run the part headline again.');
+  const rows = [results.headline, results.slowDisk].flatMap((each) => each?.rows[ETCD] ?? []);
+  const refused = refusalsOf(rows).map((refusal) => `not written: ${refusal}`);
+  if (refused.length > 0) refused.push('Stop other work on this machine, and run the part again.');
   const gaps = [...incomplete, ...refused];
   if (gaps.length > 0) throw new Error(gaps.join('\n'));
 }
@@ -220,6 +225,8 @@ async function benchSideBySide(): Promise<void> {
 
 if (options.headline.cases.length > 0)
   await part('headline', async () => ({ headline: await benchHeadline(systems, options.headline) }));
+if (options.slowDisk.rows.length > 0)
+  await part('slow-disk', async () => ({ slowDisk: await benchSlowDisk(systems, options.slowDisk) }));
 if (options.calls) await part('calls', async () => ({ calls: await benchCalls() }));
 if (options.pods > 0) await part('kubernetes', async () => ({ kubernetes: await benchControlPlane(systems, options) }));
 await benchSideBySide();
@@ -256,6 +263,7 @@ if (options.sites.rows.length > 0)
   await part('sites', async () => ({ sites: await benchSites(systems, options.sites) }));
 if (options.threeSites) await part('three-sites', async () => ({ threeSites: await benchThreeSites(systems) }));
 if (options.soak_minutes > 0) await part('soak', async () => ({ soak: await soak(options.soak_minutes) }));
-if (Object.values(results.headline?.cases ?? {}).some(({ failure }) => failure !== undefined)) process.exitCode = 1;
+const casesInRounds = Object.values({ ...results.headline?.cases, ...results.slowDisk?.cases });
+if (casesInRounds.some(({ failure }) => failure !== undefined)) process.exitCode = 1;
 process.stdout.write(`${save()}\n${file}.json\n`);
 if (options.write) await attempt('--write', record);

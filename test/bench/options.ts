@@ -5,9 +5,10 @@ import { parseArgs } from 'node:util';
 import { operations, watchingParts } from './cases.js';
 import type { Case, Operation, Plan, WatchingPart } from './cases.js';
 import { type ElectionRow, electionRows } from './election/rows.js';
-import { headlineCases } from './headline/cases.js';
+import { headlineCase, headlineCases } from './headline/cases.js';
 import { FLOOR, type HeadlineOptions } from './headline/headline.js';
 import { ROUNDS_MIN } from './headline/ratios.js';
+import { type SlowDiskOptions, slowDiskRows } from './slow-disk/slow-disk.js';
 import { type Layout, layouts } from '../process/sites/cluster.js';
 import { type SiteRow, siteRows } from '../process/sites/rows.js';
 
@@ -16,6 +17,7 @@ const parts = [...watchingParts, 'delay', 'election', 'bulk', 'big', 'calls'] as
 /** These run only if `--only` names them. */
 const namedParts = [
   'headline',
+  'slow-disk',
   'kubernetes',
   'crash',
   'start',
@@ -36,8 +38,14 @@ const namedParts = [
   'soak',
 ];
 /** These flags leave out or change cases that the docs show. */
-const notWithWrite = ['rows', 'layouts', 'members', 'leases', 'beside', 'quick'] as const;
+const notWithWrite = ['rows', 'syncs', 'layouts', 'members', 'leases', 'beside', 'quick'] as const;
 
+const headlineRows = headlineCases.map(({ name }) => name);
+const rowNames = [
+  ...new Set([...headlineRows, ...slowDiskRows, ...electionRows.map(({ name }) => name), ...Object.keys(siteRows)]),
+];
+
+const SYNCS_MS = '2,8';
 const HEADLINE_ROUNDS = '10';
 const wholeRun = { seconds: '5', elections: '20', connections: undefined };
 const quickRun = { seconds: '2', elections: '5', connections: '1' };
@@ -92,6 +100,8 @@ export interface BenchOptions {
   readonly calls: boolean;
   /** Without cases unless `--only` names `headline`. */
   readonly headline: HeadlineOptions;
+  /** Without rows unless `--only` names `slow-disk`. */
+  readonly slowDisk: SlowDiskOptions;
   /** 0 unless `--only` names `kubernetes`. */
   readonly pods: number;
   readonly restarts: number;
@@ -119,6 +129,7 @@ const flags = {
   connections: { type: 'string' },
   leases: { type: 'string' },
   pods: { type: 'string', default: '1000' },
+  syncs: { type: 'string' },
   beside: { type: 'string' },
   only: { type: 'string' },
   skip: { type: 'string' },
@@ -135,7 +146,6 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
   const seconds = whole('seconds', values.seconds);
   const names = [...operations, ...parts];
   const only = values.only === 'none' ? [] : listed('only', values.only, [...names, ...namedParts]);
-  const rowNames = [...[...headlineCases, ...electionRows].map(({ name }) => name), ...Object.keys(siteRows)];
   const rows = listed('rows', values.rows, rowNames) ?? rowNames;
   const skip = listed('skip', values.skip, names);
   const chosen = names.filter((name) => (only === undefined || only.includes(name)) && !skip?.includes(name));
@@ -181,7 +191,7 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
     http2: only?.includes('http2') === true,
     threeSites: only?.includes('three-sites') === true,
     calls: chosen.includes('calls'),
-    headline: headlineOptions(only?.includes('headline') ? rows : undefined, given),
+    ...partsInRounds(only ?? [], rows, given),
     pods: only?.includes('kubernetes') ? whole('pods', values.pods) : 0,
     restarts: whole('restarts', values.restarts),
     connections: values.connections === undefined ? undefined : whole('connections', values.connections),
@@ -196,20 +206,31 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
   };
 }
 
-function headlineOptions(
-  rows: readonly string[] | undefined,
-  given: { readonly rounds?: string; readonly beside?: string; readonly write: boolean },
-): HeadlineOptions {
-  const cases = headlineCases.filter(({ name }) => rows?.includes(name));
-  if (rows !== undefined && cases.length === 0) {
-    refuse(`--rows names no row of headline, which has ${headlineCases.map(({ name }) => name).join(', ')}`);
-  }
+function partsInRounds(
+  only: readonly string[],
+  rows: readonly string[],
+  given: { readonly rounds?: string; readonly beside?: string; readonly syncs?: string; readonly write: boolean },
+): Pick<BenchOptions, 'headline' | 'slowDisk'> {
   const rounds = whole('rounds', given.rounds ?? HEADLINE_ROUNDS);
-  if (cases.length > 0 && given.write && rounds < ROUNDS_MIN) {
-    refuse(`--write needs at least ${ROUNDS_MIN} rounds of headline, but --rounds is ${rounds}`);
+  const rowsOf = (part: string, known: readonly string[]): readonly string[] => {
+    if (!only.includes(part)) return [];
+    const chosen = known.filter((name) => rows.includes(name));
+    if (chosen.length === 0) refuse(`--rows names no row of ${part}, which has ${known.join(', ')}`);
+    if (given.write && rounds < ROUNDS_MIN) {
+      refuse(`--write needs at least ${ROUNDS_MIN} rounds of ${part}, but --rounds is ${rounds}`);
+    }
+    return chosen;
+  };
+  if (!only.includes('slow-disk')) {
+    if (given.syncs !== undefined) refuse('--syncs needs --only slow-disk');
+    if (given.beside !== undefined && !only.includes('headline')) refuse('--beside needs --only headline or slow-disk');
   }
-  if (cases.length === 0 && given.beside !== undefined) refuse('--beside needs --only headline');
-  return { cases, rounds, beside: given.beside?.split(',').map(otherSystem) ?? [] };
+  const beside = given.beside?.split(',').map(otherSystem) ?? [];
+  const syncs_ms = (given.syncs ?? SYNCS_MS).split(',').map((text) => milliseconds('syncs', text));
+  return {
+    headline: { cases: rowsOf('headline', headlineRows).map(headlineCase), rounds, beside },
+    slowDisk: { rows: rowsOf('slow-disk', slowDiskRows), syncs_ms, rounds, beside },
+  };
 }
 
 function sittingOf(args: readonly string[]): BenchOptions['sitting'] {

@@ -1,8 +1,7 @@
 /** The figures of the README, docs/performance.md and its appendix, all written from recorded.json and the goals. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { goals, partOf } from '../goals.js';
-import { headlineCases } from '../headline/cases.js';
-import { ETCD, headlineTable, type RowName } from '../headline/ratios.js';
+import { ETCD, type HeadlineRow, headlineTable, NO_FIGURE } from '../headline/ratios.js';
 import { table } from '../markdown.js';
 import { goalCells, goalHead } from '../report.js';
 import { type PartRecord, parts, type Records } from './records.js';
@@ -19,14 +18,32 @@ function recordOf(records: Records, part: string): PartRecord {
   return record;
 }
 
-const isInReadme = ({ work, client }: RowName): boolean =>
-  headlineCases.some(({ rows }) => rows.some((row) => row.isInReadme && row.work === work && row.client === client));
+/** All are measured with etcd's client. */
+const README_ROWS = [
+  '50 puts a second: latency, ms',
+  '500 puts a second: latency, ms',
+  'a lock and its unlock, ms',
+  '100 callers: puts a second',
+];
 
-function headlines({ headline }: Records, isShown: (row: RowName) => boolean): string {
-  if (headline?.rows === undefined) return 'The part `headline` has not been measured yet.';
-  const sync = /synced in (.+)$/.exec(headline.machine)?.[1];
-  const setting = `Measured with ${headline.versions}. A disk sync took ${sync}.`;
-  return `${headlineTable(headline.rows.filter(isShown), ETCD)}\n\n${setting}`;
+const rowsOf = (records: Records, part: string): readonly HeadlineRow[] => recordOf(records, part).rows ?? [];
+
+/** Only the ratios, with a column for each disk. */
+function summary(records: Records): string {
+  const { machine, versions } = recordOf(records, 'headline');
+  const rows = [...rowsOf(records, 'headline'), ...rowsOf(records, 'slow-disk')];
+  const disks = [...new Set(rows.map(({ sync_ms }) => sync_ms))];
+  const ratio = (work: string, sync_ms: number | undefined): string => {
+    const row = rows.find((each) => each.work === work && each.sync_ms === sync_ms && each.client === "etcd's");
+    if (row?.figures === undefined) return NO_FIGURE;
+    const isWin = work.endsWith(', ms') ? row.figures.high < 1 : row.figures.low > 1;
+    const text = row.figures.ratio.toFixed(2);
+    return isWin ? `**${text}**` : text;
+  };
+  const real = /synced in (.+)$/.exec(machine)?.[1] ?? '';
+  const head = disks.map((sync_ms) => (sync_ms === undefined ? real : `${sync_ms} ms, emulated`));
+  const cells = README_ROWS.map((work) => [work.replace(/, ms$/, ''), ...disks.map((disk) => ratio(work, disk))]);
+  return `${table(['Quorate ÷ etcd, if a sync takes', ...head], 1, cells)}\n\nMeasured with ${versions}.`;
 }
 
 /** A claim outside the tables names its version in a link to the section of the appendix that supports it. */
@@ -123,8 +140,11 @@ function appendix(records: Records): string {
 /** Each page as it is, and with the blocks between its marks written from `records`. */
 export function figurePages(records: Records): readonly { page: string; is: string; shouldBe: string }[] {
   const pages: Record<string, Record<string, string>> = {
-    'README.md': { headlines: headlines(records, isInReadme) },
-    'docs/performance.md': { headlines: headlines(records, () => true) },
+    'README.md': { headlines: summary(records) },
+    'docs/performance.md': {
+      headlines: headlineTable(rowsOf(records, 'headline'), ETCD),
+      'slow disks': headlineTable(rowsOf(records, 'slow-disk'), ETCD),
+    },
     'docs/reference/benchmark-results.md': { parts: appendix(records) },
     'docs/overload.md': {},
   };

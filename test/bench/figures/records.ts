@@ -12,6 +12,7 @@ import { bigTable, compare, type Comparison, electionTable, ratesTable, type Rep
 export interface Run extends Report {
   readonly backup: readonly Backup[];
   readonly headline?: Headline;
+  readonly slowDisk?: Headline | undefined;
   readonly calls?: string;
   readonly kubernetes?: string;
   readonly join?: Join;
@@ -38,7 +39,7 @@ export interface PartRecord {
   readonly date: string;
   /** By the `work` of their goals. */
   readonly figures: Readonly<Record<string, Comparison>>;
-  /** Only of the part `headline`. */
+  /** Only of the parts `headline` and `slow-disk`. */
   readonly rows?: readonly HeadlineRow[];
   /** Lines of Markdown for the appendix. */
   readonly details: readonly string[];
@@ -57,6 +58,7 @@ interface Part {
 /** By their names for `--only`, in the order of the appendix. */
 export const parts: Readonly<Record<string, Part>> = {
   headline: { title: 'The headline run' },
+  'slow-disk': { title: 'Slow disks' },
   calls: { title: 'Function calls', details: (run) => run.calls },
   kubernetes: { title: 'Kubernetes', details: (run) => run.kubernetes },
   put: { title: 'Puts', details: rowsOf('put') },
@@ -111,10 +113,11 @@ export function recordsOf(
       incomplete.push(`${name} is not recorded: it needs Quorate's and etcd's figure for "${work}"`);
     } else records[name] = { ...describe(name), ...setting, figures, details: details?.split('\n') ?? [] };
   }
-  const rows = publishable(run.headline?.rows[ETCD] ?? []);
-  // A run without one reliable figure says nothing, so the last one stays.
-  if (rows.some(({ figures }) => figures !== undefined)) {
-    records['headline'] = { ...describe('headline'), ...setting, figures: {}, rows, details: [] };
+  for (const [name, found] of Object.entries({ headline: run.headline, 'slow-disk': run.slowDisk })) {
+    const rows = publishable(found?.rows[ETCD] ?? []);
+    // A run without one reliable figure says nothing, so the last one stays.
+    if (rows.every(({ figures }) => figures === undefined)) continue;
+    records[name] = { ...describe(name), ...setting, figures: {}, rows, details: [] };
   }
   return { records, incomplete };
 }

@@ -24,6 +24,7 @@ const withoutJetStream = '--systems quorate,etcd-api,etcd';
 /** The step behind the README's figures comes first. */
 export const steps: readonly Step[] = [
   { parts: 'headline', flags: '--rounds 10', minutes: 10 },
+  { parts: 'slow-disk', flags: '--rounds 10', minutes: 9 },
   { parts: 'calls', flags: '--systems quorate', minutes: 1 },
   { parts: 'kubernetes', flags: '--rounds 3', minutes: 7 },
   { parts: 'put,get', flags: '--seconds 2 --rounds 3 --connections 1', minutes: 10 },

@@ -19,7 +19,7 @@ export interface HeadlineCase {
   /** For `--rows`. */
   readonly name: string;
   /** One for each value that `measure` returns. */
-  readonly rows: readonly (RowName & { readonly isInReadme?: boolean })[];
+  readonly rows: readonly RowName[];
   /** The floor can run it too. */
   readonly isOnlyPuts?: boolean;
   /** It causes no load, so all systems run it at the same time. */
@@ -36,8 +36,8 @@ const IDLE_SECONDS = 3;
 const SETTLE_MS = 300;
 const FIRST_SECONDS = 3;
 
-const byEtcds = (work: string, isInReadme = false) => ({ work, client: "etcd's", isInReadme });
-const byOwn = (work: string, isInReadme = false) => ({ work, client: "each store's own", isInReadme });
+export const byEtcds = (work: string) => ({ work, client: "etcd's" });
+const byOwn = (work: string) => ({ work, client: "each store's own" });
 
 const atOwnApi = (cluster: Cluster): Cluster => ({ ...cluster, target: cluster.natsTarget ?? cluster.target });
 
@@ -47,13 +47,24 @@ function checked(measured: Measured): Measured {
   return measured;
 }
 
-/** The median latency, and the cluster's CPU time for a put. */
-async function steadyPuts(system: System, cluster: Cluster, rate: number, seconds: number, value_bytes = 256) {
+/** `cpu_ms` is the cluster's CPU time for a put. */
+export async function steadyPuts(system: System, cluster: Cluster, rate: number, seconds: number, value_bytes = 256) {
   const before_ms = processor_ms(cluster.pids);
   const task = { mode: 'steady', ...DATA, rate, seconds, value_bytes } as const;
-  const { p50_us, count } = checked(await perform(system, cluster, task));
-  return [p50_us / 1_000, (processor_ms(cluster.pids) - before_ms) / count] as const;
+  const { p50_us, p99_us, count } = checked(await perform(system, cluster, task));
+  const cpu_ms = (processor_ms(cluster.pids) - before_ms) / count;
+  return { p50_ms: p50_us / 1_000, p99_ms: p99_us / 1_000, cpu_ms, count };
 }
+
+const putsAt = (rate: number, seconds: number): HeadlineCase => ({
+  name: `put-${rate}`,
+  rows: [byEtcds(`${rate} puts a second: latency, ms`), byEtcds(`${rate} puts a second: CPU time a put, ms`)],
+  isOnlyPuts: true,
+  measure: async ({ system }, cluster) => {
+    const { p50_ms, cpu_ms } = await steadyPuts(system, cluster, rate, seconds);
+    return [p50_ms, cpu_ms];
+  },
+});
 
 /** Requests a second. */
 async function saturate(system: System, cluster: Cluster, operation: 'put' | 'get'): Promise<Values> {
@@ -97,7 +108,7 @@ async function firstSeconds({ system }: Contender): Promise<Values> {
   const cluster = await system.start();
   try {
     await cluster.caughtUp();
-    return (await steadyPuts(system, cluster, 200, FIRST_SECONDS)).slice(1);
+    return [(await steadyPuts(system, cluster, 200, FIRST_SECONDS)).cpu_ms];
   } finally {
     // An etcd leader that is asked to stop waits for seconds to hand over.
     await Promise.all(cluster.members.map((member) => cluster.kill(member, 'SIGKILL')));
@@ -107,19 +118,9 @@ async function firstSeconds({ system }: Contender): Promise<Values> {
 
 /** In this order, the light cases are far from the heavy ones. */
 export const headlineCases: readonly HeadlineCase[] = [
-  {
-    name: 'put-50',
-    rows: [byEtcds('50 puts a second: latency, ms', true), byEtcds('50 puts a second: CPU time a put, ms')],
-    isOnlyPuts: true,
-    measure: ({ system }, cluster) => steadyPuts(system, cluster, 50, 1.5),
-  },
-  {
-    name: 'put-200',
-    rows: [byEtcds('200 puts a second: latency, ms'), byEtcds('200 puts a second: CPU time a put, ms', true)],
-    isOnlyPuts: true,
-    measure: ({ system }, cluster) => steadyPuts(system, cluster, 200, 1.5),
-  },
-  oneCaller('get', 0.5, byEtcds('a linearizable get, ms', true)),
+  putsAt(50, 1.5),
+  putsAt(200, 1.5),
+  oneCaller('get', 0.5, byEtcds('a linearizable get, ms')),
   oneCaller('renewal', 0.5, byEtcds('a lease renewal, ms')),
   {
     name: 'idle',
@@ -127,24 +128,19 @@ export const headlineCases: readonly HeadlineCase[] = [
     isSimultaneous: true,
     measure: (_, cluster) => idle(cluster),
   },
-  oneCaller('lock', 0.7, byEtcds('a lock and its unlock, ms', true)),
+  oneCaller('lock', 0.7, byEtcds('a lock and its unlock, ms')),
   oneCaller('rivals', 1, byEtcds('four rivals at one lock: a turn, ms')),
   {
     name: 'json-list',
     rows: [{ work: `a list of ${LIST_KEYS.toLocaleString('en')} keys, ms`, client: "JSON over NATS, and etcd's" }],
     measure: list,
   },
-  {
-    name: 'put-500',
-    rows: [byEtcds('500 puts a second: latency, ms')],
-    isOnlyPuts: true,
-    measure: async ({ system }, cluster) => (await steadyPuts(system, cluster, 500, 2.5)).slice(0, 1),
-  },
+  putsAt(500, 2.5),
   {
     name: 'put-10kb',
     rows: [byEtcds('300 puts a second of 10 kB: latency, ms')],
     isOnlyPuts: true,
-    measure: async ({ system }, cluster) => (await steadyPuts(system, cluster, 300, 1.5, 10_000)).slice(0, 1),
+    measure: async ({ system }, cluster) => [(await steadyPuts(system, cluster, 300, 1.5, 10_000)).p50_ms],
   },
   {
     name: 'puts',
@@ -154,7 +150,7 @@ export const headlineCases: readonly HeadlineCase[] = [
   },
   {
     name: 'own-puts',
-    rows: [byOwn('100 callers: puts a second', true)],
+    rows: [byOwn('100 callers: puts a second')],
     measure: ({ own }, cluster) => saturate(own, atOwnApi(cluster), 'put'),
   },
   {
@@ -169,6 +165,8 @@ export const headlineCases: readonly HeadlineCase[] = [
     measure: firstSeconds,
   },
 ];
+
+export const headlineCase = (name: string) => headlineCases.find((each) => each.name === name) as HeadlineCase;
 
 /** Node.js compiles the code that runs often, and a cluster that runs for months has done so. */
 export async function warmUp({ system }: Contender, cluster: Cluster): Promise<void> {

@@ -27,7 +27,11 @@ export interface Headline {
   readonly cases: Readonly<Record<string, CaseRounds>>;
 }
 
-export async function benchHeadline(systems: readonly System[], options: HeadlineOptions): Promise<Headline> {
+export async function benchHeadline(
+  systems: readonly System[],
+  options: HeadlineOptions,
+  start = (system: System) => system.start(),
+): Promise<Headline> {
   const began_ms = performance.now();
   const contenders = await findContenders(systems, options.beside);
   const running = new Map<string, Cluster>();
@@ -37,7 +41,7 @@ export async function benchHeadline(systems: readonly System[], options: Headlin
   try {
     for (const [label, contender] of contenders) {
       log(`warming up ${label}`);
-      const cluster = await contender.system.start();
+      const cluster = await start(contender.system);
       running.set(label, cluster);
       await cluster.caughtUp();
       await warmUp(contender, cluster);
@@ -55,9 +59,7 @@ export async function benchHeadline(systems: readonly System[], options: Headlin
     const rowsBeside = (label: string): HeadlineRow[] =>
       [...taken]
         .filter(([each]) => labelsOf(each).includes(label))
-        .flatMap(([{ rows }, rounds]) =>
-          rows.map(({ work, client }, at) => rowOf({ work, client }, rounds, at, label)),
-        );
+        .flatMap(([{ rows }, rounds]) => rows.map((name, at) => rowOf(name, rounds, at, label)));
     const others = [...contenders.keys()].filter((label) => label !== QUORATE);
     return {
       rows: Object.fromEntries(others.map((label) => [label, rowsBeside(label)])),

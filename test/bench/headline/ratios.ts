@@ -14,6 +14,8 @@ const RANGE_FACTOR_MAX = 1.75;
 export interface RowName {
   readonly work: string;
   readonly client: string;
+  /** Of an emulated disk. */
+  readonly sync_ms?: number;
 }
 
 export interface Ratio {
@@ -65,21 +67,30 @@ function refusalOf({ rounds, disturbances, failure }: CaseRounds, figures: Ratio
 
 const rangeOf = ({ low, high }: Ratio): string => `${low.toFixed(2)} to ${high.toFixed(2)}`;
 
+/** What tells the rows of the same work apart. On an emulated disk, all have etcd's client. */
+const settingOf = ({ client, sync_ms }: RowName) =>
+  sync_ms === undefined ? { name: 'client', value: client } : { name: 'a sync', value: `${sync_ms} ms` };
+
 export const refusalsOf = (rows: readonly HeadlineRow[]): string[] =>
-  rows.flatMap(({ work, client, refusal }) =>
-    refusal === undefined ? [] : `"${work}" (client: ${client}): ${refusal}`,
-  );
+  rows.flatMap((row) => {
+    const { name, value } = settingOf(row);
+    return row.refusal === undefined ? [] : `"${row.work}" (${name}: ${value}): ${row.refusal}`;
+  });
+
+export const NO_FIGURE = 'no reliable figure';
 
 /** A row without figures stays, so that a reader sees what is missing. */
 export function headlineTable(rows: readonly HeadlineRow[], label: string): string {
-  const cells = rows.map(({ work, client, figures }) => {
-    if (figures === undefined) return [work, client, '', '', 'no reliable figure'];
+  const cells = rows.map(({ figures, ...row }) => {
+    const names = [row.work, settingOf(row).value];
+    if (figures === undefined) return [...names, '', '', NO_FIGURE];
     const ratio = `${figures.ratio.toFixed(2)} (${rangeOf(figures)})`;
-    return [work, client, inShort(figures.quorate), inShort(figures.other), ratio];
+    return [...names, inShort(figures.quorate), inShort(figures.other), ratio];
   });
-  return table(['', 'client', QUORATE, label, `× ${label} (range)`], 2, cells);
+  const setting = rows[0] === undefined ? '' : settingOf(rows[0]).name;
+  return table(['', setting, QUORATE, label, `× ${label} (range)`], 2, cells);
 }
 
 /** The rows as they are recorded: a refused one has no figures. */
 export const publishable = (rows: readonly HeadlineRow[]): HeadlineRow[] =>
-  rows.map(({ work, client, figures, refusal }) => ({ work, client, ...(refusal === undefined && { figures }) }));
+  rows.map(({ figures, refusal, ...name }) => ({ ...name, ...(refusal === undefined && { figures }) }));

@@ -5,6 +5,7 @@ import { median } from '../measure.js';
 import type { BenchOptions } from '../options.js';
 import { processorSeconds } from '../quorate-load/watching.js';
 import { inShort, table } from '../markdown.js';
+import { withSlowDisk } from '../slow-disk/disk.js';
 import type { System } from '../system.js';
 import { runKubernetes } from './kubernetes.js';
 
@@ -12,8 +13,24 @@ export const controlPlaneMethod = 'the control plane creates and rolls the pods,
 
 const FIGURES = ['CPU time of the store, s', 'mean time of a request, ms', 'memory of a member, MiB'];
 
-/** Returns the figures as Markdown. The system that goes first in one round goes last in the next. */
-export async function benchControlPlane(systems: readonly System[], { pods, rounds }: BenchOptions): Promise<string> {
+const SLOW_SYNC_MS = 2;
+
+/** Returns the figures as Markdown. */
+export async function benchControlPlane(systems: readonly System[], options: BenchOptions): Promise<string> {
+  const { pods, rounds } = options;
+  const fast = await compareOn('local', systems, options);
+  const slow = await withSlowDisk(async (disk) => {
+    await disk.set(SLOW_SYNC_MS);
+    const slowed = systems.map((system) => disk.under(system));
+    return compareOn(`${SLOW_SYNC_MS} ms, emulated`, slowed, options);
+  });
+  const head = [`Kubernetes, ${pods.toLocaleString('en')} pods`, 'disk', 'Quorate', 'etcd', '× etcd'];
+  const method = rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`;
+  return `${table(head, 2, [...fast, ...(slow ?? [])])}\n\n${method}.\n\n`;
+}
+
+/** Returns the table's rows. The system that goes first in one round goes last in the next. */
+async function compareOn(disk: string, systems: readonly System[], { pods, rounds }: BenchOptions) {
   const sides = ["Quorate by etcd's client", 'etcd'].map((name) => {
     const system = systems.find((each) => each.name === name);
     if (system === undefined) throw new Error(`it needs the system "${name}", which is not installed or not chosen`);
@@ -23,12 +40,10 @@ export async function benchControlPlane(systems: readonly System[], { pods, roun
     for (const { system, taken } of round % 2 === 0 ? sides : sides.toReversed())
       taken.push(await oneRound(system, pods));
   }
-  const rows = FIGURES.map((figure, at) => {
+  return FIGURES.map((figure, at) => {
     const [quorate = 0, etcd = 0] = sides.map(({ taken }) => median(taken.map((values) => values[at] ?? 0)));
-    return [figure, inShort(quorate), inShort(etcd), (quorate / etcd).toFixed(2)];
+    return [figure, disk, inShort(quorate), inShort(etcd), (quorate / etcd).toFixed(2)];
   });
-  const head = [`Kubernetes, ${pods.toLocaleString('en')} pods`, 'Quorate', 'etcd', '× etcd'];
-  return `${table(head, 1, rows)}\n\n${rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`}.\n\n`;
 }
 
 /** The `FIGURES` of a new cluster. */
