@@ -17,7 +17,7 @@
  *   --rows put-50,get,lock,put-500,put-1500,puts   --syncs 2,8 (ms; of `slow-disk`, as are --rounds and --beside)
  *   --minutes 60 (of `soak`)   --restarts 3 (of `big`, `start` and `crash`)   --sync-ms 0.1 (known; else timed)
  *   --quick (every goal in less time: --seconds 2 --elections 5 --connections 1; 100 callers except for put and get)
- *   --write (records the parts that ran, and writes the docs' and the README's figures; other parts keep theirs)
+ *   --write (records those of the manual's parts that ran, and rewrites its tables; other parts keep their figures)
  *     Without another flag, it measures every part with the settings in sitting.ts. --resume goes on with that.
  *
  * Results are saved after each part. A measurement that fails is named in them, and makes the exit code 1.
@@ -170,11 +170,9 @@ const etcdVersion = (): string =>
 function record(): void {
   if (failures.size > 0) throw new Error(`these measurements failed: ${[...failures].join('; ')}`);
   const methods: Readonly<Record<string, string>> = {
-    ...Object.fromEntries(options.cases.map(({ operation }) => [operation, method(options)])),
     ...watchingMeanings,
     ...(results.headline && { headline: headlineMethod(results.headline) }),
     ...(results.slowDisk && { 'slow-disk': headlineMethod(results.slowDisk) }),
-    calls: callsMethod,
     kubernetes: controlPlaneMethod,
   };
   const etcd = systems.some(({ name }) => name === 'etcd') ? `, etcd ${etcdVersion()}` : '';

@@ -137,7 +137,7 @@ function figureOf(goal: Goal, report: Report, system: SystemName): number | unde
 /* ---- all figures ----------------------------------------------------------------------------------------------- */
 
 /** One operation for the manual: a row for each number of callers, and a column for each system. */
-export function ratesTable(rows: readonly Row[]): string {
+function ratesTable(rows: readonly Row[]): string {
   const [first] = rows;
   if (first === undefined) return '';
   const systems = [...new Set(rows.map((row) => row.system))];
@@ -207,7 +207,7 @@ function watchingTable(watching: readonly Watching[]): string {
 export const electionTable = (elections: readonly Elections[]): string =>
   elections.length === 0 ? '' : table(electionHead, 1, elections.map(electionCells));
 
-export function bigTable(big: readonly Big[]): string {
+function bigTable(big: readonly Big[]): string {
   if (big.length === 0) return '';
   const lines = big.map((each) => [
     `${each.system}, ${inShort(each.keys)} keys`,

@@ -18,6 +18,7 @@ const emptyRun: Run = {
 const record = (found: Partial<Run>) =>
   recordsOf({ ...emptyRun, ...found }, () => ({ versions: 'Quorate 9.9.9', method: 'a test' }));
 
+const BIG = { keys: 1e6, filled_seconds: 1, loaded_MiB: [1], page_ms: 1, restart_ms: [1], restarted_MiB: 1 };
 const figures = { quorate: 777, other: 500, ratio: 1.55, low: 1.4, high: 1.7 };
 const allRows = headlineCases.flatMap(({ rows }) => rows.map((row) => ({ ...row, figures })));
 const recordRows = (rows: readonly HeadlineRow[]) =>
@@ -27,17 +28,15 @@ test('the pages show the recorded figures (npm run bench -- --only none --write 
   for (const { is, shouldBe } of figurePages(readRecorded())) assert.equal(is, shouldBe);
 });
 
-test("the README's figures are all from the headline run, and no two rows have the same name and client", () => {
-  const records = recordRows(allRows);
-  assert.deepEqual(Object.keys(records), ['headline']);
-  const pages = figurePages({ ...readRecorded(), ...records }).slice(0, 2);
-  const [readme = [], performance = []] = pages.map(({ shouldBe }) => {
-    assert.match(shouldBe, /Quorate 9\.9\.9/);
-    return shouldBe.split('\n').filter((line) => /\| [\d,.]+ \|/.test(line));
-  });
-  assert.equal(readme.length, allRows.filter(({ isInReadme }) => isInReadme).length);
-  assert.equal(new Set(performance).size, allRows.length);
-  for (const line of [...readme, ...performance]) assert.ok(line.endsWith('| 777 | 500 | 1.55 (1.40 to 1.70) |'), line);
+test('the README has a column for each disk, and marks only clear wins', () => {
+  const slow = (sync_ms: number, high: number) =>
+    allRows.map((row) => ({ ...row, sync_ms, figures: { ...figures, ratio: 0.8, low: 0.7, high } }));
+  const { records } = record({ slowDisk: { rows: { [ETCD]: [...slow(2, 1.1), ...slow(8, 0.9)] }, cases: {} } });
+  const readme = figurePages({ ...readRecorded(), ...recordRows(allRows), ...records })[0]?.shouldBe ?? '';
+  assert.ok(readme.includes('| 1.00 ms | 2 ms, emulated | 8 ms, emulated |'));
+  assert.ok(readme.includes('| 50 puts a second: latency | 1.55 | 0.80 | **0.80** |'));
+  assert.ok(readme.includes('| 100 callers: puts a second | **1.55** | 0.80 | 0.80 |'));
+  assert.doesNotMatch(readme, /no reliable figure/);
 });
 
 test('a refused figure is on no page, and a run with only refused figures is not recorded', () => {
@@ -45,7 +44,7 @@ test('a refused figure is on no page, and a run with only refused figures is not
   const records = recordRows([...refused.slice(0, 1), ...allRows.slice(1)]);
   assert.doesNotMatch(JSON.stringify(records), /98765/);
   for (const { shouldBe } of figurePages({ ...readRecorded(), ...records }).slice(0, 2)) {
-    assert.ok(shouldBe.includes(`| ${refused[0]?.work} | etcd's |  |  | no reliable figure |`));
+    assert.match(shouldBe, /^\| 50 puts a second: latency.*no reliable figure/m);
   }
   assert.deepEqual(recordRows(refused), {});
 });
@@ -57,19 +56,14 @@ test('a part with a table of its own is recorded, and shown under its title', ()
   assert.ok(pages.some(({ shouldBe }) => shouldBe.includes('## Three sites\n\n| put | 1.0 / 2.0 |')));
 });
 
-test('a claim in the README names the version with which its part was last measured', () => {
-  const { records } = record({ threeSites: '| put | 1.0 / 2.0 |' });
-  const readme = figurePages({ ...readRecorded(), ...records })[0]?.shouldBe ?? '';
-  assert.deepEqual(readme.match(/\[measured with 9\.9\.9\]\(.*?\)/g), [
-    '[measured with 9.9.9](docs/reference/benchmark-results.md#three-sites)',
-  ]);
-});
-
 test('a part without etcd, or with another number of keys, is not recorded', () => {
-  const start = (['Quorate', 'etcd'] as const).map((system) => ({ system, value: 1 }));
-  const { records, incomplete } = record({ bulk: start.slice(0, 1), start, keys: 1_000 });
-  assert.deepEqual(records, {});
-  assert.match(incomplete.join('\n'), /^bulk is not recorded.*\nstart is not recorded.*10000000 keys/);
+  const big = (['Quorate', 'etcd'] as const).map((system) => ({ system, ...BIG }));
+  assert.deepEqual(Object.keys(record({ big, keys: 1e6 }).records), ['big']);
+  for (const found of [{ big: big.slice(0, 1), keys: 1e6 }, { big, keys: 1_000 }]) {
+    const { records, incomplete } = record(found);
+    assert.deepEqual(records, {});
+    assert.match(incomplete.join('\n'), /^big is not recorded.*1000000 keys/);
+  }
 });
 
 test('--write alone measures each part of the manual once, with flags that the benchmark takes', () => {

@@ -46,47 +46,28 @@ function summary(records: Records): string {
   return `${table(['Quorate ÷ etcd, if a sync takes', ...head], 1, cells)}\n\nMeasured with ${versions}.`;
 }
 
-/** A claim outside the tables names its version in a link to the section of the appendix that supports it. */
-const VERSION_LINK = /\[measured with [^\]]+\](\([\w/]*benchmark-results\.md#([\w-]+)\))/g;
-
-function withVersions(text: string, records: Records): string {
-  return text.replace(VERSION_LINK, (_, target: string, anchor: string) => {
-    const part = Object.keys(parts).find((name) => parts[name]?.title.toLowerCase().replaceAll(' ', '-') === anchor);
-    const version = /Quorate ([^,]+)/.exec(recordOf(records, part ?? anchor).versions)?.[1];
-    return `[measured with ${version}]${target}`;
-  });
-}
-
 /**
  * Without the goals themselves, which are the project's concern and not a user's. A goal that is newer than the record
  * of its part has no row until that part is measured again.
  */
 function goalTable(records: Records): string {
   const rows = goals.flatMap((goal) => {
-    const found = recordOf(records, partOf(goal)).figures[goal.work];
+    const found = records[partOf(goal)]?.figures[goal.work];
     return found === undefined ? [] : [goalCells(goal, found).slice(0, 4)];
   });
   return table(goalHead.slice(0, 4), 1, rows);
 }
 
-/** What a part's report has for contributors only: its goals, its number of kills, and its floods of logins. */
-const HIDDEN_LINES = /^(Goal met|\d+ logins at once)/;
+/** What a part's report has for contributors only. */
 const HIDDEN_COLUMNS = /^ ?(goal|met|kills)\b/;
-/** These columns name a group of rows, so only the group's first row shows them. */
-const GROUP_COLUMNS = /^ (link|work) $/;
 
 /** A part's report, as the manual shows it. */
 function forReaders(lines: readonly string[]): readonly string[] {
-  const rows = lines.filter((line) => !HIDDEN_LINES.test(line)).map((line) => line.split('|'));
   let head: readonly string[] | null = null;
-  return rows.map((cells, row) => {
-    head = cells[0] === '' && cells.length > 1 ? (head ?? cells) : null;
-    const isRepeated = (at: number): boolean =>
-      GROUP_COLUMNS.test(head?.[at] ?? '') && cells[at] === rows[row - 1]?.[at];
-    return cells
-      .map((cell, at) => (isRepeated(at) ? ' ' : cell))
-      .filter((_, at) => !HIDDEN_COLUMNS.test(head?.[at] ?? ''))
-      .join('|');
+  return lines.map((line) => {
+    const cells = line.split('|');
+    head = line.startsWith('|') ? (head ?? cells) : null;
+    return cells.filter((_, at) => !HIDDEN_COLUMNS.test(head?.[at] ?? '')).join('|');
   });
 }
 
@@ -103,7 +84,7 @@ function groupedBy(names: readonly string[], keyOf: (name: string) => string): r
   return [...groups];
 }
 
-/** States a machine, a set of versions or a command once for all parts that share it. */
+/** States a machine or a set of versions once for all parts that share it. */
 function methods(records: Records): readonly string[] {
   const machineOf = (name: string): string => `**Machine: ${recordOf(records, name).machine}.**`;
   const versionsOf = (name: string): string => {
@@ -117,23 +98,12 @@ function methods(records: Records): readonly string[] {
   ]);
 }
 
-/** A recorded method is a command, which may be followed by a colon and a note. */
-function commands(records: Records, names: readonly string[]): string {
-  const commandOf = (name: string): string => /^`[^`]*`/.exec(recordOf(records, name).method)?.[0] ?? '';
-  const noteOf = (name: string): string => recordOf(records, name).method.slice(commandOf(name).length);
-  const titles = (some: readonly string[]): string => some.map((name) => parts[name]?.title).join(', ');
-  const items = groupedBy(names, commandOf).flatMap(([command, same]) => {
-    const notes = groupedBy(same, noteOf);
-    if (notes.length === 1) return `- ${titles(same)}: ${command}${notes[0]?.[0]}`;
-    const noted = notes.filter(([note]) => note !== '');
-    return [`- ${titles(same)}: ${command}`, ...noted.map(([note, some]) => `  - ${titles(some)}${note}`)];
-  });
-  return items.join('\n');
-}
+const commands = (records: Records, names: readonly string[]): string =>
+  names.map((name) => `- ${parts[name]?.title}: ${recordOf(records, name).method}`).join('\n');
 
 function appendix(records: Records): string {
   const sections = Object.entries(parts).flatMap(([name, { title }]) => section(records, name, title));
-  const shared = ['## Watches, leases and many keys', goalTable(records)];
+  const shared = ['## Many watchers and many keys', goalTable(records)];
   return [...shared, ...sections, '## How each part was measured', ...methods(records)].join('\n\n');
 }
 
@@ -146,7 +116,6 @@ export function figurePages(records: Records): readonly { page: string; is: stri
       'slow disks': headlineTable(rowsOf(records, 'slow-disk'), ETCD),
     },
     'docs/reference/benchmark-results.md': { parts: appendix(records) },
-    'docs/overload.md': {},
   };
   return Object.entries(pages).map(([page, blocks]) => {
     const is = readFileSync(new URL(page, root), 'utf8');
@@ -157,7 +126,7 @@ export function figurePages(records: Records): readonly { page: string; is: stri
       if (from < 0 || to < 0) throw new Error(`${page}: the marks ${begin} and ${END} are missing`);
       return `${text.slice(0, from)}${begin}\n\n${block}\n\n${text.slice(to)}`;
     }, is);
-    return { page, is, shouldBe: withVersions(shouldBe, records) };
+    return { page, is, shouldBe };
   });
 }
 

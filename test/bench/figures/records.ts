@@ -1,13 +1,12 @@
 /** What `--write` keeps of a run: one record for each part, so that a part can be measured again alone. */
 import type { Backup } from '../backup/backup.js';
 import { backupAsMarkdown } from '../backup/report.js';
-import type { Operation } from '../cases.js';
 import { goals, partOf } from '../goals.js';
 import type { Headline } from '../headline/headline.js';
 import { ETCD, type HeadlineRow, publishable } from '../headline/ratios.js';
-import { type Join, joinAsMarkdown } from '../join.js';
+import type { Join } from '../join.js';
 import { machineInWords } from '../machine.js';
-import { bigTable, compare, type Comparison, electionTable, ratesTable, type Report } from '../report.js';
+import { compare, type Comparison, electionTable, type Report } from '../report.js';
 
 export interface Run extends Report {
   readonly backup: readonly Backup[];
@@ -47,47 +46,22 @@ export interface PartRecord {
 
 export type Records = Readonly<Record<string, PartRecord>>;
 
-const rowsOf = (operation: Operation) => (run: Run) =>
-  ratesTable(run.rows.filter((row) => row.operation === operation));
-
 interface Part {
   readonly title: string;
   readonly details?: (run: Run) => string | undefined;
 }
 
-/** By their names for `--only`, in the order of the appendix. */
+/** The parts that the manual shows, by their names for `--only`, in the order of the appendix. */
 export const parts: Readonly<Record<string, Part>> = {
   headline: { title: 'The headline run' },
   'slow-disk': { title: 'Slow disks' },
-  calls: { title: 'Function calls', details: (run) => run.calls },
   kubernetes: { title: 'Kubernetes', details: (run) => run.kubernetes },
-  put: { title: 'Puts', details: rowsOf('put') },
-  get: { title: 'Linearizable gets', details: rowsOf('get') },
-  txn: { title: 'Transactions', details: rowsOf('txn') },
-  range: { title: 'Ranges', details: rowsOf('range') },
-  bulk: { title: 'Large transactions' },
-  delay: { title: 'Watch latency' },
   watch: { title: 'Many watchers' },
-  stalled: { title: 'A watcher that never reads' },
-  followers: { title: 'Callers that follow keys in a loop', details: (run) => run.followers },
   overload: { title: 'More callers than can be served', details: (run) => run.overload },
-  leases: { title: 'Leases' },
   election: { title: 'Failover', details: (run) => electionTable(run.elections) },
-  crash: { title: 'After a crash of all members', details: (run) => run.crash },
-  big: { title: 'A large store', details: (run) => bigTable(run.big) },
-  memory: { title: 'Memory', details: (run) => run.memory },
-  start: { title: 'Start after a restore' },
-  join: { title: 'While a member joins', details: (run) => run.join && joinAsMarkdown(run.join) },
+  big: { title: 'A large store' },
   backup: { title: 'Backup and restore', details: (run) => backupAsMarkdown(run.backup) },
-  rewind: { title: 'Restore from the archive', details: (run) => run.rewind },
-  auth: { title: 'With authentication', details: (run) => run.auth },
-  hop: { title: 'With their own NATS servers', details: (run) => run.hop },
-  http2: { title: 'Our HTTP/2 server', details: (run) => run.http2 },
-  archive: { title: 'Writing the archive', details: (run) => run.archive },
-  limits: { title: 'Limits by prefix and user', details: (run) => run.limits },
-  replica: { title: 'Replicas', details: (run) => run.replica },
   'three-sites': { title: 'Three sites', details: (run) => run.threeSites },
-  sites: { title: 'Slow links between sites', details: (run) => run.sites },
 };
 
 /** A part that ran without a figure that the docs show gets no record, but a line in `incomplete`. */

@@ -21,37 +21,17 @@ interface Step {
 
 const withoutJetStream = '--systems quorate,etcd-api,etcd';
 
-/** The step behind the README's figures comes first. */
+/** The steps behind the README's figures come first. */
 export const steps: readonly Step[] = [
   { parts: 'headline', flags: '--rounds 10', minutes: 10 },
   { parts: 'slow-disk', flags: '--rounds 10', minutes: 9 },
-  { parts: 'calls', flags: '--systems quorate', minutes: 1 },
-  { parts: 'kubernetes', flags: '--rounds 3', minutes: 7 },
-  { parts: 'put,get', flags: '--seconds 2 --rounds 3 --connections 1', minutes: 10 },
+  { parts: 'kubernetes', flags: '--rounds 3', minutes: 14 },
   { parts: 'election', flags: '--elections 7', minutes: 5 },
-  {
-    parts: 'txn,range',
-    flags: `--seconds 2 --callers 1,100,1000 --connections 1 ${withoutJetStream}`,
-    minutes: 3,
-  },
-  { parts: 'delay,watch,stalled,leases', flags: `--seconds 2 ${withoutJetStream}`, minutes: 3 },
-  { parts: 'followers', flags: '--systems quorate', minutes: 2 },
+  { parts: 'watch', flags: `--seconds 2 ${withoutJetStream}`, minutes: 1 },
   { parts: 'overload', flags: withoutJetStream, minutes: 6 },
-  { parts: 'http2', flags: '--systems quorate', minutes: 1 },
-  { parts: 'crash', flags: '--restarts 3', minutes: 2 },
-  { parts: 'big,bulk', flags: '--restarts 3', minutes: 3 },
-  { parts: 'archive', flags: '--rounds 5', minutes: 1 },
-  { parts: 'limits', flags: '--seconds 3', minutes: 2 },
-  { parts: 'replica', flags: '--seconds 5', minutes: 2 },
-  { parts: 'hop', flags: '--seconds 1 --rounds 3 --callers 1,100', minutes: 2 },
-  { parts: 'auth', flags: '--seconds 1 --rounds 3 --callers 1,100', minutes: 4 },
-  { parts: 'join', flags: '--seconds 5', minutes: 2 },
+  { parts: 'big', flags: '--restarts 3', minutes: 3 },
   { parts: 'three-sites', flags: withoutJetStream, minutes: 5 },
-  { parts: 'sites', flags: '--rounds 1', minutes: 8 },
-  { parts: 'rewind', flags: '--keys 1000000', minutes: 2 },
-  { parts: 'memory', flags: '--keys 200000', minutes: 2 },
   { parts: 'backup', flags: '--keys 1000000', minutes: 4 },
-  { parts: 'start', flags: '--keys 10000000 --restarts 1', minutes: 7 },
 ];
 
 export const argumentsOf = ({ parts, flags }: Step): string[] => ['--only', parts, ...flags.split(' '), '--write'];
