@@ -136,24 +136,6 @@ function figureOf(goal: Goal, report: Report, system: SystemName): number | unde
 
 /* ---- all figures ----------------------------------------------------------------------------------------------- */
 
-/** One operation for the manual: a row for each number of callers, and a column for each system. */
-function ratesTable(rows: readonly Row[]): string {
-  const [first] = rows;
-  if (first === undefined) return '';
-  const systems = [...new Set(rows.map((row) => row.system))];
-  const cell = (callers: number, system: string): string => {
-    const row = rows.find((each) => each.callers === callers && each.system === system);
-    if (row === undefined) return '';
-    const latencies = [row.p50_us, row.p99_us].map((us) => (us / 1_000).toFixed(2));
-    const failures = row.errors > 0 ? `, **${row.errors} failed**` : '';
-    return `${inShort(row.count / row.seconds)} (${latencies.join(', ')})${failures}`;
-  };
-  const lines = [...new Set(rows.map((row) => row.callers))]
-    .sort((a, b) => a - b)
-    .map((callers) => [String(callers), ...systems.map((system) => cell(callers, system))]);
-  return `${table(['callers', ...systems], 1, lines)}\n\n${first.operation}: ${meanings[first.operation]}.`;
-}
-
 function throughputTable(rows: readonly Row[]): string {
   if (rows.length === 0) return '';
   const head = ['operation', 'callers', 'system', 'per second', '× etcd', 'p50 ms', 'p90 ms', 'p99 ms', 'max ms'];

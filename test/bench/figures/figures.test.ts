@@ -59,7 +59,10 @@ test('a part with a table of its own is recorded, and shown under its title', ()
 test('a part without etcd, or with another number of keys, is not recorded', () => {
   const big = (['Quorate', 'etcd'] as const).map((system) => ({ system, ...BIG }));
   assert.deepEqual(Object.keys(record({ big, keys: 1e6 }).records), ['big']);
-  for (const found of [{ big: big.slice(0, 1), keys: 1e6 }, { big, keys: 1_000 }]) {
+  for (const found of [
+    { big: big.slice(0, 1), keys: 1e6 },
+    { big, keys: 1_000 },
+  ]) {
     const { records, incomplete } = record(found);
     assert.deepEqual(records, {});
     assert.match(incomplete.join('\n'), /^big is not recorded.*1000000 keys/);
