@@ -1,4 +1,7 @@
-/** A released version, built from this clone's history into `.cache/` when a test first needs it. */
+/**
+ * A released version, built from this clone's history into `.cache/` when a test first needs it. It uses this clone's
+ * packages, which is why `pino` is among them.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
