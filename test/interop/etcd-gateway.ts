@@ -258,7 +258,11 @@ function watchOver(address: string, key: Bytes, options: WatchOptions): Watcher 
     },
     created,
     revision: 0,
-    on: notHere,
+    /** It never loses its connection, so no other event matters. */
+    on(event, listener) {
+      if (event === 'connected') created.then(listener as () => void, () => undefined);
+      return this;
+    },
     off: notHere,
     requestProgress: notHere,
     cancel: async () => over.abort(),

@@ -54,7 +54,7 @@ const outcomesWhere = (sessionEnd: string): Outcomes => ({
   'leaderOf ask': closedClient,
   'observeLeader leader': closedClient,
   'observeLeader nobody': closedClient,
-  'resumeElection proclaim': 'election: not leader',
+  'resumeElection proclaim': `election: not leader (${sessionEnd})`,
   'createLivenessProbe watch': closedClient,
   'createMutex lock': `mutex: session is expired (${sessionEnd})`,
   'exclusively repeating': closedClient,
