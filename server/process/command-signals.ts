@@ -80,7 +80,9 @@ export function interruption(ending: Ending = 'at a second signal'): AbortSignal
 }
 
 /** For a command whose child has caught Ctrl-C, and has chosen the exit code. */
-export function keepExitCode(): void {
+export async function keepExitCode(): Promise<void> {
+  // The child's exit can be reported before our own SIGINT.
+  await receiveSignals();
   isCtrlCPending = false;
 }
 
@@ -119,20 +121,20 @@ export async function exit(code: number): Promise<never> {
   if (!stop.signal.aborted) ends = 'at once';
   await writtenInTime(process.stdout);
   await writtenInTime(process.stderr);
-  await receiveLastSignals();
+  // [safety] An exit would swallow a signal that came during the last stretch of work.
+  await receiveSignals();
+  if (hasControllingTerminal()) process.removeAllListeners('SIGINT');
   // A program that holds all our streams has sent SIGINT itself, to ask for the regular end.
-  if (code === 0 && terminals.length === 0) keepExitCode();
+  if (code === 0 && terminals.length === 0) isCtrlCPending = false;
   return exitNow(outputFailureCode || code);
 }
 
 const nextTurn = () => new Promise<void>((resolve) => realClock.soon(resolve));
 
-/** [safety] A signal that came during the last stretch of work waits for the event loop. An exit would swallow it. */
-async function receiveLastSignals(): Promise<void> {
-  // Only between two of these is the loop sure to look for signals.
+/** A signal waits for the event loop, which is sure to look for one only between two of these turns. */
+async function receiveSignals(): Promise<void> {
   await nextTurn();
   await nextTurn();
-  if (hasControllingTerminal()) process.removeAllListeners('SIGINT');
 }
 
 function exitNow(wanted: number | NodeJS.Signals): never {

@@ -74,11 +74,11 @@ export async function runLocked(terminal: Terminal, held: Held, words: readonly 
   });
   forwardInterruption(terminal.interruption(), job);
   const { code, error, killedBy } = await job.ended;
-  if (killedBy === undefined && code !== INTERRUPTED_CODE) keepExitCode();
   // After a pause of this process, the job's end may be seen before the timer.
   const isLost = state !== 'running' || machineTimeMs() >= times.kill_ms;
   state = 'ended';
   for (const timer of Object.values(timers)) realClock.clearTimeout(timer);
+  if (killedBy === undefined && code !== INTERRUPTED_CODE) await keepExitCode();
   if (isLost) {
     loss ??= new Error('the lease was not renewed in time', { cause: renewalFailure });
     terminal.complain(lossWarning(loss));
