@@ -1,8 +1,7 @@
 /** `get`: a key or a range of keys. */
 import type { Command, Option } from 'commander';
 import type { GetOptions, GetResponse, SortOrder, SortTarget } from '../../../client/types.js';
-import { isError } from '../../../common/api/errors.js';
-import { EMPTY, fromText, NUL } from '../../../common/base/bytes.js';
+import { fromText, NUL } from '../../../common/base/bytes.js';
 import { omitEmpty } from '../go-format/json.js';
 import type { JsonObject } from '../go-format/json.js';
 import { quoteText } from '../go-format/quote.js';
@@ -21,7 +20,6 @@ import type { Run, ToBytes } from '../command-context.js';
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-error.js';
 import { boolFlag, choiceFlag, countFlag } from '../command-line/flags.js';
 import { takes } from '../../../common/base/suggestions.js';
-import { compactedFailure } from './history/archive-advice.js';
 import { revisionFlag, revisionOf } from './history/revision-flag.js';
 
 export interface GetFlags {
@@ -75,12 +73,7 @@ const get: Run<GetFlags> = async (context, words, flags) => {
   const rev = await revisionOf(context, flags.rev);
   const { key, options } = getOperation(words, { ...flags, rev }, fromText);
   const format = context.format();
-  const client = await context.client();
-  const response = await client.kv.get(key, options).catch(async (error: Error) => {
-    if (!isError(error, 'Compacted')) throw error;
-    const prefix = options.fromKey || options.rangeEnd !== undefined ? EMPTY : key;
-    throw await compactedFailure(client, prefix, error.message);
-  });
+  const response = await (await context.client()).kv.get(key, options);
   if (flags.countOnly && format !== 'fields') throw badArguments('--count-only is only for `--write-out=fields`');
   if (flags.printValueOnly && format !== 'simple') {
     throw badArguments('print-value-only is only for `--write-out=simple`');

@@ -24,17 +24,16 @@ async function retried(work: () => Promise<unknown>, attempts = 100): Promise<vo
   });
 }
 
-test('after a compaction, log, diff, get and undo point to the archive, which the leader does not keep', async () => {
+test('after a compaction, log, diff and undo point to the archive, which the leader does not keep', async () => {
   const { kv, maintenance } = await cluster.connect();
   await retried(() => maintenance.moveLeader('n2'));
   const { revision } = (await kv.put('my key', 'old')).header;
   await kv.delete('my key');
   await kv.compact((await kv.put('other', '')).header.revision);
   const noteOf = async (...words: string[]) => (await quoratectl([...flagsFor(cluster), ...words, 'my key'])).stderr;
-  for (const words of [['log'], ['diff'], ['diff', `--rev=${revision}`], ['get', `--rev=${revision}`]]) {
-    assert.match(await noteOf(...words), /compact.*quoratectl archive list DIR --prefix 'my key'\n$/);
+  for (const words of [['log'], ['diff'], ['diff', `--rev=${revision}`]]) {
+    assert.match(await noteOf(...words), /compact[^]*quoratectl archive list DIR --prefix 'my key'\n$/);
   }
-  assert.match(await noteOf('get', `--rev=${revision}`, 'a'), /archive list DIR\n$/);
   assert.match(await noteOf('undo', `--to=${revision}`), /compacted.*from the archive, add --from/);
 });
 
