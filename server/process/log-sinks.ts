@@ -43,10 +43,15 @@ function reopenedSink(descriptor: number): Sink {
 function polledSink(descriptor: number): Sink {
   const call = loadLibc();
   const pollfd = Int32Array.of(descriptor, POLLOUT);
-  return (bytes) => {
-    const isReady = call('int poll(void *, unsigned long, int)', pollfd, 1, 0) > 0;
-    return isReady ? writeSync(descriptor, bytes.subarray(0, PIPE_BUF)) : 0;
+  const isReady = (): boolean => {
+    try {
+      return call('int poll(void *, unsigned long, int)', pollfd, 1, 0) > 0;
+    } catch (error) {
+      // With a limit of no descriptors, every poll fails. That must not silence the log.
+      return hasCode(error, 'EINVAL');
+    }
   };
+  return (bytes) => (isReady() ? writeSync(descriptor, bytes.subarray(0, PIPE_BUF)) : 0);
 }
 
 export class LogFile {
