@@ -64,9 +64,8 @@ test('backups that fail, and a certificate that has ended, until their files are
   const [port = 0] = await freePorts(1);
   const tls = { 'listen-client-urls': `https://127.0.0.1:${port}`, 'cert-file': cert, 'key-file': key };
   await restartWith({ ...tls, 'backup-dir': backups, 'backup-interval': '1s' });
-  await finds('certificate-ends', /of n1 expired .* ago.*cert\.pem.*SIGHUP/);
+  await finds('certificate-ends', /of n1 expired .* ago.*cert\.pem/);
   install(1);
-  process.kill(cluster.pid('n1'), 'SIGHUP');
   await clears('certificate-ends');
   rmSync(backups, { recursive: true, force: true, maxRetries: 5 });
   writeFileSync(backups, 'a file in the place of the directory');
