@@ -4,7 +4,8 @@
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, watch, stalled, leases,
  *                                  election, bulk, big, calls; only if --only names them: headline, kubernetes, crash,
  *                                  start, join, backup, rewind, memory, auth, hop, limits, archive, replica,
- *                                  followers, overload, http2, sites, three-sites, soak, slow-disk; none measures nothing
+ *                                  followers, overload, http2, sites, three-sites, soak, slow-disk;
+ *                                  none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
