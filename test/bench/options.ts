@@ -229,7 +229,7 @@ function partsInRounds(
   const syncs_ms = (given.syncs ?? SYNCS_MS).split(',').map((text) => milliseconds('syncs', text));
   return {
     headline: { cases: rowsOf('headline', headlineRows).map(headlineCase), rounds, beside },
-    slowDisk: { rows: rowsOf('slow-disk', slowDiskRows), syncs_ms, rounds, beside },
+    slowDisk: { rows: rowsOf('slow-disk', slowDiskRows), syncs_ms, rounds, beside, isRequired: given.write },
   };
 }
 

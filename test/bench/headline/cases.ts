@@ -76,13 +76,17 @@ async function saturate(system: System, cluster: Cluster, operation: 'put' | 'ge
   return [count / seconds];
 }
 
-const oneCaller = (operation: OneCallerTask['operation'], seconds: number, row: RowName): HeadlineCase => ({
+type Operation = OneCallerTask['operation'];
+
+export async function medianCall_ms(system: System, cluster: Cluster, operation: Operation, seconds: number) {
+  const { taken_ms } = await perform(system, cluster, { mode: 'oneCaller', operation, seconds });
+  return median(taken_ms);
+}
+
+const oneCaller = (operation: Operation, seconds: number, row: RowName): HeadlineCase => ({
   name: operation,
   rows: [row],
-  measure: async ({ system }, cluster) => {
-    const { taken_ms } = await perform(system, cluster, { mode: 'oneCaller', operation, seconds });
-    return [median(taken_ms)];
-  },
+  measure: async ({ system }, cluster) => [await medianCall_ms(system, cluster, operation, seconds)],
 });
 
 async function list({ system, own }: Contender, cluster: Cluster): Promise<Values> {

@@ -19,7 +19,7 @@ const SLOW_SYNC_MS = 2;
 export async function benchControlPlane(systems: readonly System[], options: BenchOptions): Promise<string> {
   const { pods, rounds } = options;
   const fast = await compareOn('local', systems, options);
-  const slow = await withSlowDisk(async (disk) => {
+  const slow = await withSlowDisk(options.write, async (disk) => {
     await disk.set(SLOW_SYNC_MS);
     const slowed = systems.map((system) => disk.under(system));
     return compareOn(`${SLOW_SYNC_MS} ms, emulated`, slowed, options);

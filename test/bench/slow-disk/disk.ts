@@ -1,5 +1,5 @@
 /** An emulated disk whose syncs take milliseconds, as those of a network volume do. file-system.c serves it. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -22,10 +22,12 @@ export interface SlowDisk {
   unmount(): Promise<void>;
 }
 
-/** Where FUSE is missing, it says so, and returns undefined. */
-export async function withSlowDisk<T>(use: (disk: SlowDisk) => Promise<T>): Promise<T | undefined> {
+/** Where FUSE is missing, it says so, and returns undefined. If `isRequired`, it throws instead. */
+export async function withSlowDisk<T>(isRequired: boolean, use: (disk: SlowDisk) => Promise<T>): Promise<T | undefined> {
   const disk = await mount().catch((error: unknown) => {
-    log(`the slow disk is left out. It needs /dev/fuse, cc, fuse3 and libfuse3-dev: ${errorText(error)}`);
+    const needs = `needs /dev/fuse, cc, fuse3 and libfuse3-dev: ${errorText(error)}`;
+    if (isRequired) throw new Error(`the slow disk ${needs}`);
+    log(`the slow disk is left out. It ${needs}`);
     return undefined;
   });
   return disk && use(disk).finally(() => disk.unmount());
@@ -39,6 +41,8 @@ async function mount(): Promise<SlowDisk> {
   const path = temporaryDirectory();
   // Detached, so that it outlives a Ctrl-C, and unmounts.
   const server = spawn(program, [directoryOnDisk(), path], { stdio: ['pipe', 'pipe', 'inherit'], detached: true });
+  // After an interruption, the temporary directory would still be mounted when it is removed.
+  process.prependOnceListener('exit', () => spawnSync('fusermount3', ['-u', '-z', path]));
   const exited = once(server, 'exit');
   const answers = createInterface(server.stdout)[Symbol.asyncIterator]();
   // The missing answer reports a server that has exited.

@@ -1,7 +1,7 @@
 /** The part `slow-disk`: rounds as in the headline run, with every system on the same emulated disk. */
 import { grouped } from '../../../common/text/amounts.js';
 import { pause } from '../../../server/process/clock.js';
-import { byEtcds, type HeadlineCase, headlineCase, steadyPuts } from '../headline/cases.js';
+import { byEtcds, type HeadlineCase, headlineCase, medianCall_ms, steadyPuts } from '../headline/cases.js';
 import { benchHeadline, type Headline, type HeadlineOptions } from '../headline/headline.js';
 import type { System } from '../system.js';
 import { type SlowDisk, withSlowDisk } from './disk.js';
@@ -10,6 +10,8 @@ export interface SlowDiskOptions extends Omit<HeadlineOptions, 'cases'> {
   readonly syncs_ms: readonly number[];
   /** The names of the chosen cases. */
   readonly rows: readonly string[];
+  /** Whether it fails without FUSE. */
+  readonly isRequired: boolean;
 }
 
 /** Both stores flush their data within this time after a put. */
@@ -28,10 +30,12 @@ const latencyAt = (rate: number): HeadlineCase => ({
 const getBesidePuts: HeadlineCase = {
   name: 'get',
   rows: [byEtcds('a linearizable get beside 200 puts a second, ms')],
-  measure: async (contender, cluster) => {
-    const puts = steadyPuts(contender.system, cluster, 200, 0.7);
-    const [values] = await Promise.all([headlineCase('get').measure(contender, cluster), puts]);
-    return values;
+  measure: async ({ system }, cluster) => {
+    // The puts begin earlier and end later, since a few moments of fast gets would decide the median.
+    const puts = steadyPuts(system, cluster, 200, 2);
+    const gets = pause(200).then(() => medianCall_ms(system, cluster, 'get', 1));
+    const [get_ms] = await Promise.all([gets, puts]);
+    return [get_ms];
   },
 };
 
@@ -41,6 +45,9 @@ const lonePuts = (disk: SlowDisk, sync_ms: number): HeadlineCase => ({
   rows: ['latency, ms', 'syncs a put', 'time of a sync, ms'].map((figure) => byEtcds(`50 puts a second: ${figure}`)),
   isOnlyPuts: true,
   measure: async ({ system }, cluster) => {
+    // The other store's last flush must not be counted.
+    await pause(FLUSH_MS);
+    await disk.set(sync_ms);
     const { p50_ms, count } = await steadyPuts(system, cluster, 50, 1);
     await pause(FLUSH_MS);
     const syncs = await disk.set(sync_ms);
@@ -67,7 +74,7 @@ function casesAt(disk: SlowDisk, sync_ms: number, chosen: readonly string[]): re
 
 /** Undefined where FUSE is missing. */
 export function benchSlowDisk(systems: readonly System[], options: SlowDiskOptions): Promise<Headline | undefined> {
-  return withSlowDisk((disk) => {
+  return withSlowDisk(options.isRequired, (disk) => {
     const cases = options.syncs_ms.flatMap((sync_ms) => casesAt(disk, sync_ms, options.rows));
     return benchHeadline(systems, { ...options, cases }, (system) => disk.under(system).start());
   });
