@@ -25,6 +25,8 @@ export const pause = (delay_ms: number, clock = realClock): Promise<void> =>
     clock.setTimeout(resolve, delay_ms);
   });
 
+export const nextTurn = (): Promise<void> => new Promise((resolve) => realClock.soon(resolve));
+
 export const blockThread = (for_ms: number): void =>
   void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, for_ms);
 

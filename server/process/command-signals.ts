@@ -10,7 +10,7 @@ import { closeSync, constants as files, openSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
-import { pause, realClock } from './clock.js';
+import { nextTurn, pause } from './clock.js';
 import { loadLibc } from './libc.js';
 import { hasFileWork } from './stuck-disk.js';
 import { written } from './command-streams.js';
@@ -128,8 +128,6 @@ export async function exit(code: number): Promise<never> {
   if (code === 0 && terminals.length === 0) isCtrlCPending = false;
   return exitNow(outputFailureCode || code);
 }
-
-const nextTurn = () => new Promise<void>((resolve) => realClock.soon(resolve));
 
 /** A signal waits for the event loop, which is sure to look for one only between two of these turns. */
 async function receiveSignals(): Promise<void> {

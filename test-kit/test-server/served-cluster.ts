@@ -3,7 +3,7 @@ import { createClient, openConnection } from '../../client/client.js';
 import { destinationOf } from '../../client/connection/destination.js';
 import type { Client } from '../../client/types.js';
 import { rootToken, withToken } from '../../server/auth/as-root.js';
-import { pause, realClock } from '../../server/process/clock.js';
+import { nextTurn, pause, realClock } from '../../server/process/clock.js';
 import type { Host } from '../testing/host.js';
 import type { Member } from '../testing/member.js';
 import type { MemoryCluster } from '../testing/memory-cluster.js';
@@ -21,7 +21,6 @@ const UNDECIDED_POLL_MS = 2;
 /** Later than any `advance` gets. */
 const NEVER_MS = 1e14;
 
-const nextTurn = (): Promise<void> => new Promise((resolve) => realClock.soon(resolve));
 const closedError = (): Refusal => new Refusal(409, 'the cluster was reset or stopped during this request');
 
 export class ServedCluster {
