@@ -94,10 +94,11 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
   ),
   ...ignored("it tunes etcd's log", 'logger log-package-levels'),
   ...ignored('log files are not rotated', 'enable-log-rotation? log-rotation-config-json'),
+  ...ignored('quoratectl profile takes CPU profiles without it', 'enable-pprof?'),
   ...ignored(
-    'there is no profiler and no tracing',
-    `enable-pprof? ${alsoExperimental(`enable-distributed-tracing? distributed-tracing-address
-    distributed-tracing-service-name distributed-tracing-instance-id distributed-tracing-sampling-rate`)}`,
+    'the server exports no traces',
+    alsoExperimental(`enable-distributed-tracing? distributed-tracing-address
+    distributed-tracing-service-name distributed-tracing-instance-id distributed-tracing-sampling-rate`),
   ),
   ...ignored('only the v3 API is served', 'enable-v2? experimental-enable-v2v3 v2-deprecation'),
   ...ignored(
