@@ -8,7 +8,7 @@ import { connect } from '../../../client/index.js';
 import { newAuthority, writeCertificates } from '../../access/certificates.js';
 import { root } from '../../access/guide-shell.js';
 import { freePorts } from '../../process/support/ports.js';
-import { assertOnlyItsPrefix, HOLDERS, MEMBERS, OWN, workplace } from './workplace.js';
+import { assertOnlyItsPrefix, DEAD_SERVER, HOLDERS, MEMBERS, OWN, workplace } from './workplace.js';
 
 const TLS = '--cacert ca.crt --cert {name}.crt --key {name}.key';
 
@@ -183,3 +183,23 @@ test('a folder of 0.6.0 takes changes, keeps an application that was added by ha
   await shell('quorate init prod --add-app stock');
   assert.match(optionsOf('stock').username ?? '', /^stock\./);
 });
+
+for (const version of ['0.7.0', '0.8.0']) {
+  test(`a change adds to the pending steps in a state.json of ${version}`, async (t) => {
+    const { shell, read, write } = workplace(t);
+    await shell(`quorate init prod ${MEMBERS} --apps orders`);
+    const sample = readFileSync(join(root, `test/formats/init-state/${version}.json`), 'utf8');
+    write('prod/state.json', sample.replace('nats://127.0.0.1:24871', DEAD_SERVER));
+    const before = JSON.parse(read('prod/state.json')) as object;
+
+    await shell('quorate init prod --add-app billing');
+
+    assert.deepEqual(JSON.parse(read('prod/state.json')), {
+      earlierNodePasswords: [],
+      earlierServers: [],
+      toTry: [],
+      ...before,
+      toAdd: ['root', 'orders', 'billing'],
+    });
+  });
+}
