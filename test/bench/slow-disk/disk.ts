@@ -23,7 +23,10 @@ export interface SlowDisk {
 }
 
 /** Where FUSE is missing, it says so, and returns undefined. If `isRequired`, it throws instead. */
-export async function withSlowDisk<T>(isRequired: boolean, use: (disk: SlowDisk) => Promise<T>): Promise<T | undefined> {
+export async function withSlowDisk<T>(
+  isRequired: boolean,
+  use: (disk: SlowDisk) => Promise<T>,
+): Promise<T | undefined> {
   const disk = await mount().catch((error: unknown) => {
     const needs = `needs /dev/fuse, cc, fuse3 and libfuse3-dev: ${errorText(error)}`;
     if (isRequired) throw new Error(`the slow disk ${needs}`);
