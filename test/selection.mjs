@@ -61,6 +61,7 @@ const slow = [
   'client/values/recipes.',
   'client/values/results-as-json.',
   'common/codec.',
+  'common/overload/request-queue.',
   'common/validation.',
   'machines/raft/direct-steps.',
   'store/archive/',
@@ -83,6 +84,7 @@ const slow = [
   'transport/nats/connection/counts.',
   'transport/nats/connection/seeded.',
   'transport/nats/faults.',
+  'transport/nats/node-connection.',
 ];
 /** `npm run test:quick` leaves these out too. */
 const long = [
