@@ -1,57 +1,81 @@
 /** The `code` field of the log lines that programs recognise. A line's text may change, but its code never does. */
 
-export type LogCode =
+/**
+ * - `event`: it is over when it is logged. It is not kept as a warning, so it cannot push out a problem that lasts.
+ * - `passing`: a problem that is common while a member starts or restarts. A rule of `doctor` sees whether it lasts.
+ * - `lasting`: a problem whose line `doctor` prints while it is recent.
+ */
+type LogKind = 'event' | 'passing' | 'lasting';
+
+const LOG_CODES = {
   // A node that starts waits for something.
-  | 'waiting-for-nats'
-  | 'waiting-for-members'
-  | 'waiting-for-peer-key'
-  | 'waiting-to-join'
-  | BootstrapConflict
+  'waiting-for-nats': 'passing',
+  'waiting-for-members': 'passing',
+  'waiting-for-peer-key': 'passing',
+  'waiting-to-join': 'passing',
+  'cluster-exists': 'passing',
+  'restored-beside-cluster': 'passing',
+  'restored-states-differ': 'passing',
+  'member-lists-differ': 'passing',
+  'duplicate-name': 'lasting',
   /** Logged by a joining node: a member has its name. */
-  | 'name-taken'
+  'name-taken': 'passing',
   /** Logged by a member: a new node claims the name of the member in the field `member`. */
-  | 'name-claimed'
-  | 'role-changed'
+  'name-claimed': 'lasting',
+
+  'role-changed': 'event',
   /** Logged by the new leader, and by each member that follows it. */
-  | 'leader-elected'
-  | 'leader-lost'
+  'leader-elected': 'event',
+  'leader-lost': 'passing',
   /** The leader gives way, or was replaced, while it is in contact. */
-  | 'leader-handover'
-  | 'event-loop-stalled'
-  /** These two explain the stall that may follow. */
-  | 'cpu-profile'
-  | 'first-inspection'
-  | 'lease-expired'
-  /** Logged at the start: how the node's last process ended. */
-  | 'previous-run'
-  /** A problem has ended. */
-  | 'recovered'
-  | 'member-silent'
+  'leader-handover': 'event',
+  'member-silent': 'passing',
   /** Logged by the member itself. */
-  | 'member-behind'
-  | 'peer-unreachable'
-  | 'peer-refused'
-  | 'nats-unreachable'
-  | 'nats-refused'
-  | 'nats-slow-consumer'
-  | 'certificate-expiring'
-  | 'certificate-expired'
-  | 'overloaded'
-  | 'slow-request'
+  'member-behind': 'passing',
+
+  'event-loop-stalled': 'event',
+  /** These two explain the stall that may follow. */
+  'cpu-profile': 'event',
+  'first-inspection': 'event',
+  'lease-expired': 'event',
+  /** Logged at the start: how the node's last process ended. */
+  'previous-run': 'event',
+  /** A problem has ended. */
+  recovered: 'event',
+
+  'peer-unreachable': 'passing',
+  'peer-refused': 'lasting',
+  'nats-unreachable': 'passing',
+  'nats-refused': 'passing',
+  'nats-slow-consumer': 'passing',
+  'certificate-expiring': 'lasting',
+  'certificate-expired': 'lasting',
+
+  overloaded: 'passing',
+  'slow-request': 'event',
   /** A bug in the request queue. The process goes on. */
-  | 'assertion-failed'
-  | 'log-lines-dropped'
-  | 'disk-slow'
+  'assertion-failed': 'lasting',
+  'log-lines-dropped': 'lasting',
+  'disk-slow': 'passing',
   /** One sync of the Raft log, on a disk that is not slow as a rule. */
-  | 'slow-sync'
-  | 'quota-full'
-  | 'memory-low'
-  | 'memory-full'
-  | 'memory-for-watchers-low'
-  | 'memory-for-watchers-full'
-  | 'replica-cut-off'
-  | 'replica-halted';
+  'slow-sync': 'event',
+  'quota-full': 'passing',
+  'memory-low': 'passing',
+  'memory-full': 'passing',
+  'memory-for-watchers-low': 'passing',
+  'memory-for-watchers-full': 'passing',
+  'replica-cut-off': 'lasting',
+  'replica-halted': 'lasting',
+} as const satisfies Record<string, LogKind>;
+
+export type LogCode = keyof typeof LOG_CODES;
 
 /** Why a node cannot create a cluster with the other initial members. */
-export type BootstrapConflict =
-  'cluster-exists' | 'restored-beside-cluster' | 'restored-states-differ' | 'member-lists-differ' | 'duplicate-name';
+export type BootstrapConflict = Extract<
+  LogCode,
+  'cluster-exists' | 'restored-beside-cluster' | 'restored-states-differ' | 'member-lists-differ' | 'duplicate-name'
+>;
+
+/** A line without a code, or with that of a later version, counts as a lasting problem. */
+export const logKind = (code: string): LogKind =>
+  Object.hasOwn(LOG_CODES, code) ? LOG_CODES[code as LogCode] : 'lasting';

@@ -1,6 +1,6 @@
 /** What the nodes have logged: recent warnings as evidence for other rules, and the time line of their events. */
 import { fieldsText } from '../../common/fields/report.js';
-import type { LogCode } from '../../common/log-codes.js';
+import { type LogCode, logKind } from '../../common/log-codes.js';
 import type { LoggedWarning, MemberReport } from '../../common/operations/status.js';
 import { durationText } from '../../common/text/durations.js';
 import { printable } from '../../common/text/escaping.js';
@@ -9,11 +9,6 @@ import type { PastEvent } from './examination.js';
 
 /** A node logs a lasting trouble with a peer once a minute, so a trouble that lasts has a line this young. */
 const RECENT_MS = 150_000;
-/** These are common while a member starts or restarts, and other rules see whether they last. */
-const PASSING =
-  /^(waiting|nats|memory|member-(silent|behind)|name-taken|leader-lost|peer-unreachable|overloaded|disk-slow|quota)/;
-/** These end when the node enters a cluster. Until then another rule has the remedy. */
-const BEFORE_ENTERING = /^(cluster-exists|restored-beside-cluster|restored-states-differ|member-lists-differ)$/;
 /** The fields of the refusals that `doctor` itself causes when it runs without the role root. */
 const OWN_REQUEST = /^op: (maintenance\.(report|usage|traffic)|cluster\.list)(,|$)/;
 
@@ -80,7 +75,7 @@ export function recentlyLogged({ reports, local }: ClusterView): readonly Logged
 /** The lines that are printed beside the findings, because they may name a cause that no rule knows. */
 export const loggedLines = (view: ClusterView): readonly string[] =>
   recentlyLogged(view)
-    .filter((each) => !view.has_read || !(PASSING.test(codeOf(each)) || BEFORE_ENTERING.test(codeOf(each))))
+    .filter((each) => !view.has_read || logKind(codeOf(each)) !== 'passing')
     .filter(({ details }) => !OWN_REQUEST.test(details))
     .map(lineOf);
 

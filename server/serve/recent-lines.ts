@@ -1,6 +1,7 @@
 /** A member's memory of its log: the recent warnings, errors and lines with a code. */
 import type { LoggedEvent } from '../../common/operations/status.js';
 import { fieldsText } from '../../common/fields/report.js';
+import { logKind } from '../../common/log-codes.js';
 import { plain } from '../process/logger.js';
 import type { LastRun } from './last-run.js';
 
@@ -22,11 +23,8 @@ interface Line {
 export const textOf = (value: unknown): string =>
   (typeof value === 'string' ? value : (JSON.stringify(value) ?? '')).slice(0, TEXT_MAX);
 
-/** These are over when they are logged. They are only events, so that they cannot push out a problem that lasts. */
-const OVER = /^(event-loop-stalled|slow-request|slow-sync|previous-run)$/;
-
 export const isWarning = (level: string, code = ''): boolean =>
-  level === 'info' ? code === 'waiting-for-members' : !OVER.test(code);
+  level === 'info' ? code === 'waiting-for-members' : logKind(code) !== 'event';
 
 export class RecentLines {
   /** Oldest first. */
