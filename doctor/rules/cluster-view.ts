@@ -108,6 +108,7 @@ export const finding =
 
 export const down = finding('down');
 export const warning = finding('warning');
+export const note = finding('note');
 
 /** Begins a step that destroys data, or cannot be undone. `diagnose` puts these steps last. */
 export const DANGER = 'DANGER:';

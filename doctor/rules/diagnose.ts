@@ -35,16 +35,22 @@ export function diagnose(examination: Examination): Diagnosis {
   const hasAnswers = view.answers.length > 0;
   const withoutAnswers = isAtSite(view) ? [] : [unreached];
   const all = [...(hasAnswers ? rules : withoutAnswers), ...replicaRules, ...natsRules].flatMap((rule) => rule(view));
-  const findings = all.map(printableFinding).sort((a, b) => rankOf(b) - rankOf(a));
+  const ranked = all.map(printableFinding).sort((a, b) => rankOf(b) - rankOf(a));
+  const findings = ranked.filter(isProblem);
+  const notes = ranked.filter((finding) => !isProblem(finding));
   const health = findings[0]?.severity ?? 'healthy';
+  const verdict = printable(verdictOf(view, findings));
   const facts = factsOf(view, findings).map(printable);
   const logged = loggedLines(view)
     .filter((line) => !all.some(({ evidence }) => evidence.includes(line)))
     .map(printable);
   const is_unreached = !hasAnswers && !view.has_read;
   const past = view.reports.length > 0 && { events: pastEvents(view) };
-  return { health, verdict: printable(verdictOf(view, findings)), findings, facts, logged, is_unreached, ...past };
+  return { health, verdict, findings, notes, facts, logged, is_unreached, ...past };
 }
+
+const isProblem = (finding: Finding): finding is Finding & { severity: 'down' | 'warning' } =>
+  finding.severity !== 'note';
 
 const isBusyClient = ({ kind }: Finding): boolean => kind === 'busy-client' || kind === 'overloaded';
 

@@ -111,8 +111,8 @@ export interface Examination {
   readonly local?: LocalNode | undefined;
 }
 
-/** `down`: requests fail. `warning`: they work, but somebody should act. */
-export type Severity = 'down' | 'warning';
+/** `down`: requests fail. `warning`: they work, but somebody should act. `note`: a risk, which may be intended. */
+export type Severity = 'down' | 'warning' | 'note';
 
 export interface Finding {
   /** Stable, for scripts. It is also the anchor of its section in docs/troubleshooting.md. */
@@ -135,11 +135,13 @@ export interface PastEvent extends Omit<LoggedEvent, 'fields'> {
 }
 
 export interface Diagnosis {
-  readonly health: 'healthy' | Severity;
+  readonly health: 'healthy' | Exclude<Severity, 'note'>;
   /** One line. */
   readonly verdict: string;
   /** The gravest first. */
   readonly findings: readonly Finding[];
+  /** They count neither for `health` nor for the verdict. */
+  readonly notes?: readonly Finding[];
   /** What is worth knowing and calls for nothing: a line or two. */
   readonly facts: readonly string[];
   /** The members' recent warnings that no finding quotes. */

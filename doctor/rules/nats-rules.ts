@@ -1,6 +1,6 @@
 /** Rules about the NATS between clients and members: its servers, routes and streams, and the members' logins. */
 import { isRefusal } from '../../common/operations/status.js';
-import { DANGER, type Rule, warning } from './cluster-view.js';
+import { DANGER, note, type Rule, warning } from './cluster-view.js';
 import type { Examination } from './examination.js';
 
 const CHECK_ROUTES = ["Read that server's log.", 'Check its routes, its route password and the network.'];
@@ -57,7 +57,7 @@ const deadServers: Rule = ({ logins = [], dead_servers = [] }) =>
     const evidence = missed.map(({ member, reason }) => `${member}: ${reason}`).sort();
     if (dead_servers.includes(server)) evidence.push('doctor cannot connect to it.');
     else if (missed.length < trials.length) return [];
-    return warning('dead-nats-server', `The NATS server ${server} is listed, but does not respond.`, {
+    return note('dead-nats-server', `The NATS server ${server} is listed, but does not respond.`, {
       evidence,
       remedy: ['Start it, or check the network.', 'If it is gone for good, remove it from --servers everywhere.'],
     });
@@ -67,7 +67,7 @@ const refusedLogins: Rule = ({ logins = [], reports }) =>
   reports.flatMap(({ name }) => {
     const refused = logins.filter((trial) => trial.member === name && isRefusal(trial));
     if (refused.length === 0) return [];
-    return warning('cannot-reconnect', `${name} could not connect to NATS again with its current files.`, {
+    return note('cannot-reconnect', `${name} could not connect to NATS again with its current files.`, {
       members: [name],
       evidence: refused.map(({ server, reason }) => (server === '' ? reason : `${server}: ${reason}`)),
       remedy: [

@@ -3,12 +3,13 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { diagnose } from '../../doctor/rules/diagnose.js';
-import type { LocalNode } from '../../doctor/rules/examination.js';
+import type { Diagnosis, LocalNode } from '../../doctor/rules/examination.js';
 import { examined, type Changes } from './examined.js';
 
 const MiB = 1024 * 1024;
 const DAY_MS = 86_400_000;
-const kindsOf = (changes: Changes): string[] => diagnose(examined(changes)).findings.map(({ kind }) => kind);
+const foundIn = ({ findings, notes = [] }: Diagnosis) => [...findings, ...notes];
+const kindsOf = (changes: Changes): string[] => foundIn(diagnose(examined(changes))).map(({ kind }) => kind);
 const departed = (why: string, ...terms: number[]) =>
   terms.map((term) => ({ age_ms: 60_000, leader: 'n2', term, why }));
 
@@ -73,11 +74,15 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
   ['not-formed', { down: ['n1', 'n2', 'n3'], top: { has_waiting_nodes: true } }, /--initial-members/],
   ['mute-node', { down: ['n1', 'n2', 'n3'], top: { has_silent_subscribers: true } }, /unreachable from here.*paused/],
   ['cut-off-server', { top: { cut_off_servers: ['c:4222'] } }, /is up, but .* The NATS server c:4222 is cut off/],
-  ['dead-nats-server', { top: { dead_servers: ['c:4222'] } }, /c:4222 is listed, but does not respond/],
+  [
+    'dead-nats-server',
+    { top: { dead_servers: ['c:4222'] } },
+    /"health":"healthy".*"findings":\[\].*c:4222 is listed, but does/,
+  ],
   [
     'cannot-reconnect',
     { top: { logins: [{ member: 'n2', server: 'c:4222', outcome: 'wrong files', reason: 'TLS' }] } },
-    /n2 could not connect to NATS again/,
+    /"health":"healthy".*"findings":\[\].*n2 could not connect to NATS again/,
   ],
   ['overlapping-stream', { top: { streams: ['KEPT'] } }, /The JetStream stream KEPT stores/],
   ['etcd-api-disconnected', { reports: { n2: { etcd_api_trouble: 'not connected' } } }, /The etcd API of n2 cannot/],
@@ -188,7 +193,7 @@ for (const [kind, changes, text] of troubles) {
     assert.deepEqual(kindsOf(changes), [kind]);
     const diagnosis = diagnose(examined(changes));
     assert.match(JSON.stringify(diagnosis), text);
-    const steps = diagnosis.findings[0]?.remedy.map((step) => (step.startsWith('DANGER') ? 'D' : 's'));
+    const steps = foundIn(diagnosis)[0]?.remedy.map((step) => (step.startsWith('DANGER') ? 'D' : 's'));
     assert.match(steps?.join('') ?? '', /^s+D*$/, 'it begins with a safe step, and the dangerous ones are last');
   });
 }

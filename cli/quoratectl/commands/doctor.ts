@@ -17,7 +17,7 @@ Otherwise, with authentication enabled, you need the root role to see all findin
 It takes up to 3 s, or 11 s if the leader is very busy or paused. A distant NATS server gets more
 time. To choose the times, set --dial-timeout and --command-timeout.
 
-It also lists the last day's events, which do not affect the exit code. But a long stall remains a
+Notes and the last day's events do not affect the exit code. But a long stall remains a
 warning for a minute, and repeated elections for 15 minutes.
 
 Exit codes: 0 healthy, 1 warnings, 2 down or unreachable.
@@ -62,15 +62,17 @@ const findingLines = ({ severity, kind, what, evidence, remedy }: Finding): read
 
 /** `howToRun` is shown if a remedy has a command. */
 const diagnosisOutput = (howToRun: readonly string[]): Output<Diagnosis> => ({
-  simple: ({ verdict, findings, facts, logged = [], events = [] }) => {
-    const hasCommand = findings.some(({ remedy }) => remedy.some((line) => line.includes('quoratectl ')));
-    const notes = [...logged, ...facts, ...(hasCommand ? howToRun : [])];
-    const gap = findings.length * notes.length > 0 ? [''] : [];
-    return [verdict, ...findings.flatMap(findingLines), ...gap, ...notes, ...recentEventLines(events, logged)];
+  simple: ({ verdict, findings, notes = [], facts, logged = [], events = [] }) => {
+    const shown = [...findings, ...notes];
+    const hasCommand = shown.some(({ remedy }) => remedy.some((line) => line.includes('quoratectl ')));
+    const details = [...logged, ...facts, ...(hasCommand ? howToRun : [])];
+    const gap = shown.length * details.length > 0 ? [''] : [];
+    return [verdict, ...shown.flatMap(findingLines), ...gap, ...details, ...recentEventLines(events, logged)];
   },
-  json: ({ events = [], ...diagnosis }) => ({
+  json: ({ notes = [], events = [], ...diagnosis }) => ({
     ...diagnosis,
     findings: diagnosis.findings.map((finding) => ({ ...finding })),
+    notes: notes.map((note) => ({ ...note })),
     events: events.map((event) => ({ ...event })),
   }),
 });
