@@ -2,10 +2,8 @@
 import type { System } from '../shared/messages/dispatch.js';
 import { CatchUpQueue } from './catch-up-queue.js';
 import { Channels } from './channels.js';
-import { DeliveryPause } from './delivery-pause.js';
 import type { WatchHubInput } from './input.js';
-import { postToHub, ReportedStatus } from './messages.js';
-import { PausedWatchers } from './paused-watchers.js';
+import { ReportedStatus } from './messages.js';
 import { WatchTraffic } from './watch-traffic.js';
 import { WatcherMemory } from './watcher-memory.js';
 
@@ -25,7 +23,5 @@ export function createContext(input: WatchHubInput, system: System) {
     traffic: new WatchTraffic(traffic, rates),
     channels: new Channels(kv.applied.revision),
     queue: new CatchUpQueue(rates),
-    pause: new DeliveryPause(clock, () => postToHub(system, { type: 'rested' })),
-    paused: new PausedWatchers(clock),
   };
 }

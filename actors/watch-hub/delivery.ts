@@ -9,10 +9,12 @@ import { limits } from '../../common/limits.js';
 import type { AppliedChanges } from '../../store/ports.js';
 import { Backlog, type Job } from '../shared/queues/backlog.js';
 import type { HubContext } from './context.js';
+import type { DeliveryPause } from './delivery-pause.js';
 import { type FanOut, slicesOf } from './fan-out.js';
 import type { PreviousValues } from './previous-values.js';
 
-interface DeliveryContext extends Pick<HubContext, 'channels' | 'pause'> {
+interface DeliveryContext extends Pick<HubContext, 'channels'> {
+  readonly pause: DeliveryPause;
   readonly fanOut: FanOut;
   readonly previousValues: PreviousValues;
   /** Must lead to a call of `work` in a later turn of the event loop. */

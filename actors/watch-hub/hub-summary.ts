@@ -4,14 +4,29 @@
  */
 import { SUMMARY_ROWS_MAX, type WatcherSummary, type WatchHubSummary } from '../../common/api/actor-summaries.js';
 import type { Poll } from '../shared/messages/watch-hub.js';
-import type { HubParts } from './parts.js';
+import type { CatchUp } from './catch-up.js';
+import type { HubContext } from './context.js';
+import type { Delivery } from './delivery.js';
+import type { PausedWatchers } from './paused-watchers.js';
+import type { Polls } from './polls.js';
+import type { Sessions } from './sessions.js';
+import type { RevisionTransfers } from './transfers.js';
 import type { Session, WatcherRecord } from './session.js';
 import { clientText, rangesText } from './watcher-text.js';
+
+interface SummarizedParts extends Pick<HubContext, 'queue' | 'channels' | 'traffic'> {
+  readonly sessions: Sessions;
+  readonly polls: Polls;
+  readonly catchUp: CatchUp;
+  readonly transfers: RevisionTransfers;
+  readonly delivery: Delivery;
+  readonly paused: PausedWatchers;
+}
 
 /** Of each queue of watchers that catch up, only this many are looked at. */
 const QUEUED_MAX = 64;
 
-export function hubSummary(parts: HubParts): WatchHubSummary {
+export function hubSummary(parts: SummarizedParts): WatchHubSummary {
   const { sessions, polls, queue, catchUp, transfers, delivery, channels, traffic, paused } = parts;
   const revision = delivery.appliedRevision;
   let watchers = polls.size;
@@ -49,7 +64,7 @@ function firstOf<Item>(items: Iterable<Item>, count: number): readonly Item[] {
 }
 
 /** One watcher of each of the slowest streams. Among streams with equal lag, more unread bytes are slower. */
-function slowestOf(parts: HubParts, revision: number): readonly WatcherRecord[] {
+function slowestOf(parts: SummarizedParts, revision: number): readonly WatcherRecord[] {
   const catchingUp = catchingUpByStream(parts);
   const isSlower = (a: WatcherRecord, b: WatcherRecord): boolean => {
     const extraLag = lagOf(a, revision) - lagOf(b, revision);
@@ -71,7 +86,7 @@ function slowestOf(parts: HubParts, revision: number): readonly WatcherRecord[] 
   return slowest;
 }
 
-function catchingUpByStream({ queue, catchUp, transfers }: HubParts): ReadonlyMap<Session, WatcherRecord> {
+function catchingUpByStream({ queue, catchUp, transfers }: SummarizedParts): ReadonlyMap<Session, WatcherRecord> {
   const groups = [...catchUp.reading, ...firstOf(transfers.all, QUEUED_MAX)];
   const found = [
     ...firstOf(queue.ready, QUEUED_MAX),

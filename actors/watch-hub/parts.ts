@@ -3,6 +3,8 @@ import type { System } from '../shared/messages/dispatch.js';
 import { CatchUp } from './catch-up.js';
 import { createContext } from './context.js';
 import { Delivery } from './delivery.js';
+import { DeliveryPause } from './delivery-pause.js';
+import { PausedWatchers } from './paused-watchers.js';
 import { FanOut } from './fan-out.js';
 import { HistoryReads } from './history-reads.js';
 import type { WatchHubInput } from './input.js';
@@ -36,22 +38,37 @@ export function buildParts(input: WatchHubInput, system: System, isLearner: () =
     requests.resumeWaiting();
     catchUp.startReads();
   };
+  const pause = new DeliveryPause(clock, sessions, () => postToHub(system, { type: 'rested' }));
   const later = postSoon('continue');
-  const delivery = new Delivery({ ...context, fanOut, previousValues, later, onDelivered }, kv.applied);
+  const delivery = new Delivery({ ...context, fanOut, previousValues, pause, later, onDelivered }, kv.applied);
 
   // What clients ask for.
   const progress = new Progress({ ...context, sessions, watch_progress_ms });
+  const paused = new PausedWatchers(clock);
   const requests = new StreamRequests({
     ...context,
     requestLog: input.services.requestLog,
     sessions,
     catchUp,
     progress,
+    paused,
     delivery,
     isLearner,
   });
   const timelineOf = (revision: number): number => context.status.header(revision).timeline ?? 0;
   const polls = new Polls({ ...context, timelineOf, later: postSoon('continuePolls') }, kv.applied.revision);
 
-  return { ...context, sessions, transfers, catchUp, previousValues, delivery, progress, requests, polls };
+  return {
+    ...context,
+    sessions,
+    transfers,
+    catchUp,
+    previousValues,
+    pause,
+    delivery,
+    progress,
+    paused,
+    requests,
+    polls,
+  };
 }

@@ -20,11 +20,17 @@ export class Sessions {
   readonly #byStream = new Map<WatchStream, Session>();
   /** The permissions that all watchers were checked against. */
   #authGeneration: object | null = null;
+  #receivers = 0;
 
   constructor(private readonly context: HubContext) {}
 
   get size(): number {
     return this.#byStream.size;
+  }
+
+  /** Since startup. A watcher counts once for each response with events. */
+  get receivers(): number {
+    return this.#receivers;
   }
 
   all(): Iterable<Session> {
@@ -56,7 +62,7 @@ export class Sessions {
 
   /** Puts events into the session's outbox, and counts them. */
   enqueueEvents({ session, create }: Bundle, response: WatchResponse): void {
-    this.context.pause.countReceivers(response.watch_ids.length);
+    this.#receivers += response.watch_ids.length;
     this.context.traffic.countEvents(session, response);
     for (const part of fragmented(create, response)) session.enqueue(part);
   }

@@ -11,6 +11,7 @@ import { isFetchingState } from '../shared/views/raft.js';
 import type { CatchUp } from './catch-up.js';
 import type { HubContext } from './context.js';
 import type { Delivery } from './delivery.js';
+import type { PausedWatchers } from './paused-watchers.js';
 import type { Progress } from './progress.js';
 import { beginsInPast, type Session, type WaitingRequest } from './session.js';
 import type { Sessions } from './sessions.js';
@@ -22,6 +23,7 @@ interface StreamRequestsContext extends HubContext {
   readonly requestLog: RequestLog;
   readonly catchUp: CatchUp;
   readonly progress: Progress;
+  readonly paused: PausedWatchers;
   readonly delivery: Pick<Delivery, 'appliedIndex' | 'appliedRevision'>;
   readonly isLearner: () => boolean;
 }
