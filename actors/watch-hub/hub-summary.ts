@@ -3,16 +3,21 @@
  * watcher: one watcher stands for its stream.
  */
 import { SUMMARY_ROWS_MAX, type WatcherSummary, type WatchHubSummary } from '../../common/api/actor-summaries.js';
+import { readOrigin } from '../../common/api/origin.js';
+import { toName } from '../../common/api/ranges.js';
+import type { KeyRange } from '../../common/api/watch-types.js';
+import { prefixEnd } from '../../common/base/bytes.js';
+import type { Clock } from '../../common/base/clock.js';
+import { printable } from '../../common/text/escaping.js';
+import { clientOf } from '../../common/traffic/top.js';
+import { keySummary } from '../shared/entry-summary.js';
 import type { Poll } from '../shared/messages/watch-hub.js';
-import type { CatchUp } from './catch-up.js';
+import type { CatchUp, RevisionTransfers } from './catch-up.js';
 import type { HubContext } from './context.js';
 import type { Delivery } from './delivery.js';
-import type { PausedWatchers } from './paused-watchers.js';
 import type { Polls } from './polls.js';
-import type { Sessions } from './sessions.js';
-import type { RevisionTransfers } from './transfers.js';
 import type { Session, WatcherRecord } from './session.js';
-import { clientText, rangesText } from './watcher-text.js';
+import type { Sessions } from './sessions.js';
 
 interface SummarizedParts extends Pick<HubContext, 'queue' | 'channels' | 'traffic'> {
   readonly sessions: Sessions;
@@ -117,3 +122,83 @@ const pollSummary = (poll: Poll): WatcherSummary => ({
   lag: 0,
   unread_bytes: 0,
 });
+
+interface Paused extends Pick<WatcherSummary, 'client' | 'keys'> {
+  readonly revision: number;
+  readonly at_ms: number;
+}
+
+/**
+ * The watchers that their clients have paused. Quorate's client cancels a watcher whose events the program does not
+ * read, and creates it again later. Without this list, the inspector could not name such a program.
+ *
+ * A pause ends with a second, plain cancel of the same id, or with its stream.
+ */
+export class PausedWatchers {
+  /** The first few of each stream, by id. */
+  readonly #bySession = new WeakMap<Session, Map<number, Paused>>();
+
+  constructor(private readonly clock: Clock) {}
+
+  /** `revision`: the last one that the member has applied. */
+  add(watcher: WatcherRecord, revision: number): void {
+    const { session, create } = watcher.bundle;
+    const paused = this.#bySession.get(session) ?? new Map<number, Paused>();
+    if (paused.size === SUMMARY_ROWS_MAX) return;
+    const at_ms = this.clock.now_ms();
+    paused.set(watcher.id, { client: clientText(watcher), keys: rangesText(create.ranges), revision, at_ms });
+    this.#bySession.set(session, paused);
+  }
+
+  remove(session: Session, id: number): void {
+    this.#bySession.get(session)?.delete(id);
+  }
+
+  /** The longest pause of each of the first streams that have one. */
+  summaries(sessions: Iterable<Session>, revision: number): readonly WatcherSummary[] {
+    const rows: WatcherSummary[] = [];
+    for (const session of sessions) {
+      const [longest] = this.#bySession.get(session)?.values() ?? [];
+      if (longest === undefined) continue;
+      rows.push({
+        client: longest.client,
+        keys: longest.keys,
+        phase: 'paused',
+        lag: revision - longest.revision,
+        unread_bytes: 0,
+        paused_ms: Math.round(this.clock.now_ms() - longest.at_ms),
+      });
+      if (rows.length === SUMMARY_ROWS_MAX) break;
+    }
+    return rows;
+  }
+}
+
+const USER_CHARACTERS_MAX = 40;
+
+/** This and `rangesText` return printable text of bounded length. */
+function clientText({ origin = '', principal }: Pick<WatcherRecord, 'origin' | 'principal'>): string {
+  const user = principal.type === 'user' ? `, user ${principal.name.slice(0, USER_CHARACTERS_MAX)}` : '';
+  return printable(clientOf(readOrigin(origin)) + user);
+}
+
+function rangesText(ranges: readonly KeyRange[]): string {
+  const more = ranges.length > 1 ? ` and ${ranges.length - 1} more` : '';
+  return ranges[0] === undefined ? '' : rangeText(ranges[0]) + more;
+}
+
+/** A longer key is shown shortened anyway, so its range is not tested for being a prefix. */
+const PREFIX_BYTES_MAX = 1_024;
+
+/** `key` for one key, `key*` for a prefix, `*` for all keys, `key …` for all from a key on, or else `key … end`. */
+function rangeText({ key, range_end }: KeyRange): string {
+  if (range_end.length === 0 || key.length > PREFIX_BYTES_MAX) return keySummary(key);
+  const end = toName(range_end.subarray(0, PREFIX_BYTES_MAX + 1));
+  const isOpenEnded = end === '\0';
+  if (isOpenEnded) {
+    const beginsAtFirstKey = ['', '\0'].includes(toName(key));
+    return beginsAtFirstKey ? '*' : `${keySummary(key)} …`;
+  }
+  const isPrefix = end === toName(prefixEnd(key));
+  return isPrefix ? `${keySummary(key)}*` : `${keySummary(key)} … ${keySummary(range_end)}`;
+}

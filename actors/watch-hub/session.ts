@@ -63,7 +63,7 @@ export interface Group {
   readonly tally: Tally;
 }
 
-/** A large revision that is being sent to a group (transfers.ts). */
+/** A large revision that is being sent to a group (catch-up.ts). */
 export interface RevisionTransfer extends Group {
   /** The changes that are not read yet. */
   rest: Span;

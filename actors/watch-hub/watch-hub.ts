@@ -8,7 +8,7 @@
  * - A channel is an index of bundles by key, and the revision up to which their live watchers were served. There are
  *   two, because watchers with `prev_kv` wait for a read that must not delay the others (channels.ts).
  * - A group is those watchers of a bundle that catch up from the same revision. It lasts for one read (catch-up.ts).
- * - A transfer is a group that has met a revision too large for one read, and gets it part by part (transfers.ts).
+ * - A transfer is a group that has met a revision too large for one read, and gets it part by part (catch-up.ts).
  * - A poll is a single request that waits for a write to its keys. It has no session, and is only woken (polls.ts).
  *
  *     applied ─▶ delivery ─▶ channel ─▶ bundle ─┐
@@ -47,11 +47,15 @@ import { postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { Poll } from '../shared/messages/watch-hub.js';
 import { isFetchingState } from '../shared/views/raft.js';
 import type { WatchStats } from '../shared/views/views.js';
-import { hubSummary } from './hub-summary.js';
-import type { WatchHubInput } from './input.js';
-import type { HubMessage } from './messages.js';
-import { buildParts, type HubParts } from './parts.js';
+import { CatchUp, HistoryReads, RevisionTransfers } from './catch-up.js';
+import { createContext, type HubMessage, postToHub, type WatchHubInput } from './context.js';
+import { Delivery, DeliveryPause, PreviousValues } from './delivery.js';
+import { FanOut } from './fan-out.js';
+import { hubSummary, PausedWatchers } from './hub-summary.js';
+import { Polls } from './polls.js';
 import type { Session } from './session.js';
+import { Sessions } from './sessions.js';
+import { Progress, StreamRequests } from './stream-requests.js';
 
 class WatchHub implements Actor<HubMessage> {
   readonly chart: Chart<typeof watchHubMachine>;
@@ -251,5 +255,63 @@ function statsOf({ sessions, polls, previousValues, traffic, memory }: HubParts)
     events_pending: pending,
     events_sent: traffic.eventsSent,
     ...memory.use,
+  };
+}
+
+type HubParts = Readonly<ReturnType<typeof buildParts>>;
+
+/** Builds the parts of a watch hub, and connects them. */
+function buildParts(input: WatchHubInput, system: System, isLearner: () => boolean) {
+  const { kv, clock } = input.ports;
+  const { watch_progress_ms } = input.settings;
+  const postSoon = (type: 'continue' | 'continuePolls') => () => clock.soon(() => postToHub(system, { type }));
+
+  const context = createContext(input, system);
+  const sessions = new Sessions(context);
+
+  // Past events, from the store.
+  const reads = new HistoryReads({ ...context, sessions });
+  const transfers = new RevisionTransfers({ ...context, sessions, reads });
+  const catchUp = new CatchUp({ ...context, sessions, reads, transfers });
+
+  // New events, from memory. A delivery may end the wait of a request, and may leave watchers behind.
+  const fanOut = new FanOut({ ...context, sessions });
+  const previousValues = new PreviousValues({ ...context, channel: context.channels.previous, fanOut });
+  const onDelivered = (): void => {
+    requests.resumeWaiting();
+    catchUp.startReads();
+  };
+  const pause = new DeliveryPause(clock, sessions, () => postToHub(system, { type: 'rested' }));
+  const later = postSoon('continue');
+  const delivery = new Delivery({ ...context, fanOut, previousValues, pause, later, onDelivered }, kv.applied);
+
+  // What clients ask for.
+  const progress = new Progress({ ...context, sessions, watch_progress_ms });
+  const paused = new PausedWatchers(clock);
+  const requests = new StreamRequests({
+    ...context,
+    requestLog: input.services.requestLog,
+    sessions,
+    catchUp,
+    progress,
+    paused,
+    delivery,
+    isLearner,
+  });
+  const timelineOf = (revision: number): number => context.status.header(revision).timeline ?? 0;
+  const polls = new Polls({ ...context, timelineOf, later: postSoon('continuePolls') }, kv.applied.revision);
+
+  return {
+    ...context,
+    sessions,
+    transfers,
+    catchUp,
+    previousValues,
+    pause,
+    delivery,
+    progress,
+    paused,
+    requests,
+    polls,
   };
 }

@@ -1,11 +1,11 @@
 /** Serves watches from a replica's copy, with a node's watch hub. Revisions take the place of log indexes. */
 import { type Actor, createActor } from 'xstate';
-import { Rates } from '../../actors/shared/services/rates.js';
-import type { Logger } from '../../actors/shared/ports.js';
-import { TrafficCounter } from '../../actors/shared/services/traffic-counter.js';
-import { memoryShareBytes } from '../../server/process/heap.js';
-import type { WatchedStore, WatchHubInput } from '../../actors/watch-hub/input.js';
 import type { Poll } from '../../actors/shared/messages/watch-hub.js';
+import type { Logger } from '../../actors/shared/ports.js';
+import { Rates } from '../../actors/shared/services/rates.js';
+import { RequestLog } from '../../actors/shared/services/request-log.js';
+import { TrafficCounter } from '../../actors/shared/services/traffic-counter.js';
+import type { WatchedStore, WatchHubInput } from '../../actors/watch-hub/context.js';
 import { watchHubActor } from '../../actors/watch-hub/watch-hub.js';
 import { errorOf } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
@@ -14,10 +14,10 @@ import type { WatchCreate } from '../../common/api/watch-types.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import type { Revision } from '../../common/raft-types.js';
+import { memoryShareBytes } from '../../server/process/heap.js';
 import type { AppliedChanges } from '../../store/ports.js';
 import type { ReplicaStore } from '../../store/replica/replica-store.js';
 import type { WatchListener, WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
-import { RequestLog } from '../../actors/shared/services/request-log.js';
 
 interface Parts {
   readonly store: ReplicaStore;

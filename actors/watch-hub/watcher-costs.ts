@@ -1,17 +1,18 @@
-/**
- * Counts what watchers cost: in the traffic statistics that `quoratectl top` shows, and against their rate limits. The
- * statistics are sampled. A *weight* is the number of cases that a sampled one stands for, and 0 if it is skipped
- * (shared/services/traffic-counter.ts). A *source* is the client, user and key that a cost is counted for, and its
- * *load* holds the sums.
- */
+/** What watchers cost a member: the traffic that they cause, and the memory that they take. */
 import { eventsCost, KEY_COST_BYTES } from '../../common/api/cost.js';
+import { memoryCosts, watcherBytes } from '../../common/api/memory.js';
+import type { Origin } from '../../common/api/origin.js';
 import type { Principal } from '../../common/api/principal.js';
 import { eventsBytes } from '../../common/api/sizes.js';
 import type { WatchCreate, WatchEvent, WatchResponse } from '../../common/api/watch-types.js';
+import { MEMORY_WARNING_SHARE } from '../../common/operations/status.js';
+import { ongoingWarning } from '../shared/logging/ongoing-warning.js';
 import type { Poll } from '../shared/messages/watch-hub.js';
+import type { Logger, NodePorts } from '../shared/ports.js';
 import type { Source } from '../shared/services/flow-table.js';
 import type { Rates } from '../shared/services/rates.js';
 import { sourceOf, type TrafficCounter } from '../shared/services/traffic-counter.js';
+import type { WatcherMemoryUse } from '../shared/views/views.js';
 import type { Group, Session, WatcherRecord } from './session.js';
 
 /** Of the watchers that share one response, at most this many are counted. */
@@ -23,6 +24,12 @@ type SentEvents = Pick<WatchResponse, 'watch_ids' | 'events'>;
 
 const sourceOfWatcher = (watcher: WatcherRecord): Source => sourceOf(watcher, watcher.bundle.create.ranges[0]);
 
+/**
+ * Counts what watchers cost: in the traffic statistics that `quoratectl top` shows, and against their rate limits. The
+ * statistics are sampled. A *weight* is the number of cases that a sampled one stands for, and 0 if it is skipped
+ * (shared/services/traffic-counter.ts). A *source* is the client, user and key that a cost is counted for, and its
+ * *load* holds the sums.
+ */
 export class WatchTraffic {
   #eventsSent = 0;
 
@@ -106,5 +113,91 @@ export class WatchTraffic {
       for (const watcher of watchers.values()) if (isDrawn()) yield [sourceOfWatcher(watcher), weight];
     }
     for (const poll of polls) if (isDrawn()) yield [sourceOf(poll, poll.ranges[0]), weight];
+  }
+}
+
+/** New watchers get the memory that data leaves free, within these bounds. */
+const NEW_SHARE_MIN = 0.25;
+const NEW_SHARE_MAX = 0.8;
+/** A watcher with a start revision may be resuming. It gets a larger share, so that it is not crowded out. */
+const RESUMING_SHARE = 0.9;
+/** The rest is for clients with fewer watchers than this, so that one program cannot lock the others out. */
+const FEW_WATCHERS = 100;
+const FEW_WATCHERS_BYTES = FEW_WATCHERS * (memoryCosts.watcher + memoryCosts.watched_range);
+
+type Counted = Pick<WatchCreate, 'ranges' | 'origin' | 'start_revision'>;
+
+/**
+ * Counts the memory of a member's watchers, and decides whether another one fits. The shares above are fractions of the
+ * member's memory limit for data. Watchers have a budget of their own: they do not count against that limit, and none
+ * is cancelled when the data grows.
+ */
+export class WatcherMemory {
+  #bytes = 0;
+  readonly #bytesByClient = new Map<Origin | undefined, number>();
+  #hasRejected = false;
+  readonly #warnLow;
+  readonly #warnFull;
+
+  constructor(
+    private readonly kv: Pick<NodePorts['kv'], 'memory'>,
+    logger: Logger,
+  ) {
+    this.#warnLow = ongoingWarning(
+      logger,
+      'memory-for-watchers-low',
+      'memory for watchers is nearly full: cancel watchers, or add memory',
+      'memory for watchers is no longer nearly full',
+    );
+    this.#warnFull = ongoingWarning(
+      logger,
+      'memory-for-watchers-full',
+      'memory for watchers is full: rejecting watchers',
+      'no longer rejecting watchers',
+    );
+  }
+
+  get use(): WatcherMemoryUse {
+    const { memory_in_use, memory_limit } = this.kv.memory;
+    const free_bytes = Math.max(memory_limit - memory_in_use, NEW_SHARE_MIN * memory_limit);
+    const limit_bytes = Math.min(free_bytes, NEW_SHARE_MAX * memory_limit);
+    return { watcher_memory_in_use: this.#bytes, watcher_memory_limit: Math.floor(limit_bytes) };
+  }
+
+  /** Whether the watcher fits. A rejection is logged at the next tick. */
+  admits(create: Counted): boolean {
+    const bytes = watcherBytes(create);
+    const fits = this.#bytes + bytes <= this.#limitFor(create, bytes);
+    if (!fits) this.#hasRejected = true;
+    return fits;
+  }
+
+  add(create: Pick<Counted, 'ranges'>, origin: Origin | undefined): void {
+    this.#count(origin, watcherBytes(create));
+  }
+
+  remove(create: Pick<Counted, 'ranges'>, origin: Origin | undefined): void {
+    this.#count(origin, -watcherBytes(create));
+  }
+
+  tick(now_ms: number): void {
+    const figures = { ...this.use };
+    this.#warnLow(now_ms, this.#bytes > MEMORY_WARNING_SHARE * figures.watcher_memory_limit, figures);
+    this.#warnFull(now_ms, this.#hasRejected, figures);
+    this.#hasRejected = false;
+  }
+
+  #limitFor({ origin, start_revision }: Counted, bytes: number): number {
+    const { memory_limit } = this.kv.memory;
+    const client_bytes = this.#bytesByClient.get(origin) ?? 0;
+    if (client_bytes + bytes <= FEW_WATCHERS_BYTES) return memory_limit;
+    return start_revision > 0 ? RESUMING_SHARE * memory_limit : this.use.watcher_memory_limit;
+  }
+
+  #count(origin: Origin | undefined, bytes: number): void {
+    this.#bytes += bytes;
+    const client_bytes = (this.#bytesByClient.get(origin) ?? 0) + bytes;
+    if (client_bytes === 0) this.#bytesByClient.delete(origin);
+    else this.#bytesByClient.set(origin, client_bytes);
   }
 }
