@@ -8,7 +8,7 @@ import { type Actor, fromClass } from '../shared/actor.js';
 import type { ApplyJob, ApplyMessage, Subscriber } from '../shared/messages/apply.js';
 import { post, type System } from '../shared/messages/dispatch.js';
 import type { NodePorts } from '../shared/ports.js';
-import { GroupCommit, type Written } from '../shared/queues/group-commit.js';
+import { GroupCommit, type GroupDone } from '../shared/queues/group-commit.js';
 import { countApplied } from '../shared/services/metric-counters.js';
 import { ApplySummarizer } from './apply-summary.js';
 import { FlushTracker } from './flush-tracker.js';
@@ -49,12 +49,12 @@ class Apply implements Actor<ApplyMessage> {
    * - to `raft`: `snapshot.installed`, after a `switch`
    * - to `beat`: `unflushed`, so that `state` gets ticks only while it has work
    */
-  handle(message: ApplyMessage | Written<Applied>): void {
+  handle(message: ApplyMessage | GroupDone<Applied>): void {
     switch (message.type) {
       case 'apply': // from raft
       case 'switch': // from log
         return this.#queue.add({ ...message, queued_ms: this.input.ports.clock.now_ms() });
-      case 'written': // from its own queue
+      case 'groupDone': // from its own queue
         return this.#finishGroup(message.outcome);
       case 'flushStarted': // from state
         return this.#flushes.flushStarted();

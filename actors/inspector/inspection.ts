@@ -109,7 +109,7 @@ export class Inspection {
     } else if (event.type === '@xstate.microstep') {
       this.#observeStep(actor, event);
     } else if (event.type === '@xstate.snapshot') {
-      this.#observeSnapshot(actor, event.event);
+      this.#observeSnapshot(actor, withReleasedType(actor.systemId, event.event));
     } else if (event.type === '@xstate.actor') {
       // An actor has no snapshot while it is being created.
       queueMicrotask(() => this.#announce(actor));

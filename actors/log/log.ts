@@ -6,7 +6,7 @@ import { type Actor, fromClass } from '../shared/actor.js';
 import { deliver, post, type System } from '../shared/messages/dispatch.js';
 import type { LogJob, LogMessage } from '../shared/messages/log.js';
 import type { NodePorts } from '../shared/ports.js';
-import { GroupCommit, type Written } from '../shared/queues/group-commit.js';
+import { GroupCommit, type GroupDone } from '../shared/queues/group-commit.js';
 import { LogSummarizer } from './log-summary.js';
 
 type Persist = EffectOf<'persist'>;
@@ -32,13 +32,13 @@ class Log implements Actor<LogMessage> {
    * - to `apply`: `switch`, after an `install`
    * - to `state`: `flushRequested`, after an `install`
    */
-  handle(message: LogMessage | Written<void>): void {
+  handle(message: LogMessage | GroupDone<void>): void {
     switch (message.type) {
       case 'persist': // from raft
       case 'trimLog': // from raft
       case 'install': // from snapshot
         return this.#queue.add(message);
-      case 'written': // from its own queue
+      case 'groupDone': // from its own queue
         this.#written(this.#queue.writing);
         return this.#queue.next();
       case 'inspected': // from inspector

@@ -68,13 +68,14 @@ export type Reading =
 export type HubMessage =
   | WatchHubMessage
   /** The pause between two deliveries is over. */
-  | { readonly type: 'rested' }
-  | { readonly type: 'continuePolls' }
+  | { readonly type: 'pauseEnded' }
+  /** The next slice of deliveries, or of polls, may run. */
+  | { readonly type: 'continueDelivery' | 'continuePolls' }
   /** Results of the hub's own reads from the store. */
   | { readonly type: 'read'; readonly group: Group; readonly reading: Reading }
   | { readonly type: 'partRead'; readonly transfer: RevisionTransfer; readonly reading: Reading }
   | { readonly type: 'responseSent'; readonly transfer: RevisionTransfer; readonly bytes: number }
-  | { readonly type: 'previous'; readonly round: number; readonly writes: readonly RevisionEvents[] };
+  | { readonly type: 'previousValuesRead'; readonly round: number; readonly writes: readonly RevisionEvents[] };
 
 /** Drops the message if the hub has stopped meanwhile. */
 export const postToHub = (system: System, message: HubMessage): void => system.get('watchHub')?.send(message);

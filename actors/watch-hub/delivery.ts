@@ -150,20 +150,20 @@ export class DeliveryPause {
   constructor(
     private readonly clock: Clock,
     private readonly sessions: Pick<Sessions, 'receivers'>,
-    private readonly onRested: () => void,
+    private readonly onEnded: () => void,
   ) {}
 
-  /** Returns true if the next delivery may begin. Otherwise `onRested` is called when the pause is over. */
+  /** Returns true if the next delivery may begin. Otherwise `onEnded` is called when the pause is over. */
   requestDelivery(): boolean {
     if (this.#timer !== null) return false;
     const receivers = this.sessions.receivers - this.#receiversBefore;
-    const rest_ms = Math.min(receivers * limits.watch_rest_each_ms, limits.watch_rest_ms_max);
-    const left_ms = this.#began_ms + rest_ms - this.clock.now_ms();
+    const pause_ms = Math.min(receivers * limits.watch_rest_each_ms, limits.watch_rest_ms_max);
+    const left_ms = this.#began_ms + pause_ms - this.clock.now_ms();
     // Timers cannot wait less than a millisecond, so a few watchers cause no delay.
     if (left_ms < 1) return true;
     this.#timer = this.clock.setTimeout(() => {
       this.#timer = null;
-      this.onRested();
+      this.onEnded();
     }, left_ms);
     return false;
   }
@@ -251,7 +251,7 @@ export class PreviousValues {
     if (wanted.length === 0) return this.receive(round, writes);
     this.#isReading = true;
     kv.previous(wanted.map(({ event }) => event)).then(
-      (found) => postToHub(system, { type: 'previous', round, writes: withPrevious(writes, wanted, found) }),
+      (found) => postToHub(system, { type: 'previousValuesRead', round, writes: withPrevious(writes, wanted, found) }),
       failIn(system, 'watchHub', 'readPreviousValues'),
     );
   }

@@ -99,11 +99,11 @@ class WatchHub implements Actor<HubMessage> {
       case 'sample': // from requests
         return message.answer([...traffic.sample([...sessions.all()], [...polls.all()])]);
       // The rest come from the hub itself, when a pause, a read or a large response has ended.
-      case 'continue':
+      case 'continueDelivery':
         delivery.work();
         catchUp.startReads();
         return delivery.beginIfDue();
-      case 'rested':
+      case 'pauseEnded':
         return delivery.beginIfDue();
       case 'continuePolls':
         return polls.work();
@@ -116,7 +116,7 @@ class WatchHub implements Actor<HubMessage> {
       case 'responseSent':
         transfers.responseSent(message.transfer, message.bytes);
         return catchUp.startReads();
-      case 'previous':
+      case 'previousValuesRead':
         previousValues.receive(message.round, message.writes);
         return catchUp.startReads();
       default:
@@ -264,7 +264,7 @@ type HubParts = Readonly<ReturnType<typeof buildParts>>;
 function buildParts(input: WatchHubInput, system: System, isLearner: () => boolean) {
   const { kv, clock } = input.ports;
   const { watch_progress_ms } = input.settings;
-  const postSoon = (type: 'continue' | 'continuePolls') => () => clock.soon(() => postToHub(system, { type }));
+  const postSoon = (type: 'continueDelivery' | 'continuePolls') => () => clock.soon(() => postToHub(system, { type }));
 
   const context = createContext(input, system);
   const sessions = new Sessions(context);
@@ -281,8 +281,8 @@ function buildParts(input: WatchHubInput, system: System, isLearner: () => boole
     requests.resumeWaiting();
     catchUp.startReads();
   };
-  const pause = new DeliveryPause(clock, sessions, () => postToHub(system, { type: 'rested' }));
-  const later = postSoon('continue');
+  const pause = new DeliveryPause(clock, sessions, () => postToHub(system, { type: 'pauseEnded' }));
+  const later = postSoon('continueDelivery');
   const delivery = new Delivery({ ...context, fanOut, previousValues, pause, later, onDelivered }, kv.applied);
 
   // What clients ask for.

@@ -28,12 +28,11 @@ interface Applied {
   readonly changes: AppliedChanges;
 }
 
-/** The actor may work on the next slice of its backlog. */
+/** The event feed may work on the next slice of its backlog. */
 type Continue = Readonly<Record<'type', 'continue'>>;
 
 export type WatchHubMessage =
   | Applied
-  | Continue
   | {
       readonly type: 'opened';
       readonly stream: WatchStream;

@@ -4,9 +4,9 @@ import type { AnyActorRef, EventObject } from 'xstate';
 /** More than Raft's bound on uncommitted bytes allows, so only a bug in a sender reaches it. */
 const JOBS_MAX = 1_000_000;
 
-/** Tells the actor that its write has ended. It then calls `next`. A write that fails ends the actor instead. */
-export interface Written<Outcome> {
-  readonly type: 'written';
+/** A group's work has finished, and the actor must call `next`. Work that fails ends the actor instead. */
+export interface GroupDone<Outcome> {
+  readonly type: 'groupDone';
   readonly outcome: Outcome;
 }
 
@@ -50,7 +50,7 @@ export class GroupCommit<Job extends EventObject> {
     Promise.resolve(this.#writing)
       .then(this.write)
       .then(
-        (outcome) => this.actor.send({ type: 'written', outcome }),
+        (outcome) => this.actor.send({ type: 'groupDone', outcome }),
         (error: unknown) => this.actor.send({ type: 'failed', error, during: this.#writing[0]?.type }),
       );
   }

@@ -251,7 +251,14 @@ test('the jobs of log and apply appear in the feed inside the released message `
   for (const [type, actor] of Object.entries(jobs)) {
     assert.deepEqual(withReleasedType(actor, { type }), { type: 'add', items: [{ type }] });
   }
-  assert.deepEqual(withReleasedType('log', { type: 'written' }), { type: 'written' });
+});
+
+test("an actor's renamed messages to itself keep their released types in the feed", () => {
+  assert.deepEqual(withReleasedType('apply', { type: 'groupDone' }), { type: 'written' });
+  const released = ['pauseEnded', 'continueDelivery', 'previousValuesRead', 'read'].map(
+    (type) => withReleasedType('watchHub', { type }).type,
+  );
+  assert.deepEqual(released, ['rested', 'continue', 'previous', 'read']);
 });
 
 test('a summary that throws is logged once and left out, and the others are still reported', () => {

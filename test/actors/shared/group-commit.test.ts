@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { type AnyActorScope, createActor, type EventObject } from 'xstate';
 import { fromClass } from '../../../actors/shared/actor.js';
-import { GroupCommit, type Written } from '../../../actors/shared/queues/group-commit.js';
+import { GroupCommit, type GroupDone } from '../../../actors/shared/queues/group-commit.js';
 
 /** An actor whose writes end when the test says so. */
 function gather(items_max = 10, group_max = Infinity) {
@@ -17,7 +17,7 @@ function gather(items_max = 10, group_max = Infinity) {
     constructor(_input: unknown, _system: unknown, { self }: AnyActorScope) {
       this.#queue = new GroupCommit(self, () => group_max, write, items_max);
     }
-    handle(message: { type: 'add'; items: string[] } | Written<string>): void {
+    handle(message: { type: 'add'; items: string[] } | GroupDone<string>): void {
       if (message.type === 'add') return message.items.forEach((type) => this.#queue.add({ type }));
       written.push({ items: typesOf(this.#queue.writing), outcome: message.outcome });
       this.#queue.next();
