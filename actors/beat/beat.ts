@@ -9,7 +9,7 @@ import type { NodeSettings, RuntimeStats } from '../shared/ports.js';
 import { actorNow } from '../shared/views/views.js';
 
 export interface BeatInput {
-  readonly ports: { readonly clock: Clock; readonly vitals: Pick<RuntimeStats, 'noteDelay'> };
+  readonly ports: { readonly clock: Clock; readonly vitals: Pick<RuntimeStats, 'noteDelay' | 'delays'> };
   readonly settings: Pick<NodeSettings, 'tick_ms' | 'event_feed' | 'backup_schedule'>;
 }
 
@@ -65,6 +65,7 @@ class Beat implements Actor<BeatMessage> {
   close(): void {
     this.#isClosed = true;
     this.input.ports.clock.clearTimeout(this.#timer);
+    this.input.ports.vitals.delays.noteRun(Infinity);
   }
 
   summary(): BriefSummary {
@@ -77,10 +78,12 @@ class Beat implements Actor<BeatMessage> {
     const { clock, vitals } = this.input.ports;
     const { tick_ms } = this.input.settings;
     const due_ms = clock.now_ms() + tick_ms;
+    vitals.delays.noteRun(tick_ms);
     this.#timer = clock.setTimeout(() => {
       const late_ms = clock.now_ms() - due_ms;
       // Measured here because a timer of its own would wake an idle node more often than all its work does.
       vitals.noteDelay(late_ms);
+      vitals.delays.noteRun(tick_ms);
       if (late_ms > STALL_MS) clock.soon(() => this.#sendTick());
       else this.#sendTick();
     }, tick_ms);

@@ -41,7 +41,7 @@ export function logStorageProblems(
   let checked_ms = -Infinity;
   return (now_ms) => {
     if (now_ms - checked_ms < CHECK_EVERY_MS) return;
-    const sync_ms = ports.vitals.delays?.longestSyncSince(checked_ms) ?? 0;
+    const sync_ms = ports.vitals.delays.longestSyncSince(checked_ms);
     checked_ms = now_ms;
     const vitals = ports.vitals.read();
     const { log_sync_p50_ms, log_sync_under_way_ms, store_write_p50_ms, store_write_under_way_ms } = vitals;

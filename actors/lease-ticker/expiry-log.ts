@@ -10,7 +10,6 @@ import type { NatsProblems } from '../shared/services/nats-problems.js';
 
 /** Clients renew at each third of the TTL, so a shorter stall or outage costs no lease. */
 const HARMFUL_SHARE = 1 / 3;
-const STALL_MS = 300;
 
 interface Expiry {
   readonly timer: Readonly<LeaseTimer>;
@@ -24,21 +23,16 @@ export class ExpiryLog {
   readonly #lost: LogThrottle<Expiry>;
   /** A lease that is never renewed is usually meant to expire. Such leases must not hide the others. */
   readonly #unrenewed: LogThrottle<Expiry>;
-  #stall = { from_ms: -Infinity, to_ms: -Infinity };
 
   constructor(
-    { clock, logger }: Pick<NodePorts, 'clock' | 'logger'>,
+    private readonly ports: Pick<NodePorts, 'clock' | 'logger' | 'vitals'>,
     private readonly nats: Pick<NatsProblems, 'lastSilence'>,
   ) {
+    const { clock, logger } = ports;
     const throttled = (text: string, bounds: LogThrottleBounds) =>
       createLogThrottle<Expiry>(clock, (expiry, times) => logger.info(text, fieldsOf(expiry, times)), bounds);
     this.#lost = throttled('lease expired', { quiet_ms: 10_000, kinds_max: 8 });
     this.#unrenewed = throttled('lease expired after its first TTL', { quiet_ms: 10_000, kinds_max: 1 });
-  }
-
-  /** The event loop did not run between these times. */
-  noteGap(from_ms: number, to_ms: number): void {
-    if (to_ms - from_ms >= STALL_MS) this.#stall = { from_ms, to_ms };
   }
 
   expired(timer: Readonly<LeaseTimer>, key: string | undefined): void {
@@ -54,8 +48,9 @@ export class ExpiryLog {
 
   /** Null if the lease was never renewed although it could have been. */
   #causeOf({ ttl_ms, deadline_ms, countsFrom }: Readonly<LeaseTimer>): string | null {
+    const stalls = this.ports.vitals.delays.stallsSince(deadline_ms - ttl_ms, HARMFUL_SHARE * ttl_ms);
     const obstacles = [
-      { what: 'was paused or its event loop was blocked', ...this.#stall },
+      ...stalls.map((stall) => ({ what: 'was paused or its event loop was blocked', ...stall })),
       { what: 'had no connection to NATS', ...this.nats.lastSilence() },
     ];
     for (const { what, from_ms, to_ms } of obstacles) {

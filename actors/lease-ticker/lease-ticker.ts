@@ -101,9 +101,7 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
     if (unsettled.length > 0) this.#releaseOnceApplied(unsettled);
     this.#expiries.tick();
     if (this.chart.snapshot.value !== 'timing') return;
-    const { tick_ms } = this.input.settings;
-    this.#expiries.noteGap(this.#pulse.ticked_ms + tick_ms, now_ms);
-    if (holdsBack(this.#pulse, now_ms, tick_ms)) return;
+    if (holdsBack(this.#pulse, now_ms, this.input.settings.tick_ms)) return;
     this.#leases.expire(now_ms, (id) => this.#awaited.has(id));
   }
 }

@@ -1,15 +1,18 @@
 /** Records each loss of a leader and its likely cause, for the member's log and its report. */
-import type { Clock } from '../../common/base/clock.js';
+import { totalLength } from '../../common/base/delay-history.js';
 import type { MemberReport } from '../../common/operations/status.js';
 import type { EffectOf, MemberId, Term } from '../../common/raft-types.js';
 import { durationText } from '../../common/text/durations.js';
 import type { RaftContext } from '../../machines/raft/context.js';
+import type { NodePorts } from '../shared/ports.js';
 import { nameOf } from '../shared/responses/member-list.js';
 
 const KEPT_MS = 3_600_000;
 const KEPT_MAX = 32;
 /** A leader learns that it is deposed up to so many election timeouts after the fault that caused it. */
 const CAUSE_TIMEOUTS = 2;
+/** Of an election timeout. A shorter stall costs no heartbeat. */
+const STALL_SHARE = 0.1;
 
 type Departure = MemberReport['departures'][number];
 type Status = EffectOf<'reportStatus'>;
@@ -50,11 +53,9 @@ export class Departures {
   /** When a leadership transfer was last seen, and when this member last lacked a NATS connection. */
   #handed_over_ms = -Infinity;
   #without_nats_ms = -Infinity;
-  /** The recent times at which this process ran late. */
-  #delays: readonly { readonly at_ms: number; readonly late_ms: number }[] = [];
 
   constructor(
-    private readonly clock: Clock,
+    private readonly ports: Pick<NodePorts, 'clock' | 'vitals'>,
     private readonly self: MemberId,
     private readonly election_ms: number,
     private readonly silent_ms: (member: MemberId) => number,
@@ -62,19 +63,12 @@ export class Departures {
 
   /** The leader has asked a member to campaign, or a member campaigns at its request. */
   noteHandOver(): void {
-    this.#handed_over_ms = this.clock.now_ms();
-  }
-
-  noteDelay(late_ms: number): void {
-    this.#delays = [
-      ...this.#delays.filter(({ at_ms }) => this.#isRecent(at_ms)),
-      { at_ms: this.clock.now_ms(), late_ms },
-    ];
+    this.#handed_over_ms = this.ports.clock.now_ms();
   }
 
   /** A frozen NATS server is noticed only after the quorum is lost. Returns the departure that this corrects. */
   noteWithoutNats(): Departed | null {
-    this.#without_nats_ms = this.clock.now_ms();
+    this.#without_nats_ms = this.ports.clock.now_ms();
     const last = this.#all.at(-1);
     if (last?.why !== 'lost its quorum' || !this.#isRecent(last.at_ms)) return null;
     last.why = LOST_NATS.why;
@@ -89,7 +83,12 @@ export class Departures {
     let departed: Departed | null = null;
     if (previous !== null) {
       const reason = previous.id === this.self ? this.#localReason(status, raft) : this.#remoteReason(status, previous);
-      const departure = { at_ms: this.clock.now_ms(), leader: previous.name, term: previous.term, why: reason.why };
+      const departure = {
+        at_ms: this.ports.clock.now_ms(),
+        leader: previous.name,
+        term: previous.term,
+        why: reason.why,
+      };
       this.#all = [...this.#all, departure].slice(-KEPT_MAX);
       departed = { leader: previous.name, ...reason };
     }
@@ -102,7 +101,7 @@ export class Departures {
   }
 
   report(): MemberReport['departures'] {
-    const now_ms = this.clock.now_ms();
+    const now_ms = this.ports.clock.now_ms();
     return this.#all
       .map(({ at_ms, ...departure }) => ({ age_ms: now_ms - at_ms, ...departure }))
       .filter(({ age_ms }) => age_ms < KEPT_MS);
@@ -143,15 +142,16 @@ export class Departures {
 
   /** Null unless this process's recent delays add up to more than `limit_ms`. */
   #delayOver(limit_ms: number): Reason | null {
-    const recent = this.#delays.filter(({ at_ms }) => this.#isRecent(at_ms));
-    const late_ms = recent.reduce((sum, each) => sum + each.late_ms, 0);
+    const { clock, vitals } = this.ports;
+    const since_ms = clock.now_ms() - CAUSE_TIMEOUTS * this.election_ms;
+    const late_ms = totalLength(vitals.delays.stallsSince(since_ms, STALL_SHARE * this.election_ms));
     if (late_ms <= limit_ms) return null;
     const text = `this member was paused or its event loop was blocked for ${durationText(late_ms)}`;
     return { why: 'event loop late', text };
   }
 
   #isRecent(at_ms: number): boolean {
-    return this.clock.now_ms() - at_ms < CAUSE_TIMEOUTS * this.election_ms;
+    return this.ports.clock.now_ms() - at_ms < CAUSE_TIMEOUTS * this.election_ms;
   }
 }
 

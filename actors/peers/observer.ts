@@ -31,7 +31,6 @@ export class Observer {
   readonly #wrongKeys = new Map<string, number>();
   #status: EffectOf<'reportStatus'> | null = null;
   #checked_ms: number;
-  readonly #heartbeat_ms: number;
 
   constructor(
     private readonly node: ObserverInput,
@@ -39,9 +38,8 @@ export class Observer {
   ) {
     const { ports, settings, self } = node;
     const election_ms = settings.election_ticks * settings.tick_ms;
-    this.#heartbeat_ms = settings.heartbeat_ticks * settings.tick_ms;
     this.#members = new MemberWatch(ports, self.member.id, election_ms);
-    this.#departures = new Departures(ports.clock, self.member.id, election_ms, (id) => this.#members.silent_ms(id));
+    this.#departures = new Departures(ports, self.member.id, election_ms, (id) => this.#members.silent_ms(id));
     this.#roles = new RoleLog(ports, election_ms);
     this.#stalls = new StallLog(ports, election_ms);
     this.#checked_ms = ports.clock.now_ms();
@@ -49,7 +47,7 @@ export class Observer {
 
   statusChanged(status: EffectOf<'reportStatus'>): void {
     this.#status = status;
-    // After a pause of this process, a new term arrives before the next tick, so the pause is recorded here.
+    // After a pause of this process, a new term arrives before the next tick, so the pause is logged here.
     this.#check(undefined);
     const departed = this.#departures.statusChanged(status, raftNow(this.system)?.context);
     this.#roles.statusChanged(status, departed);
@@ -99,9 +97,7 @@ export class Observer {
     const { clock, peers } = this.node.ports;
     const passed_ms = clock.now_ms() - this.#checked_ms;
     this.#checked_ms += passed_ms;
-    const late_ms = passed_ms - this.#heartbeat_ms;
-    if (late_ms > this.#heartbeat_ms) this.#departures.noteDelay(late_ms);
-    this.#stalls.check(late_ms);
+    this.#stalls.check({ from_ms: this.#checked_ms - passed_ms, to_ms: this.#checked_ms });
     const hasNats = peers.meters.links.every(({ connected }) => connected);
     const corrected = hasNats ? null : this.#departures.noteWithoutNats();
     if (corrected !== null) this.#roles.causeFound(corrected);

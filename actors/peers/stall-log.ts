@@ -23,8 +23,9 @@ export class StallLog {
     );
   }
 
-  /** Called at intervals, with the time by which this call is late. */
-  check(late_ms: number): void {
+  /** Called at intervals, with the period since the last call. */
+  check(period: { readonly from_ms: number; readonly to_ms: number }): void {
+    const late_ms = this.ports.vitals.delays.stalled_ms(period);
     const used_ms = (this.ports.vitals.cpu_ms?.() ?? 0) - this.#cpu_ms;
     this.#cpu_ms += used_ms;
     this.#throttle.tick();

@@ -4,6 +4,7 @@ import type { AutoCompaction } from '../../machines/auto-compaction.js';
 import type { Buckets } from '../../common/base/histogram.js';
 import type { LoggedEvent, LoggedWarning, LoginTrial, VitalSigns } from '../../common/operations/status.js';
 import type { Clock, Random } from '../../common/base/clock.js';
+import type { DelayHistory } from '../../common/base/delay-history.js';
 import type { BackupDirectory, CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../../store/ports.js';
 import type { ClientApi } from '../../transport/ports/client-api.js';
 import type { PeerTransport } from '../../transport/ports/peers.js';
@@ -130,19 +131,7 @@ export interface RuntimeStats {
   cpu_ms?(): number;
   /** Incremented by the actors, read by metrics. */
   readonly counts: Counts;
-  /** Absent in virtual time. */
-  readonly delays?: RecentDelays;
-}
-
-/** In milliseconds: how late the event loop was in all, and the longest write of each kind. */
-export type Delays = Readonly<Record<'event_loop_delay' | 'log_sync' | 'store_write', number>>;
-
-export interface RecentDelays {
-  between(from_ms: number, to_ms: number): Delays;
-  /** A request that is read right after a stall may have been in its socket since the stall began. */
-  earliestArrival(read_ms: number): number;
-  /** Of the syncs of the Raft log that have ended since that time. */
-  longestSyncSince(from_ms: number): number;
+  readonly delays: DelayHistory;
 }
 
 /** A request is slow if it takes longer to apply or read, or longer in all. */

@@ -7,7 +7,7 @@ import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import type { Message } from '../../transport/etcd-api/schema.js';
 import { type Service, type UnaryMethod, wrapMethods } from '../../transport/etcd-api/service-types.js';
 import type { Answer } from '../../transport/ports/client-api.js';
-import { recentDelays } from '../metrics/recent-delays.js';
+import { recentDelays } from '../metrics/event-loop-lag.js';
 import { every, realClock } from '../process/clock.js';
 
 const TICK_MS = 250;

@@ -3,19 +3,19 @@
  * of 10 ms, which costs a fifth of an idle node's CPU time.
  */
 import { createHistogram } from 'node:perf_hooks';
-import { every } from '../process/clock.js';
+import { DelayHistory } from '../../common/base/delay-history.js';
+import { every, realClock } from '../process/clock.js';
 import { gauge, type Metric } from './metric.js';
-import { recentDelays } from './recent-delays.js';
 
 const SAMPLE_MS = 100;
 
 /** A process has one event loop. */
 const lags_us = createHistogram({ figures: 2 });
+export const recentDelays = new DelayHistory(realClock);
 
 /** A timer fired this much too late. */
 export function noteLag(late_ms: number): void {
   lags_us.record(Math.max(1, Math.round(late_ms * 1_000)));
-  recentDelays.noteLag(late_ms);
 }
 
 export const resetLags = (): void => lags_us.reset();
@@ -24,6 +24,7 @@ export const resetLags = (): void => lags_us.reset();
 export function sampleLags(): void {
   let last_ms = performance.now();
   every(SAMPLE_MS, () => {
+    recentDelays.noteRun(SAMPLE_MS);
     noteLag(performance.now() - last_ms - SAMPLE_MS);
     last_ms = performance.now();
   });

@@ -2,11 +2,11 @@
 import { createHistogram, performance } from 'node:perf_hooks';
 import { newCounts } from '../../actors/shared/services/metric-counters.js';
 import type { Counts, RuntimeStats } from '../../actors/shared/ports.js';
+import type { Write } from '../../common/base/delay-history.js';
 import { count, type Buckets } from '../../common/base/histogram.js';
 import { every } from '../process/clock.js';
 import { residentBytes } from '../process/memory-size.js';
-import { noteLag } from './event-loop-lag.js';
-import { recentDelays, type Write } from './recent-delays.js';
+import { noteLag, recentDelays } from './event-loop-lag.js';
 
 const WINDOW_MS = 30_000;
 /** About 30 KB each, and true to 1 %. */

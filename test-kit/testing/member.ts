@@ -1,7 +1,6 @@
 /** A member in memory: a real node on a simulated disk, which outlives its restarts. */
 import { raftNow } from '../../actors/shared/views/raft.js';
 import { postIfOpen } from '../../actors/shared/messages/dispatch.js';
-import { newCounts } from '../../actors/shared/services/metric-counters.js';
 import { type RunningNode, startNode } from '../../actors/node/node.js';
 import { createServices } from '../../actors/shared/services/services.js';
 import type { Logger, NodePorts, NodeSettings } from '../../actors/shared/ports.js';
@@ -191,7 +190,7 @@ export class Member extends Host {
       clock,
       random,
       logger,
-      vitals: { ...stillVitals, counts: newCounts() },
+      vitals: stillVitals(clock),
       secrets: {
         ...instantSecrets,
         signerFor: (cluster) => {

@@ -1,6 +1,5 @@
 /** What an actor is given, for a test of it alone: the real parts in memory, of which a test replaces a few. */
 import type { Logger, NodePorts, NodeSettings } from '../../actors/shared/ports.js';
-import { newCounts } from '../../actors/shared/services/metric-counters.js';
 import { createServices } from '../../actors/shared/services/services.js';
 import type { RequestsInput } from '../../actors/requests/context.js';
 import { createParts, type Parts } from '../../actors/requests/parts.js';
@@ -57,7 +56,7 @@ export function testPorts(
     clientApi: port('clientApi', new MemoryClientApi(network, clock)),
     random: port('random', sameChance),
     logger: port('logger', silentLogger),
-    vitals: port('vitals', { ...stillVitals, counts: newCounts() }),
+    vitals: port('vitals', stillVitals(clock)),
     clock,
     secrets: instantSecrets,
     drill: null,

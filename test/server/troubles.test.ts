@@ -10,7 +10,7 @@ import { Observer } from '../../actors/peers/observer.js';
 import { RoleLog } from '../../actors/peers/role-log.js';
 import { StallLog } from '../../actors/peers/stall-log.js';
 import { logStorageProblems } from '../../actors/compactor/storage-problems.js';
-import { DelayHistory } from '../../server/metrics/recent-delays.js';
+import { stillVitals } from '../../test-kit/testing/simulated/still-vitals.js';
 import { openRuntimeStats } from '../../server/metrics/runtime.js';
 import { routeCertificates } from '../../server/tls/certificate.js';
 import { hostFacts } from '../../server/serve/host-facts.js';
@@ -27,7 +27,14 @@ function recorder() {
   const write = (what: string): void => void lines.push(what);
   const time = { now_ms: 0 };
   const clock = { ...manualClock(), now_ms: () => time.now_ms };
-  return { lines, time, clock, logger: { info: write, warn: write, error: write } };
+  const vitals = stillVitals(clock);
+  /** The event loop stands still, and its timer has not yet run again. */
+  const stall = (for_ms: number) => {
+    vitals.delays.noteRun(0);
+    time.now_ms += for_ms;
+    return { from_ms: time.now_ms - for_ms, to_ms: time.now_ms };
+  };
+  return { lines, time, clock, vitals, stall, logger: { info: write, warn: write, error: write } };
 }
 
 const LINKS = ['control', 'bulk', 'snapshot', 'door'] as const;
@@ -57,9 +64,8 @@ test('a refused NATS connection is logged as a refusal, and as an outage 10 s la
 });
 
 test('a leader that loses its quorum and then NATS is reported as having lost NATS', () => {
-  const { clock } = recorder();
   const { id } = testSelf.member;
-  const departures = new Departures(clock, id, 1_000, () => 0);
+  const departures = new Departures(recorder(), id, 1_000, () => 0);
   departures.statusChanged(statusReport({ role: 'leader', leader: id }), undefined);
   departures.statusChanged(statusReport({ cause: { why: 'quorumLost', by: null } }), undefined);
   assert.match(departures.noteWithoutNats()?.text ?? '', /connection to NATS/);
@@ -70,9 +76,10 @@ test('a leader that loses its quorum and then NATS is reported as having lost NA
 test('a leader without NATS blames its own delay only if that lasted for an election timeout', () => {
   const causeAfter = (late_ms: number) => {
     const { id } = testSelf.member;
-    const departures = new Departures(recorder().clock, id, 1_000, () => 0);
+    const { stall, ...ports } = recorder();
+    const departures = new Departures(ports, id, 1_000, () => 0);
     departures.statusChanged(statusReport({ role: 'leader', leader: id }), undefined);
-    departures.noteDelay(late_ms);
+    stall(late_ms);
     departures.noteWithoutNats();
     return departures.statusChanged(statusReport({ cause: { why: 'quorumLost', by: null } }), undefined)?.why;
   };
@@ -88,27 +95,26 @@ test('a handover that elects nobody is logged as a lost leader, once', () => {
 });
 
 test('short stalls hide no long one, and the CPU time tells work from a pause', () => {
-  const { clock, logger } = recorder();
+  const { clock, logger, vitals, stall } = recorder();
   const lines: string[] = [];
   const warn = (_: string, fields?: object): void => void lines.push(JSON.stringify(fields));
   let cpu_ms = 0;
-  const vitals = { ...openRuntimeStats(), cpu_ms: () => cpu_ms };
-  const log = new StallLog({ clock, vitals, logger: { ...logger, warn } }, 1_000);
-  for (const late_ms of [400, 600, 700, 800]) log.check(late_ms);
+  const log = new StallLog({ clock, vitals: { ...vitals, cpu_ms: () => cpu_ms }, logger: { ...logger, warn } }, 1_000);
+  for (const late_ms of [400, 600, 700, 800]) log.check(stall(late_ms));
   cpu_ms += 4_900;
-  log.check(5_000);
+  log.check(stall(5_000));
   assert.match(lines.join('\n'), /^.*paused.*"stalled_ms":600.*\n.*busy.*"stalled_ms":5000,"cpu_ms":4900}$/);
 });
 
 test('a single slow sync is logged once, unless the process was paused during it', () => {
-  const { lines, time, clock, logger } = recorder();
-  const delays = new DelayHistory(clock);
-  const vitals = { ...openRuntimeStats(), delays };
+  const { lines, time, clock, logger, vitals } = recorder();
+  const { delays } = vitals;
   const check = logStorageProblems({ ...testPorts({ kv: storeAt(1) }), clock, vitals, logger }, testSettings());
   const linesAfterSync = (took_ms: number, paused_ms: number): string[] => {
     delays.begin('log_sync', time.now_ms);
+    delays.noteRun(took_ms - paused_ms);
     delays.end('log_sync', (time.now_ms += took_ms));
-    delays.noteLag(paused_ms);
+    delays.noteRun(Infinity);
     check((time.now_ms += 20_000));
     return lines.splice(0);
   };
@@ -120,7 +126,7 @@ test('a single slow sync is logged once, unless the process was paused during it
 test('a slow disk is detected after three writes, logged once, and cleared when it is idle', (t) => {
   const { lines, time, logger } = recorder();
   t.mock.method(performance, 'now', () => time.now_ms);
-  const vitals = { ...openRuntimeStats(), delays: new DelayHistory(manualClock()) };
+  const vitals = { ...openRuntimeStats(), delays: stillVitals(manualClock()).delays };
   const check = logStorageProblems({ ...testPorts({ kv: storeAt(1) }), vitals, logger }, testSettings());
   const write = (count: number, took_ms: number): void => {
     for (let n = 0; n < count; n++) {

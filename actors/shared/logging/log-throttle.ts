@@ -8,7 +8,8 @@ const OTHERS = 'others';
 interface Counter<Reason> {
   logged_ms: number;
   unlogged: number;
-  latest: Reason;
+  /** For the next line. */
+  held: { readonly reason: Reason; readonly rank: number } | null;
 }
 
 export interface LogThrottleBounds {
@@ -21,13 +22,15 @@ export interface LogThrottleBounds {
 const usualBounds: LogThrottleBounds = { quiet_ms: 10_000, kinds_max: 32 };
 
 export interface LogThrottle<Reason = string> {
-  /** Records one occurrence. */
+  /** Records one occurrence. A line has the latest reason. */
   note(kind: string, reason: Reason): void;
+  /** Records one occurrence, to be logged at a tick. A line has the reason of the highest rank. */
+  noteRanked(kind: string, rank: number, describe: () => Reason): void;
   /** Logs the counts that are due. */
-  tick(): void;
+  tick(at_ms?: number): void;
 }
 
-/** `log` gets a kind's latest reason, its count since the last line, and whether this is its first line. */
+/** `log` gets a kind's reason, its count since the last line, and whether this is its first line. */
 export function createLogThrottle<Reason = string>(
   clock: Clock,
   log: (reason: Reason, times: number, first: boolean) => void,
@@ -35,27 +38,37 @@ export function createLogThrottle<Reason = string>(
 ): LogThrottle<Reason> {
   const counters = new Map<string, Counter<Reason>>();
 
+  const count = (kind: string): Counter<Reason> => {
+    const key = counters.has(kind) || counters.size < kinds_max ? kind : OTHERS;
+    const counter = counters.get(key) ?? { logged_ms: -Infinity, unlogged: 0, held: null };
+    counters.set(key, counter);
+    counter.unlogged++;
+    return counter;
+  };
+
   const logIfDue = (counter: Counter<Reason>, now_ms: number): void => {
-    if (now_ms - counter.logged_ms < quiet_ms) return;
-    log(counter.latest, counter.unlogged, counter.logged_ms === -Infinity);
-    counter.logged_ms = now_ms;
+    if (counter.held === null || now_ms - counter.logged_ms < quiet_ms) return;
+    log(counter.held.reason, counter.unlogged, counter.logged_ms === -Infinity);
+    counter.logged_ms = clock.now_ms();
     counter.unlogged = 0;
+    counter.held = null;
   };
 
   return {
     note: (kind, reason) => {
-      const key = counters.has(kind) || counters.size < kinds_max ? kind : OTHERS;
-      const counter = counters.get(key) ?? { logged_ms: -Infinity, unlogged: 0, latest: reason };
-      counters.set(key, counter);
-      counter.unlogged++;
-      counter.latest = reason;
+      const counter = count(kind);
+      counter.held = { reason, rank: 0 };
       logIfDue(counter, clock.now_ms());
     },
-    tick: () => {
+    noteRanked: (kind, rank, describe) => {
+      const counter = count(kind);
+      if (counter.held === null || rank > counter.held.rank) counter.held = { reason: describe(), rank };
+    },
+    tick: (at_ms) => {
       if (counters.size === 0) return;
-      const now_ms = clock.now_ms();
+      const now_ms = at_ms ?? clock.now_ms();
       for (const [key, counter] of counters) {
-        if (counter.unlogged > 0) logIfDue(counter, now_ms);
+        if (counter.held !== null) logIfDue(counter, now_ms);
         else if (now_ms - counter.logged_ms >= quiet_ms) counters.delete(key);
       }
     },

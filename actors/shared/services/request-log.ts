@@ -9,17 +9,17 @@ import { readOrigin } from '../../../common/api/origin.js';
 import type { Principal } from '../../../common/api/principal.js';
 import type { Phase } from '../../../common/api/trace.js';
 import type { Clock } from '../../../common/base/clock.js';
+import type { DelayHistory, Delays } from '../../../common/base/delay-history.js';
 import type { FinishedRequest } from '../../../transport/ports/client-api.js';
-import type { Delays, Logger, RecentDelays, SlowThresholds } from '../ports.js';
+import { createLogThrottle, type LogThrottle } from '../logging/log-throttle.js';
+import type { Logger, SlowThresholds } from '../ports.js';
 import { isHousekeeping } from './housekeeping.js';
 import { aboveZero, costOf, operationOf, requestFields } from './request-fields.js';
 
 /** The same as etcd's. */
 export const DEFAULT_THRESHOLDS: SlowThresholds = { apply_ms: 100, request_ms: 300 };
-/** The least time between two lines of one group. */
-const QUIET_MS = 10_000;
-/** Of cheap requests, and again of expensive ones. Any further groups count as one. */
-const GROUPS_MAX = 8;
+/** Of cheap requests, and again of expensive ones. */
+const GROUPS = { quiet_ms: 10_000, kinds_max: 8 };
 const EXPENSIVE_BYTES = 256 * 1024;
 
 /** These wait for another client, for a set time, or for a password hash. Some have the names of etcd's methods. */
@@ -41,7 +41,6 @@ const CAUSES: Readonly<Record<Phase, string>> = {
 
 interface SlowRequest {
   readonly fields: Record<string, unknown>;
-  readonly rank: number;
   /** The longest of its phases. */
   readonly phase: Phase;
   readonly isExpensive: boolean;
@@ -50,28 +49,25 @@ interface SlowRequest {
   readonly to_ms: number;
 }
 
-interface Group {
-  worst: SlowRequest | null;
-  times: number;
-  due_ms: number;
-}
-
 interface RequestLogParts {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly delays?: RecentDelays | undefined;
+  readonly delays?: DelayHistory | undefined;
   /** Only a member can tell the user of a token. */
   readonly identify?: (principal: Principal) => Principal;
 }
 
 export class RequestLog {
-  readonly #expensive = new Map<string, Group>();
-  readonly #cheap = new Map<string, Group>();
+  readonly #expensive: LogThrottle<SlowRequest>;
+  readonly #cheap: LogThrottle<SlowRequest>;
 
   constructor(
     private readonly parts: RequestLogParts,
     private readonly thresholds = DEFAULT_THRESHOLDS,
-  ) {}
+  ) {
+    this.#expensive = createLogThrottle(parts.clock, (slow, times) => this.#write(slow, times), GROUPS);
+    this.#cheap = createLogThrottle(parts.clock, (slow, times) => this.#write(slow, times), GROUPS);
+  }
 
   note(finished: FinishedRequest): void {
     const { clock, logger, delays } = this.parts;
@@ -88,17 +84,8 @@ export class RequestLog {
 
   /** Writes the lines that are due. */
   tick(now_ms: number): void {
-    for (const groups of [this.#expensive, this.#cheap]) {
-      for (const [name, { worst, times, due_ms }] of groups) {
-        if (now_ms < due_ms) continue;
-        if (worst === null) {
-          groups.delete(name);
-          continue;
-        }
-        this.#write(worst, times);
-        groups.set(name, { worst: null, times: 0, due_ms: this.parts.clock.now_ms() + QUIET_MS });
-      }
-    }
+    this.#expensive.tick(now_ms);
+    this.#cheap.tick(now_ms);
   }
 
   /** Writes the lines that are still held back. */
@@ -112,16 +99,12 @@ export class RequestLog {
     const groups = isExpensive ? this.#expensive : this.#cheap;
     const op = operationOf(finished);
     // Every client that waits sends probes, which would use up the groups.
-    const own = op === 'probe' ? op : `${op} ${phase} ${readOrigin(finished.origin ?? '').name}`;
-    const name = groups.has(own) || groups.size < GROUPS_MAX ? own : 'others';
-    const group = groups.get(name) ?? { worst: null, times: 0, due_ms: -Infinity };
-    groups.set(name, group);
-    group.times++;
-    const rank = isExpensive ? cost : Math.round(to_ms - from_ms);
-    if (group.worst !== null && rank <= group.worst.rank) return;
-    const unread = aboveZero({ unread_ms_max: finished.trace.arrived_ms - from_ms });
-    const fields = { ...this.#fieldsOf(finished, to_ms), ...unread };
-    group.worst = { fields, rank, phase, isExpensive, from_ms, to_ms };
+    const group = op === 'probe' ? op : `${op} ${phase} ${readOrigin(finished.origin ?? '').name}`;
+    groups.noteRanked(group, isExpensive ? cost : Math.round(to_ms - from_ms), () => {
+      const unread = aboveZero({ unread_ms_max: finished.trace.arrived_ms - from_ms });
+      const fields = { ...this.#fieldsOf(finished, to_ms), ...unread };
+      return { fields, phase, isExpensive, from_ms, to_ms };
+    });
   }
 
   #fieldsOf(finished: FinishedRequest, ended_ms: number): Record<string, unknown> {

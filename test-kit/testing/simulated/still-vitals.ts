@@ -1,6 +1,8 @@
 /** Runtime measurements for nodes in virtual time, where no work takes any time. */
 import { newCounts } from '../../../actors/shared/services/metric-counters.js';
 import type { RuntimeStats } from '../../../actors/shared/ports.js';
+import type { Clock } from '../../../common/base/clock.js';
+import { DelayHistory } from '../../../common/base/delay-history.js';
 import type { VitalSigns } from '../../../common/operations/status.js';
 
 export const stillSigns: VitalSigns = {
@@ -18,9 +20,10 @@ export const stillSigns: VitalSigns = {
   resident_memory_bytes: 0,
 };
 
-export const stillVitals: RuntimeStats = {
+export const stillVitals = (clock: Clock): RuntimeStats => ({
   begin: () => () => undefined,
   noteDelay: () => undefined,
   read: () => stillSigns,
   counts: newCounts(),
-};
+  delays: new DelayHistory({ now_ms: () => clock.now_ms(), soon: (run) => run() }),
+});

@@ -37,7 +37,7 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
   const actors = setup({
     actors: {
       apply: applyActor,
-      state: stateActor(kv, stillVitals),
+      state: stateActor(kv, stillVitals(manualClock())),
       raft: listener,
       requests: listener,
       // These are notified too, for the watchers and the leases.
@@ -56,7 +56,7 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
       {
         src: 'apply',
         systemId: 'apply',
-        input: { ports: { kv, snapshots, vitals: stillVitals, clock: manualClock() } },
+        input: { ports: { kv, snapshots, vitals: stillVitals(manualClock()), clock: manualClock() } },
       },
     ],
   });

@@ -32,7 +32,7 @@ function setUp(names: readonly string[] = []) {
   const ignore = (): void => undefined;
   const events = new EventEmitter();
   const input: RunnerInput = {
-    ports: { clock, logger: { info: ignore, warn: ignore, error: ignore }, vitals: stillVitals },
+    ports: { clock, logger: { info: ignore, warn: ignore, error: ignore }, vitals: stillVitals(clock) },
     cluster: 0xabn as ClusterId,
     self: memberId(1n),
     directory: new FileBackupDirectory(root, 'n1'),

@@ -5,16 +5,16 @@ import { createActor } from 'xstate';
 import { beatActor } from '../../../actors/beat/beat.js';
 import { fromClass } from '../../../actors/shared/actor.js';
 import type { Clock } from '../../../common/base/clock.js';
+import { stillVitals } from '../../../test-kit/testing/simulated/still-vitals.js';
 import { manualClock } from '../../client/manual-clock.js';
 
 const TICK_MS = 50;
-const vitals = { noteDelay: () => undefined };
 
 /** Both have a character for each tick: `w` if a write is applied before it, and `f` if it flushes. */
 async function flushesFor(writes: string, tick_ms = TICK_MS): Promise<string> {
   const clock = manualClock();
   let flushes = '';
-  const input = { ports: { clock, vitals }, settings: { tick_ms, event_feed: false } };
+  const input = { ports: { clock, vitals: stillVitals(clock) }, settings: { tick_ms, event_feed: false } };
   const beat = createActor(beatActor, { input });
   const flush = (): void => {
     flushes += 'f';
@@ -43,7 +43,7 @@ test('a long heartbeat interval does not delay the flushes', async () => {
 
 /** A beat on this clock, which calls `onTick` with the address of each tick. */
 function startBeat(clock: Clock, onTick: (address: string) => void, isHubDormant = () => false) {
-  const input = { ports: { clock, vitals }, settings: { tick_ms: TICK_MS, event_feed: false } };
+  const input = { ports: { clock, vitals: stillVitals(clock) }, settings: { tick_ms: TICK_MS, event_feed: false } };
   const beat = createActor(beatActor, { input });
   class Hub {
     handle = () => onTick('watchHub');

@@ -6,7 +6,7 @@ import { badRequest, detailedError } from '../../../common/api/errors.js';
 import { ANONYMOUS, MEMBER, userBy } from '../../../common/api/principal.js';
 import { type Phase, RequestTrace } from '../../../common/api/trace.js';
 import { fromText } from '../../../common/base/bytes.js';
-import { DelayHistory } from '../../../server/metrics/recent-delays.js';
+import { DelayHistory } from '../../../common/base/delay-history.js';
 import { startMemoryCluster } from '../../../test-kit/testing/memory-cluster.js';
 import type { FinishedRequest, Operation, Request } from '../../../transport/ports/client-api.js';
 import { decodeRequest } from '../../../transport/wire/codec.js';
@@ -142,10 +142,12 @@ test('a sync is blamed while it lasts, but not once it is over', () => {
 
 test('a stall is blamed instead of the sync that it spans, also for a request that lay unread', async () => {
   const { clock, delays, finish, linesAfter } = open();
-  delays.begin('log_sync', clock.now_ms() - 900);
+  delays.noteRun(0);
+  delays.begin('log_sync', clock.now_ms());
+  clock.stall(900);
   delays.end('log_sync', clock.now_ms());
   finish(put('under way'), 'raft', 900);
-  delays.noteLag(900);
+  delays.noteRun(Infinity);
   finish(put('unread'), 'queue', 0);
   await turn();
   const [underWay, unread] = linesAfter().map((line) => JSON.stringify(line));

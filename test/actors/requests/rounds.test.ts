@@ -5,7 +5,7 @@ import { PendingWrites } from '../../../actors/requests/writes/pending-writes.js
 import { index, revision, type Term, term } from '../../../common/raft-types.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
-import { stillVitals } from '../../../test-kit/testing/simulated/still-vitals.js';
+import { newCounts } from '../../../actors/shared/services/metric-counters.js';
 import { eagerClock, rangeRequest } from '../../store/kv-steps.js';
 import { testParts, testPorts } from '../test-ports.js';
 import { RoundDelay } from '../../../actors/requests/rounds/round-delay.js';
@@ -39,7 +39,7 @@ const decide = (writes: PendingWrites, from: number, count: number, inTerm: Term
   );
 
 test('a round is due once as many writes are gathered as are in flight', () => {
-  const writes = new PendingWrites(stillVitals.counts);
+  const writes = new PendingWrites(newCounts());
   gather(writes, 1, term(1));
   assert.ok(isRoundDue(writes), 'one writer never waits');
   assert.equal(propose(writes, 1), 1);
@@ -58,7 +58,7 @@ test('a round is due once as many writes are gathered as are in flight', () => {
 });
 
 test('writes of an earlier term that have no outcome do not delay a round of the next', () => {
-  const writes = new PendingWrites(stillVitals.counts);
+  const writes = new PendingWrites(newCounts());
   gather(writes, 10, term(1));
   propose(writes, 1);
   gather(writes, 1, term(2));

@@ -428,7 +428,7 @@ function portsOf(
     clock: incarnation.clock,
     random: world.chance.fork(),
     logger: { info: log('info'), warn: log('warn'), error: log('error') },
-    vitals: stillVitals,
+    vitals: stillVitals(incarnation.clock),
     secrets: instantSecrets,
     drill: null,
   };

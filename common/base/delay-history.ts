@@ -1,7 +1,5 @@
-/** Remembers when this process's event loop was late and its writes were slow, to explain slow requests. */
-import type { Delays, RecentDelays } from '../../actors/shared/ports.js';
-import type { Clock } from '../../common/base/clock.js';
-import { realClock } from '../process/clock.js';
+/** Remembers when the event loop was late and writes were slow, to explain slow requests, elections and expiries. */
+import type { Clock } from './clock.js';
 
 /** A shorter delay is normal. */
 const DELAY_MS_MIN = 20;
@@ -9,6 +7,9 @@ const DELAY_MS_MIN = 20;
 const SPANS_MAX = 1_024;
 
 export type Write = 'log_sync' | 'store_write';
+
+/** In milliseconds: how late the event loop was in all, and the longest write of each kind. */
+export type Delays = Readonly<Record<'event_loop_delay' | Write, number>>;
 
 interface Span {
   readonly from_ms: number;
@@ -20,18 +21,23 @@ interface Stall extends Span {
   drained_ms: number;
 }
 
-export class DelayHistory implements RecentDelays {
+export class DelayHistory {
   readonly #stalls: Stall[] = [];
   readonly #writes: Record<Write, Span[]> = { log_sync: [], store_write: [] };
   readonly #began_ms = { log_sync: Infinity, store_write: Infinity };
+  /** The event loop is stalled from this time until it runs again. */
+  #due_ms = Infinity;
 
-  constructor(private readonly clock: Clock) {}
+  constructor(private readonly clock: Pick<Clock, 'now_ms' | 'soon'>) {}
 
-  noteLag(late_ms: number): void {
-    if (late_ms < DELAY_MS_MIN) return;
+  /** The event loop runs now, and the next call is due within this time. */
+  noteRun(next_ms: number): void {
     const { clock } = this;
+    const from_ms = this.#due_ms;
     const to_ms = clock.now_ms();
-    const stall = { from_ms: to_ms - late_ms, to_ms, drained_ms: Infinity };
+    this.#due_ms = to_ms + next_ms;
+    if (to_ms - from_ms < DELAY_MS_MIN) return;
+    const stall = { from_ms, to_ms, drained_ms: Infinity };
     remember(this.#stalls, stall);
     // A new connection is accepted in one turn, and read in the next.
     clock.soon(() => clock.soon(() => (stall.drained_ms = clock.now_ms())));
@@ -47,6 +53,7 @@ export class DelayHistory implements RecentDelays {
     if (to_ms - from_ms >= DELAY_MS_MIN) remember(this.#writes[write], { from_ms, to_ms });
   }
 
+  /** A request that is read right after a stall may have been in its socket since the stall began. */
   earliestArrival(read_ms: number): number {
     let earliest_ms = read_ms;
     for (let at = this.#stalls.length - 1; at >= 0; at--) {
@@ -64,27 +71,33 @@ export class DelayHistory implements RecentDelays {
       return this.#longestOf(within(period, [...this.#writes[write], unfinished]));
     };
     return {
-      event_loop_delay: this.#stalled_ms(period),
+      event_loop_delay: this.stalled_ms(period),
       log_sync: longest('log_sync'),
       store_write: longest('store_write'),
     };
   }
 
+  /** The stalls that have ended since that time, and were at least so long. */
+  stallsSince(from_ms: number, length_ms_min: number): readonly Span[] {
+    // After a pause, messages are read before the timer that would report it runs.
+    const unreported = { from_ms: this.#due_ms, to_ms: this.clock.now_ms() };
+    return [...this.#stalls, unreported].filter((each) => each.to_ms > from_ms && lengthOf(each) >= length_ms_min);
+  }
+
+  stalled_ms(period: Span): number {
+    return totalLength(within(period, this.stallsSince(period.from_ms, DELAY_MS_MIN)));
+  }
+
+  /** Of the syncs of the Raft log that have ended since that time. */
   longestSyncSince(from_ms: number): number {
     return this.#longestOf(this.#writes.log_sync.filter(({ to_ms }) => to_ms > from_ms));
   }
 
   /** The end of a write goes unnoticed during a stall, so stalls do not count. */
   #longestOf(writes: readonly Span[]): number {
-    return Math.max(0, ...writes.map((span) => lengthOf(span) - this.#stalled_ms(span)));
-  }
-
-  #stalled_ms(period: Span): number {
-    return within(period, this.#stalls).reduce((sum, each) => sum + lengthOf(each), 0);
+    return Math.max(0, ...writes.map((span) => lengthOf(span) - this.stalled_ms(span)));
   }
 }
-
-export const recentDelays = new DelayHistory(realClock);
 
 function remember<Kind extends Span>(spans: Kind[], span: Kind): void {
   spans.push(span);
@@ -92,6 +105,8 @@ function remember<Kind extends Span>(spans: Kind[], span: Kind): void {
 }
 
 const lengthOf = ({ from_ms, to_ms }: Span): number => to_ms - from_ms;
+
+export const totalLength = (spans: readonly Span[]): number => spans.reduce((sum, each) => sum + lengthOf(each), 0);
 
 /** The parts of the spans that lie in the period. */
 const within = ({ from_ms, to_ms }: Span, spans: readonly Span[]): Span[] =>
