@@ -53,7 +53,7 @@ const LOG_CODES = {
 
   overloaded: 'passing',
   'slow-request': 'event',
-  /** A bug in the request queue. The process goes on. */
+  /** A bug after which the process can go on. */
   'assertion-failed': 'lasting',
   'log-lines-dropped': 'lasting',
   'disk-slow': 'passing',

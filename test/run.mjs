@@ -125,7 +125,12 @@ function interrupt() {
 async function runFile(path, foreground) {
   const isBackground = foreground !== undefined;
   const started_ms = performance.now();
-  const args = ['--test-reporter=spec', ...flags, join('dist', 'test', path)];
+  const args = [
+    '--test-reporter=spec',
+    '--import=./dist/test/support/failed-assertions.js',
+    ...flags,
+    join('dist', 'test', path),
+  ];
   const child = spawn(process.execPath, args, { cwd: root, env, stdio: ['ignore', 'pipe', 'pipe'] });
   if (isBackground) setPriority(child.pid, Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
   running.add(child);

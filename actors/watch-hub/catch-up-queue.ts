@@ -19,6 +19,10 @@ export class CatchUpQueue {
     return this.#throttled;
   }
 
+  has(watcher: WatcherRecord): boolean {
+    return this.#ready.has(watcher) || this.#throttled.has(watcher);
+  }
+
   /** Does nothing unless the watcher needs a read. */
   add(watcher: WatcherRecord): void {
     if (this.#mayRead(watcher)) this.#ready.add(watcher);

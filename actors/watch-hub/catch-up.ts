@@ -7,6 +7,7 @@ import { newTally } from '../../common/api/cost.js';
 import { eventsNotEncoded, QuorateError, revisionTooLarge } from '../../common/api/errors.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import { type WatchEvent, watchResponse, type WatchResponse } from '../../common/api/watch-types.js';
+import { check } from '../../common/base/assertions.js';
 import { invariant } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { advance } from '../../machines/watchers.js';
@@ -58,6 +59,8 @@ export class CatchUp {
 
   receive(group: Group, reading: Reading): void {
     this.#reading.delete(group);
+    const continuesHere = ({ state }: WatcherRecord) => state.phase === 'catchingUp' && state.next === group.next;
+    check(openWatchers(group).every(continuesHere), 'a watcher gets no events from its channel during a read');
     if (reading.type === 'history' && reading.history.next_sub > 0) {
       return this.#transfer(group, reading.history.upTo + 1);
     }
@@ -102,6 +105,8 @@ export class CatchUp {
     const { sessions, traffic, reads } = this.context;
     const response = responseOf(group, history);
     const sent = response.watch_ids.length > 0 ? response.events : [];
+    const from = sent[0]?.event.kv.mod_revision ?? Infinity;
+    check(from >= group.next, 'a read repeats no event that its watchers were sent', { from, next: group.next });
     if (sent.length > 0) sessions.enqueueEvents(group.bundle, response);
     traffic.countUnsent(group, sent);
     reads.markSent(group, history.upTo);

@@ -5,6 +5,7 @@
 import { eventsBytes, grouped } from '../../common/api/sizes.js';
 import type { StoreEvent } from '../../common/api/store-types.js';
 import { type RevisionEvents, type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
+import { check } from '../../common/base/assertions.js';
 import { limits } from '../../common/limits.js';
 import { advance } from '../../machines/watchers.js';
 import type { Job } from '../shared/queues/backlog.js';
@@ -83,6 +84,8 @@ export class FanOut {
 
   #sendStep(channel: Channel, writes: readonly RevisionEvents[]): void {
     const upTo = writes.at(-1)?.revision ?? channel.delivered;
+    const from = writes[0]?.revision ?? Infinity;
+    check(from > channel.delivered, 'a channel delivers each revision once', from);
     const receivers = new Set<Session>();
     const now_ms = this.context.clock.now_ms();
     for (const [bundle, events] of eventsByBundle(channel, writes)) {

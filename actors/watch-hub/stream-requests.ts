@@ -4,6 +4,7 @@ import { indexOf, type Principal } from '../../common/api/principal.js';
 import { normalize } from '../../common/api/ranges.js';
 import { RequestTrace } from '../../common/api/trace.js';
 import { type WatchCreate, type WatchRequest, watchResponse } from '../../common/api/watch-types.js';
+import { check } from '../../common/base/assertions.js';
 import { EMPTY, isEmptyRange } from '../../common/base/bytes.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
@@ -15,7 +16,7 @@ import type { CatchUp } from './catch-up.js';
 import type { HubContext } from './context.js';
 import type { Delivery } from './delivery.js';
 import type { PausedWatchers } from './hub-summary.js';
-import { beginsInPast, type Session, type WaitingRequest } from './session.js';
+import { beginsInPast, type Session, type WaitingRequest, type WatcherRecord } from './session.js';
 import type { Sessions } from './sessions.js';
 
 interface StreamRequestsContext extends HubContext {
@@ -164,7 +165,7 @@ export class StreamRequests {
   }
 }
 
-interface ProgressContext extends Pick<HubContext, 'kv' | 'status' | 'channels'> {
+interface ProgressContext extends Pick<HubContext, 'kv' | 'status' | 'channels' | 'queue'> {
   readonly watch_progress_ms: number;
   readonly sessions: Sessions;
 }
@@ -220,6 +221,7 @@ export class Progress {
     const { compact_revision } = kv.applied;
     const behind: number[] = [];
     for (const watcher of [...session.watchers.values()]) {
+      if (watcher.state.phase !== 'live') this.#checkWillResume(watcher);
       watcher.state = advance(watcher.state, { type: 'compacted', revision: compact_revision });
       if (watcher.state.phase === 'closed') sessions.cancelCompacted(watcher);
       // [safety] The heartbeat may overtake events in the outbox of a blocked session.
@@ -229,5 +231,15 @@ export class Progress {
     if (session.ended) return;
     const heartbeat = { leader: status.hasLeader, behind };
     if (!session.sendControl(status.header(channels.delivered), { heartbeat, ended: '' })) sessions.end(session);
+  }
+
+  /** A watcher that waits nowhere would miss all further events, and its client would never know. */
+  #checkWillResume(watcher: WatcherRecord): void {
+    const { state, reading, bundle } = watcher;
+    if (state.phase === 'lagging') {
+      check(bundle.session.lagging.has(watcher) && !reading, 'a lagging watcher waits only for its window');
+    } else {
+      check(reading || this.context.queue.has(watcher), 'a watcher that catches up reads, or waits to read', state);
+    }
   }
 }

@@ -15,7 +15,7 @@
  *                                               ├─▶ session ─▶ client
  *     store ───▶ group, or transfer ────────────┘
  *
- * Invariants
+ * Invariants, which `check` and `invariant` assert where events are sent, and at each heartbeat
  * 1. A watcher gets each event once, in the order of the revisions. It has one source at a time: its channel while it
  *    is live, and the store while it catches up.
  * 2. A watcher goes live only if its next revision is beyond its channel's `settled` one. So no revision falls between

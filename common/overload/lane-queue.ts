@@ -14,7 +14,7 @@ import type { QuorateError } from '../api/errors.js';
 import { ANY_SENDER, isUnnamed, type Origin } from '../api/origin.js';
 import { Chain } from '../base/chain.js';
 import { limits } from '../limits.js';
-import type { Assertions } from './assertions.js';
+import { check } from '../base/assertions.js';
 import { ClientQueue, type Entry, type Situation } from './client-queue.js';
 import { type Caller, type Job, patienceOf } from './job.js';
 
@@ -41,7 +41,6 @@ export class LaneQueue {
 
   constructor(
     private readonly shed: Shed,
-    private readonly assertions: Assertions,
     now_ms: number,
   ) {
     this.#moved_ms = now_ms;
@@ -85,14 +84,14 @@ export class LaneQueue {
   }
 
   fill(place: Entry, job: Job): void {
-    this.assertions.check(job.sender === place.caller.sender, 'a place is filled by the sender that has kept it');
+    check(job.sender === place.caller.sender, 'a place is filled by the sender that has kept it');
     place.job = job;
     this.#noteChange(place.queue);
   }
 
   remove(entry: Entry, why: 'served' | 'shed'): void {
     const { queue } = entry;
-    this.assertions.check(entry.inLane !== null && entry.inClient !== null, 'an entry leaves its lane once');
+    check(entry.inLane !== null && entry.inClient !== null, 'an entry leaves its lane once');
     if (entry.inLane !== null) this.#byAge.remove(entry.inLane);
     entry.inLane = null;
     queue.remove(entry, why);
@@ -101,7 +100,7 @@ export class LaneQueue {
     if (queue.size === 0) this.#byClient.delete(queue.name);
     if (this.#byAge.size > 0) return;
     const left = this.#byClient.size + this.#turns.size + this.#singles.size;
-    this.assertions.check(left === 0, 'an empty lane has no clients');
+    check(left === 0, 'an empty lane has no clients');
   }
 
   /** Takes out the entry whose job starts next. Undefined if the lane is blocked, or if it has shed jobs instead. */
@@ -148,12 +147,12 @@ export class LaneQueue {
   /** Checks the outcome of `#mayStart` from the other side: nothing has passed this entry that had to wait for it. */
   #checkOrder(entry: Entry): void {
     const { caller, number, queue } = entry;
-    this.assertions.check(entry === queue.oldest && entry.job !== null, "a client's jobs start in their order");
+    check(entry === queue.oldest && entry.job !== null, "a client's jobs start in their order");
     if (!isUnnamed(caller.sender)) return;
     const started = this.#started;
     const isOfAny = caller.sender === ANY_SENDER;
     const highest = isOfAny ? started.inLine : started.ofAny;
-    this.assertions.check(number > highest, 'no write passes one that may be of the same connection');
+    check(number > highest, 'no write passes one that may be of the same connection');
     started.inLine = Math.max(started.inLine, number);
     if (isOfAny) started.ofAny = number;
   }

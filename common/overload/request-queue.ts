@@ -14,7 +14,7 @@ import type { QuorateError } from '../api/errors.js';
 import type { Origin } from '../api/origin.js';
 import type { Clock } from '../base/clock.js';
 import { limits } from '../limits.js';
-import { Assertions } from './assertions.js';
+import { check } from '../base/assertions.js';
 import type { Entry, Situation } from './client-queue.js';
 import { type Backlog, backlogOf, LaneQueue, NO_BACKLOG } from './lane-queue.js';
 import { OverloadDetector } from './detector.js';
@@ -43,7 +43,6 @@ const isOpen = ({ job, inLane }: Entry): boolean => job === null && inLane !== n
 
 export class RequestQueue {
   /** Also for the owners of its lanes. */
-  readonly assertions = new Assertions();
   /** Only the lanes that have jobs, in the order of their turns. */
   readonly #lanes = new Map<Lane, LaneQueue>();
   readonly #rejections = new Rejections();
@@ -186,7 +185,7 @@ export class RequestQueue {
 
   #queuesOf(lane: Lane, now_ms: number): LaneQueue {
     if (this.#second === null) this.#beginSecond(now_ms, true);
-    const queues = this.#lanes.get(lane) ?? new LaneQueue(this.#shedQueued, this.assertions, now_ms);
+    const queues = this.#lanes.get(lane) ?? new LaneQueue(this.#shedQueued, now_ms);
     this.#lanes.set(lane, queues);
     return queues;
   }
@@ -194,8 +193,8 @@ export class RequestQueue {
   #count(entries: number, bytes: number): void {
     this.#size += entries;
     this.#bytes += bytes;
-    this.assertions.check(this.#size >= 0 && this.#bytes >= 0, 'the queue gives out no more than it has taken');
-    this.assertions.check(this.#size > 0 || this.#bytes === 0, 'an empty queue counts no bytes');
+    check(this.#size >= 0 && this.#bytes >= 0, 'the queue gives out no more than it has taken');
+    check(this.#size > 0 || this.#bytes === 0, 'an empty queue counts no bytes');
   }
 
   /* ---- running --------------------------------------------------------------------------------------------------- */
@@ -272,7 +271,7 @@ export class RequestQueue {
     if (this.#second !== null && now_ms - this.#second.began_ms >= SAMPLE_MS) {
       this.#backlog = backlogOf(this.#lanes.values(), now_ms);
       const counts = { counted: this.#size, waiting: this.#backlog.waiting };
-      this.assertions.check(counts.counted === counts.waiting, 'the queue counts what waits in its lanes', counts);
+      check(counts.counted === counts.waiting, 'the queue counts what waits in its lanes', counts);
       this.#detector.add({ ...this.#backlog, ...this.#second }, now_ms);
       this.#beginSecond(now_ms, false);
     }

@@ -2,6 +2,7 @@
  * The remembered requests of one client, by number. Numbers mostly rise, so most records form a sorted queue, and a new
  * request is recognised by one comparison. A hash table of them all would miss the processor's cache at every write.
  */
+import { check } from '../../common/base/assertions.js';
 
 export class ClientRequests<Request extends { readonly number: number }> {
   /** From `#first` on, in the order of their numbers. The slots before it are empty. */
@@ -46,6 +47,9 @@ export class ClientRequests<Request extends { readonly number: number }> {
       this.#first++;
     } else if (this.#late?.get(request.number) === request) {
       this.#late.delete(request.number);
+    } else {
+      // Otherwise a later request with its number must have replaced it.
+      check(this.#late?.has(request.number) === true, "a client's requests are removed oldest first", request.number);
     }
     if (2 * this.#first <= this.#rising.length) return;
     this.#rising = this.#rising.slice(this.#first);

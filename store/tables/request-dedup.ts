@@ -6,6 +6,7 @@
 import type { RequestId } from '../../common/api/store-types.js';
 import type { CommandResult } from '../../common/operations/commands.js';
 import { limits } from '../../common/limits.js';
+import { assertionFailed, check } from '../../common/base/assertions.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import type { Eventually } from '../../common/base/eventually.js';
 import { DamagedStateError } from '../errors.js';
@@ -71,6 +72,7 @@ export class RequestTable implements ReplicatedTable {
   #released = 0;
   #held_bytes = 0;
   #record_bytes = 0;
+  #newestIndex = 0;
   /** The last log index of each of the table's rows in the engine, oldest first. */
   readonly #rows: number[] = [];
   /** The row that was read last. Retries come in runs, so most of them need it again. */
@@ -113,6 +115,8 @@ export class RequestTable implements ReplicatedTable {
   }
 
   add({ index, client, number, digest, result }: RequestRecord): void {
+    if (index < this.#newestIndex) assertionFailed('requests are recorded in the order of the log', { index });
+    this.#newestIndex = index;
     const record = {
       index,
       client,
@@ -172,7 +176,10 @@ export class RequestTable implements ReplicatedTable {
   /** The records of the entries after `after`, up to `last`. They are not flushed, so they have their results. */
   #between(after: number, last: number): readonly RequestRecord[] {
     const end = (index: number): number => this.#order.findLastIndex((each) => (each?.index ?? 0) <= index) + 1;
-    return this.#order.slice(end(after), end(last)) as RequestRecord[];
+    const first = end(after);
+    // Results are released oldest first, so one comparison covers all of these records.
+    check(first >= this.#released, 'a request keeps its result until it is flushed', { after, last });
+    return this.#order.slice(first, end(last)) as RequestRecord[];
   }
 
   #forget(oldest: number): void {
@@ -187,6 +194,9 @@ export class RequestTable implements ReplicatedTable {
       this.#order[this.#dropped] = undefined;
       this.#dropped++;
     }
+    const isEmpty = this.#dropped === this.#order.length;
+    check(isEmpty === (this.#clients.size === 0), 'a client is known as long as it has a recorded request');
+    check(!isEmpty || (this.#record_bytes === 0 && this.#held_bytes === 0), 'an empty request table counts no bytes');
     this.#released = Math.max(this.#released, this.#dropped);
     if (this.#dropped < 1024 || this.#dropped < this.#order.length / 2) return;
     this.#order = this.#order.slice(this.#dropped);

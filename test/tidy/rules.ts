@@ -190,6 +190,7 @@ export const entrances: readonly RegExp[] = [
   /^machines\/index\.ts$/,
   /^transport\/(nats\/link\/no-dialler|wire\/crc32\.browser)\.ts$/,
   /\.test\.ts$/,
+  /^test\/support\/failed-assertions\.ts$/,
   /^test\/.*\bmain\.ts$/,
   /^examples\//,
 ];

@@ -3,7 +3,7 @@
  * from unfinished-writes.ts. So it is only for senders that have not been seen to renew a registration or a lock.
  */
 import { ANY_SENDER, type Sender } from '../../../common/api/origin.js';
-import type { Assertions } from '../../../common/overload/assertions.js';
+import { check } from '../../../common/base/assertions.js';
 import type { EarlierWrites } from '../../../transport/ports/client-api.js';
 
 /** With more, all are forgotten, and noted again at their next renewal. */
@@ -19,8 +19,6 @@ export class UndecodedWrites {
   readonly #bySender = new Map<Sender, Count>();
   readonly #renewers = new Set<Sender>();
 
-  constructor(private readonly assertions: Assertions) {}
-
   allows(sender: Sender): boolean {
     const isAwaited = (this.#bySender.get(sender)?.waiters.length ?? 0) > 0;
     return sender !== ANY_SENDER && !isAwaited && !this.#renewers.has(sender);
@@ -34,13 +32,13 @@ export class UndecodedWrites {
 
   /** Counts a write that was just decoded once more, so that its waiters wait until it has a response. */
   prolong(sender: Sender): void {
-    this.assertions.check(this.#bySender.has(sender), 'a write is decoded within its turn, and keeps its sender');
+    check(this.#bySender.has(sender), 'a write is decoded within its turn, and keeps its sender');
     this.begin(sender);
   }
 
   end(sender: Sender): void {
     const count = this.#bySender.get(sender);
-    this.assertions.check(count !== undefined, 'an undecoded write ends once');
+    check(count !== undefined, 'an undecoded write ends once');
     if (count === undefined) return;
     count.writes--;
     if (count.writes > 0) return;

@@ -12,7 +12,7 @@
  *                nothing to write. So it runs at once, which keeps its lease under any load, and only keeps a place.
  *     prepared   The write of such a request, which fills that place.
  *
- * Invariants, which `Assertions` checks here and in the queue
+ * Invariants, which assertions check here and in the queue
  * - No write starts before an earlier write or place that may be of the same sender.
  * - A request takes one position, and leaves it once. Only a write of its own sender fills a place.
  * - Only a plain write waits undecoded, and it is admitted within its turn.
@@ -23,6 +23,7 @@
  *   fills its place with a write anyway. Until then the delete waits, even if its turn has come. In the same way, a
  *   renewal waits for the grant or the revocation of its lease.
  */
+import { assertionFailed, check } from '../../../common/base/assertions.js';
 import { errorOf } from '../../../common/api/errors.js';
 import { ANY_SENDER, type Sender } from '../../../common/api/origin.js';
 import { declarationOf, routeOf } from '../../../common/operations/registry.js';
@@ -58,7 +59,7 @@ export class WriteLine {
     private readonly parts: WriteLineParts,
   ) {
     this.#unfinished = new UnfinishedWrites(context.ports);
-    this.#undecoded = new UndecodedWrites(this.#queue.assertions);
+    this.#undecoded = new UndecodedWrites();
   }
 
   /** When the oldest write that waits has arrived. Infinity if none does. */
@@ -77,7 +78,7 @@ export class WriteLine {
       case 'prepared':
         return this.#fill(stage.place, { ...pending, stage: undefined }, batch);
       case 'preparing':
-        this.#queue.assertions.check(false, 'a request takes one position', { op: pending.request.op });
+        assertionFailed('a request takes one position', { op: pending.request.op });
         return pending;
     }
   }
@@ -123,7 +124,7 @@ export class WriteLine {
     return () => {
       this.#aside.writes--;
       this.#aside.bytes -= bytes;
-      this.#queue.assertions.check(this.#aside.writes >= 0, 'a request that was set aside returns once');
+      check(this.#aside.writes >= 0, 'a request that was set aside returns once');
     };
   }
 
@@ -153,7 +154,7 @@ export class WriteLine {
   /** A request that waits for the undecoded writes of its sender waits until they are answered. */
   #admitDecoded(pending: PendingRequest): PendingRequest {
     const { request, sender = ANY_SENDER } = pending;
-    this.#queue.assertions.check(routeOf(request) !== 'delegate', 'only a plain write waits undecoded');
+    check(routeOf(request) !== 'delegate', 'only a plain write waits undecoded');
     if (!mayChangeKeys(request)) return pending;
     const write = whenAnswered(pending, this.#unfinished.begin(pending));
     this.#undecoded.prolong(sender);

@@ -1,5 +1,6 @@
-/** Logs an overload of a member, a gateway or a replica when it begins and ends, and its queue's failed assertions. */
+/** Logs an overload of a member, a gateway or a replica when it begins and ends, and the failed assertions. */
 import { readOrigin } from '../../../common/api/origin.js';
+import { takeUnloggedFailures } from '../../../common/base/assertions.js';
 import type { RequestQueue } from '../../../common/overload/request-queue.js';
 import { printable } from '../../../common/text/escaping.js';
 import { clientOf } from '../../../common/traffic/top.js';
@@ -21,8 +22,8 @@ export function overloadWarning(logger: Logger, queue: RequestQueue): (now_ms: n
       its_waiting: busiest.jobs,
     };
     warn(now_ms, isOverloaded, { waiting, shed, clients, ...cause });
-    for (const error of queue.assertions.takeFailures()) {
-      logger.error('bug in the request queue: please report this line', { code: 'assertion-failed', error });
+    for (const error of takeUnloggedFailures()) {
+      logger.error('internal assertion failed: please report this line', { code: 'assertion-failed', error });
     }
   };
 }

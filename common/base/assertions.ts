@@ -1,0 +1,26 @@
+/**
+ * Assertions that do not end the process, unlike an `invariant`. A failure is a bug of the program and not of one
+ * object, so the process keeps one list. A node logs it, and it fails every test and simulation.
+ */
+import { InvariantError } from './invariant.js';
+
+/** The first failure of each assertion, by its sentence. */
+const failures = new Map<string, InvariantError>();
+const unlogged: InvariantError[] = [];
+
+/** `sentence` says what is always true. */
+export function check(condition: boolean, sentence: string, facts: unknown = {}): void {
+  if (!condition) assertionFailed(sentence, facts);
+}
+
+/** For a hot path, which tests the condition itself and so saves a call. */
+export function assertionFailed(sentence: string, facts: unknown = {}): void {
+  if (failures.has(sentence)) return;
+  const failure = new InvariantError(sentence, facts);
+  failures.set(sentence, failure);
+  unlogged.push(failure);
+}
+
+export const takeUnloggedFailures = (): InvariantError[] => unlogged.splice(0);
+
+export const allFailures = (): InvariantError[] => [...failures.values()];
