@@ -13,10 +13,7 @@ const page = resolve(process.argv[2] ?? join(here, '..', 'inspector', 'page'));
 const outDir = resolve(process.argv[3] ?? join(here, '..', 'dist', 'inspector', 'page'));
 const documents = readdirSync(page).filter((name) => name.endsWith('.html'));
 
-// Removes only the earlier bundle: tsc writes the modules that tests import into the same folder.
-rmSync(join(outDir, 'assets'), { recursive: true, force: true });
-
-await build({
+const { output } = await build({
   configFile: false,
   root: page,
   // Works under any base path.
@@ -36,6 +33,11 @@ await build({
     chunkSizeWarningLimit: 2000,
   },
 });
+
+// Removes only the earlier bundle: tsc writes the modules that tests import into the same folder.
+for (const name of readdirSync(join(outDir, 'assets'))) {
+  if (!output.some(({ fileName }) => fileName === `assets/${name}`)) rmSync(join(outDir, 'assets', name));
+}
 
 // The licence of elkjs asks that whoever gets the built code is told where its sources are.
 appendFileSync(

@@ -3,12 +3,15 @@
  * Finding and linking some hundred modules would take a large part of each start. Then it builds the variants of the
  * package's entry points.
  */
+import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, URL } from 'node:url';
 import { bundle, natsPackages, replaceInLines } from './bundler.mjs';
 import { buildVariants } from './variants.mjs';
 
 const dist = fileURLToPath(new URL('../dist', import.meta.url));
+/** The programs stay as they are until all of them are built. */
+const staging = join(dist, '.bundle-staged');
 
 /** A bundler does not follow `createRequire`. It follows `require`, and still runs the package at its first use. */
 const plainRequire = {
@@ -18,7 +21,7 @@ const plainRequire = {
 
 const clientPackages = ['@msgpack/msgpack', ...natsPackages, 'xstate'];
 
-await bundle(join(dist, 'bundle'), {
+await bundle(staging, {
   input: { quorate: join(dist, 'cli', 'main.js'), 'quorate-etcd': join(dist, 'cli', 'quorate-etcd', 'main.js') },
   // The package has these maps too, for the stacks in the log.
   sourcemap: true,
@@ -27,7 +30,7 @@ await bundle(join(dist, 'bundle'), {
 });
 
 // CommonJS, because Node 20 cannot cache the compiled code of ES modules. It has the packages that a put needs.
-await bundle(join(dist, 'bundle', 'ctl'), {
+await bundle(join(staging, 'ctl'), {
   input: {
     main: join(dist, 'cli', 'quoratectl', 'main.js'),
     launch: join(dist, 'cli', 'quoratectl', 'launch', 'launch.js'),
@@ -44,6 +47,9 @@ await bundle(join(dist, 'bundle', 'ctl'), {
     chunkFileNames: '[name].cjs',
   },
 });
+
+rmSync(join(dist, 'bundle'), { recursive: true, force: true });
+renameSync(staging, join(dist, 'bundle'));
 
 await buildVariants(dist, dist, {
   client: 'client/index',

@@ -13,12 +13,12 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { hasCurrentCopy, makeCopy } from '../deploy/nats-package/into-clone.mjs';
+import { hasCurrentCopy, hasWorkingCopy, makeCopy, removeCopy } from '../deploy/nats-package/into-clone.mjs';
 import { bindPrebuilds } from './bind-locally.mjs';
-import { buildPage, bundle, compileAll, compilePackage, transpile } from './setup/build.mjs';
+import { buildPage, bundle, compileAll, compilePackage, hasRecentPrograms, transpile } from './setup/build.mjs';
 import { fail, report } from './setup/commands.mjs';
 import { lock } from './setup/lock.mjs';
-import { bindingFolder, hasLockedPackages, installPackages } from './setup/packages.mjs';
+import { bindingFolder, hasLockedPackages, installPackages, isPruned } from './setup/packages.mjs';
 import { inRoot, remove, root, stamps } from './setup/sources.mjs';
 import { findManager, installByHand, installSystemPackages, which } from './setup/system-packages.mjs';
 
@@ -40,6 +40,7 @@ const goals = {
 async function main(goal = '--all') {
   if (!Object.hasOwn(goals, goal)) fail(`the set-up has no flag ${goal}: give one of ${Object.keys(goals).join(', ')}`);
   await lock(report);
+  if (goal === '--programs' && isPruned() && hasRecentPrograms()) return installNatsServer();
   for (const step of goals[goal]) await step();
 }
 
@@ -85,9 +86,13 @@ function compileNothing(folder) {
 
 /** A copy in the clone comes first: it needs no root, and changes nothing in the system. */
 async function installNatsServer() {
-  if (process.env.QUORATE_SETUP_NATS === 'no' || hasCurrentCopy() || which('nats-server')) return;
+  if (process.env.QUORATE_SETUP_NATS === 'no' || hasCurrentCopy()) return;
+  // An outdated copy would hide the server on PATH.
+  if (which('nats-server')) return removeCopy();
   const hasCopy = makeCopy(which, report);
   if (hasCopy) return;
+  if (hasWorkingCopy()) return report('could not update the NATS server; using the older one in .cache/');
+  removeCopy();
   const otherWays =
     'Or install Go (https://go.dev/dl), and it will be built from source, without root.\n' +
     'Or put nats-server 2.9 or newer on PATH: https://github.com/nats-io/nats-server/releases';

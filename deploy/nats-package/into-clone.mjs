@@ -8,13 +8,10 @@ import { buildNatsServer, pinFile } from './build.mjs';
 /** server/nats-server/program.ts looks for it here. */
 const copy = fileURLToPath(new URL('../../.cache/nats-server', import.meta.url));
 
-/** Removes a copy that is older than the pin, or made for another machine: it would hide a server on PATH. */
-export function hasCurrentCopy() {
-  if (!existsSync(copy)) return false;
-  const isCurrent = statSync(copy).mtimeMs >= statSync(pinFile).mtimeMs && spawnSync(copy, ['-v']).status === 0;
-  if (!isCurrent) rmSync(copy);
-  return isCurrent;
-}
+/** A copy that was made for another machine does not run. */
+export const hasWorkingCopy = () => spawnSync(copy, ['-v']).status === 0;
+export const hasCurrentCopy = () => hasWorkingCopy() && statSync(copy).mtimeMs >= statSync(pinFile).mtimeMs;
+export const removeCopy = () => rmSync(copy, { force: true });
 
 /** Unpacking takes seconds. Building takes a minute or more, and fills Go's caches in the home directory. */
 const ways = [

@@ -2,7 +2,7 @@
  * The steps of the build. Each notes the versions of its inputs and removes its stamp before it begins, and writes the
  * stamp when it has succeeded. So a step is repeated after an interruption, and after an edit while it ran.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { fail, report, run } from './commands.mjs';
 import { requireNodeThatBuilds } from './packages.mjs';
 import {
@@ -22,6 +22,19 @@ import {
 const tsc = 'node_modules/typescript/bin/tsc';
 const declarations = 'dist/client/index.d.ts';
 const isOfPage = (path) => /^\w+\/page\//.test(path);
+const listModules = () => listSources().filter((path) => !path.startsWith('test/') && !isOfPage(path));
+const bundleOutput = 'dist/bundle/ctl/main.cjs';
+
+/**
+ * Whether no source of the programs is newer than their build. Unlike the stamps' versions, this survives `npm prune`,
+ * which rewrites the lock, and a copy to another machine or into an image.
+ */
+export function hasRecentPrograms() {
+  if (![stamps.bundle, stamps.page, bundleOutput].every((path) => existsSync(inRoot(path)))) return false;
+  const dateOf = (path) => statSync(inRoot(path)).mtimeMs;
+  const isAfter = (stamp, paths) => Math.max(...paths.map(dateOf)) <= dateOf(stamp);
+  return isAfter(stamps.bundle, listModules()) && isAfter(stamps.page, filesIn('inspector/page'));
+}
 
 /** `rm -r dist/*` leaves the stamps, so one of the step's outputs must be there too. */
 const isCurrent = (stamp, versions, output) => readStamp(stamp) === versions && existsSync(inRoot(output));
@@ -62,12 +75,11 @@ function compile(project) {
 }
 
 export function bundle() {
-  // A cluster may be running from the bundle, so an edit to a test must not replace it.
-  const modules = listSources().filter((path) => !path.startsWith('test/') && !isOfPage(path));
   const scripts = ['bundle', 'bundler', 'variants', 'copy-imported'].map((name) => `scripts/${name}.mjs`);
   return runIfOutdated('the programs', 'scripts/bundle.mjs', {
-    inputs: [...modules.map(outputOf), ...scripts],
-    output: 'dist/bundle/ctl/main.cjs',
+    // A cluster may be running from the bundle, so an edit to a test must not replace it.
+    inputs: [...listModules().map(outputOf), ...scripts],
+    output: bundleOutput,
     stamp: stamps.bundle,
   });
 }

@@ -20,8 +20,8 @@ export function fail(what, exitCode = 1) {
  * Returns whether the program succeeded. A signal kills it at once: an interrupted npm would go on unpacking for a long
  * time, and then remove packages. The step has no stamp yet, so the next set-up repeats it.
  */
-export async function run(program, args) {
-  const child = spawn(program, args, { cwd: root, stdio: ['ignore', 2, 2] });
+export async function run(program, args, cwd = root) {
+  const child = spawn(program, args, { cwd, stdio: ['ignore', 2, 2] });
   let interruption;
   const interrupt = (signal) => {
     interruption = signal;

@@ -1,7 +1,7 @@
 /** Installs the npm packages, unless node_modules is complete and fits this machine. */
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { basename } from 'node:path';
+import { cpSync, existsSync, readdirSync, renameSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { bindPrebuilds } from '../bind-locally.mjs';
 import { fail, report, run } from './commands.mjs';
 import { inRoot, readJson, readStamp, remove, root, stamps, versionOf, writeStamp } from './sources.mjs';
@@ -10,6 +10,8 @@ import { findManager, installByHand, installSystemPackages, which } from './syst
 export const bindingFolder = inRoot('node_modules', 'rocksdb');
 /** npm writes its list of the installed packages last. */
 const npmList = 'node_modules/.package-lock.json';
+/** Where npm installs. It is inside node_modules, because that may be a mount point. */
+const staging = 'node_modules/.staged';
 /** These need binaries. npm silently leaves out a binary that does not fit the machine or the Node.js that installs. */
 const nativePackages = ['vite', 'lightningcss', '@node-rs/crc32'];
 
@@ -40,6 +42,10 @@ export async function installPackages({ needsStorage }) {
     if (!['EACCES', 'EROFS'].includes(error.code)) throw error;
   }
 }
+
+/** Whether the programs have their packages, but the build has not, as after `npm prune --omit=dev`. */
+export const isPruned = () =>
+  !hasLockedPackages() && hasLockedPackages({ withDev: false }) && loads('@node-rs/crc32') && storageLoads();
 
 /** The lock never marks a link as `dev`, but only its target. */
 export function hasLockedPackages({ withDev = true } = {}) {
@@ -75,7 +81,11 @@ async function install() {
   const [manager] = /^(pnpm|yarn|bun|deno)/.exec(basename(process.env.npm_execpath ?? '')) ?? [];
   if (manager !== undefined) fail(`${manager} cannot install from package-lock.json: use npm, as in "npm start".`);
   report('installing packages (npm ci)');
-  remove(stamps.installed, npmList);
+  // `npm ci` begins by deleting all packages, so it runs in a folder of its own.
+  remove(staging);
+  for (const name of ['package.json', 'package-lock.json', '.npmrc', 'scripts/node-gyp']) {
+    if (existsSync(inRoot(name))) cpSync(inRoot(name), inRoot(staging, name), { recursive: true, dereference: true });
+  }
   // No install scripts: the packages with one bring their binaries along, and may compile needlessly.
   const flags = ['--ignore-scripts'];
   // Whatever the calling npm or the user's .npmrc says, this installs everything, here and for this machine.
@@ -83,11 +93,25 @@ async function install() {
   flags.push(`--os=${process.platform}`, `--cpu=${process.arch}`, '--no-engine-strict');
   // npm would warn of packages that only a newer Node loads, and of outdated ones that only tests use.
   flags.push('--no-audit', '--no-fund', '--loglevel=error');
-  await npm('ci', ...flags);
-  if (!existsSync(inRoot(npmList))) fail(`npm ci left no ${npmList}: is this really npm 7 or newer?`);
+  await npm(['ci', ...flags], inRoot(staging));
+  if (!existsSync(inRoot(staging, npmList))) fail(`npm ci left no ${npmList}: is this really npm 7 or newer?`);
+  // npm silently leaves out an optional package that it cannot download.
+  if (existsSync(bindingFolder) && !existsSync(inRoot(staging, 'node_modules/rocksdb'))) {
+    fail('npm could not get the package rocksdb. Check the network, and try again.');
+  }
+  replacePackages();
   const broken = nativePackages.find((name) => !loads(name));
   if (broken === undefined) return;
   fail(`npm got no binary of ${broken} for ${process.platform}-${process.arch}. Check the network, and try again.`);
+}
+
+/** npm's list goes first and comes last, so that the next set-up sees an interruption. */
+function replacePackages() {
+  const entriesOf = (folder) => readdirSync(inRoot(folder, 'node_modules')).map((name) => join('node_modules', name));
+  remove(npmList, ...entriesOf('.').filter((path) => path !== staging));
+  const packages = entriesOf(staging).filter((path) => path !== npmList);
+  for (const path of [...packages, npmList]) renameSync(inRoot(staging, path), inRoot(path));
+  remove(staging);
 }
 
 /** RocksDB's first package comes compiled for x64 and for macOS, its second one for arm64 on Linux too. */
@@ -108,7 +132,7 @@ async function compileStorage() {
     const areInstalled = await installSystemPackages(manager, packages);
     if (!areInstalled) fail(installByHand(manager, packages));
   }
-  await npm('rebuild', 'rocksdb', '--foreground-scripts', '--no-ignore-scripts');
+  await npm(['rebuild', 'rocksdb', '--foreground-scripts', '--no-ignore-scripts']);
   if (!loads('rocksdb')) {
     fail('RocksDB could not be loaded. Install a C++ compiler, make and python3, then run: npm rebuild rocksdb');
   }
@@ -120,8 +144,8 @@ function loads(...names) {
   return spawnSync(process.execPath, ['-e', script], { cwd: root, stdio: 'ignore' }).status === 0;
 }
 
-async function npm(...args) {
+async function npm(args, cwd) {
   const [program, ...before] = process.env.npm_execpath ? [process.execPath, process.env.npm_execpath] : ['npm'];
-  const hasSucceeded = await run(program, [...before, ...args]);
+  const hasSucceeded = await run(program, [...before, ...args], cwd);
   if (!hasSucceeded) fail(`npm ${args[0]} failed.`);
 }

@@ -54,7 +54,7 @@ export function writeStamp(stamp, text) {
 }
 
 export function remove(...paths) {
-  for (const path of paths) rmSync(inRoot(path), { force: true });
+  for (const path of paths) rmSync(inRoot(path), { force: true, recursive: true });
 }
 
 /** Otherwise an import of a source that was deleted or renamed would still work. */

@@ -29,7 +29,9 @@ beforeEach(() => {
     write(`registry/${name}/package.json`, '{"main":"index.js","scripts":{"install":"compile"}}');
     write(`registry/${name}/index.js`, '');
   }
-  const install = `fs.cpSync('registry', 'node_modules', { recursive: true }); eval(process.env.halfway);
+  const install = `if (process.argv[2] === 'ci') fs.rmSync('node_modules', { recursive: true, force: true });
+    if (process.env.offline) process.exit(1);
+    fs.cpSync(__dirname + '/registry', 'node_modules', { recursive: true }); eval(process.env.halfway);
     fs.cpSync('package-lock.json', 'node_modules/.package-lock.json')`;
   write('npm.cjs', standIn('npm', install));
   write('registry/typescript/bin/tsc', standIn('tsc', "put('dist/client/index.d.ts'); put('dist/store/source.js')"));
@@ -53,7 +55,10 @@ function write(name: string, content: string): void {
 }
 
 const remove = (name: string) => fs.rmSync(join(root, name), { recursive: true });
-const optionsWith = (env = {}) => ({ cwd: root, env: { PATH: join(root, 'bin'), npm_execpath: 'npm.cjs', ...env } });
+const optionsWith = (env = {}) => ({
+  cwd: root,
+  env: { PATH: join(root, 'bin'), npm_execpath: join(root, 'npm.cjs'), ...env },
+});
 
 function runNode(words: readonly string[], env = {}) {
   const args = ['--require', './hide-system.cjs', ...words];
@@ -65,7 +70,7 @@ const setUp = (goal = '--all', env = {}) => runNode(['scripts/setup.mjs', goal],
 
 function pretending(owner: string, name: string, value: string) {
   write('pretend.cjs', `Object.defineProperty(${owner}, '${name}', { value: '${value}' })`);
-  return { NODE_OPTIONS: '-r ./pretend.cjs -r ./scripts/setup/check-system.cjs' };
+  return { NODE_OPTIONS: `-r "${root}/pretend.cjs" -r "${root}/scripts/setup/check-system.cjs"` };
 }
 
 test("with nothing to do it does nothing and says nothing, also after the user's own installation", () => {
@@ -83,6 +88,25 @@ test('packages that are outdated, missing or made for another machine are instal
   }
   write('node_modules/vite/index.js', 'throw new Error("no binary")');
   assert.deepEqual(setUp('--dependencies', pretending('process.versions', 'node', '99.0.0')).steps, [ci]);
+});
+
+test('a built clone starts without its development packages, until a source changes', () => {
+  remove('node_modules/typescript');
+  // npm prune rewrites the lock.
+  write('package-lock.json', lockOf('1'));
+  assert.deepEqual(setUp('--programs'), { status: 0, stderr: '', steps: [] });
+  write('store/source.ts', 'edited');
+  assert.equal(setUp('--programs').steps[0], ci);
+});
+
+test('an installation that fails, or lacks RocksDB, leaves the packages as they were', () => {
+  remove('node_modules/typescript');
+  remove('registry/rocksdb');
+  for (const env of [{ offline: 'yes' }, {}]) {
+    const { status, steps } = setUp('--all', env);
+    assert.deepEqual([status, steps], [1, [ci]]);
+    assert.deepEqual(setUp('--programs'), { status: 0, stderr: '', steps: [] });
+  }
 });
 
 for (const signal of ['SIGINT', 'SIGKILL'] as const) {
@@ -281,6 +305,15 @@ test('the NATS server is copied into the clone once, and again for a new pin or 
   assert.equal(setUpOn({ scripts: debian }).copy, 'unpacked');
   write('.cache/nats-server', 'a program for another machine');
   assert.equal(setUpOn({ scripts: { go } }).copy, 'built');
+});
+
+test('an outdated NATS server stays in use until another is there', () => {
+  setUpOn({ scripts: { go } });
+  fs.utimesSync(join(root, '.cache', 'nats-server'), 0, 0);
+  const offline = setUpOn({ scripts: { go: 'exit 1' } });
+  assert.deepEqual([offline.status, offline.copy], [0, 'built']);
+  assert.match(offline.stderr, /could not update the NATS server/);
+  assert.equal(setUpOn({ scripts: { 'nats-server': '' } }).copy, undefined);
 });
 
 for (const isRoot of [false, true]) {
