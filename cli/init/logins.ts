@@ -32,6 +32,9 @@ const STAMP = /\.(\d{4})(\d\d)(\d\d)-(\d\d)(\d\d)(\d\d)$/;
 /** `orders` for `orders.20270101-085300`. The users of one owner sort by their age. */
 export const ownerOf = (user: string): string => user.replace(STAMP, '');
 
+/** On the command line, root may be called `admin`. */
+export const ownerNamed = (name: string): string => (name === ADMIN ? ROOT : name);
+
 export const stampOf = (user: string): string => STAMP.exec(user)?.[0] ?? '';
 
 /** Later than that of `earlier`, also if the clock has gone back. */

@@ -98,11 +98,13 @@ export const changeOptions = {
 } satisfies Options;
 
 export const checkOptions = {
-  'skip-check': { help: 'Make a change without comparing the folder with the running cluster', kind: yesOrNo },
+  'skip-check': { help: 'Go on despite an outdated folder, or a new login or certificate that fails', kind: yesOrNo },
   'install-step': { help: "Read a node's file for install.sh, which runs this", kind: textSuchAs('step', 'a step') },
 } satisfies Options;
 
-export type ChangeValues = Values<typeof changeOptions & typeof limitOptions & Pick<typeof planOptions, 'servers'>>;
+export type ChangeValues = Values<typeof changeOptions & typeof limitOptions & Pick<typeof planOptions, 'servers'>> & {
+  readonly skipsCheck: boolean;
+};
 
 export const initOptions = {
   ...planOptions,

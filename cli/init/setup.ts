@@ -1,6 +1,6 @@
 /** What `setup.sh` runs: makes the running cluster and the saved context agree with the folder. */
 import { ROOT } from '../../common/auth/accounts.js';
-import { ConfigError, type Given } from '../../server/config/config.js';
+import { ConfigError, type Given, resolveOptions } from '../../server/config/config.js';
 import { errorText } from '../../server/process/error-text.js';
 import { exitCodes } from '../../server/process/exit-codes.js';
 import { chosenFlags, lostContext } from './changes/change.js';
@@ -10,6 +10,7 @@ import { Draft } from './folder/draft.js';
 import { changeState, readState } from './folder/state.js';
 import { changeFolder } from './folder/writing.js';
 import { NODE } from './logins.js';
+import { checkOptions } from './options.js';
 import { asRoot, refusals } from './running/connecting.js';
 import { SavedContext } from './running/saved-context.js';
 import { ClusterUsers } from './running/users.js';
@@ -17,7 +18,7 @@ import { ClusterUsers } from './running/users.js';
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
 export async function setUp(given: Given, folder: string): Promise<number> {
-  const extra = chosenFlags(given.flags).find((flag) => flag !== 'setup');
+  const extra = chosenFlags(given.flags).find((flag) => flag !== 'setup' && flag !== 'skip-check');
   if (extra !== undefined) throw new ConfigError(`--${extra} cannot be used with --setup: make one change at a time`);
   let problems: readonly string[];
   try {
@@ -30,16 +31,16 @@ export async function setUp(given: Given, folder: string): Promise<number> {
 }
 
 /** Returns what is still wrong. */
-async function apply({ environment }: Given, folder: string): Promise<readonly string[]> {
+async function apply(given: Given, folder: string): Promise<readonly string[]> {
   const cluster = await edit(folder, (existing) => {
     if (!existing.context.exists) throw lostContext(existing);
     bringUpToDate(existing).forEach(say);
   });
   const state = readState(cluster.draft);
-  const saved = new SavedContext(environment, state.context, cluster.context.flags, state.earlierServers);
+  const saved = new SavedContext(given.environment, state.context, cluster.context.flags, state.earlierServers);
   await saved.saveIfNew();
-  const toTry = cluster.appsInNats.filter((app) => state.toTry.includes(app));
-  const problems = await refusals(cluster, [...new Set([ROOT, ...state.toAdd, ...toTry])], say);
+  const required = await refusals(cluster, [...new Set([ROOT, ...state.toAdd])], say);
+  const problems = required.length > 0 ? required.map(({ text }) => text) : await tryChangedApps(cluster, given);
   // [safety] A new cluster must not stay open to all. Later, a login is handed out only if every server accepts it.
   if (problems.length > 0 && !cluster.isNew) return problems;
   for (const problem of problems) say(`Warning: ${problem}`);
@@ -73,6 +74,18 @@ async function apply({ environment }: Given, folder: string): Promise<readonly s
     })),
   );
   return [...conflicts.values()];
+}
+
+/** Only unusable TLS files are a problem. A password may be refused because it was revoked by hand. */
+async function tryChangedApps(cluster: ExistingCluster, given: Given): Promise<readonly string[]> {
+  if (resolveOptions(checkOptions, given)['skip-check']) return [];
+  const { toTry } = readState(cluster.draft);
+  for (const app of cluster.appsInNats.filter((each) => toTry.includes(each))) {
+    const [refusal] = await refusals(cluster, [app], () => undefined);
+    if (refusal?.outcome === 'wrong files') return [`${refusal.text}\nTo go on anyway, set QUORATE_SKIP_CHECK=true`];
+    if (refusal !== undefined) say(`Warning: ${refusal.text}`);
+  }
+  return [];
 }
 
 function settleNodes(cluster: ExistingCluster): void {

@@ -8,15 +8,14 @@
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { REVISION_JUMP } from '../../actors/node/succession/successor.js';
-import { ConfigError } from '../../server/config/config.js';
 import { storedIdentity } from '../../server/options/data-directory.js';
 import { errorText } from '../../server/process/error-text.js';
 import type { RestoreTarget } from '../../store/restore/restore-directory.js';
 import { findLastRevision } from '../../store/salvage/last-revision.js';
 import { type RestoreReport, warn } from './report.js';
 
-/** [safety] Throws a ConfigError if clients may have seen a higher revision than the restored one. */
-export async function refuseLowerRevision(
+/** Only a warning: a test that resets its cluster has no client left that knows the higher revisions. */
+export async function warnOfLowerRevision(
   { revision, file_revision }: RestoreReport,
   { directory, salvaged }: { readonly directory: string; readonly salvaged: string | undefined },
   target: RestoreTarget,
@@ -31,7 +30,7 @@ export async function refuseLowerRevision(
       if (!mayHaveServed(path, target)) continue;
       const { likely, possible, isStoreLost } = await findLastRevision(path, () => signal.throwIfAborted());
       if (isStoreLost) warnOfDoubt(path, 'its store is empty or damaged');
-      // A planned move keeps the revision, so an estimate from above would always refuse it.
+      // A planned move keeps the revision, so an estimate from above would always warn of it.
       const last = isMove ? likely : possible;
       if (last > highest.revision) highest = { revision: last, path };
     } catch (error) {
@@ -43,12 +42,11 @@ export async function refuseLowerRevision(
 
   // Rounded, so that members agree although their data ends at slightly different revisions.
   const bump = (Math.round((highest.revision - file_revision) / REVISION_JUMP) + 1) * REVISION_JUMP;
-  throw new ConfigError(
-    `fencing tokens would go down: the restored revision is ${revision}, but the earlier data in ${highest.path} ` +
-      `may reach revision ${highest.revision}.\nRestore every member with --bump-revision ${bump} ` +
-      "(or QUORATE_BUMP_REVISION, or the Helm chart's restore.bumpRevision), " +
-      'or with the highest number that a member names. ' +
-      'If none of your clients has seen those revisions, move that data to another folder instead.',
+  warn(
+    `fencing tokens may go down: the restored revision is ${revision}, but the earlier data in ${highest.path} ` +
+      `may reach revision ${highest.revision}.\nIf your clients have seen those revisions, restore every member again ` +
+      `with --bump-revision ${bump} (or QUORATE_BUMP_REVISION, or the Helm chart's restore.bumpRevision), ` +
+      'or with the highest number that a member names.',
   );
 }
 

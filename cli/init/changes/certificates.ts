@@ -48,6 +48,7 @@ export function renewCertificates(cluster: ExistingCluster, values: ChangeValues
     return renew(holder, own, flagsFor(holder.name), dropsOld);
   });
   checkTrust();
+  if (!values.skipsCheck) replaced.forEach(checkSuccessor);
   const names = [...new Set(replaced.map(({ holder }) => holder.name))];
   tryAtSetup(
     cluster.draft,
@@ -86,7 +87,6 @@ function renew(holder: Holder, flags: readonly TlsFlag[], given: Flags, dropsOld
     const added = notIn(pem, before).map((certificate) => certificate.toString());
     const after = isAuthorityFlag(flag) && !dropsOld ? [...added, before].join('') : pem;
     if (after === before) continue;
-    if (flag === 'cert-file' || flag === 'peer-cert-file') checkSuccessor(holder, flag, before, after);
     holder.write(flag, after);
     replaced.push({ holder, flag, before });
   }
@@ -98,7 +98,9 @@ function renew(holder: Holder, flags: readonly TlsFlag[], given: Flags, dropsOld
 const USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' };
 
 /** No login can try a certificate that the node itself will serve, so it is compared with the earlier one. */
-function checkSuccessor(node: Holder, flag: TlsFlag, before: string, after: string): void {
+function checkSuccessor({ holder: node, flag, before }: Replaced): void {
+  if (flag !== 'cert-file' && flag !== 'peer-cert-file') return;
+  const after = node.read(flag) ?? '';
   const what = `the new ${flag} of ${node.name}`;
   const allows = (pem: string, id: string): boolean => certificatesIn(pem)[0]?.keyUsage?.includes(id) ?? true;
   const isUnverified = flag === 'peer-cert-file' && node.read('peer-trusted-ca-file') === undefined;
@@ -106,7 +108,9 @@ function checkSuccessor(node: Holder, flag: TlsFlag, before: string, after: stri
   for (const [usage, id] of Object.entries(USAGES)) {
     const isNeeded = usage === 'serverAuth' || flag === 'peer-cert-file';
     if (!isNeeded || !allows(before, id) || allows(after, id)) continue;
-    throw new ConfigError(`${what} would be refused: get one with the extended key usage ${usage}`);
+    throw new ConfigError(
+      `${what} would be refused: get one with the extended key usage ${usage}, or add --skip-check`,
+    );
   }
   const hostsIn = (pem: string) => certificatesIn(pem)[0]?.subjectAltName?.split(', ') ?? [];
   const lost = hostsIn(before).filter((host) => !hostsIn(after).includes(host));

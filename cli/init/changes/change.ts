@@ -2,13 +2,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ROOT } from '../../../common/auth/accounts.js';
 import { listed } from '../../../common/text/amounts.js';
-import { ConfigError, type Given, resolveOptions } from '../../../server/config/config.js';
+import { ConfigError, type Given, resolveOptions, type Values } from '../../../server/config/config.js';
 import { realClock } from '../../../server/process/clock.js';
 import { CLIENT_TLS_FLAGS, NATS_CONTEXT_FILE, natsContextFiles } from '../client-files.js';
 import { ExistingCluster } from '../existing.js';
 import { Draft } from '../folder/draft.js';
 import type { Run } from '../folder/writing.js';
-import { ADMIN } from '../logins.js';
+import { NODE, ownerNamed } from '../logins.js';
 import {
   changeOptions,
   type ChangeValues,
@@ -38,7 +38,7 @@ interface Change {
   /** Any of these asks for the change. */
   readonly chosenBy: readonly string[];
   readonly alsoTakes?: readonly string[];
-  /** Its steps hand out no NATS login, so an outdated folder gets only a warning. */
+  /** Its steps leave NATS's users as they are, so an outdated folder gets only a warning. */
   readonly leavesLogins?: true;
   make(cluster: ExistingCluster, values: ChangeValues, flagsFor: FlagsFor): Outcome | Promise<Outcome>;
 }
@@ -47,14 +47,14 @@ interface Change {
 const changes: readonly Change[] = [
   { chosenBy: ['add-app'], alsoTakes: ['app-space', ...CLIENT_TLS_FLAGS], make: addApps },
   { chosenBy: ['remove-app'], make: removeApps },
-  { chosenBy: ['add-member'], alsoTakes: Object.keys(perNodeOptions), make: addMember },
+  { chosenBy: ['add-member'], alsoTakes: Object.keys(perNodeOptions), leavesLogins: true, make: addMember },
   { chosenBy: ['remove-member'], leavesLogins: true, make: removeMember },
   { chosenBy: ['new-password', 'drop-old-password'], alsoTakes: CLIENT_TLS_FLAGS, make: changePasswords },
   { chosenBy: ['new-peer-key'], leavesLogins: true, make: replacePeerKey },
   { chosenBy: ['app-space'], leavesLogins: true, make: changeSpace },
   { chosenBy: ['servers'], alsoTakes: CLIENT_TLS_FLAGS, make: changeServers },
   { chosenBy: ['check'], make: () => ({ notes: [], steps: [] }) },
-  { chosenBy: [...TLS_FLAGS, 'drop-old-ca'], make: renewCertificates },
+  { chosenBy: [...TLS_FLAGS, 'drop-old-ca'], leavesLogins: true, make: renewCertificates },
 ];
 
 export const chosenFlags = (values: object): readonly string[] =>
@@ -67,16 +67,17 @@ export async function change(given: Given, folder: string): Promise<Omit<Run, 'i
   const chosen = choose(folder, [...chosenFlags(values), ...others]);
   const draft = new Draft(folder);
   const cluster = new ExistingCluster(draft);
-  if (!cluster.context.exists && !values['new-password']?.some((name) => name === ROOT || name === ADMIN)) {
+  if (!cluster.context.exists && !values['new-password']?.map(ownerNamed).includes(ROOT)) {
     throw lostContext(cluster);
   }
   const earlier = [...bringUpToDate(cluster), ...(await addMissingNatsUsers(cluster))];
   const onlyFlags = { flags: given.flags, environment: {} };
   const { servers } = resolveOptions(planOptions, onlyFlags);
   const natsContext = editsOfNatsContext(cluster);
-  if (!resolveOptions(checkOptions, given)['skip-check']) await requireCurrent(cluster, chosen, values);
+  const { 'skip-check': skipsCheck = false } = resolveOptions(checkOptions, given);
+  if (!skipsCheck) await requireCurrent(cluster, chosen, values);
   if (values.check) return { files: [], output: '' };
-  const { notes, steps } = await chosen.make(cluster, { ...values, servers }, perNodeFlags(onlyFlags));
+  const { notes, steps } = await chosen.make(cluster, { ...values, servers, skipsCheck }, perNodeFlags(onlyFlags));
   for (const file of natsContextFiles(folder, cluster.context.flags, natsContext)) draft.write(file);
   const added = values['add-member'] === undefined ? [] : [values['add-member'].name];
   if (added.length > 0 || values['add-app']) warnOfCase([...cluster.members, ...added], cluster.apps);
@@ -93,12 +94,12 @@ export async function change(given: Given, folder: string): Promise<Omit<Run, 'i
 async function requireCurrent(
   cluster: ExistingCluster,
   { leavesLogins }: Change,
-  { check }: Pick<ChangeValues, 'check'>,
+  values: Values<typeof changeOptions>,
 ): Promise<void> {
   const { compare } = await import('../running/comparison.js');
-  const { conflicts, risks, warnings } = await compare(cluster);
+  const { conflicts, risks, warnings } = await compare(cluster, revokedBy(values));
   if (conflicts.length === 0) {
-    if (!check || risks.length === 0) return [...risks, ...warnings].forEach(warn);
+    if (!values.check || risks.length === 0) return [...risks, ...warnings].forEach(warn);
     throw new ConfigError(`${risks.join('; ')}.\nTo give NATS this folder's users anyway, add --skip-check`);
   }
   const problem = `${cluster.folder} looks like an outdated copy: ${conflicts.join('; ')}`;
@@ -107,6 +108,13 @@ async function requireCurrent(
     `${problem}.\nIts files could lock out nodes or applications, so nothing was changed. Use the current copy, ` +
       'or see "The folder is lost" in docs/operating.md. If this copy is right, add --skip-check',
   );
+}
+
+/** The owners who lose all their present logins. The nodes get their new password before NATS does. */
+function revokedBy(values: Values<typeof changeOptions>): readonly string[] {
+  const ownersIn = (flag: 'new-password' | 'drop-old-password') => values[flag]?.map(ownerNamed) ?? [];
+  const replaced = ownersIn('new-password').filter((owner) => [NODE, ...ownersIn('drop-old-password')].includes(owner));
+  return [...(values['remove-app'] ?? []), ...replaced];
 }
 
 /** Returns its settings, of which those that the operator has added stay. */

@@ -6,7 +6,7 @@ import { appFile, CLIENT_TLS_FLAGS, contextFile, credentialsOf } from '../client
 import type { ExistingCluster } from '../existing.js';
 import { changeState, entryOf, readState, without } from '../folder/state.js';
 import { withLogin } from '../folder/users-file.js';
-import { ADMIN, type ClientLogin, natsUserOf, newClient, newLogin, newStamp, NODE, stampOf } from '../logins.js';
+import { type ClientLogin, natsUserOf, newClient, newLogin, newStamp, NODE, ownerNamed, stampOf } from '../logins.js';
 import { hashOf, nscAdd, nscPush, nscRevoke, userEntry, withServiceDiscovery } from '../nats-users.js';
 import type { ChangeValues } from '../options.js';
 import type { Flags, FlagsFor } from '../plan.js';
@@ -78,7 +78,7 @@ function ownersIn(
   values: ChangeValues,
   flag: 'new-password' | 'drop-old-password',
 ): string[] {
-  const owners = [...new Set(values[flag]?.map((name) => (name === ADMIN ? ROOT : name)))];
+  const owners = [...new Set(values[flag]?.map(ownerNamed))];
   for (const owner of owners) if (owner !== ROOT && owner !== NODE) requireApp(cluster, flag, owner, [ROOT, NODE]);
   return owners;
 }

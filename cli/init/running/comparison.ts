@@ -3,7 +3,8 @@
  *
  * A refused login alone does not show which side is behind, so the cluster decides. The folder is outdated if NATS
  * refuses its password for the nodes but not the one on their machines, or if the cluster's users have moved on.
- * A cluster that does not answer proves nothing, because this folder may be what repairs it.
+ * A cluster that does not answer proves nothing, because this folder may be what repairs it. Nor does a login that only
+ * the folder has: it locks nobody out, and may have been revoked by hand.
  */
 import type { Connection } from '../../../client/connection/connection.js';
 import { createReader, send } from '../../../client/operation-call.js';
@@ -23,7 +24,7 @@ import { MANAGED_ROLE } from './users.js';
 const TIMEOUT_MS = 5_000;
 
 interface Comparison {
-  /** Each shows that the folder is outdated. */
+  /** Each shows a login that works now, and would not with the folder's users. */
   readonly conflicts: string[];
   /** The folder may be right, but a reload of NATS with it could do harm now. */
   readonly risks: string[];
@@ -39,7 +40,8 @@ interface Login {
   readonly reason: string;
 }
 
-export async function compare(cluster: ExistingCluster): Promise<Comparison> {
+/** `revoked` are the owners whose logins the change ends anyway. */
+export async function compare(cluster: ExistingCluster, revoked: readonly string[]): Promise<Comparison> {
   const found: Comparison = { conflicts: [], risks: [], warnings: [] };
   // In the other modes, no file of the folder replaces NATS's users.
   if (cluster.usersFile === undefined) return found;
@@ -51,7 +53,7 @@ export async function compare(cluster: ExistingCluster): Promise<Comparison> {
     ),
   );
   const refused = logins.filter(({ owner, isRefused }) => isRefused && !isPending(cluster, owner));
-  const owners = refused.map(({ owner }) => owner);
+  const owners = refused.map(({ owner }) => owner).filter((owner) => !revoked.includes(owner));
   const access = logins.find(({ working }) => working)?.working;
   const refusal = `NATS refuses the folder's password of ${listed(owners)}`;
   const unchecked = (why: string) => `cannot check that ${cluster.folder} is the current copy: ${why}`;
@@ -72,7 +74,7 @@ export async function compare(cluster: ExistingCluster): Promise<Comparison> {
       const risk = `the nodes' new password is not installed on ${listed(accepted)}: run install.sh there first`;
       if (accepted.length > 0) found.risks.push(risk);
     }
-    await compareUsers(cluster, auth, owners, found);
+    await compareUsers(cluster, auth, { refused: owners, revoked }, found);
   };
   await asRoot(cluster, work, access, TIMEOUT_MS).catch((error: unknown) => {
     found.warnings.push(unchecked(errorText(error)));
@@ -122,11 +124,11 @@ function isPending({ draft }: ExistingCluster, owner: string): boolean {
 async function compareUsers(
   cluster: ExistingCluster,
   auth: Auth,
-  refused: readonly string[],
+  { refused, revoked }: Readonly<Record<'refused' | 'revoked', readonly string[]>>,
   { conflicts, warnings }: Comparison,
 ): Promise<void> {
   const { users } = await auth.userList();
-  for (const user of users.filter((each) => !isKnown(cluster, each))) {
+  for (const user of users.filter((each) => !isKnown(cluster, each) && !revoked.includes(ownerOf(each)))) {
     const { roles } = await auth.userGet(user);
     const unknown = `the cluster has the user ${user}, whom the folder lacks`;
     const isManaged = stampOf(user) !== '' || roles.includes(MANAGED_ROLE);
@@ -135,7 +137,11 @@ async function compareUsers(
   }
   for (const app of cluster.appsWithFile.filter((each) => !isPending(cluster, each))) {
     const own = users.filter((user) => ownerOf(user) === app);
-    if (own.length === 0 && refused.includes(app)) conflicts.push(`${app} was removed from NATS and the cluster`);
+    if (own.length === 0 && refused.includes(app)) {
+      warnings.push(
+        `${app} was removed from NATS and the cluster, but a reload would let it in: use --remove-app ${app}`,
+      );
+    }
     if (own.length === 1 && cluster.natsUsersOf(app).length > 1) {
       warnings.push(`only ${USERS_FILE} still has an old password of ${app}: use --drop-old-password ${app}`);
     }

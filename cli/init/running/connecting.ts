@@ -8,7 +8,7 @@ import { createMaintenanceApi } from '../../../client/maintenance.js';
 import type { Client } from '../../../client/types.js';
 import { isError } from '../../../common/api/errors.js';
 import { ROOT } from '../../../common/auth/accounts.js';
-import { isRefusal } from '../../../common/operations/status.js';
+import { isRefusal, type LoginTrial } from '../../../common/operations/status.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { rootToken, withToken } from '../../../server/auth/as-root.js';
 import { signerOf } from '../../../server/auth/secrets.js';
@@ -30,6 +30,7 @@ import { USERS_FILE } from '../nats-users.js';
 import type { Flags } from '../plan.js';
 
 export type Auth = Client['auth'];
+type Refusal = LoginTrial & { readonly text: string };
 
 const CONNECTION_NAME = 'quorate init';
 /** The nodes may have just started, on a busy machine. */
@@ -82,19 +83,20 @@ export async function refusals(
   cluster: ExistingCluster,
   owners: readonly string[],
   warn: (line: string) => void,
-): Promise<readonly string[]> {
+): Promise<readonly Refusal[]> {
   const advice =
     cluster.nats === 'passwords'
       ? `Check that it has ${USERS_FILE}, and was reloaded`
       : 'Follow the earlier steps first';
-  const check = async (server: string): Promise<readonly string[]> => {
+  const check = async (server: string): Promise<readonly Refusal[]> => {
     for (const owner of owners) {
       const access = accessOfOwner(cluster, owner);
       const [trial] = access === undefined ? [] : await tryLogin({ ...access, servers: [server] });
       if (trial === undefined || isAccepted(trial)) continue;
       if (isRefusal(trial)) {
         const step = trial.outcome === 'wrong login' ? advice : 'Check the certificates and credentials of both';
-        return [`the login of ${owner} fails at the NATS server ${trial.server}. ${step}. (${trial.reason})`];
+        const text = `the login of ${owner} fails at the NATS server ${trial.server}. ${step}. (${trial.reason})`;
+        return [{ ...trial, text }];
       }
       warn(`Warning: cannot check the NATS server ${trial.server}: ${trial.reason}`);
       break;

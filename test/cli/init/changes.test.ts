@@ -120,6 +120,7 @@ test('a node is never given a peer certificate that the others do not trust yet'
   write('server-n1.crt', certificate);
   write('server-n1.key', key);
   await assert.rejects(shell(`quorate init prod ${certificates('server-')}`), /extended key usage clientAuth/);
+  await shell(`cp -a prod forced; quorate init forced ${certificates('server-')} --skip-check`);
   await assert.rejects(shell(`${trust} --drop-old-ca`), /would not trust/);
   await shell(`quorate init prod ${certificates('new/')}; ${trust} --drop-old-ca`);
   assert.equal(read('prod/nodes/n2/n2-peer-ca.crt'), read('new/ca.crt'));

@@ -58,7 +58,6 @@ test('an outdated copy of the folder is stopped, but the current one and a repai
   const changes: readonly (readonly [string, RegExp])[] = [
     ['--add-app billing', /has the user billing, whom/],
     ['--new-password orders', /has the user orders\.\d/],
-    ['--remove-app billing', /billing was removed/],
     ['--new-password root --drop-old-password root', /has the user root\.\d/],
     ['--new-password node', /another NATS password/],
     // This copy is made while the last password still counts as new.
@@ -79,6 +78,7 @@ test('an outdated copy of the folder is stopped, but the current one and a repai
     await assert.rejects(shell('quorate init copy --add-app stock'), { code: 2, stderr });
     await shell('diff -r copy same');
   }
+  assert.match((await shell('quorate init copy --add-member n2')).stderr, /Warning: .* outdated copy/);
   await shell('quorate init copy --add-app stock --skip-check');
   await assert.rejects(shell('quorate init copy --check'), /outdated copy/);
 
@@ -103,6 +103,28 @@ test('the current folder repairs an outdated NATS, in which a node lives on with
   assert.match((await shell('quorate init prod --check')).stderr, /Warning: NATS refuses .* password of node/);
 });
 
+test('changes by hand in an emergency can be recorded in the folder', async (t) => {
+  const { shell, read, write, startNode, restartNats } = await withNats(t);
+  const node = await startNode();
+  await shell(`sh prod/setup.sh; ${CTL} user delete orders; mkdir nats`);
+  const users = read('prod/quorate-users.conf').replace('quorate-orders', 'revoked');
+  write('nats/quorate-users.conf', users);
+  await restartNats('nats');
+  assert.match((await shell('quorate init prod --check')).stderr, /Warning: orders was removed .* --remove-app orders/);
+  await shell('cp -a prod copy; quorate init copy --new-password orders --drop-old-password orders');
+  await shell('quorate init prod --remove-app orders');
+
+  await node.stop();
+  write('nats/quorate-users.conf', users.replace(/(?<=quorate-node", password: )".*"/, 'by-hand'));
+  await restartNats('nats');
+  const inFolder = read('prod/nodes/n1/n1.yaml');
+  write('prod/nodes/n1/n1.yaml', inFolder.replace(/^nats-password: .*/m, 'nats-password: by-hand'));
+  await startNode();
+  write('prod/nodes/n1/n1.yaml', inFolder);
+  await assert.rejects(shell('quorate init prod --add-app stock'), /another NATS password/);
+  await shell('quorate init prod --new-password node');
+});
+
 test('a login that NATS refuses replaces no working one', async (t) => {
   const place = await withNats(t, TLS, NATS_TLS);
   const { cwd, shell, restartNats, stopNats } = place;
@@ -119,7 +141,7 @@ test('a login that NATS refuses replaces no working one', async (t) => {
 
   writeCertificates(join(cwd, 'other'), newAuthority('other'), ['n1'], []);
   await shell('quorate init prod --cert other/{name}.crt --key other/{name}.key --skip-check');
-  await assert.rejects(check('prod'), /n1 cannot log in[^]*Nothing was changed/);
+  await assert.rejects(check('prod'), /n1 cannot log in/);
   await stopNats();
   assert.match(await check('prod'), /^Warning: n1 cannot log in/);
 });
@@ -144,6 +166,7 @@ test('TLS and other servers reach all files, and later slips are found', async (
   writeCertificates(join(cwd, 'other'), newAuthority('other'), ['orders'], []);
   await shell('quorate init prod --cert other/{name}.crt --key other/{name}.key');
   await assert.rejects(shell('sh prod/setup.sh'), /the login of orders fails/);
+  await shell('QUORATE_SKIP_CHECK=true sh prod/setup.sh');
 });
 
 test('edits are kept or named, in each form that a node takes', async (t) => {
