@@ -1,6 +1,7 @@
 /** Logs what a bug report needs: the versions at the start, and an error that nothing has caught. */
 import type { Logger } from '../../actors/shared/ports.js';
 import { adviceAfter, exitCodes } from './exit-codes.js';
+import { bugReport } from './logger.js';
 import { sourceStack } from './source-stack.js';
 import { exitWithoutWaiting } from './stuck-disk.js';
 import { version } from './version.js';
@@ -18,7 +19,9 @@ export function reportCrashes(logger: Logger, ended: (error: unknown) => number 
     for (const event of ['uncaughtException', 'unhandledRejection']) process.on(event, (error) => crash?.(error));
   }
   crash = (error) => {
-    logger.error('uncaught exception', { error, do: adviceAfter(error), version, stack: sourceStack(error) });
+    // Programs read the stack from this line's `error`.
+    const fields = { error: error instanceof Error ? (error.stack ?? error.message) : error, do: adviceAfter(error) };
+    logger.error('uncaught exception', { ...fields, ...bugReport(error), version, stack: sourceStack(error) });
     exitWithoutWaiting(false);
     process.exit(ended(error));
   };
