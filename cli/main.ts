@@ -95,7 +95,7 @@ async function main(): Promise<void> {
   else shareStandardStreams();
   onOutputFailure((error) => {
     if (error.code === 'EPIPE') return undefined;
-    report(new Error(`cannot write the output: ${error.message}`));
+    process.stderr.write(`quorate ${name}: cannot write the output: ${error.message}\n`);
     // The exit codes of `init` and `restore` tell whether their files were written.
     return name in commands ? undefined : exitCodes.failed;
   });

@@ -17,6 +17,8 @@ export interface CommandContext {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** The values from flags, variables and the context, as text. */
   readonly settings: Settings;
+  /** The flags that are on the command line itself. */
+  readonly flagNames: ReadonlySet<string>;
   /** How many of the words stand before `--`; undefined when there is none. */
   readonly dashAt: number | undefined;
   /** Connects at the first call. An unknown format is refused first, so that no write is made and then not shown. */

@@ -127,6 +127,7 @@ function openContext(
     environment,
     dashAt: line.dashAt,
     settings: line.settings,
+    flagNames: line.flagNames,
     format,
     login,
     connect,

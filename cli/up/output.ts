@@ -80,7 +80,8 @@ function flagsTo(
 /** How one of our programs is called in that shell: by its name, by npx in a project that has it, or by its path. */
 export function callOf(name: string, shell: Shell): string {
   const file = join(dirname(program), name);
-  const isOurs = (path: string | undefined): boolean => path !== undefined && realpathSync(path) === realpathSync(file);
+  const ours = [file, join(dirname(program), 'npm', name)].filter(existsSync).map((each) => realpathSync(each));
+  const isOurs = (path: string | undefined): boolean => path !== undefined && ours.includes(realpathSync(path));
   const { folder, environment } = shell;
   // npm adds folders for what it runs, which the user's own shell does not have.
   const folders = (environment['PATH'] ?? '')

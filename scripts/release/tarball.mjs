@@ -19,11 +19,10 @@ import { inTemporaryFolder, project, readJson, releaseFolder, root, run, unpack 
 const rocksdbPackages = { x64: 'rocksdb', arm64: '@harperfast/rocksdb-js' };
 
 /**
- * Replaces the first line of each program. The shell hands the file to the tarball's Node.js, which reads a string and
+ * The last line that sh runs in each program. It hands the file to the tarball's Node.js, which reads a string and
  * a comment here. So the file runs by itself, through a link whose name it keeps, and as an argument of `node`.
  */
-const launcher = `#!/bin/sh
-':' //; _quorate=$(command -p readlink -f -- "$0"); exec "\${_quorate%/deploy/bin/*}/libexec/node" -- "$0" "$@"`;
+const launcher = `':' //; _quorate=$(command -p readlink -f -- "$0"); exec "\${_quorate%/deploy/bin/*}/libexec/node" -- "$0" "$@"`;
 
 /** Needs the npm packages of Quorate and of the NATS server in release/. */
 export function buildTarball(arch) {
@@ -69,9 +68,12 @@ function prepareRocksdb(folder, arch) {
 
 function addPrograms(folder) {
   mkdirSync(join(folder, 'bin'));
-  for (const [name, path] of Object.entries(project.bin)) {
-    const program = readFileSync(join(folder, path), 'utf8');
-    writeFileSync(join(folder, path), launcher + program.slice(program.indexOf('\n')));
+  for (const name of Object.keys(project.bin)) {
+    const path = `deploy/bin/${name}`;
+    const [, ...lines] = readFileSync(join(folder, path), 'utf8').split('\n');
+    const probes = lines.filter((line) => line.startsWith("':' //; export "));
+    const script = lines.filter((line) => !line.startsWith("':' //;"));
+    writeFileSync(join(folder, path), ['#!/bin/sh', ...probes, launcher, ...script].join('\n'));
     symlinkSync(join('..', path), join(folder, 'bin', name));
   }
 }

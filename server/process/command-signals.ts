@@ -1,27 +1,22 @@
 /**
  * How a command takes signals, and how it ends.
  *
- * A shell stops its script at Ctrl-C only if the command ends by SIGINT, so at a terminal that replaces the exit code.
- * Node.js forgets at its start whether `nohup` has made it ignore SIGHUP. So a command ignores that signal whenever its
- * streams look as `nohup` leaves them.
+ * A shell stops its script at Ctrl-C only if the command ends by SIGINT, so that replaces the exit code. Where it is
+ * unknown whether `nohup` has started the command, it ignores SIGHUP, because that loses no lock.
  */
 import { setMaxListeners } from 'node:events';
-import { closeSync, constants as files, openSync } from 'node:fs';
+import { closeSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
-import { isatty } from 'node:tty';
 import { nextTurn, pause } from './clock.js';
 import { loadLibc } from './libc.js';
+import { hangupAtStart, hasControllingTerminal, startCtrlCWitness } from './signal-facts.js';
 import { hasFileWork } from './stuck-disk.js';
 import { written } from './command-streams.js';
 
 /** How long the last lines of an interrupted command wait for their reader. */
 const LAST_LINES_MS = 1_000;
 const STANDARD_DESCRIPTORS = [0, 1, 2];
-
-const terminals = STANDARD_DESCRIPTORS.filter((descriptor) => isatty(descriptor));
-/** Only the `nohup` of Linux replaces standard input too. */
-const mayBeUnderNohup = terminals.every((descriptor) => descriptor === 0 && process.platform !== 'linux');
 
 /** When signals end the process. */
 type Ending = 'at once' | 'at a second signal' | 'never';
@@ -31,26 +26,37 @@ const stop = new AbortController();
 setMaxListeners(0, stop.signal);
 let receive: ((signal: NodeJS.Signals) => void) | undefined;
 let ends: Ending = 'at once';
+let hangup: ReturnType<typeof hangupAtStart> = 'default';
+let hadTerminal = false;
+let askWitness: (() => Promise<boolean>) | undefined;
+let asking: Promise<void> | undefined;
 let isCtrlCPending = false;
 let outputFailureCode: number | undefined;
 let exiting: Promise<never> | undefined;
 
 /**
- * `interruptedCode` is the exit code after SIGINT without a terminal, and after a second signal. Without one, the
+ * `interruptedCode` is the exit code after SIGINT from a program, and after a second signal. Without one, the
  * signal itself ends the process.
  */
 export function handleSignals(interruptedCode?: number): void {
-  const hasTerminal = hasControllingTerminal();
-  receive = (signal) => {
-    // A hang-up arrives twice: from the shell, and from the kernel.
-    if (signal === 'SIGHUP' && (mayBeUnderNohup || stop.signal.aborted)) return;
-    if (signal === 'SIGINT' && hasTerminal) isCtrlCPending = true;
+  hangup = hangupAtStart();
+  hadTerminal = hasControllingTerminal();
+  const react = (signal: NodeJS.Signals): void => {
     const isRepeated = stop.signal.aborted;
     stop.abort(signal);
     if (ends === 'never' || (ends === 'at a second signal' && !isRepeated)) return;
     exitNow(signal === 'SIGINT' || isRepeated ? (interruptedCode ?? signal) : signal);
   };
-  if (mayBeUnderNohup) listenTo('SIGHUP');
+  receive = (signal) => {
+    // A hang-up arrives twice: from the shell, and from the kernel.
+    if (signal === 'SIGHUP' && (hangup !== 'default' || stop.signal.aborted)) return;
+    if (signal !== 'SIGINT' || askWitness === undefined) return react(signal);
+    asking = askWitness().then((hasSeenIt) => {
+      isCtrlCPending = hasSeenIt;
+      react(signal);
+    });
+  };
+  if (hangup !== 'default') listenTo('SIGHUP');
   if (interruptedCode !== undefined) listenTo('SIGINT');
   // The launcher's own listener would wait for a blocked pipe.
   if (process.pid === 1) listenTo('SIGTERM');
@@ -58,19 +64,16 @@ export function handleSignals(interruptedCode?: number): void {
 
 /** Only where needed: a listener cannot end a process that computes for long. */
 function listenTo(signal: NodeJS.Signals): void {
-  if (receive !== undefined && !process.listeners(signal).includes(receive)) process.on(signal, receive);
+  if (receive === undefined || process.listeners(signal).includes(receive)) return;
+  if (signal === 'SIGINT' && hadTerminal) askWitness = startCtrlCWitness();
+  process.on(signal, receive);
 }
 
-function hasControllingTerminal(): boolean {
-  try {
-    closeSync(openSync('/dev/tty', files.O_RDONLY | files.O_NONBLOCK));
-    return true;
-  } catch {
-    return false;
-  }
-}
+/** Without a terminal there is no hang-up, so a child needs no protection on suspicion. */
+export const childrenIgnoreHangup = (): boolean => hangup === 'ignored' || (hangup === 'unknown' && hadTerminal);
 
-export const ignoresHangup = (): boolean => receive !== undefined && mayBeUnderNohup;
+/** Whether the interruption is Ctrl-C, which has reached our children too. */
+export const isCtrlC = (): boolean => isCtrlCPending;
 
 /** Aborts at the first signal, whose name is its reason. Unless `ending` is 'at once', the command then ends itself. */
 export function interruption(ending: Ending = 'at a second signal'): AbortSignal {
@@ -123,16 +126,15 @@ export async function exit(code: number): Promise<never> {
   await writtenInTime(process.stderr);
   // [safety] An exit would swallow a signal that came during the last stretch of work.
   await receiveSignals();
-  if (hasControllingTerminal()) process.removeAllListeners('SIGINT');
-  // A program that holds all our streams has sent SIGINT itself, to ask for the regular end.
-  if (code === 0 && terminals.length === 0) isCtrlCPending = false;
+  if (hadTerminal) process.removeAllListeners('SIGINT');
   return exitNow(outputFailureCode || code);
 }
 
 /** A signal waits for the event loop, which is sure to look for one only between two of these turns. */
-async function receiveSignals(): Promise<void> {
+export async function receiveSignals(): Promise<void> {
   await nextTurn();
   await nextTurn();
+  await asking;
 }
 
 function exitNow(wanted: number | NodeJS.Signals): never {

@@ -4,21 +4,25 @@
  * paused terminal, or once a child has made the pipe blocking again. These streams leave the mode alone, and wait in
  * the thread pool. Unlike a server's log, they drop nothing, and need no optional package for sockets.
  */
-import { fstatSync, read, write, writeFileSync } from 'node:fs';
+import { constants, fstatSync, read, write, writeFileSync } from 'node:fs';
 import { Writable } from 'node:stream';
 import { isatty, WriteStream } from 'node:tty';
 import { promisify } from 'node:util';
 import { pause } from './clock.js';
+import { poller, reopen } from './log-sinks.js';
 
 const READ_BYTES = 64 * 1024;
 const RETRY_MAX_MS = 50;
-const BACKLOG_BYTES_MAX = 1024 * 1024;
+const BATCH_CHUNKS = 64;
+const NOT_READY = Object.assign(new Error('no input yet'), { code: 'EAGAIN' });
+
+/** What was written to standard error. Its loss is no failure of the output. */
+const diagnostics = new WeakSet<Buffer>();
 
 /** Replaces `process.stdout` and `process.stderr`. Avoiding them is not enough: closing any socket opens the latter. */
 export function shareStandardStreams(): void {
   const stdout = outputTo(1);
-  // One queue for both keeps the order of their lines.
-  const stderr = areStreamsJoined() ? stdout : outputTo(2);
+  const stderr = areStreamsJoined() ? diagnosticsIn(stdout) : outputTo(2);
   Object.defineProperties(process, { stdout: { value: stdout }, stderr: { value: stderr } });
 }
 
@@ -35,17 +39,32 @@ function outputTo(fd: number): Writable {
     let at = 0;
     while (at < bytes.length) at += (await whenReady(() => promisify(write)(fd, bytes, at))).bytesWritten;
   };
-  const stream = new Writable({
-    writev: (writes, done) => {
-      const chunks = writes.map(({ chunk }) => chunk as Buffer);
-      // A failure does not destroy the stream: a full disk may have space for the next line.
-      void writeAll(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks))
-        .catch((error: unknown) => stream.emit('error', error))
-        .then(() => done());
-    },
+  // A failure does not destroy the stream: a full disk may have space for the next line.
+  const writeInBatches = async (chunks: readonly Buffer[]): Promise<void> => {
+    for (let at = 0; at < chunks.length; at += BATCH_CHUNKS) {
+      const batch = chunks.slice(at, at + BATCH_CHUNKS);
+      const staysApart = batch.length === 1 || batch.some((chunk) => diagnostics.has(chunk));
+      for (const bytes of staysApart ? batch : [Buffer.concat(batch)])
+        await writeAll(bytes).catch((error: unknown) => diagnostics.has(bytes) || stream.emit('error', error));
+    }
+  };
+  const stream: Writable = new Writable({
+    writev: (writes, done) => void writeInBatches(writes.map(({ chunk }) => chunk as Buffer)).then(() => done()),
   });
   stream.on('error', () => undefined);
   return Object.assign(stream, { fd }, isatty(fd) && { isTTY: true, columns: new WriteStream(fd).columns });
+}
+
+/** One queue for both streams keeps the order of their lines. */
+function diagnosticsIn(stdout: Writable): Writable {
+  const stream = new Writable({
+    write(bytes: Buffer, _encoding, done) {
+      diagnostics.add(bytes);
+      stdout.write(bytes);
+      done();
+    },
+  });
+  return Object.assign(stream, { fd: 2, isTTY: isatty(2) });
 }
 
 /** Another program may have made the descriptor non-blocking. */
@@ -63,17 +82,34 @@ async function whenReady<T>(attempt: () => Promise<T>): Promise<T> {
 /** Resolves once all earlier writes have been taken, or have failed. */
 export const written = (stream: Writable): Promise<unknown> => new Promise((resolve) => stream.write('', resolve));
 
-/** Whether lines that only report progress should be dropped, because nobody reads them. */
-export const isBacklogged = (stream: Writable): boolean => stream.writableLength > BACKLOG_BYTES_MAX;
-
 export async function* standardInput(): AsyncGenerator<Buffer, undefined> {
   // Node.js opens a terminal anew, so its mode is not shared.
   if (isatty(0)) return yield* process.stdin as AsyncIterable<Buffer, undefined>;
   if (fstatSync(0).isDirectory()) return;
   const buffer = Buffer.allocUnsafe(READ_BYTES);
+  const source = inheritedSource(0);
   for (;;) {
-    const { bytesRead } = await whenReady(() => promisify(read)(0, buffer, 0, READ_BYTES, null));
-    if (bytesRead === 0) return;
-    yield Buffer.from(buffer.subarray(0, bytesRead));
+    const count = await whenReady(() => source(buffer));
+    if (count === 0) return;
+    yield Buffer.from(buffer.subarray(0, count));
+  }
+}
+
+/** A read that waits would hold one of the few threads that output and DNS need. So it fails with EAGAIN if it can. */
+function inheritedSource(fd: number): (buffer: Buffer) => Promise<number> {
+  const stats = fstatSync(fd);
+  const readFrom = (from: number) => async (buffer: Buffer) =>
+    (await promisify(read)(from, buffer, 0, buffer.length, null)).bytesRead;
+  if (!stats.isFIFO() && !stats.isSocket()) return readFrom(fd);
+  try {
+    return readFrom(reopen(fd, constants.O_RDONLY));
+  } catch {
+    // A socket or another user's pipe cannot be opened.
+  }
+  try {
+    const isReady = poller(fd, 'read');
+    return (buffer) => (isReady() ? readFrom(fd)(buffer) : Promise.reject(NOT_READY));
+  } catch {
+    return readFrom(fd); // polling needs the optional package koffi
   }
 }

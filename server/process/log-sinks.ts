@@ -2,8 +2,9 @@
  * Writes to a file, pipe, socket or terminal without waiting for its reader.
  *
  * An inherited descriptor must stay in blocking mode, because the other programs that share it would lose output. On
- * Linux, a pipe or terminal is opened a second time, which gives it a mode of its own. Any other is polled before each
- * write. No thread is used: a blocked one would prevent the exit, and an abort would lose the lines on their way to it.
+ * Linux, a pipe or terminal is opened a second time, which gives it a mode of its own, and a socket is told not to
+ * wait. Any other is polled before each write. No thread is used: a blocked one would prevent the exit, and an abort
+ * would lose the lines on their way to it.
  */
 import { closeSync, constants, fstatSync, openSync, readlinkSync, statSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
@@ -13,7 +14,8 @@ import { loadLibc } from './libc.js';
 export type Sink = (bytes: Buffer) => number;
 
 const { O_APPEND, O_CREAT, O_NOCTTY, O_NONBLOCK, O_RDWR, O_WRONLY } = constants;
-const POLLOUT = 4;
+const POLL_EVENTS = { read: 1, write: 4 };
+const MSG_DONTWAIT = 0x40;
 /** A pipe that polls as writable takes this much at once. */
 const PIPE_BUF = process.platform === 'linux' ? 4_096 : 512;
 
@@ -23,35 +25,52 @@ export const hasCode = (error: unknown, ...codes: readonly string[]): boolean =>
 export function inheritedSink(descriptor: number): Sink {
   const stats = fstatSync(descriptor);
   const hasReader = stats.isFIFO() || stats.isSocket() || isatty(descriptor);
-  for (const open of hasReader ? [reopenedSink, polledSink] : []) {
+  const ways = stats.isSocket() && process.platform === 'linux' ? [socketSink] : [reopenedSink, polledSink];
+  for (const open of hasReader ? ways : []) {
     try {
       return open(descriptor);
     } catch {
-      // A socket or another user's pipe cannot be opened, and polling needs the optional package koffi.
+      // Another user's pipe cannot be opened, and the C library needs the optional package koffi.
     }
   }
   return (bytes) => writeSync(descriptor, bytes);
 }
 
-function reopenedSink(descriptor: number): Sink {
+/** Opens an inherited pipe or terminal again, as non-blocking. */
+export function reopen(descriptor: number, access: number): number {
   const path = `/proc/self/fd/${descriptor}`;
   if (readlinkSync(path).endsWith('/ptmx')) throw new Error('opening a terminal master would create a new terminal');
-  const own = openSync(path, O_WRONLY | O_NONBLOCK | O_NOCTTY);
+  return openSync(path, access | O_NONBLOCK | O_NOCTTY);
+}
+
+function reopenedSink(descriptor: number): Sink {
+  const own = reopen(descriptor, O_WRONLY);
   return (bytes) => writeSync(own, bytes);
 }
 
-function polledSink(descriptor: number): Sink {
+export function poller(descriptor: number, event: keyof typeof POLL_EVENTS): () => boolean {
   const call = loadLibc();
-  const pollfd = Int32Array.of(descriptor, POLLOUT);
-  const isReady = (): boolean => {
+  const pollfd = Int32Array.of(descriptor, POLL_EVENTS[event]);
+  return () => {
     try {
       return call('int poll(void *, unsigned long, int)', pollfd, 1, 0) > 0;
     } catch (error) {
       // With a limit of no descriptors, every poll fails. That must not silence the log.
-      return hasCode(error, 'EINVAL');
+      return !hasCode(error, 'EINTR', 'EAGAIN');
     }
   };
+}
+
+function polledSink(descriptor: number): Sink {
+  const isReady = poller(descriptor, 'write');
   return (bytes) => (isReady() ? writeSync(descriptor, bytes.subarray(0, PIPE_BUF)) : 0);
+}
+
+/** Linux polls a Unix socket as writable only up to a quarter of its buffer. */
+function socketSink(descriptor: number): Sink {
+  const call = loadLibc();
+  const send = 'long send(int, const void *, unsigned long, int)';
+  return (bytes) => call(send, descriptor, bytes, Math.min(bytes.length, PIPE_BUF), MSG_DONTWAIT);
 }
 
 export class LogFile {

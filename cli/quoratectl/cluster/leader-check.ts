@@ -16,11 +16,22 @@ const CHECKS_MAX = { usually: 2, afterOutage: 30 };
 
 type ClusterState = 'serving' | 'leaderless' | 'unreachable';
 
+interface OutagePolicy {
+  readonly outage_ms_max: number;
+  readonly complain: (text: string) => void;
+}
+
 /** Resolves to true if the watch should end for lack of a leader, and to false after it has ended otherwise. */
-export async function losesLeader(kv: Kv, key: Uint8Array, watcher: Watcher): Promise<boolean> {
+export async function losesLeader(
+  kv: Kv,
+  key: Uint8Array,
+  watcher: Watcher,
+  { outage_ms_max, complain }: OutagePolicy,
+): Promise<boolean> {
   let hasBegun = false;
   let hasEnded = false;
   let isInDoubt = false;
+  let outageBegan_ms: number | undefined;
   let checksLeft = CHECKS_MAX.usually;
   watcher.on('connected', () => (hasBegun = true));
   watcher.on('disconnected', () => (isInDoubt = true));
@@ -30,13 +41,24 @@ export async function losesLeader(kv: Kv, key: Uint8Array, watcher: Watcher): Pr
     if (hasEnded) return false;
     const mustAsk = isInDoubt || !hasBegun;
     isInDoubt = false;
+    const asked_ms = performance.now();
     const state = mustAsk ? await stateOf(kv, key) : 'serving';
+    if (hasEnded) return false;
     if (state !== 'serving') isInDoubt = true;
     if (state === 'serving') checksLeft = CHECKS_MAX.usually;
     else if (state === 'leaderless') checksLeft--;
     else if (hasBegun) checksLeft = CHECKS_MAX.afterOutage;
     else return true;
     if (checksLeft < 0) return true;
+    if (state === 'unreachable' && outageBegan_ms === undefined) {
+      outageBegan_ms = asked_ms;
+      complain('Warning: no member of the cluster responds; waiting for one\n');
+    }
+    if (outageBegan_ms === undefined) continue;
+    if (state === 'serving') {
+      outageBegan_ms = undefined;
+      complain('The cluster responds again\n');
+    } else if (performance.now() - outageBegan_ms >= outage_ms_max) return true;
   }
 }
 

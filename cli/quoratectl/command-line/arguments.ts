@@ -22,6 +22,8 @@ export interface CommandLine {
   readonly dashAt: number | undefined;
   /** From flags, variables and the context. */
   readonly settings: Settings;
+  /** The flags that are on the command line itself. */
+  readonly flagNames: ReadonlySet<string>;
 }
 
 /** Supplies the settings that are not on the command line. */
@@ -38,7 +40,8 @@ export function readCommandLine(
   const helpWanted = flags.some(({ option, value }) => option === undefined && value === 'true');
   const named = flags.flatMap(({ option, value }) => (option === undefined ? [] : [[option.name(), value] as const]));
   const settings = new Map([...(helpWanted ? [] : beside(command, new Map(named))), ...named]);
-  return { command, words: others, flags: flagValues(command, settings), helpWanted, dashAt, settings };
+  const flagNames = new Set(named.map(([name]) => name));
+  return { command, words: others, flags: flagValues(command, settings), helpWanted, dashAt, settings, flagNames };
 }
 
 export function flagValues(command: Command, settings: Settings): object {

@@ -47,7 +47,8 @@ async function observe(context: CommandContext, name: string, signal: AbortSigna
   for await (const kv of client.observe(name, signal)) {
     const revision = Math.max(header.revision, kv.modRevision);
     print({ header: { ...header, revision }, kvs: [kv], more: false, count: 0 });
-    await context.terminal.drain();
+    context.terminal.flush();
+    if (context.terminal.isBacklogged()) await context.terminal.drain();
   }
   if (!signal.aborted) throw new CommandFailure(exitCodes.error, 'elect: observer lost');
 }

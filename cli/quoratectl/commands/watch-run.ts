@@ -51,8 +51,10 @@ export interface BegunWatch {
 /** Resolves when the watch has ended; rejects when a program that it ran failed. */
 export async function showWatch(context: CommandContext, { key, watcher, program }: BegunWatch): Promise<void> {
   const { kv } = await context.client();
+  // A variable or a context sets the timeout for all commands, and says nothing about how long to watch.
+  const outage_ms_max = context.flagNames.has('command-timeout') ? context.globals.commandTimeout : Infinity;
   let isLeaderless = false;
-  void losesLeader(kv, key, watcher).then((isLost) => {
+  void losesLeader(kv, key, watcher, { outage_ms_max, complain: context.terminal.complain }).then((isLost) => {
     isLeaderless = isLost;
     return watcher.cancel();
   });
@@ -60,7 +62,9 @@ export async function showWatch(context: CommandContext, { key, watcher, program
   try {
     for await (const response of watcher) {
       show(context, print, response);
-      await context.terminal.drain();
+      context.terminal.flush();
+      // A watch that waits can fall behind a compaction. But a program's output must follow its event.
+      if (program.length > 0 || context.terminal.isBacklogged()) await context.terminal.drain();
       for (const event of response.events) await runAt(context, response, event, program);
     }
     if (isLeaderless) throw errorOf('NoLeader');

@@ -1,6 +1,5 @@
 /** Runs a program that holds no lock. It needs no guard, but should not go on when this process is told to end. */
-import { ownProcess } from '../terminal/process-table.js';
-import { interruption } from '../../../server/process/command-signals.js';
+import { interruption, isCtrlC, receiveSignals } from '../../../server/process/command-signals.js';
 import type { ChildEnd, ChildRun } from '../terminal/child-process.js';
 import type { Terminal } from '../terminal/terminal.js';
 import { type ProcessTree, scan, signalAll } from './process-tree.js';
@@ -10,13 +9,14 @@ export async function runForwardingSignals(terminal: Terminal, program: ChildRun
   const tree: ProcessTree = { since: 0, known: [] };
   const forward = (): void => {
     const signal = signalled.reason as NodeJS.Signals;
-    const isFromTerminal = signal === 'SIGINT' && ownProcess()?.isForeground === true;
-    if (!isFromTerminal && signal !== 'SIGPIPE') signalAll(scan(tree), signal);
+    if (!isCtrlC() && signal !== 'SIGPIPE') signalAll(scan(tree), signal);
   };
   signalled.addEventListener('abort', forward);
   try {
     return await terminal.run({ ...program, onStart: (pid) => tree.known.push([pid, null]) });
   } finally {
+    // The program's exit can be reported before the Ctrl-C that has caused it.
+    await receiveSignals();
     signalled.removeEventListener('abort', forward);
   }
 }

@@ -8,7 +8,7 @@ import { realClock } from '../../../server/process/clock.js';
 import type { ChildEnd, ChildRun } from '../terminal/child-process.js';
 import type { Terminal } from '../terminal/terminal.js';
 import type { GuardOrder } from './guard.js';
-import { ownProcess } from '../terminal/process-table.js';
+import { ownProcess } from '../../../server/process/process-table.js';
 import { machineTimeMs, MARK_DESCRIPTOR, scan, signalAll, untilEnded } from './process-tree.js';
 import type { ProcessTree } from './process-tree.js';
 

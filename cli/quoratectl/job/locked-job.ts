@@ -1,7 +1,6 @@
 /** Runs the command of `lock` as a job that has ended before the lock's lease can. */
 import { realClock } from '../../../server/process/clock.js';
-import { ownProcess } from '../terminal/process-table.js';
-import { keepExitCode } from '../../../server/process/command-signals.js';
+import { isCtrlC, keepExitCode } from '../../../server/process/command-signals.js';
 import type { Held } from '../cluster/lock-session.js';
 import { CommandFailure, exitCodes, lossWarning } from '../command-error.js';
 import type { Terminal } from '../terminal/terminal.js';
@@ -92,6 +91,6 @@ function forwardInterruption(interruption: AbortSignal, job: Job): void {
   if (interruption.aborted) return job.stop('SIGTERM');
   interruption.addEventListener('abort', () => {
     if (interruption.reason !== 'SIGINT') job.stop('SIGTERM');
-    else if (ownProcess()?.isForeground !== true) job.stop('SIGINT');
+    else if (!isCtrlC()) job.stop('SIGINT');
   });
 }

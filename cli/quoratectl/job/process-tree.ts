@@ -3,7 +3,7 @@
  * Node.js makes one only with a new session, in which the program would lose the terminal.
  */
 import { pause } from '../../../server/process/clock.js';
-import { listProcesses, openFileOf } from '../terminal/process-table.js';
+import { listProcesses, openFileOf } from '../../../server/process/process-table.js';
 
 /** Above the descriptors that shell scripts use. */
 export const MARK_DESCRIPTOR = 19;

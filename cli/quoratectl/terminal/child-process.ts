@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import type { StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { getSystemErrorMap } from 'node:util';
-import { ignoresHangup } from '../../../server/process/command-signals.js';
+import { childrenIgnoreHangup } from '../../../server/process/command-signals.js';
 import { ignoringHangup, missingInterpreter } from './nohup.js';
 
 export interface ChildRun {
@@ -42,7 +42,7 @@ export const runChild = (run: ChildRun, output: ChildOutput): Promise<ChildEnd> 
   }));
 
 async function runToEnd(run: ChildRun, output: ChildOutput): Promise<ChildEnd> {
-  const [program = '', ...rest] = ignoresHangup() ? ignoringHangup(run.words) : run.words;
+  const [program = '', ...rest] = childrenIgnoreHangup() ? ignoringHangup(run.words) : run.words;
   const pipe = output === 'inherit' ? 'inherit' : 'pipe';
   const given = Object.assign([run.readsInput === true ? 'inherit' : 'ignore', pipe, pipe], run.descriptors);
   const stdio = Array.from(given, (each) => each ?? 'ignore') as StdioOptions;

@@ -1,7 +1,7 @@
 /** Reads a password at a terminal without showing it. */
 import type { ReadStream } from 'node:tty';
 import { exitCodes, SilentFailure } from '../command-error.js';
-import { ownProcess } from './process-table.js';
+import { ownProcess } from '../../../server/process/process-table.js';
 
 const CTRL_C = '\x03';
 const CTRL_D = '\x04';

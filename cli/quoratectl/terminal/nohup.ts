@@ -1,10 +1,16 @@
 /** Lets a child ignore SIGHUP, as it would under `nohup` if Node.js did not reset the signals of its children. */
 import { accessSync, closeSync, constants, openSync, readSync, statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { isatty } from 'node:tty';
 
-/** The `nohup` of macOS fails without a console, and the `sh` of Debian drops variables with unusual names. */
+/**
+ * `nohup` fails on macOS without a console, and takes a terminal away. But the `sh` of Debian drops variables with
+ * unusual names.
+ */
 const WRAPPER =
-  process.platform === 'linux' ? (['nohup'] as const) : (['/bin/sh', '-c', 'trap "" HUP; exec "$0" "$@"'] as const);
+  process.platform === 'linux' && !isatty(1) && !isatty(2)
+    ? (['nohup'] as const)
+    : (['/bin/sh', '-c', 'trap "" HUP; exec "$0" "$@"'] as const);
 const DEFAULT_PATH = '/usr/bin:/bin';
 const FIRST_LINE_BYTES = 256;
 

@@ -1,13 +1,17 @@
 /** A command's standard streams, signals and child programs. */
 import { isatty } from 'node:tty';
 import { drained, handleSignals, interruption, onOutputFailure } from '../../../server/process/command-signals.js';
-import { isBacklogged, shareStandardStreams, standardInput } from '../../../server/process/command-streams.js';
+import { shareStandardStreams, standardInput } from '../../../server/process/command-streams.js';
 import { runChild } from './child-process.js';
 import type { ChildEnd, ChildRun } from './child-process.js';
 import { exitCodes } from '../command-error.js';
 import { hiddenInput } from './hidden-input.js';
 import { createInput, readText } from './input.js';
 import type { Input } from './input.js';
+
+const BACKLOG_BYTES_MAX = 256 * 1024 * 1024;
+/** The memory that a waiting write takes beside its bytes. */
+const WRITE_OVERHEAD_BYTES = 256;
 
 export interface Terminal extends Input {
   out(chunk: string | Uint8Array): void;
@@ -20,8 +24,8 @@ export interface Terminal extends Input {
   flush(): void;
   /** Flushes, and waits until the reader has taken it, so that a long output does not gather in memory. */
   drain(): Promise<void>;
-  /** The reader is so far behind that lines which only report progress should be left out. */
-  isBacklogged(): boolean;
+  /** The reader is so far behind that the command should wait, or leave out lines that only report progress. */
+  isBacklogged(bytes_max?: number): boolean;
   /** In characters; undefined where the output is no terminal. */
   readonly columns: number | undefined;
   /** A person can see the output, and answer a question. */
@@ -55,9 +59,15 @@ export function processTerminal(): Terminal {
     return exitCodes.io;
   });
   let chunks: (string | Uint8Array)[] = [];
+  let waitingWrites = 0;
+  const onWritten = (): void => {
+    waitingWrites--;
+  };
   const flush = (): void => {
+    if (chunks.length === 0) return;
     const parts = chunks.map((chunk) => (typeof chunk === 'string' ? Buffer.from(chunk) : chunk));
-    if (parts.length > 0) process.stdout.write(Buffer.concat(parts));
+    waitingWrites++;
+    process.stdout.write(Buffer.concat(parts), onWritten);
     chunks = [];
   };
   return {
@@ -67,7 +77,8 @@ export function processTerminal(): Terminal {
       flush();
       return drained();
     },
-    isBacklogged: () => isBacklogged(process.stdout),
+    isBacklogged: (bytes_max = BACKLOG_BYTES_MAX) =>
+      process.stdout.writableLength + waitingWrites * WRITE_OVERHEAD_BYTES > bytes_max,
     columns: process.stdout.columns,
     isInteractive: () => [0, 1, 2].every((descriptor) => isatty(descriptor)),
     exitWhenOutputCloses: (exitCode) => {

@@ -13,6 +13,9 @@ import { refuseNegative } from '../history/arguments.js';
 import { type Listed, listOutput } from './list-output.js';
 import { openArchive } from './open.js';
 
+/** Small, because the archive keeps what a slow reader has not taken yet. */
+const BACKLOG_BYTES_MAX = 1024 * 1024;
+
 export interface ListFlags {
   readonly prefix: string;
   readonly user: string;
@@ -54,7 +57,7 @@ export const list: Run<ListFlags> = async (context, words, flags) => {
       }
       print(change);
       terminal.flush();
-      if (terminal.isBacklogged()) await terminal.drain();
+      if (terminal.isBacklogged(BACKLOG_BYTES_MAX)) await terminal.drain();
       listed++;
     }
   }

@@ -22,18 +22,21 @@ export const ownProcess = () => listProcesses().find(({ pid }) => pid === proces
 export const openFileOf = (pid: number, descriptor: number): string =>
   orEmpty(() => readlinkSync(`/proc/${pid}/fd/${descriptor}`));
 
+/** A file in a process's folder of /proc; empty where it cannot be read. */
+export const processFile = (pid: number, file: string): string =>
+  orEmpty(() => readFileSync(`/proc/${pid}/${file}`, 'latin1'));
+
 function fromProc(): readonly ProcessEntry[] {
   const pids = readdirSync('/proc').map(Number).filter(Number.isInteger);
   return pids.flatMap((pid) => {
-    const read = (file: string): string => orEmpty(() => readFileSync(`/proc/${pid}/${file}`, 'latin1'));
-    const stat = read('stat');
+    const stat = processFile(pid, 'stat');
     // The fields of proc_pid_stat(5) after the program's name, which may hold spaces and brackets.
     const [state, parent, group, , , foregroundGroup, ...rest] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     const threads = Number(rest[11]);
     const started = Number(rest[13]);
     if (stat === '' || (state === 'Z' && threads <= 1)) return [];
     const isForeground = group === foregroundGroup;
-    return { pid, parent: Number(parent), started, isForeground, environment: () => read('environ') };
+    return { pid, parent: Number(parent), started, isForeground, environment: () => processFile(pid, 'environ') };
   });
 }
 
