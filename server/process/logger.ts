@@ -4,6 +4,7 @@ import { basename } from 'node:path';
 import { originOfFailure } from '../../actors/shared/errors.js';
 import type { Logger } from '../../actors/shared/ports.js';
 import { hex16 } from '../../common/base/bytes.js';
+import { printable } from '../../common/text/escaping.js';
 import { ConfigError } from '../config/config.js';
 import { errorText } from './error-text.js';
 import { isUnexpected } from './exit-codes.js';
@@ -24,7 +25,8 @@ export function openLogger(
   format?: 'json' | 'console' | 'etcd',
   outputs: readonly string[] = ['stderr'],
 ): Logger {
-  const lineOf = (severity: LogLevel, msg: string, fields: Fields, log: Logger['info']): string => {
+  const lineOf = (severity: LogLevel, text: string, fields: Fields, log: Logger['info']): string => {
+    const msg = printable(text);
     const head = { level: severity, time: new Date().toISOString(), name, ...(format === 'etcd' && etcdFields(log)) };
     try {
       const report = severity === 'error' && bugReport(fields['error']);
@@ -87,14 +89,22 @@ function etcdFields(log: Logger['info']): { readonly ts: string; readonly caller
   return { ts: new Date().toISOString(), caller: basename(place) };
 }
 
-/** Ids are 64-bit and print as 16 hex digits; an error prints its text and its cause. */
+/**
+ * Ids are 64-bit and print as 16 hex digits; an error prints its text and its cause. [safety] All text is escaped,
+ * because clients choose keys and names, and JSON leaves most characters that a terminal obeys as they are.
+ */
 export function plain(fields: Record<string, unknown> = {}): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, plainValue(value)]));
+  return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, plainField(key, value)]));
 }
+
+/** Only a stack keeps its line breaks. */
+const plainField = (name: string, value: unknown): unknown =>
+  name === 'stack' && typeof value === 'string' ? value.replace(/[^\n]+/g, printable) : plainValue(value);
 
 function plainValue(value: unknown): unknown {
   if (typeof value === 'bigint') return hex16(value);
-  if (value instanceof Error) return errorText(value);
+  if (typeof value === 'string') return printable(value);
+  if (value instanceof Error) return printable(errorText(value));
   if (Array.isArray(value)) return value.map(plainValue);
   if (value !== null && typeof value === 'object') return plain(value as Record<string, unknown>);
   return value;

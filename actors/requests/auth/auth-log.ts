@@ -5,12 +5,12 @@
 import type { CommandBody } from '../../../common/operations/commands.js';
 import { isAboutRights, type QuorateError } from '../../../common/api/errors.js';
 import type { Principal } from '../../../common/api/principal.js';
-import { toText } from '../../../common/base/bytes.js';
+import { shownBytes } from '../../../common/text/escaping.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import type { NodePorts } from '../../shared/ports.js';
 import { createLogThrottle } from '../../shared/logging/log-throttle.js';
 
-const LOGGED_KEY_BYTES_MAX = 256;
+const LOGGED_KEY_LENGTH_MAX = 256;
 
 export interface AuthLog {
   /** Does nothing unless the error is about permissions or a login. */
@@ -43,12 +43,8 @@ function loggedFields(command: object): Record<string, unknown> {
   const fields: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(command) as [string, unknown][]) {
     if (name === 'hash') continue;
-    fields[name === 'name' ? 'target' : name] = value instanceof Uint8Array ? keyText(value) : value;
+    fields[name === 'name' ? 'target' : name] =
+      value instanceof Uint8Array ? shownBytes(value, LOGGED_KEY_LENGTH_MAX) : value;
   }
   return fields;
-}
-
-function keyText(key: Uint8Array): string {
-  const text = key.length <= LOGGED_KEY_BYTES_MAX ? toText(key) : undefined;
-  return text ?? `${key.length} bytes`;
 }
