@@ -1,21 +1,21 @@
 /** Waits for a single put or delete. */
 import type { Bytes, Client } from '../types.js';
-import type { WatchOptions } from '../watch-types.js';
+import type { EventCause, WatchOptions } from '../watch-types.js';
 import { canceledError, needsPolling, pause, POLL_MS } from '../connection/wait.js';
 import { isCompacted, orPolling } from '../watch/watcher.js';
 import { clockOf } from '../clock.js';
 
 /**
- * The key must exist just before `startRevision`. True when it is deleted. False when the watch ends without an event,
- * as after a compaction or at the limit of watchers. The caller must then read again, which fails if the client was
- * closed.
+ * The key must exist just before `startRevision`. Resolves to the cause of its deletion. Undefined when the watch ends
+ * without an event, as after a compaction or at the limit of watchers. The caller must then read again, which fails if
+ * the client was closed.
  */
 export function awaitDeletion(
   client: Client,
   key: Bytes,
   startRevision: number,
   signal: AbortSignal,
-): Promise<boolean> {
+): Promise<EventCause | undefined> {
   return firstEvent(client, key, { startRevision, filters: ['noput'], signal });
 }
 
@@ -34,10 +34,10 @@ async function firstEvent(
   client: Client,
   key: Bytes,
   options: WatchOptions & { readonly signal: AbortSignal },
-): Promise<boolean> {
+): Promise<EventCause | undefined> {
   const watcher = client.watch(key, orPolling(options));
   try {
-    for await (const { events } of watcher) if (events.length > 0) return true;
+    for await (const { events } of watcher) if (events[0] !== undefined) return events[0].cause;
   } catch (error) {
     if (needsPolling(error)) await pause(clockOf(client), POLL_MS, options.signal);
     else if (!isCompacted(error)) throw error;
@@ -45,5 +45,5 @@ async function firstEvent(
     void watcher.cancel();
   }
   if (options.signal.aborted) throw canceledError(options.signal.reason);
-  return false;
+  return undefined;
 }

@@ -68,7 +68,7 @@ async function hold(
 /** The next holder begins when the key goes, while the session notices a revocation only at its next renewal. */
 function deletionOf(key: string, revision: number, { client, signal }: Session): Promise<Error> {
   return awaitGone(client, { key, revision }, signal).then(
-    () => new Error(`${key} was deleted`),
+    (cause) => new Error(`${key} was deleted${cause === undefined || cause === 'user' ? '' : ` (${cause})`}`),
     // The session's end still counts.
     () => new Promise(() => undefined),
   );

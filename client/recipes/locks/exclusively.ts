@@ -11,7 +11,7 @@ import type { Client, Comparison } from '../../types.js';
 import { openTimedSession, type Session, type TimedSession } from '../session.js';
 import { shutdownOf } from '../shutdown.js';
 import { checkOnRead, whenAborted } from '../signals.js';
-import { LockHeldError, LockLostError } from './lock-errors.js';
+import { LockHeldError, LockLostError, whyDeleted } from './lock-errors.js';
 import { type HeldLock, mutexOf } from './mutex.js';
 
 /** What the work of `exclusively` is given. */
@@ -212,7 +212,13 @@ function createGuard(hold: Hold, caller: AbortSignal | undefined) {
       // Without a response the result stands: the work has ended within the lease.
       const check = session.client.kv.txn().if(held.isOwner()).commit();
       const response = await awaitUnlessStopped(session, check, caller).catch(() => undefined);
-      if (response?.succeeded === false) throw new LockLostError(held.key, 'its key was deleted');
+      if (response?.succeeded !== false) return;
+      const lease = await awaitUnlessStopped(session, session.client.lease.timeToLive(session.lease), caller).catch(
+        () => undefined,
+      );
+      // A lease that is gone within its TTL was revoked.
+      const isRevoked = lease !== undefined && lease.ttlMs < 0 && hold.remaining_ms() > 0;
+      throw new LockLostError(held.key, whyDeleted(isRevoked ? 'lease revoked' : undefined));
     },
     /** The loss, if there was one, with the work's error as its cause unless it has one. */
     explainByLoss(error: unknown): LockLostError | undefined {

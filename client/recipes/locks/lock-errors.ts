@@ -1,6 +1,8 @@
 /** The errors of a lock that another holds, and of one that ended before its holder released it. */
-import { QuorateError } from '../../../common/api/errors.js';
+import { isError, QuorateError } from '../../../common/api/errors.js';
 import { brandClass } from '../../../common/base/copies.js';
+import { withStall } from '../../connection/stalls.js';
+import type { EventCause } from '../../watch-types.js';
 
 /**
  * Another holds the lock or leads the election, and the call was not to wait. Its `code` is `DeadlineExceeded` after
@@ -26,4 +28,21 @@ export class LockLostError extends QuorateError {
   ) {
     super('Aborted', `quorate: the lock ${key} is lost: ${why}`, false, cause === undefined ? undefined : { cause });
   }
+}
+
+/** Why a lock is lost whose key is gone. */
+export function whyDeleted(cause: EventCause | undefined): string {
+  if (cause === 'lease revoked') return 'its key was deleted, because its lease was revoked';
+  return cause === 'lease expired' ? 'its key was deleted, because its lease expired' : 'its key was deleted';
+}
+
+/** Why a lock is lost whose session has ended for this reason. */
+export function whySessionEnded(reason: Error | undefined): string {
+  const ended = 'its session has ended';
+  if (reason instanceof QuorateError && (reason.code === 'PermissionDenied' || reason.code === 'Unauthenticated')) {
+    return `${ended}; the renewal of its lease was denied: ${reason.message}`;
+  }
+  // The renewals give a cause if the lease may have expired.
+  if (isError(reason, 'LeaseNotFound') && reason?.cause === undefined) return `${ended}; its lease was revoked`;
+  return withStall(ended, reason?.cause);
 }

@@ -16,6 +16,7 @@ import { clockOf } from '../../clock.js';
 import { type RequestOptions, UNTIL_OUTCOME } from '../../connection/call.js';
 import { compare, op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
+import type { EventCause } from '../../watch-types.js';
 import { bytesOf, firstMatch, kvsOf, getWithRetry } from '../reads.js';
 import type { Session } from '../session.js';
 import { awaitDeletion } from '../wait-for-event.js';
@@ -229,11 +230,16 @@ async function awaitOldest(
 }
 
 /** Resolves when the key has been deleted. */
-export async function awaitGone(client: Client, position: AnyPosition, signal: AbortSignal): Promise<void> {
+export async function awaitGone(
+  client: Client,
+  position: AnyPosition,
+  signal: AbortSignal,
+): Promise<EventCause | undefined> {
   for (;;) {
     const { kvs, header } = await getWithRetry(client, position.key, {}, signal);
-    if (kvs[0]?.createRevision !== position.revision) return;
-    if (await awaitDeletion(client, position.key, header.revision + 1, signal)) return;
+    if (kvs[0]?.createRevision !== position.revision) return undefined;
+    const cause = await awaitDeletion(client, position.key, header.revision + 1, signal);
+    if (cause !== undefined) return cause;
   }
 }
 

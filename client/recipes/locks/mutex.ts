@@ -7,14 +7,14 @@
  */
 import type { QueuePosition } from '../../../machines/client/contender.machine.js';
 import { errorOf } from '../../../common/api/errors.js';
+import { isAnyError } from '../../../common/base/realms.js';
 import { checkSession } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
-import { withStall } from '../../connection/stalls.js';
 import { canceledError, onAbort, type WaitOptions } from '../../connection/wait.js';
 import { type Closing, disposable } from '../../disposable.js';
 import type { Comparison } from '../../types.js';
 import { type Contender, createContender } from './contender.js';
-import { LockLostError } from './lock-errors.js';
+import { LockLostError, whyDeleted, whySessionEnded } from './lock-errors.js';
 import { awaitGone, claim, isStill, keyUnder } from './lock-queue.js';
 import type { Inspect, Session } from '../session.js';
 import { checkOnRead } from '../signals.js';
@@ -136,7 +136,7 @@ function createHeldLock(session: Session, contender: Contender, position: QueueP
   const lose = (why: string, cause?: unknown): void => holdEnded.abort(new LockLostError(position.key, why, cause));
   const sessionEnded = (): void => {
     const reason = session.signal.reason as Error | undefined;
-    lose(withStall('its session has ended', reason?.cause), reason);
+    lose(whySessionEnded(reason), reason);
   };
   let isWatched = false;
   // Only a holder that reads the signal pays for a watch.
@@ -148,8 +148,13 @@ function createHeldLock(session: Session, contender: Contender, position: QueueP
     // Reading the session's signal makes it check the clock, and abort if its lease may have expired.
     checkOnRead(holdEnded.signal, () => session.signal.aborted);
     awaitGone(session.client, position, holdEnded.signal).then(
-      () => lose('its key was deleted'),
-      (error: unknown) => lose('its key can no longer be watched', error),
+      (cause) => {
+        // After a stall, the event of the expiry may be read before the timer of the renewals runs.
+        const mayHaveExpired = cause === undefined || cause === 'lease expired';
+        if (mayHaveExpired && session.signal.aborted) sessionEnded();
+        else lose(whyDeleted(cause));
+      },
+      (error: unknown) => lose(`its key can no longer be watched${isAnyError(error) ? `: ${error.message}` : ''}`, error),
     );
   };
   const release = (): Promise<void> => {

@@ -373,7 +373,7 @@ test('a recipe reads again when its watcher cannot resume for lack of memory', a
   link.opened[1]?.send({ number: 1, heartbeat: null, responses: [refusal] });
   await turn();
   await clock.pass(1_000);
-  assert.equal(await Promise.race([deleted, turn()]), false);
+  assert.equal(await Promise.race([deleted, turn().then(() => 'pending')]), undefined);
   await client.close();
 });
 

@@ -65,24 +65,30 @@ test('the caller’s abort reaches the work, which keeps the lock until it has s
   await cluster.until(() => second.given && first.call.state === 'ok');
 });
 
-const losses: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
-  'its key is deleted': (client) => client.kv.delete('job/', { prefix: true }),
-  'its lease is revoked': async (client) => client.lease.revoke((await queued(client))[0]?.lease ?? 0n),
-  'its client closes': (client) => client.close(),
+const losses: Readonly<Record<string, readonly [RegExp, (client: Client) => Promise<unknown>]>> = {
+  'its key is deleted': [/its key was deleted$/, (client) => client.kv.delete('job/', { prefix: true })],
+  'its lease is revoked': [/its key was deleted, because its lease was revoked$/, revoke],
+  'its client closes': [/its session has ended$/, (client) => client.close()],
 };
 
-for (const [name, lose] of Object.entries(losses)) {
+async function revoke(client: Client): Promise<void> {
+  await client.lease.revoke((await queued(client))[0]?.lease ?? 0n);
+}
+
+for (const [name, [why, lose]] of Object.entries(losses)) {
   test(`the signal aborts at once when ${name}`, async () => {
     await using cluster = await testCluster({ members: 1, seed: 1 });
     const client = await cluster.client();
     const job = start(client);
     const { signal } = await cluster.until(() => job.given);
+    await cluster.settle();
     await lose(client);
     await cluster.settle();
     assert.ok(signal.reason instanceof LockLostError);
     job.end();
     await cluster.settle();
     assert.ok(job.call.error instanceof LockLostError);
+    assert.match(job.call.error.message, why);
   });
 }
 
