@@ -32,12 +32,18 @@ const LOG_CODES = {
   'member-silent': 'passing',
   /** Logged by the member itself. */
   'member-behind': 'passing',
+  /** A step by which a member gets entries or a snapshot that it lacks. */
+  'catching-up': 'event',
+  'caught-up': 'event',
 
   'event-loop-stalled': 'event',
   /** These two explain the stall that may follow. */
   'cpu-profile': 'event',
   'first-inspection': 'event',
   'lease-expired': 'event',
+  /** A client has deleted the key, or revoked the lease, of a lock that another client held. */
+  'lock-broken': 'event',
+  'watch-compacted': 'event',
   /** Logged at the start: how the node's last process ended. */
   'previous-run': 'event',
   /** A problem has ended. */

@@ -8,6 +8,7 @@
  * checkpoint is never less than the time that remained, and a renewal is answered only once any checkpoint is cleared.
  */
 import type { Lease, LeaseCheckpoint } from '../common/api/leases.js';
+import type { Origin } from '../common/api/origin.js';
 import { limits } from '../common/limits.js';
 
 /**
@@ -16,6 +17,11 @@ import { limits } from '../common/limits.js';
  */
 type Phase = 'live' | 'clearing' | 'revoking';
 
+export interface Denial {
+  readonly why: string;
+  readonly user: string | undefined;
+}
+
 export interface LeaseTimer {
   readonly id: bigint;
   readonly ttl_ms: number;
@@ -23,6 +29,9 @@ export interface LeaseTimer {
   deadline_ms: number;
   /** What has set the deadline. */
   countsFrom: 'grant' | 'renewal' | 'election';
+  /** For the log: the client that last renewed it, and a request about it that was denied since. */
+  renewer: Origin | undefined;
+  denial: Denial | undefined;
   /** A checkpoint of the remaining time is proposed or committed. */
   checkpointed: boolean;
   /** The next checkpoint is due when this many eighths of the TTL are left. */
@@ -71,6 +80,8 @@ export function addLease(
     phase: 'live',
     deadline_ms: deadlineAfter(now_ms, left_ms),
     countsFrom,
+    renewer: undefined,
+    denial: undefined,
     checkpointed: remaining_ms > 0,
     eighths: 0,
     turn: 0,
@@ -193,6 +204,7 @@ function extend(timer: LeaseTimer, now_ms: number): void {
   timer.deadline_ms = deadlineAfter(now_ms, timer.ttl_ms);
   timer.eighths = FIRST_CHECKPOINT;
   timer.countsFrom = 'renewal';
+  timer.denial = undefined;
 }
 
 /** A proposal to revoke the lease or clear its checkpoint was refused: the timer runs on and fires again. */

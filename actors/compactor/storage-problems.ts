@@ -1,6 +1,6 @@
 /** Logs a slow disk, a full quota and full memory, each once when it begins and once when it ends. */
 import { diskTrouble, fillsMemory, fillsQuota, MEMORY_WARNING_SHARE } from '../../common/operations/status.js';
-import { createLogThrottle } from '../shared/logging/log-throttle.js';
+import { createLogThrottle, repeatFields } from '../shared/logging/log-throttle.js';
 import { ongoingWarning } from '../shared/logging/ongoing-warning.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import { quotaUsed } from '../shared/limits/quota.js';
@@ -35,8 +35,8 @@ export function logStorageProblems(
       'during an upgrade, do so before you restart the next member',
     'memory is no longer full',
   );
-  const slowSyncs = createLogThrottle<number>(ports.clock, (took_ms, times) =>
-    logger.warn('a sync of the Raft log was slow', { code: 'slow-sync', took_ms, ...(times > 1 && { times }) }),
+  const slowSyncs = createLogThrottle<number>(ports.clock, (took_ms, times, _, ago_ms) =>
+    logger.warn('a sync of the Raft log was slow', { code: 'slow-sync', took_ms, ...repeatFields(times, ago_ms) }),
   );
   let checked_ms = -Infinity;
   return (now_ms) => {

@@ -1,53 +1,74 @@
 /** Logs expired leases, each with what this leader knows of why no renewal came. */
-import { fromName } from '../../common/api/ranges.js';
 import { hex16 } from '../../common/base/bytes.js';
 import { durationText } from '../../common/text/durations.js';
 import { shownBytes } from '../../common/text/escaping.js';
 import type { LeaseTimer } from '../../machines/lease-timers.js';
-import { createLogThrottle, type LogThrottle, type LogThrottleBounds } from '../shared/logging/log-throttle.js';
+import type { AppliedEntry } from '../../store/ports.js';
+import {
+  createLogThrottle,
+  type LogThrottle,
+  type LogThrottleBounds,
+  repeatFields,
+} from '../shared/logging/log-throttle.js';
 import type { NodePorts } from '../shared/ports.js';
 import type { NatsProblems } from '../shared/services/nats-problems.js';
+import { endedLocks } from './lock-log.js';
 
 /** Clients renew at each third of the TTL, so a shorter stall or outage costs no lease. */
 const HARMFUL_SHARE = 1 / 3;
 
 interface Expiry {
   readonly timer: Readonly<LeaseTimer>;
-  /** The first of the lease's keys, in latin-1. */
-  readonly key: string | undefined;
+  /** The key of its lock, or else its first. */
+  readonly key?: string | undefined;
+  readonly lock?: string;
   readonly why: string;
 }
 
 export class ExpiryLog {
+  /** Other leases must not hide those of locks. */
+  readonly #locks: LogThrottle<Expiry>;
   /** A few of these get a line each, and the rest are counted. */
   readonly #lost: LogThrottle<Expiry>;
   /** A lease that is never renewed is usually meant to expire. Such leases must not hide the others. */
   readonly #unrenewed: LogThrottle<Expiry>;
 
   constructor(
-    private readonly ports: Pick<NodePorts, 'clock' | 'logger' | 'vitals'>,
+    private readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'logger' | 'vitals'>,
     private readonly nats: Pick<NatsProblems, 'lastSilence'>,
   ) {
     const { clock, logger } = ports;
     const throttled = (text: string, bounds: LogThrottleBounds) =>
-      createLogThrottle<Expiry>(clock, (expiry, times) => logger.info(text, fieldsOf(expiry, times)), bounds);
+      createLogThrottle<Expiry>(
+        clock,
+        (expiry, times, _, ago_ms) => logger.info(text, { ...fieldsOf(expiry), ...repeatFields(times, ago_ms) }),
+        bounds,
+      );
+    this.#locks = throttled('lease of a lock expired', { quiet_ms: 10_000, kinds_max: 32 });
     this.#lost = throttled('lease expired', { quiet_ms: 10_000, kinds_max: 8 });
     this.#unrenewed = throttled('lease expired after its first TTL', { quiet_ms: 10_000, kinds_max: 1 });
   }
 
-  expired(timer: Readonly<LeaseTimer>, key: string | undefined): void {
-    const why = this.#causeOf(timer);
-    if (why === null) this.#unrenewed.note('', { timer, key, why: 'it was never renewed' });
+  /** `entry` is its revocation. */
+  expired(timer: Readonly<LeaseTimer>, entry: AppliedEntry, proposed_ms: number): void {
+    const cause = this.#causeOf(timer);
+    const why = cause ?? 'it was never renewed';
+    const [held] = endedLocks(this.ports.kv, entry, proposed_ms);
+    if (held !== undefined) return this.#locks.note(held.lock, { timer, why, key: held.key, lock: held.lock });
+    const key = entry.events[0] && shownBytes(entry.events[0].kv.key);
+    if (cause === null) this.#unrenewed.note('', { timer, key, why });
     else this.#lost.note(String(timer.id), { timer, key, why });
   }
 
   tick(): void {
+    this.#locks.tick();
     this.#lost.tick();
     this.#unrenewed.tick();
   }
 
   /** Null if the lease was never renewed although it could have been. */
-  #causeOf({ ttl_ms, deadline_ms, countsFrom }: Readonly<LeaseTimer>): string | null {
+  #causeOf({ ttl_ms, deadline_ms, countsFrom, denial }: Readonly<LeaseTimer>): string | null {
+    if (denial !== undefined) return denial.why;
     const stalls = this.ports.vitals.delays.stallsSince(deadline_ms - ttl_ms, HARMFUL_SHARE * ttl_ms);
     const obstacles = [
       ...stalls.map((stall) => ({ what: 'was paused or its event loop was blocked', ...stall })),
@@ -63,11 +84,12 @@ export class ExpiryLog {
   }
 }
 
-const fieldsOf = ({ timer, key, why }: Expiry, times: number) => ({
+const fieldsOf = ({ timer, key, lock, why }: Expiry) => ({
   code: 'lease-expired' as const,
   why,
   lease: hex16(timer.id),
   ttl_ms: timer.ttl_ms,
-  ...(key !== undefined && { key: shownBytes(fromName(key)) }),
-  ...(times > 1 && { times }),
+  ...(key !== undefined && { key }),
+  ...(lock !== undefined && { lock }),
+  ...(timer.denial?.user !== undefined && { user: timer.denial.user }),
 });

@@ -14,6 +14,7 @@ import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import type { NodeServices } from '../shared/services/services.js';
 import { AwaitedLeases } from './awaited-leases.js';
 import { ExpiryLog } from './expiry-log.js';
+import { LockLog } from './lock-log.js';
 import { type Propose, TimedLeases } from './timed-leases.js';
 
 export interface LeaseTickerInput {
@@ -27,6 +28,7 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
   readonly #leases: TimedLeases;
   readonly #awaited: AwaitedLeases;
   readonly #expiries: ExpiryLog;
+  readonly #locks: LockLog;
   #pulse: Pulse = { ticked_ms: 0, held_ms: null };
 
   constructor(
@@ -40,6 +42,7 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
     };
     this.#expiries = new ExpiryLog(input.ports, input.services.nats);
     this.#leases = new TimedLeases(input.ports, propose, this.#expiries);
+    this.#locks = new LockLog(input.ports, (id) => this.#leases.renewerOf(id));
     this.#awaited = new AwaitedLeases(propose);
     const actions = { startTimers: () => this.#startTimers(), discardTimers: () => this.#leases.discard() };
     this.chart = new Chart(leaseTickerMachine.provide({ actions }), scope);
@@ -56,8 +59,13 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
         if (mode === 'timing') this.#leases.applied(message.leases);
         if (mode === 'awaitingFirstEntry') this.chart.send(message);
         return;
-      case 'awaited': // from requests, like the next four
+      case 'awaited': // from requests, like the next six
+        if (message.renewer !== undefined) this.#leases.noteRenewer(message.ids, message.renewer);
         return this.#awaited.add(message.ids);
+      case 'denied':
+        return this.#leases.noteDenial(message.ids, message.denial);
+      case 'deleted':
+        return this.#locks.deleted(message);
       case 'answered':
         return message.mayBeLogged ? this.#releaseOnceApplied(message.ids) : this.#awaited.release(message.ids);
       case 'renew':
@@ -100,6 +108,8 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
     const unsettled = this.#awaited.takeUnsettled();
     if (unsettled.length > 0) this.#releaseOnceApplied(unsettled);
     this.#expiries.tick();
+    this.#locks.tick();
+    this.#leases.forgetEnded();
     if (this.chart.snapshot.value !== 'timing') return;
     if (holdsBack(this.#pulse, now_ms, this.input.settings.tick_ms)) return;
     this.#leases.expire(now_ms, (id) => this.#awaited.has(id));

@@ -8,12 +8,14 @@
 import { type LeaseTickerSummary, SUMMARY_ROWS_MAX } from '../../common/api/actor-summaries.js';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import type { LeaseCheckpoint } from '../../common/api/leases.js';
+import type { Origin } from '../../common/api/origin.js';
 import { fromName } from '../../common/api/ranges.js';
 import { hex16 } from '../../common/base/bytes.js';
 import type { ResultBody } from '../../common/operations/registry.js';
 import {
   addLease,
   confirmCleared,
+  type Denial,
   dropLease,
   nextToExpire,
   remainingOf,
@@ -46,6 +48,8 @@ export class TimedLeases {
   #started_ms = 0;
   /** The renewals that wait, by lease. */
   readonly #waiting = new Map<bigint, Resume[]>();
+  /** The renewers of the leases that have just ended. A revocation is reported only after its lease is dropped. */
+  readonly #ended = new Map<bigint, Origin | undefined>();
 
   constructor(
     private readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'vitals'>,
@@ -69,10 +73,33 @@ export class TimedLeases {
     const now_ms = this.ports.clock.now_ms();
     for (const { id, before, after } of changes) {
       if (after === null) {
+        this.#ended.set(id, this.renewerOf(id));
         dropLease(this.#timers, id);
         this.#resume(id, 'gone');
       } else if (before === null) addLease(this.#timers, after, now_ms);
     }
+  }
+
+  noteRenewer(ids: readonly bigint[], renewer: Origin): void {
+    for (const id of ids) {
+      const timer = this.#timers.rows.get(id);
+      if (timer !== undefined) timer.renewer = renewer;
+    }
+  }
+
+  noteDenial(ids: readonly bigint[], denial: Denial): void {
+    for (const id of ids) {
+      const timer = this.#timers.rows.get(id);
+      if (timer !== undefined) timer.denial = denial;
+    }
+  }
+
+  renewerOf(id: bigint): Origin | undefined {
+    return this.#timers.rows.get(id)?.renewer ?? this.#ended.get(id);
+  }
+
+  forgetEnded(): void {
+    this.#ended.clear();
   }
 
   timeToLive(id: bigint): ResultBody<'lease.timetolive'> {
@@ -140,12 +167,12 @@ export class TimedLeases {
 
   #revocationOf(id: bigint): Omit<InternalProposal, 'term'> {
     const timers = this.#timers;
-    // The revocation removes both.
+    // The revocation removes it.
     const timer = timers.rows.get(id);
-    const key = this.ports.kv.leases.keyFrom(id, '');
+    const proposed_ms = this.ports.clock.now_ms();
     const done = (outcome: ProposalResult): void => {
       if (outcome.ok) this.ports.vitals.counts.leases_expired++;
-      if (outcome.ok && timer !== undefined) this.log.expired(timer, key);
+      if (outcome.ok && timer !== undefined) this.log.expired(timer, outcome.entry, proposed_ms);
       if (outcome.ok || this.#timers !== timers) return;
       // [safety] The revocation may still be applied, so renewals wait for it as long as this member leads.
       if (outcome.error.maybe_applied) return;

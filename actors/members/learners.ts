@@ -51,7 +51,7 @@ export class Learners {
     const isJoining = member === undefined || member.auto_promote === true;
     const isBehind = progress.phase !== 'silent' && progress.match_index < progress.commit_index;
     if (isJoining && isBehind && (isSelf || isLeader)) {
-      this.#progressLog.note(String(id), { member: (member ?? self).name, ...progress });
+      this.#progressLog.note(String(id), { code: 'catching-up', member: (member ?? self).name, ...progress });
     }
   }
 

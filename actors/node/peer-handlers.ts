@@ -39,6 +39,7 @@ export function peerHandlers(
     wrongKey: (of, from) => toPeers({ type: 'wrongKey', of, from }),
     addresses: (from, reports, wall_ms) => toPeers({ type: 'addresses', from, reports, wall_ms }),
     progress: (from, report) => toPeers({ type: 'progress', from, report }),
+    resignation: (from, resignation) => toPeers({ type: 'resignation', from, resignation }),
     dropped: (reason, from) => toPeers({ type: 'dropped', reason, from }),
     hash: (from, report) => postIfOpen(system, 'hashCheck', { type: 'hashed', from, report }),
     backupReport: (from, report) => postIfOpen(system, 'backupSchedule', { type: 'reported', from, report }),

@@ -7,8 +7,10 @@ import type { Self } from '../../transport/ports/peers.js';
 import type { System } from '../shared/messages/dispatch.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import { raftNow } from '../shared/views/raft.js';
+import { CatchUpLog } from './catch-up-log.js';
 import { Departures } from './departures.js';
 import { MemberWatch } from './member-watch.js';
+import { Resignations } from './resignations.js';
 import { RoleLog } from './role-log.js';
 import { StallLog } from './stall-log.js';
 
@@ -17,20 +19,23 @@ const WRONG_KEY_KEPT_MS = 60_000;
 const WRONG_KEY_NAMES_MAX = 16;
 
 interface ObserverInput {
-  readonly ports: Pick<NodePorts, 'peers' | 'clock' | 'logger' | 'vitals'>;
+  readonly ports: Pick<NodePorts, 'peers' | 'kv' | 'log' | 'clock' | 'logger' | 'vitals'>;
   readonly settings: NodeSettings;
   readonly self: Self;
 }
 
 export class Observer {
+  readonly resignations: Resignations;
   readonly #members: MemberWatch;
   readonly #departures: Departures;
   readonly #roles: RoleLog;
   readonly #stalls: StallLog;
+  readonly #catchUp: CatchUpLog;
   /** When each name was last claimed by a frame with a bad signature. */
   readonly #wrongKeys = new Map<string, number>();
   #status: EffectOf<'reportStatus'> | null = null;
   #checked_ms: number;
+  #awaitsFirstEntries = true;
 
   constructor(
     private readonly node: ObserverInput,
@@ -42,6 +47,8 @@ export class Observer {
     this.#departures = new Departures(ports, self.member.id, election_ms, (id) => this.#members.silent_ms(id));
     this.#roles = new RoleLog(ports, election_ms);
     this.#stalls = new StallLog(ports, election_ms);
+    this.#catchUp = new CatchUpLog(ports);
+    this.resignations = new Resignations(ports, self.member);
     this.#checked_ms = ports.clock.now_ms();
   }
 
@@ -51,7 +58,9 @@ export class Observer {
     this.#check(undefined);
     const departed = this.#departures.statusChanged(status, raftNow(this.system)?.context);
     this.#roles.statusChanged(status, departed);
+    this.resignations.statusChanged(status, departed);
     this.#members.statusChanged(status);
+    this.#awaitsFirstEntries = true;
   }
 
   sent(envelopes: readonly { readonly to: MemberId; readonly message: PeerMessage }[]): void {
@@ -63,6 +72,10 @@ export class Observer {
 
   received(message: PeerMessage): void {
     this.#members.received(message);
+    if (this.#awaitsFirstEntries && (message.type === 'appendEntries' || message.type === 'installSnapshot')) {
+      this.#awaitsFirstEntries = false;
+      this.#catchUp.begin(message);
+    }
     if (this.#wrongKeys.size > 0 && this.#status !== null) {
       // The sender has the right key now.
       const sender = membersOf(this.#status.configuration).find(({ id }) => id === message.from);
@@ -83,6 +96,7 @@ export class Observer {
   tick(): void {
     this.#check(this.#leading());
     this.#roles.tick();
+    this.#catchUp.tick();
   }
 
   report(): MemberObservations {
@@ -100,7 +114,10 @@ export class Observer {
     this.#stalls.check({ from_ms: this.#checked_ms - passed_ms, to_ms: this.#checked_ms });
     const hasNats = peers.meters.links.every(({ connected }) => connected);
     const corrected = hasNats ? null : this.#departures.noteWithoutNats();
-    if (corrected !== null) this.#roles.causeFound(corrected);
+    if (corrected !== null) {
+      this.#roles.causeFound(corrected);
+      this.resignations.causeFound(corrected);
+    }
     this.#members.check(passed_ms, hasNats, leading);
   }
 

@@ -103,6 +103,10 @@ class Peers implements Actor<PeersMessage> {
         return this.#addressesReceived(message);
       case 'progress':
         return this.#progress.receive(message.from, message.report);
+      case 'handingOver':
+        return this.#observer.resignations.handingOver(message.why);
+      case 'resignation':
+        return this.#observer.resignations.receive(message.from, message.resignation);
       case 'dropped':
         return this.#frameDropped(message.reason, message.from);
       default:

@@ -1,5 +1,5 @@
 /** Logs stalls of the event loop, and whether the process was computing or did not run. */
-import { createLogThrottle, type LogThrottle } from '../shared/logging/log-throttle.js';
+import { createLogThrottle, type LogThrottle, repeatFields } from '../shared/logging/log-throttle.js';
 import type { NodePorts } from '../shared/ports.js';
 
 /** A shorter stall is logged only if it takes half an election timeout. */
@@ -18,8 +18,12 @@ export class StallLog {
     private readonly election_ms: number,
   ) {
     this.#cpu_ms = ports.vitals.cpu_ms?.() ?? 0;
-    this.#throttle = createLogThrottle(ports.clock, (fields, times) =>
-      ports.logger.warn('event loop stalled', { code: 'event-loop-stalled', ...fields, ...(times > 1 && { times }) }),
+    this.#throttle = createLogThrottle(ports.clock, (fields, times, _, ago_ms) =>
+      ports.logger.warn('event loop stalled', {
+        code: 'event-loop-stalled',
+        ...fields,
+        ...repeatFields(times, ago_ms),
+      }),
     );
   }
 

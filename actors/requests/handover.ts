@@ -24,12 +24,13 @@ export class Handover {
 
   /** Without a `target`, Raft chooses one. A member that does not lead ignores the transfer. */
   request(target: MemberId | null, why: string): void {
-    const { ports, status } = this.context;
+    const { ports, system, status } = this.context;
     const hasSuccessor = status.role === 'leader' && (status.configuration?.voters.length ?? 0) > 1;
     const attempt = `${status.serving} ${why}`;
     if (hasSuccessor && attempt !== this.#logged) {
       this.#logged = attempt;
       ports.logger.info('handing over leadership', { code: 'leader-handover', why });
+      postIfOpen(system, 'peers', { type: 'handingOver', why });
     }
     this.#wanted ??= { target, since_ms: ports.clock.now_ms() };
     this.startIfDue();

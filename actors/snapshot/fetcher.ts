@@ -33,7 +33,7 @@ export class Fetcher {
   start(offer: EffectOf<'fetchSnapshot'>): void {
     const { index, size_bytes } = offer.snapshot;
     const fetch: Fetch = { offer, giveUp: () => undefined };
-    this.ports.logger.info('fetching a snapshot', { from: offer.from, index, size_bytes });
+    this.ports.logger.info('fetching a snapshot', { code: 'catching-up', from: offer.from, index, size_bytes });
     this.#current = fetch;
     this.#ended = this.#ended
       .then(() => this.#run(fetch))
@@ -79,7 +79,8 @@ export class Fetcher {
       const received = await sink.finish();
       if (this.#current !== fetch) return;
       this.#current = null;
-      this.ports.logger.info('snapshot received', { index: snapshot.index, size_bytes: snapshot.size_bytes });
+      const { index, size_bytes } = snapshot;
+      this.ports.logger.info('snapshot received', { code: 'catching-up', index, size_bytes });
       post(this.system, 'log', { type: 'install', ...received });
     } catch (error) {
       await sink.abort();

@@ -4,28 +4,43 @@ import { test, type TestContext } from 'node:test';
 import type { NodeSettings } from '../../actors/shared/ports.js';
 import type { MemberReport } from '../../common/operations/status.js';
 import { serveOptions } from '../../server/options/node-options.js';
+import { plain } from '../../server/process/logger.js';
 import { startMemoryCluster } from '../../test-kit/testing/memory-cluster.js';
 import type { RequestBody, ResultBody } from '../../common/operations/registry.js';
-import { MEMBER } from '../../common/api/principal.js';
+import { MEMBER, userBy } from '../../common/api/principal.js';
 import type { Answer, Operation, PendingRequest } from '../../transport/ports/client-api.js';
 import { putRequest } from '../store/kv-steps.js';
 
 async function start(t: TestContext, settings: Partial<NodeSettings> = {}) {
   const lines: string[] = [];
   const logger = (name: string) => {
-    const write = (what: string, fields = {}): void => void lines.push(`${name} ${what} ${JSON.stringify(fields)}`);
+    const write = (what: string, fields = {}): void =>
+      void lines.push(`${name} ${what} ${JSON.stringify(plain(fields))}`);
     return { info: write, warn: write, error: write };
   };
   const cluster = await startMemoryCluster({ members: 3, seed: 1, settings, logger });
   t.after(() => cluster.close());
   await cluster.advance(500);
-  const send = async (name: string, op: Operation, body: unknown): Promise<Answer | undefined> => {
+  const send = async (
+    name: string,
+    op: Operation,
+    body: unknown,
+    from: Partial<PendingRequest> = {},
+  ): Promise<Answer | undefined> => {
     const answers: Answer[] = [];
     const { node } = cluster.member(name);
     const term = node?.stats()?.status.raft_term ?? null;
     const answer = (each: Answer): void => void answers.push(each);
     node?.request([
-      { request: { op, body }, principal: MEMBER, id: null, term, timeout_ms: 5_000, answer } as PendingRequest,
+      {
+        request: { op, body },
+        principal: MEMBER,
+        id: null,
+        term,
+        timeout_ms: 5_000,
+        answer,
+        ...from,
+      } as PendingRequest,
     ]);
     await cluster.until(() => answers.length > 0, 6_000);
     return answers[0];
@@ -110,7 +125,8 @@ test('a paused leader blames its event loop and no member; its followers saw it 
   await cluster.advance(2_000);
   assert.deepEqual(await departures(leader.name), [`${leader.name}: event loop late`]);
   assert.deepEqual(await departures(successor), [`${leader.name}: fell silent`]);
-  assert.equal(logged(/stepped down.*paused or its event loop was blocked for 5 s/).length, 1);
+  assert.equal(logged(/no leader: this member stepped down.*paused or its event loop was blocked for 5 s/).length, 1);
+  assert.equal(logged(new RegExp(`reported why.*"${leader.name} was paused`)).length, 2);
   assert.equal(logged(/event-loop-stalled/).length, 1);
   assert.equal(logged(/leader-lost.*no message from the leader/).length, 2);
   assert.deepEqual(logged(new RegExp(`^${leader.name} lost contact with a member`)), []);
@@ -123,6 +139,7 @@ test('a leader reports that its disk has stalled', async (t) => {
   await cluster.advance(3_000);
   assert.deepEqual(await departures(leader.name), [`${leader.name}: disk stood still`]);
   assert.equal(logged(/stepped down.*this member's disk/).length, 1);
+  assert.equal(logged(new RegExp(`reported why.*leader-lost.*a write to ${leader.name}'s disk`)).length, 2);
 });
 
 test('a leader does not blame its own disk for those of its followers', async (t) => {
@@ -130,7 +147,7 @@ test('a leader does not blame its own disk for those of its followers', async (t
   for (const member of cluster.members) if (member !== leader) member.slowDisk(60_000);
   await send(leader.name, 'kv.put', putRequest('a', 'b'));
   await cluster.advance(3_000);
-  assert.equal(logged(/stepped down.*the followers stored no entries/).length, 1);
+  assert.equal(logged(/member stepped down.*the followers stored no entries/).length, 1);
 });
 
 test('an abandoned lease is logged with its key, also in a mass expiry, which is counted', async (t) => {
@@ -145,6 +162,71 @@ test('an abandoned lease is logged with its key, also in a mass expiry, which is
   assert.match(abandoned, /holder stopped renewing.*"lease":"0+7","ttl_ms":5000,"key":"lock\\\\x0a"}/);
   assert.match(rest, /never renewed.*"times":47/);
   assert.deepEqual(more, []);
+});
+
+const HOLDER = { origin: 'aaaaaa|job[1]|10.0.0.1' };
+const OPERATOR = { origin: 'bbbbbb|quoratectl[2]|10.0.0.1' };
+
+test('the lock of a dead holder is logged among expiring keys, but not the key of a waiter', async (t) => {
+  const { cluster, leader, ask, logged } = await start(t);
+  for (let id = 1n; id <= 50n; id++) await ask(leader.name, 'lease.grant', { id, ttl_ms: id === 9n ? 3_000 : 5_000 });
+  await ask(leader.name, 'kv.put', { ...putRequest('a key', ''), lease: 8n });
+  for (const lease of [8n, 9n]) await ask(leader.name, 'kv.put', { ...putRequest(`nightly/${lease}`, ''), lease });
+  await cluster.advance(20_000);
+  assert.match(logged(/lock/).join(), /^\S+ lease of a lock expired[^}]*"key":"nightly\/8","lock":"nightly"}$/);
+});
+
+test('a lock that another client takes away is logged, and one that its holder releases is not', async (t) => {
+  const { leader, send, ask, logged } = await start(t);
+  const end = async (id: bigint, op: 'lease.revoke' | 'kv.delete', from: object): Promise<void> => {
+    const put = { ...putRequest(`job${id}/${id}`, ''), lease: id };
+    await ask(leader.name, 'lease.grant', { id, ttl_ms: 60_000 });
+    await send(leader.name, 'lease.keepalive', { ids: [id] }, HOLDER);
+    await ask(leader.name, 'kv.put', put);
+    const body = op === 'kv.delete' ? { key: put.key, range_end: new Uint8Array(), prev_kv: false } : { id };
+    assert.equal((await send(leader.name, op, body, from))?.ok, true);
+  };
+  await end(1n, 'lease.revoke', HOLDER);
+  await end(2n, 'kv.delete', { origin: 'cccccc|job[1]|10.0.0.1' });
+  await end(3n, 'lease.revoke', OPERATOR);
+  await end(4n, 'kv.delete', OPERATOR);
+  const [revoked = '', deleted = '', ...more] = logged(/lock-broken/);
+  assert.match(revoked, /revoked its lease","lock":"job3".*"client":"quoratectl\[2\] at 10.0.0.1","holder":"job\[1\]/);
+  assert.match(deleted, /deleted its key","lock":"job4"/);
+  assert.deepEqual(more, []);
+});
+
+test('an expiry names a denied renewal, unless a later one succeeded', async (t) => {
+  const { cluster, leader, send, ask, logged } = await start(t);
+  for (const name of ['root', 'orders'])
+    await ask(leader.name, 'auth.useradd', { name, password: 'p', hashed_password: '', options: null });
+  await ask(leader.name, 'auth.roleadd', { name: 'root' });
+  await ask(leader.name, 'auth.usergrantrole', { user: 'root', role: 'root' });
+  await ask(leader.name, 'auth.enable', {});
+  for (const id of [1n, 2n]) {
+    await ask(leader.name, 'lease.grant', { id, ttl_ms: 3_000 });
+    await ask(leader.name, 'kv.put', { ...putRequest(`key${id}`, ''), lease: id });
+    await send(leader.name, 'lease.keepalive', { ids: [id] }, { principal: userBy('nats', 'orders') });
+  }
+  await ask(leader.name, 'lease.keepalive', { ids: [2n] });
+  await cluster.advance(5_000);
+  const [denied = '', abandoned = ''] = logged(/lease-expired/);
+  assert.match(denied, /its renewal was denied: etcdserver: permission denied.*"key":"key1","user":"orders"/);
+  assert.match(abandoned, /holder stopped renewing.*"key":"key2"}/);
+});
+
+test('a member logs once that it catches up, and that it has', async (t) => {
+  const { cluster, leader, follower, ask, logged } = await start(t);
+  follower.kill();
+  for (let n = 0; n < 120; n++) await ask(leader.name, 'kv.put', putRequest('a', 'b'));
+  assert.deepEqual(logged(/catching-up|caught-up/), []);
+  await follower.restart();
+  await cluster.advance(3_000);
+  const lines = logged(/catching-up|caught-up/).map((line) => line.replace(/,"applied_index.*/, ''));
+  assert.deepEqual(lines, [
+    `${follower.name} catching up with the leader {"code":"catching-up","entries_behind":120}`,
+    `${follower.name} caught up with the leader {"code":"caught-up"`,
+  ]);
 });
 
 test('an expiry after an election or a pause of the leader is not blamed on the holder', async (t) => {
@@ -166,7 +248,7 @@ test('all members know of a hand-over, and followers of a closed connection', as
   await cluster.advance(3_000);
   for (const { name } of cluster.members) assert.deepEqual(await departures(name), [`${leader.name}: handed over`]);
   assert.deepEqual(logged(/lost/), []);
-  assert.equal(logged(/leader-handover.*move-leader/).length, 1);
+  assert.equal(logged(/leader-handover.*move-leader/).length, 3);
   follower.kill();
   await cluster.advance(3_000);
   assert.equal((await departures(leader.name))[1], `${follower.name}: connection closed`);

@@ -69,6 +69,7 @@ export function listener(pieces: PeerHandlers['piece'] = async () => null) {
   const hashes: { from: MemberId; told: StateHash }[] = [];
   const backups: { from: MemberId; report: BackupReport }[] = [];
   const addresses: { from: MemberId; known: readonly ClientAddresses[]; wall_ms: number | undefined }[] = [];
+  const resignations: object[] = [];
   const progress: { from: MemberId; report: ProgressReport }[] = [];
   const dropped: string[] = [];
   const refused: string[] = [];
@@ -84,6 +85,7 @@ export function listener(pieces: PeerHandlers['piece'] = async () => null) {
     hash: (from, told) => note(hashes, { from, told }),
     backupReport: (from, report) => note(backups, { from, report }),
     addresses: (from, known, wall_ms) => note(addresses, { from, known, wall_ms }),
+    resignation: (from, resignation) => note(resignations, { from, resignation }),
     progress: (from, report) => note(progress, { from, report }),
     piece: pieces,
     link: (link, state) => note(links, `${link} ${state}`),
@@ -91,7 +93,8 @@ export function listener(pieces: PeerHandlers['piece'] = async () => null) {
     refused: (_, reason) => note(refused, reason),
   };
   const until = (ready: () => boolean) => changes.until(`this holds: ${String(ready)}`, ready);
-  return { messages, bootstraps, backups, hashes, addresses, progress, dropped, refused, links, handlers, until };
+  const gossip = { addresses, progress, resignations };
+  return { messages, bootstraps, backups, hashes, ...gossip, dropped, refused, links, handlers, until };
 }
 
 export function transportSuite(name: string, begin: () => Promise<TransportWorld>): void {
@@ -269,6 +272,10 @@ export function transportSuite(name: string, begin: () => Promise<TransportWorld
       a.sendProgress([bob.id], progress);
       await received.until(() => received.progress.length > 0);
       assert.deepEqual([received.progress, received.addresses], [[{ from: alice.id, report: progress }], sent]);
+      const resignation = { term: 7, why: 'this member is stopping', is_orderly: true };
+      a.sendResignation([bob.id], resignation);
+      await received.until(() => received.resignations.length > 0);
+      assert.deepEqual([received.resignations, received.addresses], [[{ from: alice.id, resignation }], sent]);
       for (const compact_revision of [-1, 7]) {
         const told = { revision: 9, compact_revision, hash: 2 ** 32 - 1 };
         a.sendHash([bob.id], told);

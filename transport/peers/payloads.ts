@@ -6,7 +6,7 @@ import { BACKUP_PHASES, type BackupReport, type StateHash } from '../../common/o
 import { type Lineage, PREDECESSORS_MAX, type RestoredState } from '../../common/lineage.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId, Epoch, MemberId } from '../../common/raft-types.js';
-import type { BootstrapMessage, ClientAddresses, ProgressReport } from '../ports/peers.js';
+import type { BootstrapMessage, ClientAddresses, ProgressReport, Resignation } from '../ports/peers.js';
 import { bytes, count, id64, integer, refuse, text } from '../../common/decoding/decode-checks.js';
 import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
 import { isMap } from '../../common/decoding/read-fields.js';
@@ -16,6 +16,7 @@ export interface Gossip {
   readonly known: readonly ClientAddresses[];
   readonly wall_ms?: number;
   readonly progress?: ProgressReport;
+  readonly resignation?: Resignation;
 }
 
 export interface PullRequest {
@@ -150,11 +151,12 @@ export const addressesBody = (known: readonly ClientAddresses[], wall_ms?: numbe
 });
 
 export function readAddresses(value: Value): Gossip {
-  const { known, wall_ms, progress } = mapOf(value);
+  const { known, wall_ms, progress, resignation } = mapOf(value);
   return {
     known: readKnown(known),
     ...(wall_ms !== undefined && { wall_ms: countOf(wall_ms) }),
     ...(progress !== undefined && { progress: readProgress(progress) }),
+    ...(resignation !== undefined && { resignation: readResignation(resignation) }),
   };
 }
 
@@ -165,6 +167,11 @@ function readProgress(value: Value): ProgressReport {
     is_stuck: body['is_stuck'] === true,
     takes_watchers: body['takes_watchers'] === true,
   };
+}
+
+function readResignation(value: Value): Resignation {
+  const body = mapOf(value);
+  return { term: countOf(body['term']), why: textOf(body['why']), is_orderly: body['is_orderly'] === true };
 }
 
 const readKnown = (value: Value | undefined): readonly ClientAddresses[] =>

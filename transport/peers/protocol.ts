@@ -24,6 +24,7 @@ import type {
   PeerMeters,
   PeerTransport,
   ProgressReport,
+  Resignation,
   Self,
   Waiting,
 } from '../ports/peers.js';
@@ -160,6 +161,11 @@ export abstract class PeerProtocol implements PeerTransport {
     this.sendValue(to, 'addresses', 'addresses', { known: [], progress });
   }
 
+  /** Travels like progress. */
+  sendResignation(to: readonly MemberId[], resignation: Resignation): void {
+    this.sendValue(to, 'addresses', 'addresses', { known: [], resignation });
+  }
+
   sendHash(to: readonly MemberId[], { revision, compact_revision, hash, auth }: StateHash): void {
     this.sendValue(to, 'hashes', 'hash', { revision, compact_revision, hash, ...(auth && { auth: { ...auth } }) });
   }
@@ -222,6 +228,7 @@ export abstract class PeerProtocol implements PeerTransport {
         return handlers.membership?.({ id: opened.id, name: opened.name }, opened.message);
       case 'addresses':
         if (opened.progress !== undefined) return handlers.progress?.(opened.from, opened.progress);
+        if (opened.resignation !== undefined) return handlers.resignation?.(opened.from, opened.resignation);
         return handlers.addresses(opened.from, opened.known, opened.wall_ms);
       case 'hash':
         return handlers.hash(opened.from, opened.hash);

@@ -52,6 +52,13 @@ export interface ProgressReport {
   readonly takes_watchers: boolean;
 }
 
+/** Why a member has stopped leading. The others log it, so that it outlasts a restart of that member. */
+export interface Resignation {
+  readonly term: number;
+  readonly why: string;
+  readonly is_orderly: boolean;
+}
+
 /** A message to another member. */
 export interface Outgoing {
   readonly to: MemberId;
@@ -69,6 +76,7 @@ export interface PeerHandlers {
   /** `wall_ms` is the sender's wall clock. Earlier versions do not send it. */
   addresses(from: MemberId, known: readonly ClientAddresses[], wall_ms?: number): void;
   progress?(from: MemberId, report: ProgressReport): void;
+  resignation?(from: MemberId, resignation: Resignation): void;
   /** Another member reports the hash of its state. */
   hash(from: MemberId, report: StateHash): void;
   backupReport?(from: MemberId, report: BackupReport): void;
@@ -155,6 +163,7 @@ export interface PeerTransport {
   sendClientUrls(to: readonly MemberId[], known: readonly ClientAddresses[], wall_ms?: number): void;
   /** Members of 0.5.0 and earlier ignore it, and send none. */
   sendProgress(to: readonly MemberId[], report: ProgressReport): void;
+  sendResignation(to: readonly MemberId[], resignation: Resignation): void;
   /** Sends the hash of this member's state. Members of earlier versions do not receive it. */
   sendHash(to: readonly MemberId[], report: StateHash): void;
   /** Sends the state of this member's backup schedule. Members of earlier versions do not receive it. */

@@ -14,7 +14,7 @@ import type { LeadershipTransfers } from '../transfers.js';
 import type { PendingWrites } from '../writes/pending-writes.js';
 import type { Proposer } from '../writes/proposer.js';
 import type { Checks, Decision } from './checks.js';
-import { holdLeases } from './hold-leases.js';
+import { holdLeases, reportDenial } from './hold-leases.js';
 import { handleAtLeader } from './leader-handlers.js';
 import type { WriteLine } from './write-line.js';
 import { withHash, type WithPassword } from '../auth/new-passwords.js';
@@ -106,7 +106,9 @@ export class Admission {
   #admitOne(given: PendingRequest, batch: Batch, now_ms: number): void {
     const { checks, permissions, responder } = this.parts;
     // A renewal or a revocation keeps its leases from expiring from now on, unless its caller may not make it.
-    const pending = permissions.leaseDenial(given) === null ? holdLeases(this.context.system, given) : given;
+    const denial = permissions.leaseDenial(given);
+    const pending = denial === null ? holdLeases(this.context.system, given) : given;
+    if (denial !== null) reportDenial(this.context.system, given, denial);
     pending.trace?.enter('raft', now_ms);
     try {
       this.#carryOut(checks.decide(pending), pending, batch, now_ms);

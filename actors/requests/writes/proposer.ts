@@ -6,7 +6,7 @@ import type { CommandBody } from '../../../common/operations/commands.js';
 import type { AppliedEntry } from '../../../store/ports.js';
 import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';
 import { flushNow } from '../../shared/calls/flush-now.js';
-import { failIn } from '../../shared/messages/dispatch.js';
+import { failIn, postIfOpen } from '../../shared/messages/dispatch.js';
 import type { InternalProposal, ProposalResult } from '../../shared/messages/proposals.js';
 import type { Permissions } from '../auth/permissions.js';
 import type { AuthLog } from '../auth/auth-log.js';
@@ -62,6 +62,7 @@ export class Proposer {
     };
     const done = (outcome: ProposalResult): void => {
       if (!outcome.ok) return finish(outcome);
+      if (pending.request.op !== 'kv.put') this.#reportDeletion(pending, outcome.entry, now_ms);
       const entry = logged.outcomeOf(outcome.entry);
       if (!(entry instanceof Promise)) return finish(this.#answerOf(pending, entry));
       // If the recorded result cannot be read from the disk, the outcome is unknown.
@@ -73,6 +74,12 @@ export class Proposer {
     const writer = { deadline_ms, timeout_ms, trace, done, release };
     if (pending.id === null) return writes.gather(writer, term, logged.data, now_ms);
     return writes.gatherOnce(writer, term, logged.data, now_ms);
+  }
+
+  /** The lease ticker logs it if it has broken a lock. */
+  #reportDeletion({ origin }: PendingRequest, entry: AppliedEntry, proposed_ms: number): void {
+    if (origin === undefined || !entry.events.some(({ type }) => type === 'delete')) return;
+    postIfOpen(this.context.system, 'leaseTicker', { type: 'deleted', entry, origin, proposed_ms });
   }
 
   #answerOf({ request, tally }: PendingRequest, entry: AppliedEntry): Answer {

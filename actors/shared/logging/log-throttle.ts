@@ -9,7 +9,7 @@ interface Counter<Reason> {
   logged_ms: number;
   unlogged: number;
   /** For the next line. */
-  held: { readonly reason: Reason; readonly rank: number } | null;
+  held: { readonly reason: Reason; readonly rank: number; readonly at_ms: number } | null;
 }
 
 export interface LogThrottleBounds {
@@ -30,10 +30,16 @@ export interface LogThrottle<Reason = string> {
   tick(at_ms?: number): void;
 }
 
-/** `log` gets a kind's reason, its count since the last line, and whether this is its first line. */
+/** The fields of a line that stands for several occurrences, or is written later than the one that it describes. */
+export const repeatFields = (times: number, ago_ms: number) => ({
+  ...(times > 1 && { times }),
+  ...(ago_ms >= 1 && { ago_ms: Math.round(ago_ms) }),
+});
+
+/** `log` gets a kind's reason, its count since the last line, whether this is its first line, and the reason's age. */
 export function createLogThrottle<Reason = string>(
   clock: Clock,
-  log: (reason: Reason, times: number, first: boolean) => void,
+  log: (reason: Reason, times: number, first: boolean, ago_ms: number) => void,
   { quiet_ms, kinds_max } = usualBounds,
 ): LogThrottle<Reason> {
   const counters = new Map<string, Counter<Reason>>();
@@ -48,7 +54,8 @@ export function createLogThrottle<Reason = string>(
 
   const logIfDue = (counter: Counter<Reason>, now_ms: number): void => {
     if (counter.held === null || now_ms - counter.logged_ms < quiet_ms) return;
-    log(counter.held.reason, counter.unlogged, counter.logged_ms === -Infinity);
+    const { reason, at_ms } = counter.held;
+    log(reason, counter.unlogged, counter.logged_ms === -Infinity, now_ms - at_ms);
     counter.logged_ms = clock.now_ms();
     counter.unlogged = 0;
     counter.held = null;
@@ -57,12 +64,13 @@ export function createLogThrottle<Reason = string>(
   return {
     note: (kind, reason) => {
       const counter = count(kind);
-      counter.held = { reason, rank: 0 };
-      logIfDue(counter, clock.now_ms());
+      counter.held = { reason, rank: 0, at_ms: clock.now_ms() };
+      logIfDue(counter, counter.held.at_ms);
     },
     noteRanked: (kind, rank, describe) => {
       const counter = count(kind);
-      if (counter.held === null || rank > counter.held.rank) counter.held = { reason: describe(), rank };
+      if (counter.held !== null && rank <= counter.held.rank) return;
+      counter.held = { reason: describe(), rank, at_ms: clock.now_ms() };
     },
     tick: (at_ms) => {
       if (counters.size === 0) return;

@@ -1,9 +1,11 @@
 /** The messages that the lease ticker accepts. */
 import type { QuorateError } from '../../../common/api/errors.js';
+import type { Origin } from '../../../common/api/origin.js';
 import type { EffectOf, Term } from '../../../common/raft-types.js';
 import type { Operation, ResultBody } from '../../../common/operations/registry.js';
 import type { Tick } from './tick.js';
-import type { LeaseChange } from '../../../store/ports.js';
+import type { Denial } from '../../../machines/lease-timers.js';
+import type { AppliedEntry, LeaseChange } from '../../../store/ports.js';
 
 export type LeaseTickerMessage =
   /** The leader starts or stops serving. It times the leases from the first entry of its term on. */
@@ -11,7 +13,10 @@ export type LeaseTickerMessage =
   /** Entries were applied: the term of the last one, and their changes to leases. */
   | { readonly type: 'applied'; readonly term: Term; readonly leases: readonly LeaseChange[] }
   /** A renewal or a revocation of these leases has arrived. */
-  | { readonly type: 'awaited'; readonly ids: readonly bigint[] }
+  | { readonly type: 'awaited'; readonly ids: readonly bigint[]; readonly renewer?: Origin | undefined }
+  /** One has arrived from a user who may not make it. */
+  | { readonly type: 'denied'; readonly ids: readonly bigint[]; readonly denial: Denial }
+  | ({ readonly type: 'deleted' } & Deletion)
   /** It was answered, successfully or not. A revocation that timed out may still be in the log. */
   | { readonly type: 'answered'; readonly ids: readonly bigint[]; readonly mayBeLogged: boolean }
   /** These two come once a quorum round that began after their arrival has confirmed that this member leads. */
@@ -19,6 +24,13 @@ export type LeaseTickerMessage =
   | ({ readonly type: 'timeToLive'; readonly id: bigint } & ResponseCallbacks<'lease.timetolive'>)
   | { readonly type: 'times'; readonly resolve: (times: LeaseTimes) => void; readonly reject: (error: Error) => void }
   | Tick;
+
+/** A client's write that has deleted keys. */
+export interface Deletion {
+  readonly entry: AppliedEntry;
+  readonly origin: Origin;
+  readonly proposed_ms: number;
+}
 
 /** A leader's view of its timers, for display. */
 export interface LeaseTimes {

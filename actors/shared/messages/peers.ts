@@ -2,7 +2,7 @@
 import type { ClientAddresses, MembershipMessage } from '../../../common/api/members.js';
 import type { MemberObservations } from '../../../common/operations/status.js';
 import type { Member, MemberId, PeerMessage, EffectOf } from '../../../common/raft-types.js';
-import type { BootstrapMessage, ProgressReport, Outgoing } from '../../../transport/ports/peers.js';
+import type { BootstrapMessage, ProgressReport, Outgoing, Resignation } from '../../../transport/ports/peers.js';
 import type { Tick } from './tick.js';
 
 export type PeersMessage =
@@ -11,6 +11,8 @@ export type PeersMessage =
   | EffectOf<'reportStatus'>
   /** Watchers or serializable reads here wait for the leader's commit index. */
   | { readonly type: 'waiting' }
+  /** This leader is about to transfer its leadership. */
+  | { readonly type: 'handingOver'; readonly why: string }
   /** Asks what this member has seen of the others. */
   | { readonly type: 'report'; answer(observed: MemberObservations): void }
   | Tick;
@@ -30,4 +32,5 @@ export type PeerEvent =
       readonly wall_ms: number | undefined;
     }
   | { readonly type: 'progress'; readonly from: MemberId; readonly report: ProgressReport }
+  | { readonly type: 'resignation'; readonly from: MemberId; readonly resignation: Resignation }
   | { readonly type: 'dropped'; readonly reason: string; readonly from: string | undefined };

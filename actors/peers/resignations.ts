@@ -1,0 +1,63 @@
+/**
+ * Tells the other members why this one has stopped leading, and logs what they tell. A member keeps its events only in
+ * memory, and one that gives way is often restarted next.
+ */
+import { membersOf } from '../../common/api/members.js';
+import type { EffectOf, Member, MemberId } from '../../common/raft-types.js';
+import type { Resignation } from '../../transport/ports/peers.js';
+import type { NodePorts } from '../shared/ports.js';
+import { nameOf } from '../shared/responses/member-list.js';
+import type { Departed } from './departures.js';
+
+export class Resignations {
+  #status: EffectOf<'reportStatus'> | null = null;
+  /** The reason for the transfer that was last requested in this term. */
+  #handover: string | null = null;
+  /** It is sent again once a leader is known, because this member may have been cut off. */
+  #unconfirmed: Resignation | null = null;
+  #lastLogged = '';
+
+  constructor(
+    private readonly ports: Pick<NodePorts, 'peers' | 'logger'>,
+    private readonly self: Pick<Member, 'id' | 'name'>,
+  ) {}
+
+  handingOver(why: string): void {
+    this.#handover = why;
+  }
+
+  statusChanged(status: EffectOf<'reportStatus'>, departed: Departed | null): void {
+    this.#status = status;
+    if (departed?.leader === this.self.name) {
+      const is_orderly = departed.isOrderly === true;
+      const why = is_orderly ? (this.#handover ?? departed.text) : departed.text;
+      this.#unconfirmed = { term: status.term, why, is_orderly };
+      this.#handover = null;
+    } else if (status.leader === null) return;
+    if (this.#unconfirmed === null || status.role === 'removed') return;
+    const others = membersOf(status.configuration).filter(({ id, unstarted }) => id !== this.self.id && !unstarted);
+    this.ports.peers.sendResignation(
+      others.map(({ id }) => id),
+      this.#unconfirmed,
+    );
+    if (status.leader !== null) this.#unconfirmed = null;
+  }
+
+  causeFound({ text }: Departed): void {
+    this.#unconfirmed &&= { ...this.#unconfirmed, why: text };
+  }
+
+  receive(from: MemberId, { term, why, is_orderly }: Resignation): void {
+    const line = `${from} ${term} ${why}`;
+    if (this.#status === null || line === this.#lastLogged) return;
+    this.#lastLogged = line;
+    const name = nameOf(from, this.#status.configuration);
+    this.ports.logger.info('the former leader reported why it stepped down', {
+      code: is_orderly ? 'leader-handover' : 'leader-lost',
+      why: why.replaceAll(/this (member|one)/g, name),
+      former_leader: name,
+      term,
+      reported_by: name,
+    });
+  }
+}
