@@ -154,7 +154,8 @@ function createHeldLock(session: Session, contender: Contender, position: QueueP
         if (mayHaveExpired && session.signal.aborted) sessionEnded();
         else lose(whyDeleted(cause));
       },
-      (error: unknown) => lose(`its key can no longer be watched${isAnyError(error) ? `: ${error.message}` : ''}`, error),
+      (error: unknown) =>
+        lose(`its key can no longer be watched${isAnyError(error) ? `: ${error.message}` : ''}`, error),
     );
   };
   const release = (): Promise<void> => {
