@@ -156,13 +156,17 @@ describe('on Linux', { skip: noScript }, () => {
 test('a watch outlives an outage of all members, and ends if they stay without a leader', async (t) => {
   const pair = await withCluster({ clusterName: 'pair', nodes: 2 }, t);
   const { kv } = await pair.connect();
-  const start = () => new Program(process.execPath, [quoratectlPath, ...flagsFor(pair), 'watch', 'key', '--rev=1']);
+  const start = (...flags: string[]) =>
+    new Program(process.execPath, [quoratectlPath, ...flagsFor(pair), 'watch', 'key', '--rev=1', ...flags]);
   await kv.put('key', 'before');
   const watch = start();
-  await watch.printed(/before/);
+  const limited = start('--command-timeout=5s');
+  await Promise.all([watch.printed(/before/), limited.printed(/before/)]);
   await Promise.all([pair.kill('n1'), pair.kill('n2')]);
   // A watch that has never begun gives up, and so shows that the outage is long enough.
   assert.equal((await start().ended).code, 5);
+  assert.equal((await limited.ended).code, 5);
+  await watch.printed(/no member of the cluster responds/, 'stderr');
   await Promise.all([pair.start('n1'), pair.start('n2')]);
   await kv.put('key', 'after', { timeoutMs: 60_000 });
   await watch.printed(/after/);

@@ -1,8 +1,11 @@
 /** A process whose log is read late, never or no longer. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { writeSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { inheritedSink } from '../../../server/process/log-sinks.js';
 import { temporaryDirectory } from '../../support/directories.js';
 import { Program, run } from '../../support/programs.js';
 import { inTime } from '../../support/until.js';
@@ -36,6 +39,27 @@ test('so does the late reader of a socket', async () => {
   await program.printed(/flooded/, 'stdout');
   program.child.stderr.resume();
   assertAccountedFor((await program.ended).stderr);
+});
+
+test('a socket takes lines until its buffer is full', { skip: process.platform !== 'linux' }, async (t) => {
+  const path = join(temporaryDirectory(), 'journal');
+  const journal = createServer({ pauseOnConnect: true }, (reader) => t.after(() => reader.destroy())).listen(path);
+  const writer = connect(path);
+  t.after(() => journal.close());
+  t.after(() => writer.destroy());
+  await Promise.all([once(journal, 'connection'), once(writer, 'connect')]);
+  const descriptor = (writer as unknown as { _handle: { fd: number } })._handle.fd;
+  const sink = inheritedSink(descriptor);
+  const line = Buffer.from('line\n');
+  assert.throws(() => {
+    for (;;) assert.equal(sink(line), line.length);
+  }, /EAGAIN/);
+  assert.throws(() => writeSync(descriptor, line), /EAGAIN/);
+});
+
+test('the error of an uncaught exception holds its stack', async () => {
+  const { stderr } = await run(process.execPath, [flood, 'throw']);
+  assert.match(stderr, /"error":"Error: the end\\n +at /);
 });
 
 test('a reader that never reads does not prevent the exit', async () => {

@@ -1,0 +1,68 @@
+/** The ways to start our programs, and what they inherit and pass on. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import { projectRoot, temporaryDirectory } from '../../support/directories.js';
+import { Program, quoratectlPath, run } from '../../support/programs.js';
+import { withCluster } from '../support/with-cluster.js';
+
+const cluster = await withCluster({ clusterName: 'launchers', nodes: 1 });
+const cwd = temporaryDirectory();
+const env = {
+  PATH: `${dirname(quoratectlPath)}:${dirname(process.execPath)}:${process.env['PATH']}`,
+  QUORATECTL_SERVERS: cluster.servers.join(','),
+  QUORATECTL_CLUSTER_NAME: cluster.clusterName,
+  QUORATECTL_COMMAND_TIMEOUT: '1m',
+  QUORATECTL_DIAL_TIMEOUT: '1m',
+};
+const skip = process.platform !== 'linux' && 'needs /proc';
+
+const shell = (script: string) => new Program('bash', ['-c', script, quoratectlPath], { cwd, env, detached: true });
+
+test("npm's links name Node.js in their first line, which its shims on Windows run", async () => {
+  const { bin } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8')) as { bin: object };
+  for (const path of Object.values(bin) as string[]) {
+    const file = join(projectRoot, path);
+    assert.match(readFileSync(file, 'utf8'), /^#!\/usr\/bin\/env node\n/);
+    assert.equal((await run(file, ['--help'], { env })).code, 0);
+  }
+});
+
+test("the command of a lock gets variables with odd names, and none of the launcher's", async () => {
+  const { stdout } = await shell(`f() { :; }; export -f f; env 'a.b=c=d' quoratectl lock odd -- env`).ended;
+  assert.match(stdout, /^a\.b=c=d$/m);
+  assert.match(stdout, /^BASH_FUNC_f\W+=/m);
+  assert.doesNotMatch(stdout, /_QUORATE_(SIGHUP|ODD)/);
+});
+
+const ignoresHangup = {
+  'node "$0" $words; :': false,
+  'node "$0" $words 2>log; :': false,
+  'nohup node "$0" $words; :': true,
+  'trap "" HUP; node "$0" $words; :': true,
+};
+for (const [script, expected] of Object.entries(ignoresHangup)) {
+  test(`without a launcher, a child ${expected ? 'ignores' : 'gets'} SIGHUP: ${script}`, { skip }, async () => {
+    const { stdout } = await shell(`words='lock hangup -- grep SigIgn /proc/self/status'; ${script}`).ended;
+    assert.match(stdout, expected ? /^SigIgn:.*[13579bdf]$/m : /^SigIgn:.*[02468ace]$/m);
+  });
+}
+
+test('without a launcher, a lock whose output is a file outlives SIGHUP', async () => {
+  const script = `exec nohup node "$0" lock unknown -- sh -c 'kill -HUP $PPID; quoratectl get unknown/ --prefix' 2>log`;
+  const { code, stdout } = await shell(script).ended;
+  assert.match(stdout, /^unknown\//);
+  assert.equal(code, 0);
+});
+
+for (const [kind, redirection] of Object.entries({ socket: '', pipe: '< <(cat)' })) {
+  test(`a ${kind} as standard input holds no thread that the output needs`, async () => {
+    const { header } = await (await cluster.connect()).kv.put(kind, 'value');
+    const watch = shell(`UV_THREADPOOL_SIZE=1 exec quoratectl watch -i ${redirection}`);
+    watch.child.stdin.write(`watch ${kind} --rev ${header.revision}\n`);
+    await watch.printed(/value/);
+    watch.child.stdin.end();
+    assert.equal((await watch.ended).code, 3);
+  });
+}
