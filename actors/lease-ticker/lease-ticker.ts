@@ -60,7 +60,7 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
         if (mode === 'awaitingFirstEntry') this.chart.send(message);
         return;
       case 'awaited': // from requests, like the next six
-        if (message.renewer !== undefined) this.#leases.noteRenewer(message.ids, message.renewer);
+        if (message.origin !== undefined) this.#leases.noteRenewer(message.ids, message.origin);
         return this.#awaited.add(message.ids);
       case 'denied':
         return this.#leases.noteDenial(message.ids, message.denial);

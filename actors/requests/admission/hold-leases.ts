@@ -23,7 +23,7 @@ export function holdLeases(system: System, pending: PendingRequest): PendingRequ
   const { op, body } = pending.request;
   if (op !== 'lease.keepalive' && op !== 'lease.revoke') return pending;
   const ids = op === 'lease.revoke' ? [body.id] : body.ids;
-  post(system, 'leaseTicker', { type: 'awaited', ids, renewer: op === 'lease.keepalive' ? pending.origin : undefined });
+  post(system, 'leaseTicker', { type: 'awaited', ids, origin: op === 'lease.keepalive' ? pending.origin : undefined });
   let isHeld = true;
   const answer = (given: Answer): void => {
     const mayBeLogged = !given.ok && given.error.maybe_applied;

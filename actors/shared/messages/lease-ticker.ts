@@ -12,8 +12,8 @@ export type LeaseTickerMessage =
   | EffectOf<'startServing' | 'stopServing'>
   /** Entries were applied: the term of the last one, and their changes to leases. */
   | { readonly type: 'applied'; readonly term: Term; readonly leases: readonly LeaseChange[] }
-  /** A renewal or a revocation of these leases has arrived. */
-  | { readonly type: 'awaited'; readonly ids: readonly bigint[]; readonly renewer?: Origin | undefined }
+  /** A renewal or a revocation of these leases has arrived. Only a renewal has its `origin`. */
+  | { readonly type: 'awaited'; readonly ids: readonly bigint[]; readonly origin?: Origin | undefined }
   /** One has arrived from a user who may not make it. */
   | { readonly type: 'denied'; readonly ids: readonly bigint[]; readonly denial: Denial }
   | ({ readonly type: 'deleted' } & Deletion)
