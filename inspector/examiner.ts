@@ -3,8 +3,9 @@
  * The feed needs no login, so these diagnoses name no key, client or user.
  */
 import { EMPTY, fromText } from '../common/base/bytes.js';
+import { fieldsText } from '../common/fields/report.js';
 import type { Usage } from '../common/fields/usage.js';
-import type { LoggedEvent, LoggedWarning } from '../common/operations/status.js';
+import type { LoggedWarning } from '../common/operations/status.js';
 import type { Top } from '../common/traffic/top.js';
 import type { Clock } from '../common/base/clock.js';
 import type { ListedLock } from '../common/fields/lock-fields.js';
@@ -12,6 +13,7 @@ import { diagnose } from '../doctor/rules/diagnose.js';
 import type { Examination, Finding, PastEvent } from '../doctor/rules/examination.js';
 import { errorText } from '../server/process/error-text.js';
 import type { DiagnosisMessage } from './feed.js';
+import { KnownEvents } from './known-events.js';
 import { KnownReplicas } from './known-replicas.js';
 
 /** Between the end of one examination and the start of the next. */
@@ -27,6 +29,8 @@ export class Examiner {
   private isWatched = false;
   private isExamining = false;
   private readonly replicas = new KnownReplicas();
+  /** A page in a hidden tab closes its feed, so these are kept while no page is open. */
+  private readonly events = new KnownEvents();
   private timer: unknown;
   private last: (Outcome & { readonly began_ms: number }) | null = null;
 
@@ -70,7 +74,7 @@ export class Examiner {
     const began_ms = this.clock.now_ms();
     this.isExamining = true;
     const examining = this.examine();
-    const outcome = await examining.then(outcomeOf).catch(failureOf);
+    const outcome = await examining.then((each) => outcomeOf(each, this.events, this.clock.wall_ms())).catch(failureOf);
     const examination = await examining.catch(() => undefined);
     this.isExamining = false;
     if (!this.isWatched) return;
@@ -81,11 +85,14 @@ export class Examiner {
   }
 }
 
-function outcomeOf(examination: Examination): Outcome {
-  const diagnosis = diagnose(redacted(examination));
-  const { findings, events = [] } = diagnose(examination);
+function outcomeOf(examination: Examination, known: KnownEvents, wall_ms: number): Outcome {
+  const { findings, events: reported } = diagnose(examination);
+  const events = known.update(examination, reported ?? [], wall_ms);
+  const publicEvents = events.map(redactedEvent);
+  const past = (reported !== undefined || events.length > 0) && { events: publicEvents };
+  const diagnosis = { ...diagnose(redacted(examination)), ...past };
   const isRedacted = JSON.stringify(findings) !== JSON.stringify(diagnosis.findings);
-  const areEventsRedacted = events.some(({ details }, n) => details !== diagnosis.events?.[n]?.details);
+  const areEventsRedacted = events.some(({ details }, n) => details !== publicEvents[n]?.details);
   return { diagnosis, error: '', isRedacted, areEventsRedacted, findings, events };
 }
 
@@ -100,7 +107,7 @@ function redacted(examination: Examination): Examination {
       limited_prefixes: [],
       awaited_locks: answer.report.awaited_locks.map(redactedLock),
       warnings: redactedWarnings(answer.report.warnings),
-      events: answer.report.events.map(redactedEvent),
+      events: [],
     },
   }));
   const local = examination.local && {
@@ -133,12 +140,13 @@ const redactedWarnings = (warnings: readonly LoggedWarning[]) => warnings.map((e
 
 /** [safety] The log fields that hold only figures, members' names or Quorate's own words. Any other is left out. */
 const PUBLIC_FIELD =
-  /^(\w+_(ms|bytes)|why|op|from|to|role|term|(former_)?leader|member|link|times|waiting|shed|ended_at|exit_code)$/;
+  /^(\w+_(ms|bytes)|why|op|from|to|role|term|(former_)?leader|member|link|times|waiting|shed|ended_at|exit_code|drill|reported_by)$/;
 
-const redactedEvent = (event: LoggedEvent): LoggedEvent => ({
-  ...event,
-  fields: event.fields.filter(({ name }) => PUBLIC_FIELD.test(name)),
-});
+function redactedEvent(event: PastEvent): PastEvent {
+  const fields = Object.entries(event.fields ?? {}).filter(([name]) => PUBLIC_FIELD.test(name));
+  const details = fieldsText(fields.map(([name, value]) => ({ name, value })));
+  return { ...event, details, fields: Object.fromEntries(fields) };
+}
 
 const HIDDEN = fromText('(hidden)');
 const redactedLock = (lock: ListedLock): ListedLock => ({ ...lock, name: HIDDEN, key: HIDDEN, host: '', lease: 0n });

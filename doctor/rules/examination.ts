@@ -132,6 +132,10 @@ export interface PastEvent extends Omit<LoggedEvent, 'fields'> {
   readonly member: string;
   readonly age_ms: number;
   readonly details: string;
+  /** The details by name. A key may look like further details, so that text cannot be parsed. */
+  readonly fields?: Readonly<Record<string, string>>;
+  /** By how much the member's clock is ahead. `at_ms` is corrected for that, and a time in `fields` is not. */
+  readonly clock_offset_ms?: number;
 }
 
 export interface Diagnosis {

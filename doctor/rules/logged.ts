@@ -83,14 +83,16 @@ export const loggedLines = (view: ClusterView): readonly string[] =>
 export function pastEvents({ own }: ClusterView): readonly PastEvent[] {
   const all = own.flatMap(({ status, report, clock_offset_ms }) => {
     if (report === null) return [];
-    return eventsIn(report).map(({ age_ms, level, code, text, details }) => ({
+    return eventsIn(report).map(({ age_ms, level, code, text, details, fields = {} }) => ({
       member: printable(status.name),
       at_ms: Math.round(report.wall_ms - clock_offset_ms - age_ms),
       age_ms: Math.max(0, Math.round(age_ms)),
+      clock_offset_ms,
       level,
       code: printable(code),
       text: printable(text),
       details: printable(details),
+      fields: Object.fromEntries(Object.entries(fields).map(([name, value]) => [printable(name), printable(value)])),
     }));
   });
   return all.filter(({ details }) => !OWN_REQUEST.test(details)).sort((a, b) => a.at_ms - b.at_ms);
@@ -98,7 +100,12 @@ export function pastEvents({ own }: ClusterView): readonly PastEvent[] {
 
 function eventsIn({ wall_ms, events, warnings, departures }: MemberReport): Omit<PastEvent, 'member' | 'at_ms'>[] {
   if (events.length > 0) {
-    return events.map((each) => ({ ...each, age_ms: wall_ms - each.at_ms, details: fieldsText(each.fields) }));
+    return events.map((each) => ({
+      ...each,
+      age_ms: wall_ms - each.at_ms,
+      details: fieldsText(each.fields),
+      fields: Object.fromEntries(each.fields.map(({ name, value }) => [name, value])),
+    }));
   }
   // Versions up to 0.7.0 have only warnings. They log a handover as lost contact, but their departures are right.
   const problems = warnings.filter((each) => !hasCode(each, 'leader-lost'));
@@ -110,6 +117,7 @@ function eventsIn({ wall_ms, events, warnings, departures }: MemberReport): Omit
       code: why === 'handed over' ? 'leader-handover' : 'leader-lost',
       text: 'the leader changed',
       details: `why: ${why}, former_leader: ${leader}`,
+      fields: { why, former_leader: leader },
     })),
   ];
 }

@@ -5,6 +5,7 @@ import { DAY_MS, HOUR_MS } from '../../common/text/durations.js';
 import { recentEventLines } from '../../doctor/recent-events.js';
 import { diagnose } from '../../doctor/rules/diagnose.js';
 import { Examiner } from '../../inspector/examiner.js';
+import { KnownEvents } from '../../inspector/known-events.js';
 import { RecentLines } from '../../server/serve/recent-lines.js';
 import { recordStart } from '../../server/serve/run-record.js';
 import { manualClock } from '../client/manual-clock.js';
@@ -74,7 +75,7 @@ test('doctor lists the events of old and new members in order, escaped, and stay
   const stall = { code: 'event-loop-stalled' };
   const n1 = reportOf(
     [2 * DAY_MS, 'too old', {}],
-    [9 * HOUR_MS, 'stalled', { ...stall, stalled_ms: 600 }],
+    [8 * HOUR_MS + 60_000, 'stalled', { ...stall, stalled_ms: 600 }],
     [8 * HOUR_MS, 'stalled', { ...stall, stalled_ms: 900 }],
     [9_000, 'role changed', { code: 'role-changed' }],
     [5_000, 'lease expired', { code: 'lease-expired', key: '\x1b[2J' }],
@@ -83,23 +84,42 @@ test('doctor lists the events of old and new members in order, escaped, and stay
   const { health, events = [] } = diagnose(examined({ reports: { n1, n2 } }));
   assert.equal(health, 'healthy');
   assert.deepEqual(recentEventLines(events, []).slice(2), [
-    '  8 h ago, n1: stalled (stalled_ms: 900), and 1 more like it',
-    '  60 s ago, n2: the leader changed (why: handed over, former_leader: n3)',
-    '  5 s ago, n1: lease expired (key: \\x1b[2J)',
+    '  8 h ago: n1 stalled for 900 ms (paused, starved of CPU or blocked in a system call). This happened 2 times.',
+    '  60 s ago: n2 logged: the leader changed (why: handed over, former_leader: n3).',
+    '  5 s ago: The lease of the key \\x1b[2J expired: cause unknown.',
+    '  1 older or less important incident left out.',
   ]);
 });
 
-test('doctor shows the longest stall beside the latest', () => {
+test('doctor keeps a crash and a lost lock before slow requests, and says how much it left out', () => {
+  const slow = Array.from({ length: 30 }, (_, n) => {
+    return [(40 - n) * 20 * 60_000, 'slow request: waited for the store', { code: 'slow-request' }] as const;
+  });
   const n1 = reportOf(
-    [9 * HOUR_MS, 'stalled', { stalled_ms: 600 }],
-    [8 * HOUR_MS, 'stalled', { stalled_ms: 9_000 }],
-    [5_000, 'stalled', { stalled_ms: 700 }],
+    [20 * HOUR_MS, 'restarted after the previous run failed', { code: 'previous-run', exit_code: 1 }],
+    [19 * HOUR_MS, 'lease of a lock expired', { code: 'lease-expired', lock: 'nightly' }],
+    ...slow,
   );
   const { events = [] } = diagnose(examined({ reports: { n1 } }));
-  assert.deepEqual(recentEventLines(events, []).slice(2), [
-    '  8 h ago, n1: stalled (stalled_ms: 9000)',
-    '  5 s ago, n1: stalled (stalled_ms: 700), and 1 more like it',
-  ]);
+  const lines = recentEventLines(events, []).slice(2);
+  assert.match(lines[0] ?? '', /20 h ago: n1 crashed with exit code 1/);
+  assert.match(lines[1] ?? '', /19 h ago: The lock nightly was lost/);
+  assert.deepEqual(lines.slice(20), ['  12 older or less important incidents left out.']);
+});
+
+test('the inspector keeps the events of a member that was killed, once each, until the cluster is another', () => {
+  const known = new KnownEvents();
+  const textsAfter = (given: Parameters<typeof examined>[0]): string[] => {
+    const examination = examined(given);
+    return known.update(examination, diagnose(examination).events ?? [], NOW_MS).map(({ text }) => text);
+  };
+  const n2 = reportOf([8_000, 'of n2', {}]);
+  textsAfter({ reports: { n1: reportOf([9_000, 'first run', {}]), n2 } });
+  assert.deepEqual(textsAfter({ reports: { n2 } }), ['first run', 'of n2']);
+  const restarted = { reports: { n1: reportOf([1_000, 'second run', {}]), n2 } };
+  textsAfter(restarted);
+  assert.deepEqual(textsAfter(restarted), ['first run', 'of n2', 'second run']);
+  assert.deepEqual(textsAfter({ answers: { n1: { cluster_id: 99n } } }), []);
 });
 
 test('the time line corrects the clock of a member', () => {

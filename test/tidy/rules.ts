@@ -115,6 +115,7 @@ export const layers: readonly Layer[] = [
       'common/api/inspection.ts',
       'common/api/actor-summaries.ts',
       'common/compat/feed-names.ts',
+      'doctor/incidents/',
       'doctor/rules/examination.ts',
       'machines/chart-labels.ts',
     ],
@@ -131,6 +132,11 @@ export const layers: readonly Layer[] = [
     prefix: 'playground/page/',
     imports: ['playground/', 'docs/raft-step-by-step.md', 'inspector/page/', 'machines/', 'common/'],
     packages: { react: all, 'react-dom': all },
+  },
+  {
+    prefix: 'doctor/incidents/',
+    imports: ['doctor/incidents/', 'doctor/rules/examination.ts', 'common/text/'],
+    packages: {},
   },
   { prefix: 'doctor/rules/', imports: ['doctor/rules/', 'machines/', 'common/'], packages: {} },
   {

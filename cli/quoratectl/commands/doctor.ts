@@ -1,6 +1,7 @@
 /** `doctor`: what is wrong with the cluster, and what to do about it. */
 import type { Command } from 'commander';
 import type { Settings } from '../../../server/config/client-settings.js';
+import { ageOf, incidentsIn } from '../../../doctor/incidents/incidents.js';
 import { recentEventLines } from '../../../doctor/recent-events.js';
 import type { Diagnosis, Finding } from '../../../doctor/rules/examination.js';
 import { type Output, unsupportedFormat } from '../output/printer.js';
@@ -74,6 +75,12 @@ const diagnosisOutput = (howToRun: readonly string[]): Output<Diagnosis> => ({
     findings: diagnosis.findings.map((finding) => ({ ...finding })),
     notes: notes.map((note) => ({ ...note })),
     events: events.map((event) => ({ ...event })),
+    incidents: incidentsIn(events).map((each) => ({
+      at_ms: Math.round(each.at_ms),
+      age_ms: Math.round(ageOf(each)),
+      level: each.isWarning ? 'warn' : 'info',
+      text: each.text,
+    })),
   }),
 });
 

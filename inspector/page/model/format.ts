@@ -17,11 +17,11 @@ export function clockText(at_ms: number): string {
 export const timeText = (at_ms: number): string =>
   `${clockText(at_ms)}.${String(new Date(at_ms).getMilliseconds()).padStart(3, '0')}`;
 
-/** The same, after the date unless that is today's. */
+/** A time of day, after the date unless that is today's. */
 export function momentText(at_ms: number): string {
   const date = new Date(at_ms);
-  if (date.toDateString() === new Date().toDateString()) return timeText(at_ms);
-  return `${date.toLocaleDateString('en', { month: 'short', day: 'numeric' })} ${timeText(at_ms)}`;
+  if (date.toDateString() === new Date().toDateString()) return clockText(at_ms);
+  return `${date.toLocaleDateString('en', { month: 'short', day: 'numeric' })} ${clockText(at_ms)}`;
 }
 
 export function rateText(per_second: number): string {

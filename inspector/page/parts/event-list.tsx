@@ -1,74 +1,99 @@
-/** One time line of the events that the members remember, and of those that this page has seen. */
-import { memo, useEffect, useState } from 'react';
+/** The incidents that the members remember or this page has seen. Each opens to the lines behind it. */
+import { useEffect, useMemo, useState } from 'react';
+import { counted } from '../../../common/text/amounts.js';
+import { incidentsIn } from '../../../doctor/incidents/incidents.js';
 import type { PastEvent } from '../../../doctor/rules/examination.js';
 import { call } from '../keys/live.js';
 import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
-import type { LoggedEvent } from '../model/event-log.js';
-import { momentText } from '../model/format.js';
+import { type Line, matches, type Row, rowsOf } from '../model/event-rows.js';
+import { momentText, timeText } from '../model/format.js';
 
 const seen_max = 200;
-/** While the page records, it has its own lines for these. */
-const seen_codes = ['role-changed', 'leader-elected'];
-
-type Entry = LoggedEvent & Partial<PastEvent>;
+const no_events: readonly PastEvent[] = [];
 
 export function EventList({ store, view }: { readonly store: PageStore; readonly view: View }) {
-  const [chosen, choose] = useState('');
+  const [search, setSearch] = useState('');
+  const [onlyWarnings, setOnlyWarnings] = useState(false);
   const { events, caveat } = useRemembered(view.examined);
-  const isRecorded = ({ at_ms }: Entry): boolean => at_ms >= view.span.from_ms;
-  const hasHappened = ({ at_ms }: Entry): boolean => view.isLive || at_ms <= view.at_ms;
-  const seen = store.eventLog.entries.filter(hasHappened).slice(-seen_max);
-  const unseen = events.filter((each) => !isRecorded(each) || !seen_codes.includes(each.code));
-  const all: Entry[] = chosen === '' ? [...unseen, ...seen] : events.filter(({ code }) => code === chosen);
-  const entries = all.filter(hasHappened).sort((a, b) => a.at_ms - b.at_ms);
-  const codes = [...new Set(['', chosen, ...events.map(({ code }) => code)])].sort();
+  const until_ms = view.isLive ? Infinity : view.at_ms;
+  const incidents = useMemo(() => incidentsIn(events), [events]);
+  const seen = store.eventLog.entries.filter(({ at_ms }) => at_ms <= until_ms).slice(-seen_max);
+  const rows = rowsOf(incidents, seen).filter(({ at_ms }) => at_ms <= until_ms);
+  const shown = rows.filter((row) => (row.isWarning || !onlyWarnings) && (search === '' || matches(row, search)));
+  const goTo = ({ at_ms }: Line) => (at_ms >= view.span.from_ms ? () => store.goTo(at_ms) : undefined);
   return (
-    <section id="happened" className="panel" aria-label="Events">
-      <h2>Events</h2>
-      <p className="hint">
-        Elections, outages, slow requests and more, newest first. Click an event that this page has recorded to jump to
-        its time. {caveat}
-      </p>
-      <select aria-label="Kind of event" value={chosen} onChange={({ target }) => choose(target.value)}>
-        {codes.map((code) => (
-          <option key={code} value={code}>
-            {code || 'All kinds'}
-          </option>
+    <section id="happened" className="panel" aria-label="Events" tabIndex={-1}>
+      <div className="happenings-head">
+        <h2>Events</h2>
+        <span className="hint space" role="status">
+          {shown.length < rows.length && `${shown.length} of `}
+          {counted(rows.length, 'event')}, newest first
+        </span>
+        <input
+          type="search"
+          aria-label="Search the events"
+          placeholder="Search: a member, a key, a word"
+          value={search}
+          onChange={({ target }) => setSearch(target.value)}
+        />
+        <label>
+          <input type="checkbox" checked={onlyWarnings} onChange={({ target }) => setOnlyWarnings(target.checked)} />{' '}
+          Warnings only
+        </label>
+      </div>
+      {caveat !== '' && <p className="hint">{caveat}</p>}
+      <ol className="happenings">
+        {shown.map((row) => (
+          <EventRow key={row.id} row={row} goTo={goTo} />
         ))}
-      </select>
-      {entries.length === 0 ? (
-        <p className="quiet">No events yet.</p>
-      ) : (
-        <ol className="happenings" tabIndex={0}>
-          {entries
-            .map((entry, i) => <Row key={i} entry={entry} goTo={isRecorded(entry) ? store.goTo : null} />)
-            .reverse()}
-        </ol>
-      )}
+      </ol>
+      {shown.length === 0 && <p className="quiet">{rows.length === 0 ? 'No events yet.' : 'No event matches.'}</p>}
     </section>
   );
 }
 
-const Row = memo(function Row({ entry, goTo }: { readonly entry: Entry; readonly goTo: PageStore['goTo'] | null }) {
-  const { at_ms, member, text, level, details } = entry;
-  const line = (
-    <>
-      <time>{momentText(at_ms)}</time> <b>{member}</b> {text} {details && <span className="hint">{details}</span>}
-    </>
-  );
+interface RowProps {
+  readonly row: Row;
+  /** Undefined for a line from before the page's recording. */
+  readonly goTo: (line: Line) => (() => void) | undefined;
+}
+
+function EventRow({ row: { at_ms, text, isWarning, isOpen, lines }, goTo }: RowProps) {
+  const [isExpanded, setExpanded] = useState(false);
   return (
-    <li data-level={level}>
-      {goTo === null ? (
-        <div>{line}</div>
-      ) : (
-        <button type="button" onClick={() => goTo(at_ms)}>
-          {line}
-        </button>
-      )}
+    <li data-level={isWarning ? 'warn' : 'info'}>
+      <details onToggle={({ currentTarget }) => setExpanded(currentTarget.open)}>
+        <summary>
+          <time>{momentText(at_ms)}</time>
+          <span className="sentence">
+            {isOpen && <b className="ongoing">ongoing</b>} {text}
+          </span>
+          <span className="hint">{counted(lines.length, 'line')}</span>
+        </summary>
+        <ol>{isExpanded && lines.map((line, i) => <LogLine key={i} line={line} go={goTo(line)} />)}</ol>
+      </details>
     </li>
   );
-});
+}
+
+function LogLine({ line, go }: { readonly line: Line; readonly go: (() => void) | undefined }) {
+  const time = <time>{timeText(line.at_ms)}</time>;
+  return (
+    <li>
+      {go === undefined ? (
+        time
+      ) : (
+        <button type="button" title="Show the cluster at this time" onClick={go}>
+          {time}
+        </button>
+      )}
+      <span>
+        <b>{line.member}</b> {line.text} <span className="hint">{line.details ?? '(seen by this page)'}</span>
+      </span>
+    </li>
+  );
+}
 
 /** The members' events, in full if this page may read keys. `caveat` says what is missing. */
 function useRemembered(examined: View['examined']): { readonly events: readonly PastEvent[]; readonly caveat: string } {
@@ -86,11 +111,11 @@ function useRemembered(examined: View['examined']): { readonly events: readonly 
       isWanted = false;
     };
   }, [examined, isDenied]);
-  if (examined === null) return { events: [], caveat: '' };
+  if (examined === null) return { events: no_events, caveat: '' };
   const events = examined.diagnosis?.events;
   if (events === undefined) {
     return {
-      events: [],
+      events: no_events,
       caveat: 'No member has sent its earlier events. With authentication, they need the role root.',
     };
   }

@@ -1,5 +1,8 @@
 /** The banner with the verdict of `quoratectl doctor` and its first step. The full findings open on request. */
-import { useEffect, useState } from 'react';
+import { useEffect, useMemo, useState } from 'react';
+import { counted } from '../../../common/text/amounts.js';
+import { durationText } from '../../../common/text/durations.js';
+import { ageOf, incidentsIn, isRecent, WEIGHT } from '../../../doctor/incidents/incidents.js';
 import type { Finding } from '../../../doctor/rules/examination.js';
 import { call } from '../keys/live.js';
 import type { Health } from '../model/health.js';
@@ -27,10 +30,33 @@ export function Verdict({ view: { file, isLive, health, bytes } }: { readonly vi
       >
         <b aria-live="polite">{health.verdict}</b>{' '}
         {next !== undefined && <span className="next-step">Next&nbsp;step: {next} </span>}
+        {health.state === 'healthy' && <RecentIncidents events={health.events} />}
         <span className="hint">{isOpen ? 'Hide details' : 'Details'}</span>
       </summary>
       {isOpen && <Findings health={health} />}
     </details>
+  );
+}
+
+/** A cluster that is healthy now may have had a bad night. */
+function RecentIncidents({ events }: { readonly events: Health['events'] }) {
+  const incidents = useMemo(() => incidentsIn(events ?? []), [events]);
+  const recent = incidents.filter((each) => each.weight >= WEIGHT.disruption && isRecent(each));
+  const last = recent.at(-1);
+  if (last === undefined) return null;
+  const show = (event: React.MouseEvent): void => {
+    event.stopPropagation();
+    // The link may first have to open the Cluster view.
+    setTimeout(() => {
+      document.getElementById('happened')?.focus({ preventScroll: true });
+      document.getElementById('happened')?.scrollIntoView();
+    }, 100);
+  };
+  return (
+    <a className="recent-incidents" href="#cluster" title={last.text} onClick={show}>
+      {counted(recent.length, 'incident')} in the last day, {recent.length > 1 && 'the latest '}
+      {durationText(ageOf(last))} ago
+    </a>
   );
 }
 

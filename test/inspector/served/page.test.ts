@@ -87,8 +87,12 @@ describe('the inspector’s page', { skip }, () => {
     await page.getByRole('button', { name: `Kill ${old}` }).click();
     // The list is redrawn only while it is on screen.
     await page.locator('section[aria-label="Events"]').scrollIntoViewIfNeeded();
+    await page
+      .locator('.happenings summary', { hasText: `took over from ${old}` })
+      .first()
+      .press('Enter');
     for (const hasText of ['leader.gone', /became the leader, \d+ ms after the leader was killed/]) {
-      await page.locator('.happenings li', { hasText }).first().waitFor();
+      await page.locator('.happenings li li', { hasText }).first().waitFor();
     }
     await card(old).scrollIntoViewIfNeeded();
     await page.locator(`[data-member="${old}"][data-role="silent"]`).waitFor();
@@ -132,9 +136,17 @@ describe('the inspector’s page', { skip }, () => {
     const later = await browser.newPage({ viewport: { width: 1280, height: 2400 } });
     later.setDefaultTimeout(wait_ms);
     await later.goto(inspecting.link);
-    await later.locator('.happenings li', { hasText: /lease expired.*key: <b>lock<\/b>/ }).waitFor();
-    await later.getByLabel('Kind of event').selectOption('leader-lost');
-    await later.locator('.happenings li:first-child', { hasText: /why: .*former_leader: n/ }).waitFor();
+    const lease = later.locator('.happenings summary', { hasText: 'The lease of the key <b>lock</b> expired' });
+    await lease.waitFor();
+    await later.getByLabel('Warnings only').check();
+    await lease.waitFor({ state: 'detached' });
+    await later.getByLabel('Warnings only').uncheck();
+    await later.getByLabel('Search the events').fill('connection CLOSED');
+    await later.locator('.happenings > li:only-child summary', { hasText: 'took over from' }).click();
+    await later
+      .locator('.happenings li li', { hasText: /why: .*former_leader: n/ })
+      .first()
+      .waitFor();
     await later.close();
   });
 

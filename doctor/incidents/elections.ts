@@ -1,0 +1,186 @@
+/**
+ * Joins the events of each change of leader, and words it.
+ *
+ * Events are matched by their terms, and by their order in one member's log, so clocks that differ mix up no two
+ * elections. The cause is what the former leader said of itself. If it said nothing, the cause is how its run ended, and
+ * otherwise what the followers saw.
+ */
+import { listed } from '../../common/text/amounts.js';
+import type { PastEvent } from '../rules/examination.js';
+import { eventIn, fieldOf, isPlanned, lastedOf, lengthText, reasonOf, SLACK_MS } from './troubles.js';
+import { type Span, spanOf, type Trouble, troubleText } from './troubles.js';
+
+/** A member that finds the leader later than this took no part in its election. A fault takes as long to show. */
+const NEAR_MS = 3_000;
+/** A leader that hands over first finishes its writes. An older request to do so has failed. */
+const HANDOVER_MS = 15_000;
+/** The members of a cluster that was down start within this time of each other. */
+const START_MS = 60_000;
+
+/** The span is the time without a leader. It ends at Infinity if no winner is known. */
+export interface Election extends Span {
+  readonly former: string;
+  readonly won: PastEvent | undefined;
+  readonly events: readonly PastEvent[];
+}
+
+const termOf = (event: PastEvent | undefined): number => Number(fieldOf(event, 'term'));
+const isElected = ({ code }: PastEvent): boolean => code === 'leader-elected';
+const isReport = (event: PastEvent): boolean => fieldOf(event, 'reported_by') !== '';
+const isDeparture = (event: PastEvent): boolean => fieldOf(event, 'former_leader') !== '' && termOf(event) > 0;
+
+/** One member's lines about leaders, cut after each leader that it has found. `led` is the term of the one before. */
+function episodesOf(events: readonly PastEvent[], member: string): { led?: number; lines: PastEvent[] }[] {
+  const episodes: { led?: number; lines: PastEvent[] }[] = [{ lines: [] }];
+  for (const event of events.filter((each) => each.member === member && !isReport(each))) {
+    if (/^(leader-|role-changed)/.test(event.code)) episodes.at(-1)?.lines.push(event);
+    if (isElected(event)) episodes.push({ led: termOf(event), lines: [] });
+    if (event.code === 'previous-run') episodes.push({ lines: [] });
+  }
+  return episodes;
+}
+
+/** The events are in the order of their times. */
+export function electionsIn(events: readonly PastEvent[]): readonly Election[] {
+  const wins = new Map<number, PastEvent>();
+  for (const event of events.filter(isElected)) {
+    if (!wins.has(termOf(event)) || fieldOf(event, 'leader') === event.member) wins.set(termOf(event), event);
+  }
+  const byTerm = new Map<number, PastEvent[]>();
+  const addAfter = (led: number, lines: readonly PastEvent[]): void => {
+    const term = Math.min(...[...wins.keys()].filter((each) => each > led));
+    byTerm.set(term, [...(byTerm.get(term) ?? []), ...lines]);
+  };
+  /** A departure names the term that has ended, or already the next. */
+  const endedBy = (departure: PastEvent): number => {
+    const win = wins.get(termOf(departure));
+    const hasLed = fieldOf(win, 'leader') === fieldOf(departure, 'former_leader');
+    return termOf(departure) - (hasLed ? 0 : 1);
+  };
+  const isNew = (found: PastEvent): boolean => {
+    const win = wins.get(termOf(found));
+    return win?.member === fieldOf(found, 'leader') && found.at_ms - win.at_ms < NEAR_MS;
+  };
+  for (const member of new Set(events.map((event) => event.member))) {
+    for (const { led, lines } of episodesOf(events, member)) {
+      const departure = lines.find(isDeparture);
+      const found = lines.find(isElected);
+      if (departure !== undefined) {
+        const ended = led ?? endedBy(departure);
+        const recent = lines.filter(({ at_ms }) => at_ms > departure.at_ms - HANDOVER_MS);
+        // A member that finds the same leader again was only cut off.
+        if (termOf(found) !== ended) addAfter(ended, recent);
+      } else if (found !== undefined && isNew(found)) {
+        addAfter(termOf(found) - 1, lines);
+      }
+    }
+  }
+  for (const report of events.filter(isReport)) addAfter(endedBy(report), [report]);
+  return [...byTerm].map(([term, lines]) => electionOf(lines, wins.get(term))).sort((a, b) => a.from_ms - b.from_ms);
+}
+
+function electionOf(events: readonly PastEvent[], won: PastEvent | undefined): Election {
+  const to_ms = won?.at_ms ?? Infinity;
+  const departures = events.filter(isDeparture);
+  const former = fieldOf(departures[0], 'former_leader');
+  // Any other member may have been cut off long before the leader went.
+  const seen = departures.filter((each) => !isReport(each) && each.at_ms <= to_ms);
+  const [own, winners] = [former, won?.member].map((name) => seen.find(({ member }) => member === name));
+  const first = own ?? winners ?? seen.at(-1) ?? won ?? events[0];
+  const [, silence = 0, unit] = /^no message from the leader for (\d+) (ms|s)/.exec(fieldOf(first, 'why')) ?? [];
+  const from_ms = (first?.at_ms ?? to_ms) - Number(silence) * (unit === 's' ? 1_000 : 1);
+  return { from_ms, to_ms, former, won, events };
+}
+
+interface Cause {
+  /** Begins with "it" or "its", which is the former leader. Empty if the cause is unknown. */
+  readonly clause: string;
+  /** The trouble that the clause tells. */
+  readonly trouble?: Trouble | undefined;
+  /** It may lie with other members. */
+  readonly isShared?: boolean;
+  readonly isPlanned?: boolean;
+  /** The clause says only what the others saw. */
+  readonly isUnknown?: boolean;
+}
+
+/** What the former leader said of itself. */
+function ownCause(why: string, away: Trouble | undefined, disk: Trouble | undefined): Cause | undefined {
+  if (/disk took/.test(why)) {
+    const stood_ms = disk === undefined ? 0 : lastedOf(disk);
+    const stood = stood_ms > 0 ? `stood for ${lengthText(stood_ms)}` : 'stood for at least an election timeout';
+    return { clause: `its disk ${disk?.isOpen ? 'has stood or been slow since' : stood}`, trouble: disk };
+  }
+  if (/was paused/.test(why)) {
+    if (away && reasonOf(away) === 'stall') return { clause: troubleText(away, ['it']), trouble: away };
+    return { clause: why.replace(/^.*? was paused or its event loop was/, 'it was paused or') };
+  }
+  if (/is stopping/.test(why)) {
+    const trouble = away && isPlanned(away) ? away : undefined;
+    return { clause: trouble ? troubleText(trouble, ['it']) : 'it was stopped on request', trouble, isPlanned: true };
+  }
+  if (/move-leader/.test(why)) return { clause: 'it was asked to hand over (move-leader)', isPlanned: true };
+  if (/connection to NATS/.test(why)) return { clause: 'it had lost its connection to NATS', isShared: true };
+  if (/from a quorum/.test(why)) return { clause: 'it had lost its quorum', isShared: true };
+  if (/followers stored/.test(why)) return { clause: 'its followers had slow disks or links', isShared: true };
+  return why === '' || /asked a successor|newer term/.test(why) ? undefined : { clause: `it gave way: ${why}` };
+}
+
+function causeOf({ former, events, from_ms }: Election, troubles: readonly Trouble[]): Cause {
+  const [away, disk] = ['away', 'disk'].map((kind) => troubles.find((t) => t.kind === kind && t.member === former));
+  const said = events.filter((each) => each.code !== 'role-changed' && (each.member === former || isReport(each)));
+  const own = said.map((each) => ownCause(fieldOf(each, 'why'), away, disk)).findLast(Boolean);
+  if (own !== undefined) return own;
+  const saw = (pattern: RegExp) => events.some((each) => isDeparture(each) && pattern.test(fieldOf(each, 'why')));
+  const restart = eventIn(away, 'previous-run');
+  if (away && restart) {
+    // A member may have been stopped or killed because it had failed in another way.
+    const hasEndedThen = Math.abs(spanOf(restart).from_ms - from_ms) < 2 * SLACK_MS;
+    const isCause = saw(/connection closed/) || (hasEndedThen && fieldOf(restart, 'ended_at') !== '');
+    if (isCause) return { clause: troubleText(away, ['it']), trouble: away, isPlanned: isPlanned(away) };
+  }
+  if (saw(/connection closed/)) return { clause: 'its process or NATS server exited' };
+  if (saw(/asked a successor/)) return { clause: 'it handed over', isUnknown: true };
+  if (saw(/no message from/)) return { clause: 'it fell silent', isUnknown: true };
+  return { clause: '', isUnknown: former !== '', isShared: true };
+}
+
+function headlineOf({ former, won, events }: Election, { clause, isUnknown }: Cause): string {
+  const unknown = isUnknown ? ', cause unknown' : '';
+  const which = clause && `, ${clause.replace(/^it /, 'which ').replace(/^its /, 'whose ')}`;
+  const leader = fieldOf(won, 'leader');
+  if (won === undefined) {
+    if (events.some(({ member }) => member === former))
+      return `${former}${which && `${which},`} stepped down${unknown}.`;
+    const members = [...new Set(events.map(({ member }) => member))].sort();
+    return `${listed(members)} lost the leader ${former}${which}${unknown}.`;
+  }
+  if (former === '') return `${leader} was elected leader in term ${termOf(won)}.`;
+  if (former === leader) return `${former}${which && `${which},`} was elected again${unknown}.`;
+  return `${leader} took over from ${former}${which}${unknown}.`;
+}
+
+/** Tells an election, and picks the troubles that are part of it. `untold` are those that its text leaves out. */
+export function explain(election: Election, troubles: readonly Trouble[]) {
+  const { former, from_ms, to_ms, won } = election;
+  const near = troubles.filter((each) => {
+    // Nothing shows when a member was killed, if it was back before it was missed.
+    const began_ms = each.from_ms - (reasonOf(each) === 'restart' ? NEAR_MS : 0);
+    const isDuring = began_ms <= to_ms + SLACK_MS && (each.isOpen || each.to_ms >= from_ms - SLACK_MS);
+    // The members know of no former leader, so they have all been restarted.
+    if (former === '') return reasonOf(each) === 'restart' && each.to_ms <= to_ms && each.to_ms > to_ms - START_MS;
+    return (each.kind === 'away' || each.kind === 'disk') && isDuring && each.from_ms >= from_ms - NEAR_MS;
+  });
+  const cause = causeOf(election, near);
+  const isShared = cause.isShared === true || to_ms - from_ms > NEAR_MS;
+  const isPart = (each: Trouble): boolean =>
+    each.member === former ? each.kind === 'away' : isShared && each.from_ms <= to_ms;
+  const untold = near.filter((each) => each !== cause.trouble && isPart(each));
+  const gap = won === undefined ? 'No leader has been found since.' : `No leader for ${lengthText(to_ms - from_ms)}.`;
+  return {
+    text: former === '' ? headlineOf(election, cause) : `${headlineOf(election, cause)} ${gap}`,
+    isPlanned: cause.isPlanned === true,
+    troubles: cause.trouble ? [cause.trouble, ...untold] : untold,
+    untold,
+  };
+}

@@ -1,0 +1,215 @@
+/**
+ * Groups the members' events into incidents, each told in a sentence or a few. `doctor` and the inspector show them.
+ *
+ * An incident is an election with the troubles that led to it, or a trouble without an election. It also takes the
+ * symptoms that its members had meanwhile. Any other event is told by itself, together with its repeats.
+ */
+import { counted, listed } from '../../common/text/amounts.js';
+import { DAY_MS, MINUTE_MS } from '../../common/text/durations.js';
+import type { PastEvent } from '../rules/examination.js';
+import { type Election, electionsIn, explain } from './elections.js';
+import { fieldOf, hasSnapshot, isPlanned, lastedOf, lengthOf, lengthText, longestOf, overlap } from './troubles.js';
+import { reasonOf, type Span, spanOf, stallText, type Trouble, troublesIn, troubleText } from './troubles.js';
+
+/** Troubles of several members that begin this close together are one. A member takes as long to find its leader. */
+const TOGETHER_MS = 3_000;
+const REPEAT_MS = 10 * MINUTE_MS;
+/** The code and text of the lines that another problem causes. An expensive request is slow by its own fault. */
+const SYMPTOM =
+  /^(slow-request (?!.*a lot of data)|slow-sync|event-loop|role-|leader-|nats-slow|recovered NATS|peer-unr|waiting-)/;
+const ROUTINE = /^(role-changed|leader-elected|recovered|peer-unreachable|waiting-.*|first-inspection)$/;
+
+/** What is left out last has the highest weight. */
+export const WEIGHT = { routine: 0, slow: 1, other: 2, disruption: 3, loss: 4 } as const;
+
+export interface Incident {
+  /** When it began. For a line that was repeated, when it was last logged. */
+  readonly at_ms: number;
+  readonly text: string;
+  readonly isWarning: boolean;
+  /** It has not ended. */
+  readonly isOpen: boolean;
+  /** It is an election or a trouble, as opposed to a line that stands by itself. */
+  readonly isDisruption: boolean;
+  readonly weight: number;
+  /** Oldest first. Each event is in exactly one incident. */
+  readonly events: readonly PastEvent[];
+}
+
+interface Group {
+  readonly election?: Election & ReturnType<typeof explain>;
+  readonly troubles: Trouble[];
+  readonly symptoms: PastEvent[];
+}
+
+const byTime = (a: { at_ms: number }, b: { at_ms: number }): number => a.at_ms - b.at_ms;
+
+/** Oldest first. */
+export function incidentsIn(unordered: readonly PastEvent[]): readonly Incident[] {
+  const events = unordered.toSorted(byTime);
+  const free = new Set(troublesIn(events));
+  const groups: Group[] = [];
+  for (const election of electionsIn(events)) {
+    const explained = explain(election, [...free]);
+    for (const trouble of explained.troubles) free.delete(trouble);
+    groups.push({ election: { ...election, ...explained }, troubles: [...explained.troubles], symptoms: [] });
+  }
+  for (const trouble of free) {
+    const group = groups.findLast((each) => belongsTo(each, trouble));
+    if (group === undefined) groups.push({ troubles: [trouble], symptoms: [] });
+    else group.troubles.push(trouble);
+  }
+  const grouped = new Set(groups.flatMap(eventsOf));
+  const others: PastEvent[] = [];
+  for (const event of events.filter((each) => !grouped.has(each))) {
+    const group = groups.findLast((each) => isSymptom(each, event));
+    (group?.symptoms ?? others).push(event);
+  }
+  return [...groups.map(incidentOf), ...repeatsIn(others).map(plainIncident)].sort(byTime);
+}
+
+export const ageOf = ({ at_ms, events: [first] }: Incident): number => (first ? first.age_ms + first.at_ms - at_ms : 0);
+
+export const isRecent = (incident: Incident): boolean => incident.isOpen || ageOf(incident) < DAY_MS;
+
+const eventsOf = ({ election, troubles, symptoms }: Group): PastEvent[] =>
+  [...(election?.events ?? []), ...troubles.flatMap(({ events }) => events), ...symptoms].sort(byTime);
+
+/** Whether a trouble of this member lasted during the span. */
+const troubled = ({ troubles }: Group, member: string, span: Span): boolean =>
+  troubles.some((each) => {
+    const after_ms = each.isOpen ? Infinity : reasonOf(each) === 'restart' ? TOGETHER_MS : 0;
+    return each.member === member && overlap({ from_ms: each.from_ms, to_ms: each.to_ms + after_ms }, span);
+  });
+
+function belongsTo(group: Group, trouble: Trouble): boolean {
+  const reason = reasonOf(trouble);
+  if (reason === 'behind') return troubled(group, trouble.member, { ...trouble, to_ms: trouble.from_ms });
+  if (group.election !== undefined || ['restart', 'stall', 'disk'].includes(reason)) return false;
+  const isAlike = (each: Trouble): boolean => reasonOf(each) === reason && each.member !== trouble.member;
+  return group.troubles.every((each) => isAlike(each) && Math.abs(each.from_ms - trouble.from_ms) < TOGETHER_MS);
+}
+
+function isSymptom(group: Group, event: PastEvent): boolean {
+  const { election, troubles } = group;
+  const span = spanOf(event);
+  if (/quota exceeded/.test(event.text)) return troubles[0]?.kind === 'quota' && troubled(group, event.member, span);
+  if (!SYMPTOM.test(`${event.code} ${event.text}`)) return false;
+  // Only one member may be without a leader, if no winner is known.
+  const hadNoLeader = election?.won !== undefined || election?.events.some(({ member }) => member === event.member);
+  return (
+    (election !== undefined && hadNoLeader === true && overlap(election, span)) || troubled(group, event.member, span)
+  );
+}
+
+function incidentOf(group: Group): Incident {
+  const { election, troubles, symptoms } = group;
+  const told = election?.untold ?? troubles.filter((each, index) => index === 0 || each.kind !== 'behind');
+  const lagging = troubles.filter((each) => each.kind === 'behind' && !told.includes(each));
+  const isUnknown = told.some((each) => reasonOf(each) === 'silence' && each.member !== election?.former);
+  const slowest = longestOf(symptoms.filter(({ code }) => code === 'slow-request'));
+  const busiest = troubles.flatMap(({ events }) => events.map((each) => fieldOf(each, 'busiest_client'))).find(Boolean);
+  const story = [...sentencesOf(told), ...(isUnknown ? ['Cause unknown.'] : [])];
+  // The troubles of other members come first, because they led to the election.
+  if (election)
+    story.splice(told.some(({ member }) => member !== election.former) ? story.length : 0, 0, election.text);
+  const sentences = [
+    ...story,
+    ...lagging.filter(hasSnapshot).map(({ member }) => `${member} caught up from a snapshot.`),
+    ...lagging.filter(({ isOpen }) => isOpen).map(({ member }) => `${member} is still behind the leader.`),
+    ...(busiest ? [`The busiest client was ${busiest}.`] : []),
+    ...(slowest && lengthOf(slowest) >= 1_000 ? [`Requests took up to ${lengthText(lengthOf(slowest))}.`] : []),
+  ];
+  const faults = troubles.filter((each) => !isPlanned(each) && each.kind !== 'behind');
+  const isFirst = election?.former === '' && troubles.length === 0;
+  const isCalm = election === undefined || election.isPlanned || election.former === '';
+  const hasCrash = faults.some((each) => reasonOf(each) === 'restart');
+  const isOpen = election?.to_ms === Infinity || troubles.some((each) => each.isOpen);
+  return {
+    at_ms: Math.min(election?.from_ms ?? Infinity, ...troubles.map(({ from_ms }) => from_ms)),
+    text: sentences.join(' '),
+    isWarning: !isCalm || faults.length > 0 || isOpen,
+    isOpen,
+    isDisruption: true,
+    weight: hasCrash || isOpen ? WEIGHT.loss : isFirst ? WEIGHT.routine : WEIGHT.disruption,
+    events: eventsOf(group),
+  };
+}
+
+/** Members that had the same trouble share a sentence. */
+function sentencesOf(troubles: readonly Trouble[]): string[] {
+  const wordsOf = (trouble: Trouble): string => troubleText(trouble, [], 0);
+  return troubles.flatMap((trouble) => {
+    const alike = troubles.filter((each) => wordsOf(each) === wordsOf(trouble));
+    if (alike[0] !== trouble) return [];
+    const members = [...new Set(alike.map(({ member }) => member))].sort();
+    return `${troubleText(trouble, members, Math.max(...alike.map(lastedOf)))}.`;
+  });
+}
+
+const isLoss = (event: PastEvent): boolean =>
+  event.code === 'lock-broken' ||
+  (event.code === 'lease-expired' && (/a lock/.test(event.text) || !/first TTL/.test(event.text)));
+
+/** Events are alike if they differ only in their member, their figures, or fields other than the cause. */
+function repeatsIn(events: readonly PastEvent[]): readonly (readonly PastEvent[])[] {
+  const all: PastEvent[][] = [];
+  const latest = new Map<string, PastEvent[]>();
+  for (const event of events) {
+    const words = `${event.text} ${fieldOf(event, 'why')} ${fieldOf(event, 'drill')}`.replace(/\d+( \w+)?/g, '');
+    const kind = isLoss(event) ? `${event.at_ms} ${event.details}` : words;
+    const repeats = latest.get(kind) ?? [];
+    if (event.at_ms - (repeats.at(-1)?.at_ms ?? -Infinity) < REPEAT_MS) {
+      repeats.push(event);
+    } else {
+      const first = [event];
+      all.push(first);
+      latest.set(kind, first);
+    }
+  }
+  return all;
+}
+
+function plainIncident(events: readonly PastEvent[]): Incident {
+  const worst = longestOf(events) as PastEvent;
+  const members = [...new Set(events.map(({ member }) => member))].sort();
+  const count = events.reduce((sum, each) => sum + (Number(fieldOf(each, 'times')) || 1), 0);
+  const others = members.length > 1 ? `, on ${listed(members)}` : '';
+  const repeats = count > 1 ? ` This happened ${counted(count, 'time')}${others}.` : '';
+  return {
+    at_ms: events.at(-1)?.at_ms ?? 0,
+    text: `${plainText(worst).replace(/\.$/, '')}.${repeats}`,
+    isWarning: worst.level !== 'info' || isLoss(worst),
+    isOpen: false,
+    isDisruption: false,
+    weight: weightOf(worst),
+    events,
+  };
+}
+
+function weightOf(event: PastEvent): number {
+  if (isLoss(event) || event.level === 'error') return WEIGHT.loss;
+  if (ROUTINE.test(event.code)) return WEIGHT.routine;
+  return /^(slow-|event-loop|lease-)/.test(event.code) ? WEIGHT.slow : WEIGHT.other;
+}
+
+function plainText(event: PastEvent): string {
+  const { member, code, text, details, fields } = event;
+  const asLogged = `${member} logged: ${text}${details && ` (${details})`}`;
+  if (fields === undefined) return asLogged;
+  const { why = 'cause unknown', key, lock, client, op = 'request', former_leader } = fields;
+  const length = lengthText(lengthOf(event));
+  const by = client ? ` (${client})` : '';
+  const theLock = lock ? `The lock ${lock}` : 'A lock';
+  if (code === 'lock-broken') return `${theLock} was taken from its holder: ${why}${by}`;
+  if (code === 'lease-expired' && /a lock/.test(text)) return `${theLock} was lost when its lease expired: ${why}`;
+  if (code === 'lease-expired') return `${key ? `The lease of the key ${key}` : 'A lease'} expired: ${why}`;
+  if (code === 'event-loop-stalled') return `${member} ${stallText(event, ` for ${length}`)}`;
+  if (code === 'slow-sync') return `The disk of ${member} took ${length} for one sync`;
+  if (code === 'leader-lost' && former_leader) return `${member} lost contact with the leader ${former_leader}: ${why}`;
+  if (code !== 'slow-request') return asLogged;
+  // It may have waited during a stall, before the member could read it.
+  const took = lengthText(lengthOf(event) + Number(fields['unread_ms_max'] ?? 0));
+  const cause = text.replace(/^slow request: (?=waited)/, 'it ').replace(/^slow request: /, '');
+  return `A ${op}${key ? ` of ${key}` : ''}${client ? ` from ${client}` : ''} took up to ${took} on ${member}: ${cause}`;
+}

@@ -1,0 +1,193 @@
+/** Joins the events about one problem of one member into a trouble, which has a beginning and an end, and words it. */
+import { listed } from '../../common/text/amounts.js';
+import { durationText } from '../../common/text/durations.js';
+import type { PastEvent } from '../rules/examination.js';
+
+/** Things that are this close in time overlap. It allows for lines that wait for a tick, and for errors of clocks. */
+export const SLACK_MS = 1_000;
+/** A shorter stall or sync is common on a busy machine, and makes no trouble by itself. */
+const LONG_MS = 1_500;
+/** A node logs the end of some problems only after they have been absent for so long. */
+const CALM_MS = 5_000;
+const THROTTLE_MS = 10_000;
+
+/** `away`: the member is down, stands still, or is cut off. */
+type Kind = 'away' | 'disk' | 'behind' | 'overload' | 'quota' | 'memory';
+
+export interface Span {
+  readonly from_ms: number;
+  readonly to_ms: number;
+}
+
+export interface Trouble extends Span {
+  readonly kind: Kind;
+  readonly member: string;
+  /** It has not ended. `to_ms` is then the time of its last event. */
+  readonly isOpen: boolean;
+  readonly events: readonly PastEvent[];
+}
+
+/** An event's code and text, the kind of trouble that it is about, and whether that trouble goes on after it. */
+const SIGNS: readonly (readonly [line: RegExp, kind: Kind, isOpen: boolean])[] = [
+  [/^(member-silent|nats-unreachable) /, 'away', true],
+  [/^(previous-run |event-loop-stalled |recovered (member|NATS) is reachable|other NATS server exited)/, 'away', false],
+  [/^disk-slow /, 'disk', true],
+  [/^(slow-sync |recovered the disk)/, 'disk', false],
+  [/^(member-behind |catching-up (catching up with|fetching))/, 'behind', true],
+  [/^(catching-up |caught-up |recovered .*accepting watchers)/, 'behind', false],
+  [/^overloaded /, 'overload', true],
+  [/^recovered no longer overloaded/, 'overload', false],
+  [/^quota-full /, 'quota', true],
+  [/^recovered the quota/, 'quota', false],
+  [/^memory-full /, 'memory', true],
+  [/^recovered memory is no longer full/, 'memory', false],
+];
+
+export const fieldOf = (event: PastEvent | undefined, name: string): string => event?.fields?.[name] ?? '';
+
+export const overlap = (a: Span, b: Span): boolean =>
+  a.from_ms <= b.to_ms + SLACK_MS && b.from_ms <= a.to_ms + SLACK_MS;
+
+/** `340 ms`, `1.4 s`, `3 min`. */
+export const lengthText = (ms: number): string =>
+  ms >= 1_000 && ms < 10_000 ? `${Number((ms / 1_000).toFixed(1))} s` : durationText(ms);
+
+/** How long the thing took that the event reports, by the clock of its member alone. 0 if it does not say. */
+export function lengthOf(event: PastEvent): number {
+  const down_ms = event.at_ms + (event.clock_offset_ms ?? 0) - Date.parse(fieldOf(event, 'ended_at'));
+  const names = ['stalled_ms', 'took_ms', 'lasted_ms', 'silent_ms', 'after_ms', 'log_sync_under_way_ms'];
+  return Math.max(0, down_ms || 0, ...names.map((name) => Number(fieldOf(event, name)) || 0));
+}
+
+export const longestOf = (events: readonly PastEvent[]): PastEvent | undefined =>
+  events.toSorted((a, b) => lengthOf(a) - lengthOf(b)).at(-1);
+
+/** When the thing happened that the event reports. */
+export function spanOf(event: PastEvent): Span {
+  const isCalm = event.code === 'recovered' && fieldOf(event, 'lasted_ms') !== '' && !/watchers/.test(event.text);
+  const to_ms = event.at_ms - (isCalm ? CALM_MS : Number(fieldOf(event, 'ago_ms')) || 0);
+  // A member logs each connection that NATS dropped during its stall, all but the first one late.
+  const late_ms = event.code === 'nats-slow-consumer' ? THROTTLE_MS : 0;
+  return { from_ms: to_ms - lengthOf(event) - late_ms, to_ms };
+}
+
+export const eventIn = (trouble: Trouble | undefined, code: string): PastEvent | undefined =>
+  longestOf(trouble?.events.filter((event) => event.code === code) ?? []);
+
+/** The trouble that this event shows by itself, if any. */
+function troubleOf(event: PastEvent): Trouble | undefined {
+  const sign = SIGNS.find(([line]) => line.test(`${event.code} ${event.text}`));
+  if (sign === undefined) return undefined;
+  if (/^(event-loop-stalled|slow-sync)$/.test(event.code) && lengthOf(event) < LONG_MS) return undefined;
+  const member = fieldOf(event, 'member') || fieldOf(event, 'to') || event.member;
+  return { kind: sign[1], isOpen: sign[2], member, ...spanOf(event), events: [event] };
+}
+
+function continues(trouble: Trouble, next: Trouble): boolean {
+  if (trouble.kind !== next.kind || trouble.member !== next.member) return false;
+  if (eventIn(next, 'previous-run') && eventIn(trouble, 'previous-run')) return false;
+  return overlap(trouble.isOpen ? { ...trouble, to_ms: Infinity } : trouble, next);
+}
+
+/** Whether the event ends an open trouble whose own last line will never come. */
+function cutsShort(event: PastEvent, { kind, member, events }: Trouble): boolean {
+  if (kind !== 'away') return event.code === 'previous-run' && event.member === member;
+  // A member that follows a leader no longer watches the others.
+  const last = events.at(-1);
+  const follows = event.code === 'leader-elected' && fieldOf(event, 'leader') !== event.member;
+  return follows && last?.code === 'member-silent' && last.member === event.member;
+}
+
+/** The events are in the order of their times. */
+export function troublesIn(events: readonly PastEvent[]): readonly Trouble[] {
+  const troubles: Trouble[] = [];
+  for (const event of events) {
+    for (const [index, each] of troubles.entries()) {
+      if (each.isOpen && cutsShort(event, each)) troubles[index] = { ...each, isOpen: false, to_ms: event.at_ms };
+    }
+    const next = troubleOf(event);
+    if (next === undefined) continue;
+    const before = troubles.findLast((each) => continues(each, next));
+    if (before === undefined) {
+      troubles.push(next);
+      continue;
+    }
+    troubles[troubles.indexOf(before)] = {
+      ...next,
+      from_ms: Math.min(before.from_ms, next.from_ms),
+      to_ms: Math.max(before.to_ms, next.to_ms),
+      events: [...before.events, event],
+    };
+  }
+  return troubles;
+}
+
+/** Why a member was away, as far as its own events say. `silence`: they say nothing. */
+export function reasonOf(trouble: Trouble): Kind | 'restart' | 'stall' | 'nats' | 'silence' {
+  if (trouble.kind !== 'away') return trouble.kind;
+  if (eventIn(trouble, 'previous-run')) return 'restart';
+  const stall = eventIn(trouble, 'event-loop-stalled');
+  // A short stall does not explain a long absence.
+  if (stall && lengthOf(stall) >= (trouble.to_ms - trouble.from_ms) / 2) return 'stall';
+  return trouble.events.some(({ text }) => text.startsWith('NATS ')) ? 'nats' : 'silence';
+}
+
+export const isPlanned = (trouble: Trouble): boolean => eventIn(trouble, 'previous-run')?.level === 'info';
+
+export const hasSnapshot = ({ events }: Trouble): boolean => events.some(({ text }) => text === 'snapshot received');
+
+/** 0 if that is unknown. */
+export function lastedOf(trouble: Trouble): number {
+  if (trouble.isOpen) return 0;
+  const reason = reasonOf(trouble);
+  if (reason === 'restart' || reason === 'silence') return trouble.to_ms - trouble.from_ms;
+  const measured = trouble.events.filter(({ code }) => reason !== 'stall' || code === 'event-loop-stalled');
+  return Math.max(...measured.map(lengthOf));
+}
+
+/** What happened to `who`, without a full stop. That may be several members which had this same trouble. */
+export function troubleText(trouble: Trouble, who: readonly string[], lasted_ms = lastedOf(trouble)): string {
+  const names = listed(who);
+  const [is, was] = who.length > 1 ? ['are', 'were'] : ['is', 'was'];
+  const be = trouble.isOpen ? `${is} still` : was;
+  const time = lasted_ms > 0 ? ` for ${lengthText(lasted_ms)}` : '';
+  const has = (pattern: RegExp): boolean => trouble.events.some(({ text }) => pattern.test(text));
+  switch (reasonOf(trouble)) {
+    case 'restart':
+      return `${names} ${endText(trouble, was)}, and ${time ? `${was} down${time}` : 'restarted'}`;
+    case 'stall':
+      return `${names} ${stallText(eventIn(trouble, 'event-loop-stalled'), time)}`;
+    case 'nats':
+      return `${names} ${be} cut off from NATS${time}${has(/server exited/) ? ': the local NATS server exited' : ''}`;
+    case 'disk': {
+      const hasStood = longestOf(trouble.events)?.code === 'slow-sync' && !trouble.isOpen;
+      return `The disk of ${names} ${hasStood ? 'stood' : `${trouble.isOpen ? 'is still' : 'was'} slow`}${time}`;
+    }
+    case 'behind':
+      return `${names} ${be} behind the leader${time}${hasSnapshot(trouble) ? ', and caught up from a snapshot' : ''}`;
+    case 'overload':
+      return `${names} ${be} overloaded${time}, and rejected requests`;
+    case 'quota':
+      return `The store ${trouble.isOpen ? 'is still' : 'was'} full${time}: ${names} reached the quota, so puts failed`;
+    case 'memory':
+      return `${names} ${be} out of memory for keys${time}. A leader rejects puts in that state`;
+    case 'away':
+    case 'silence': {
+      const observers = new Set(trouble.events.map(({ member }) => member).filter((name) => name !== trouble.member));
+      return `${names} ${be} unreachable from ${listed([...observers].sort())}${time}`;
+    }
+  }
+}
+
+function endText(trouble: Trouble, was: string): string {
+  const restart = eventIn(trouble, 'previous-run');
+  if (isPlanned(trouble)) return `${was} stopped on request`;
+  if (restart?.text.endsWith('killed')) return `${was} killed or lost power`;
+  const error = fieldOf(restart, 'error');
+  return `crashed with exit code ${fieldOf(restart, 'exit_code') || 'unknown'}${error && ` (${error})`}`;
+}
+
+export function stallText(stall: PastEvent | undefined, time: string): string {
+  const isBusy = /was busy/.test(fieldOf(stall, 'why'));
+  return `stalled${time} (${isBusy ? 'busy with its own work' : 'paused, starved of CPU or blocked in a system call'})`;
+}

@@ -1,0 +1,51 @@
+/** The rows of the list of events: the members' incidents, with what this page has seen of them. */
+import type { Incident } from '../../../doctor/incidents/incidents.js';
+import type { PastEvent } from '../../../doctor/rules/examination.js';
+import type { LoggedEvent } from './event-log.js';
+
+/** What the page sees this close to a line of an incident is part of that incident. */
+const near_ms = 2_000;
+
+export type Line = LoggedEvent & Partial<PastEvent>;
+
+export interface Row extends Pick<Incident, 'at_ms' | 'text' | 'isWarning' | 'isOpen'> {
+  /** It stays the same while an incident gains lines. */
+  readonly id: string;
+  /** Oldest first. */
+  readonly lines: readonly Line[];
+}
+
+/** Newest first. */
+export function rowsOf(incidents: readonly Incident[], seen: readonly LoggedEvent[]): readonly Row[] {
+  const rows = incidents.map((incident) => ({ ...incident, lines: [...incident.events] as Line[] }));
+  const disruptions = rows.filter(({ isDisruption }) => isDisruption);
+  const alone: Omit<Row, 'id'>[] = [];
+  for (const entry of seen) {
+    const isNear = ({ at_ms }: { readonly at_ms: number }): boolean => Math.abs(at_ms - entry.at_ms) < near_ms;
+    const row = disruptions.findLast((each) => isNear(each) || each.events.some(isNear));
+    const text = `${entry.member} ${entry.text}.`;
+    if (row !== undefined && entry.kind === undefined) row.lines.push(entry);
+    // The first role that the page sees is no event, but a recording has nothing else to begin with.
+    else if (entry.kind !== 'state' || incidents.length === 0)
+      alone.push({ at_ms: entry.at_ms, text, isWarning: false, isOpen: false, lines: [entry] });
+  }
+  const counts = new Map<string, number>();
+  return [...rows, ...alone]
+    .sort((a, b) => a.at_ms - b.at_ms)
+    .map((row) => {
+      const lines = row.lines.toSorted((a, b) => a.at_ms - b.at_ms);
+      const first = lines.find(({ code }) => code !== undefined) ?? lines[0];
+      const name = `${first?.member} ${Math.round((first?.at_ms ?? 0) + (first?.clock_offset_ms ?? 0))}`;
+      counts.set(name, (counts.get(name) ?? 0) + 1);
+      return { ...row, lines, id: `${name} ${counts.get(name)}` };
+    })
+    .reverse();
+}
+
+/** Whether each word of the search is in the row's sentence, or in one of its lines. */
+export function matches({ text, lines }: Row, search: string): boolean {
+  const texts = lines.flatMap((line) => [line.member, line.text, line.code, line.details]);
+  const all = [text, ...texts].join(' ').toLowerCase();
+  const words = search.toLowerCase().split(/\s+/);
+  return words.every((word) => all.includes(word));
+}
