@@ -1,5 +1,6 @@
 /** The watch command: what it asks for, its variables, what it runs, and how it ends. */
 import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
 import type { WatchEvent, Watcher, WatchOptions, WatchResponse } from '../../../client/watch-types.js';
 import { errorOf } from '../../../common/api/errors.js';
@@ -19,14 +20,18 @@ const response = (events: readonly WatchEvent[], initial = false): WatchResponse
 
 /** Yields `responses` and then fails, or ends when it is no longer read. */
 function watcherOf(responses: readonly WatchResponse[], error?: Error): Watcher {
+  const events = new EventEmitter();
   const watcher: Watcher = {
     [Symbol.asyncDispose]: () => watcher.cancel(),
     created: error === undefined || 'compactRevision' in error ? Promise.resolve(header) : Promise.reject(error),
     revision: 0,
-    on: () => watcher,
+    on: (name, listener) => {
+      events.on(name, listener);
+      return watcher;
+    },
     off: () => watcher,
     requestProgress: async () => undefined,
-    cancel: async () => undefined,
+    cancel: async () => void events.emit('end'),
     async *[Symbol.asyncIterator]() {
       yield* responses;
       if (error !== undefined) throw error;
