@@ -8,14 +8,17 @@ function withEchoOut() {
   const clock = manualClock();
   const socket = { bytesRead: 0 };
   const echoes = new Echoes(socket, clock, 1_000);
-  echoes.send(() => true);
+  const sent: Uint8Array[] = [];
+  const send = (): void => echoes.send((echo) => sent.push(echo) > 0);
+  const returnLast = (): void => echoes.returned(sent.at(-1) as Uint8Array);
+  send();
   const isOverdueAfter = (time_ms: number, bytes: number): boolean => {
     clock.stall(time_ms);
     socket.bytesRead += bytes;
     echoes.isLate();
     return echoes.isOverdue();
   };
-  return { echoes, isOverdueAfter };
+  return { clock, echoes, send, returnLast, isOverdueAfter };
 }
 
 test('an echo may wait behind data, but not behind a trickle', () => {
@@ -25,10 +28,25 @@ test('an echo may wait behind data, but not behind a trickle', () => {
 });
 
 test('a far server gets time for a lost packet', () => {
-  const { echoes, isOverdueAfter } = withEchoOut();
+  const { send, returnLast, isOverdueAfter } = withEchoOut();
   assert.ok(!isOverdueAfter(300, 0));
-  echoes.returned(new Uint8Array(8));
-  echoes.send(() => true);
+  returnLast();
+  send();
   assert.ok(!isOverdueAfter(1_800, 0));
   assert.ok(isOverdueAfter(200, 0));
+});
+
+test('a lost or a repeated echo changes no later measurement', () => {
+  const { clock, echoes, send, returnLast } = withEchoOut();
+  for (let step = 0; step < 30; step++) {
+    // The first of the two is lost.
+    send();
+    clock.stall(300);
+    send();
+    clock.stall(2);
+    returnLast();
+    returnLast();
+  }
+  assert.equal(echoes.round_trip_ms, 2);
+  assert.ok(!echoes.isLate());
 });

@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import { type Clock, stallMeter } from '../../../common/base/clock.js';
 import { RoundTrip } from '../../../common/network/round-trip.js';
 
-/** An extran echo follows after this many published bytes. */
+/** An extra echo follows after this many published bytes. */
 const BYTES_BEFORE_ECHO = 4 * 1024 * 1024;
 /**
  * More than a healthy connection receives during one round trip, yet only one socket read: a connection that the server
@@ -30,6 +30,10 @@ const RECOVERY_ROUND_TRIPS = 3;
 /** The shortest of several round trips shows the distance to the server. A few may all have met a busy process. */
 const SAMPLES = { min: 8, max: 24 };
 
+/** An echo carries the count of published bytes, and its own number. */
+const ECHO_BYTES = 16;
+const NUMBER_OFFSET = 8;
+
 /** Still readable after the socket has closed. */
 type ReadSocket = Pick<Socket, 'bytesRead'>;
 
@@ -39,7 +43,8 @@ export class Echoes {
   private echoed = 0;
   private passed = 0;
   /** For each echo that is not back: how much had been received when it left, or when the stall before it ended. */
-  private in_flight: { readonly sent_ms: number; readonly received: number }[] = [];
+  private in_flight: { readonly number: number; readonly sent_ms: number; readonly received: number }[] = [];
+  private last_number = 0;
   /** How much had been received when this process went on after a stall, until the next echo leaves. */
   private resumed_at = Infinity;
   private returned_ms: number;
@@ -112,13 +117,16 @@ export class Echoes {
     return this.published - this.echoed > BYTES_BEFORE_ECHO;
   }
 
-  /** Sends the next echo, which carries the count of published bytes; `send` returns false if it could not. */
-  send(send: (count: Uint8Array) => boolean): void {
+  /** Sends the next echo; `send` returns false if it could not. */
+  send(send: (echo: Uint8Array) => boolean): void {
     this.echoed = this.published;
-    const count = new Uint8Array(8);
-    new DataView(count.buffer).setFloat64(0, this.published);
+    this.last_number++;
+    const view = new DataView(new ArrayBuffer(ECHO_BYTES));
+    view.setFloat64(0, this.published);
+    view.setFloat64(NUMBER_OFFSET, this.last_number);
     const received = Math.min(this.received(), this.resumed_at);
-    if (send(count)) this.in_flight.push({ sent_ms: this.clock.now_ms(), received });
+    if (send(new Uint8Array(view.buffer)))
+      this.in_flight.push({ number: this.last_number, sent_ms: this.clock.now_ms(), received });
     this.resumed_at = Infinity;
   }
 
@@ -127,11 +135,17 @@ export class Echoes {
     this.resumed_at = Math.min(this.resumed_at, this.received());
   }
 
-  returned(count: Uint8Array): void {
-    if (count.length >= 8) this.passed = new DataView(count.buffer, count.byteOffset).getFloat64(0);
-    const echo = this.in_flight.shift();
+  /** Echoes return in order, so the earlier ones that are not back are lost. A repeated one is ignored. */
+  returned(bytes: Uint8Array): void {
+    if (bytes.length !== ECHO_BYTES) return;
+    const view = new DataView(bytes.buffer, bytes.byteOffset);
+    const number = view.getFloat64(NUMBER_OFFSET);
+    const echo = this.in_flight.find((each) => each.number === number);
+    if (echo === undefined) return;
+    this.in_flight = this.in_flight.filter((each) => each.number > number);
+    this.passed = view.getFloat64(0);
     this.returned_ms = this.clock.now_ms();
-    if (echo !== undefined) this.addSample(this.returned_ms - echo.sent_ms);
+    this.addSample(this.returned_ms - echo.sent_ms);
     this.noteProgress();
   }
 
