@@ -53,6 +53,7 @@ const LOG_CODES = {
   'peer-refused': 'lasting',
   'nats-unreachable': 'passing',
   'nats-refused': 'passing',
+  'nats-account-missing': 'lasting',
   'nats-slow-consumer': 'passing',
   'certificate-expiring': 'lasting',
   'certificate-expired': 'lasting',

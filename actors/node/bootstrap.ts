@@ -18,6 +18,7 @@ import type { LogState } from '../../store/ports.js';
 import type { BootstrapMessage } from '../../transport/ports/peers.js';
 import type { PeerEvent } from '../shared/messages/peers.js';
 import { logDroppedFrames } from '../shared/logging/peer-warnings.js';
+import { SubscriptionRenewals } from '../shared/services/subscription-renewals.js';
 import type { JoinInput } from './join-input.js';
 import { type Acceptance, JoinAttempt } from './join.js';
 
@@ -54,6 +55,7 @@ class Bootstrap {
   readonly #warned = new Set<string>();
   /** [safety] Null for a restored directory: another cluster's log must not be applied to its state. */
   readonly #joining: JoinAttempt | null;
+  readonly #renewals: SubscriptionRenewals;
 
   constructor(
     private readonly input: JoinInput,
@@ -70,6 +72,7 @@ class Bootstrap {
       if (outcome instanceof Error) reject(outcome);
       else resolve(outcome);
     };
+    this.#renewals = new SubscriptionRenewals(ports);
     this.#joining = restored ? null : new JoinAttempt(ports, settings, self.member.id, settle);
   }
 
@@ -91,12 +94,14 @@ class Bootstrap {
     this.#hasEnded = true;
     ports.clock.clearTimeout(this.#timer);
     inbox.receive = null;
+    this.#renewals.noteMissing(0);
   }
 
   /** Queries all listed members again. */
   #startRound(): void {
     const { ports, self, services, settings } = this.input;
     services.nats.tick();
+    this.#renewals.noteMissing(1);
     this.#logMissingMembers();
     const { names, round, restored } = this.#latest;
     this.#latest = gathering(self.member, names, round + 1, restored);

@@ -92,6 +92,12 @@ export class MemberWatch {
     }
   }
 
+  get silentCount(): number {
+    let count = 0;
+    for (const { isLoggedSilent } of this.#watched.values()) if (isLoggedSilent) count++;
+    return count;
+  }
+
   /** For how long this member has expected a message of that one in vain. */
   silent_ms(id: MemberId): number {
     return this.#awake_ms - (this.#watched.get(id)?.received_ms ?? this.#awake_ms);

@@ -6,6 +6,7 @@ import type { RaftContext } from '../../machines/raft/context.js';
 import type { Self } from '../../transport/ports/peers.js';
 import type { System } from '../shared/messages/dispatch.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import { SubscriptionRenewals } from '../shared/services/subscription-renewals.js';
 import { raftNow } from '../shared/views/raft.js';
 import { CatchUpLog } from './catch-up-log.js';
 import { Departures } from './departures.js';
@@ -29,6 +30,7 @@ export class Observer {
   readonly #members: MemberWatch;
   readonly #departures: Departures;
   readonly #roles: RoleLog;
+  readonly #renewals: SubscriptionRenewals;
   readonly #stalls: StallLog;
   readonly #catchUp: CatchUpLog;
   /** When each name was last claimed by a frame with a bad signature. */
@@ -49,6 +51,7 @@ export class Observer {
     this.#stalls = new StallLog(ports, election_ms);
     this.#catchUp = new CatchUpLog(ports);
     this.resignations = new Resignations(ports, self.member);
+    this.#renewals = new SubscriptionRenewals(ports);
     this.#checked_ms = ports.clock.now_ms();
   }
 
@@ -97,6 +100,10 @@ export class Observer {
     this.#check(this.#leading());
     this.#roles.tick();
     this.#catchUp.tick();
+    // A leader gets a response at its next heartbeat, and has the most to lose by a renewal.
+    const { election_ticks, tick_ms } = this.node.settings;
+    const response_ms = this.#status?.role === 'leader' ? (election_ticks * tick_ms) / 2 : Infinity;
+    this.#renewals.noteMissing(this.#members.silentCount, response_ms);
   }
 
   report(): MemberObservations {

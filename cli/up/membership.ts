@@ -7,6 +7,7 @@ import { connectLink } from '../../transport/nats/link.js';
 import { type ClientLink, LinkError } from '../../transport/ports/link.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { headerNames } from '../../transport/wire/codec.js';
+import { showsAbsence } from '../../transport/wire/probe.js';
 import { rootToken } from '../../server/auth/as-root.js';
 import { signerOf } from '../../server/auth/secrets.js';
 import { pause, realClock } from '../../server/process/clock.js';
@@ -99,7 +100,7 @@ async function lostMember(link: ClientLink, address: ClusterAddress, name: strin
   if (member === undefined || successor !== undefined || id === null || id === hexOf(member.id)) return undefined;
   return request(link, memberSubject(address.clusterName, name, 'maintenance.status'), {}).then(
     () => undefined,
-    (error: unknown) => (error instanceof LinkError && error.reason === 'noResponders' ? member : undefined),
+    async (error: unknown) => ((await showsAbsence(error, link, address.clusterName)) ? member : undefined),
   );
 }
 

@@ -89,8 +89,20 @@ function skipMember({ members, clock }: ConnectionState, { member }: Attempt): b
 
 /** Resends the calls that got no response in time. A late response to this attempt still counts. */
 export function resendOverdue(state: ConnectionState, attempt: Attempt, now_ms: number): void {
-  for (const call of attempt.takeOverdue(now_ms)) handleFailure(state, attempt, call, { type: 'overdue' });
+  const overdue = attempt.takeOverdue(now_ms);
+  if (overdue.length > 0 && !attempt.hasResponse) noteSilence(state, attempt);
+  for (const call of overdue) handleFailure(state, attempt, call, { type: 'overdue' });
 }
+
+function noteSilence(state: ConnectionState, attempt: Attempt): void {
+  const { queue, subject } = attempt;
+  queue.noteSilence();
+  if (mustBeServed(state, attempt)) state.link.unserved?.(subject, state.identity.header, () => queue.isSilent);
+}
+
+/** Whether a cluster with a leader serves the attempt's subject, whichever of its members run. */
+const mustBeServed = ({ discovery }: ConnectionState, { member, queue, calls }: Attempt): boolean =>
+  member === undefined && !namesMember(queue.destination) && !discovery.isOptional(calls[0]);
 
 /**
  * Resends the open calls of an attempt without a pause. [safety] They keep their request ids, and the attempt still
@@ -140,14 +152,11 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
   if (reason === 'noResponders') queue.backoff.noteUnserved();
   else if (!isCutShort) queue.backoff.clearUnserved();
   if (isDeniedForGood(error) && member !== undefined) state.members.markDenied(member, state.clock.now_ms());
-  const isOptional = state.discovery.isOptional(calls[0]);
+  const isMissed = reason === 'noResponders' && mustBeServed(state, attempt);
   const failure: Failure = { type: 'ended', error: isAnyError(error) ? error : undefined };
   for (const call of calls) handleFailure(state, attempt, call, failure);
-  if (reason === 'noResponders') {
-    resendSentBefore(state, subject, attempt.sent_ms);
-    const isForOneMember = member !== undefined || namesMember(queue.destination);
-    if (!isForOneMember && !isOptional) state.link.unserved?.(subject, state.identity.header);
-  }
+  if (reason === 'noResponders') resendSentBefore(state, subject, attempt.sent_ms);
+  if (isMissed) state.link.unserved?.(subject, state.identity.header);
   if (state.calls.size > 0) state.wake();
 }
 

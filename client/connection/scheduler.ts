@@ -4,7 +4,7 @@
  */
 import { isError, QuorateError } from '../../common/api/errors.js';
 import { stallMeter } from '../../common/base/clock.js';
-import { WithdrawnError } from '../../transport/ports/link.js';
+import { LinkError, WithdrawnError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
 import { causedBy, denialIn, deniedError } from './errors.js';
 import { LateResponseCheck } from './checks/late-responses.js';
@@ -93,17 +93,19 @@ export class Scheduler {
 /** The error of a call whose deadline has passed. */
 export function timeoutError(state: ConnectionState, call: Call): QuorateError {
   const { lifecycle, link, queues, search, stalls } = state;
-  const { backoff, indexRead } = queues.to(call.destination);
+  const { backoff, indexRead, isLeaderless } = queues.to(call.destination);
   // A write that waits for a log index reports the error of that read.
   const lastError = call.lastError ?? indexRead?.lastError;
   if (lastError instanceof WithdrawnError && !backoff.isUnserved) return deniedError(call, lastError);
   const cause = lastError ?? link.trouble;
-  const facts = { isConnected: lifecycle.isPublishing, isUnserved: backoff.isUnserved, cause };
+  const facts = { isConnected: lifecycle.isPublishing, isUnserved: backoff.isUnserved, isLeaderless, cause };
   const error = deadlineError(call, facts);
   const isTimeout = isError(error, 'Timeout') || isError(error, 'TimeoutDueToConnectionLost');
   if (!isTimeout || denialIn(error) !== undefined) return search.explain(error);
   const stall = stalls.between(call.deadline_ms - call.budget_ms, call.deadline_ms, cause);
-  return causedBy(error, stall ?? cause ?? backlogError(state, call));
+  const isUnexplained = cause === undefined || (cause instanceof LinkError && cause.reason === 'timeout');
+  const absence = isUnexplained ? search.causeOfTimeout() : undefined;
+  return causedBy(error, stall ?? absence ?? cause ?? backlogError(state, call));
 }
 
 function backlogError({ calls }: ConnectionState, call: Call): QuorateError | undefined {

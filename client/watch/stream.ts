@@ -187,9 +187,7 @@ class Stream implements WatchStream {
     if (connection.watchResponseLimit.applies(now_ms)) return rejectSoon(stream);
     connection.discovery.refresh(now_ms, principal);
     const subject =
-      member === undefined
-        ? clusterSubject(subjectPrefixOf(connection, { type: 'anyMember' }), 'watch.create')
-        : memberSubject(connection.cluster, member, 'watch.create');
+      member === undefined ? anyMemberSubject(connection) : memberSubject(connection.cluster, member, 'watch.create');
     stream.secondMessage.noteOpening(subject);
     const headers = new Map<string, string>([
       [headerNames.pieces, 'yes'],
@@ -321,8 +319,16 @@ function checkTimeout(stream: StreamState): void {
   if (reason === null) return;
   // A member holds a new watcher back until it has the client's log index, which may be of an abandoned history.
   if (watchers.oldestCreating !== undefined && connection.replica === undefined) connection.history.verify();
+  const { link } = stream;
+  if (link.session === null && link.member === undefined) {
+    const isSilent = (): boolean => link.session === null;
+    connection.link.unserved?.(anyMemberSubject(connection), connection.identity.header, isSilent);
+  }
   loseMember(stream, reason);
 }
+
+const anyMemberSubject = (connection: ConnectionState): string =>
+  clusterSubject(subjectPrefixOf(connection, { type: 'anyMember' }), 'watch.create');
 
 function backOff({ connection, watchers, timeouts, send }: StreamState): void {
   // The lost link had only paused watchers, and they need no other.

@@ -25,9 +25,17 @@ interface Known {
 export function permissionsOf({ link, clock }: Pick<ConnectionState, 'link' | 'clock'>): CheckPermission {
   const subjects = new Map<string, Known>();
   const probe = async (subject: string, known: Known): Promise<Verdict> => {
-    const answer = await link.request(subject, PROBE_BODY, PROBE_HEADERS, PROBE_TIMEOUT_MS).catch((e: unknown) => e);
+    const probing = link.request(subject, PROBE_BODY, PROBE_HEADERS, PROBE_TIMEOUT_MS).catch((e: unknown) => e);
+    // Another subscriber may keep NATS from reporting "no responders". But a refusal would come before this pong.
+    let hasPong = false;
+    const notePong = (): void => {
+      hasPong = true;
+    };
+    if (known.verdict !== null) link.check?.().then(notePong, () => undefined);
+    const answer = await probing;
     known.probe = null;
     if (!(answer instanceof LinkError) || answer.reason === 'noResponders') known.verdict = null;
+    else if (answer.reason === 'timeout' && hasPong) known.verdict = null;
     // While NATS is disconnected or does not respond, the last verdict stays in effect.
     else if (answer.reason === 'denied') known.verdict = answer;
     else if (known.verdict === undefined) return answer;

@@ -1,8 +1,13 @@
 /** Turns the NATS flags into the transport's connection settings. */
 import { textOfFile } from '../../common/base/file-text.js';
 import { PATH_OR_CONTENT, readPathOrContent, whyUnreadable } from '../../transport/nats/access-files.js';
-import { readAddress, secretsIn } from '../../transport/nats/server-urls.js';
-import { type AccessNames, type ConnectionOptions, wrongAccess } from '../../transport/nats/credentials.js';
+import { readAddress } from '../../transport/nats/server-urls.js';
+import {
+  type AccessNames,
+  type ConnectionOptions,
+  hasCredentials,
+  wrongAccess,
+} from '../../transport/nats/credentials.js';
 import { ConfigError } from '../config/config.js';
 import type { Values } from '../config/config.js';
 import type { clusterOptions } from './node-options.js';
@@ -46,16 +51,6 @@ export function natsAccess(values: AccessValues, servers: readonly string[]): Co
 /** Whether other machines can reach the servers without any credentials. */
 export const isOpenToOthers = (access: ConnectionOptions): boolean =>
   !hasCredentials(access) && access.servers.some((server) => readAddress(server)?.isLocal === false);
-
-export const hasCredentials = ({
-  servers,
-  user,
-  token,
-  nkey_seed,
-  credentials_file,
-  tls,
-}: ConnectionOptions): boolean =>
-  Boolean(user ?? token ?? nkey_seed ?? credentials_file ?? tls?.cert_file ?? secretsIn(servers));
 
 export function readSeed(file: string | undefined, refusal: (text: string) => Error): string | undefined {
   if (file === undefined) return undefined;

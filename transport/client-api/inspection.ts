@@ -1,5 +1,4 @@
 /** Handles requests that start an inspection, or a drill on members that allow drills. */
-import { badRequest } from '../../common/api/errors.js';
 import type { Drill } from '../../common/api/inspection.js';
 import { limits } from '../../common/limits.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
@@ -33,7 +32,8 @@ export function openInspection(options: RequestHandlerOptions, sessions: Session
   };
   const listener = options.handlers.inspecting(stream, request, principalIn(message));
   session.begin({
-    receive: () => replyError(message, badRequest('inspect: an inspection stream does not accept requests'), 'json'),
+    // What arrives is another subscriber's confirmation of a frame: the stream takes no requests.
+    receive: () => undefined,
     gone: () => {
       session.end();
       listener.gone();

@@ -48,9 +48,9 @@ import { openWatch } from './watch/open.js';
 import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { decodeBatch } from '../wire/batch.js';
 import { acknowledgingStream } from '../wire/jetstream-ack.js';
-import { decodeRequest, type Encoding, encodingOf, headerNames, NO_HEADERS } from '../wire/codec.js';
+import { decodeRequest, type Encoding, encodingOf, headerNames } from '../wire/codec.js';
 import { createMessageBudgets } from '../wire/held-messages.js';
-import { PROBE_REPEATS } from '../wire/probe.js';
+import { PROBE_HEADERS, PROBE_REPEATS } from '../wire/probe.js';
 import { tooLarge } from '../ports/message-size.js';
 import { declarationOf } from '../../common/operations/registry.js';
 import { changesNothing } from '../../common/api/transactions.js';
@@ -160,7 +160,7 @@ export class RequestHandler {
       if (isWaiting) return;
     }
     if (message.header(headerNames.repeat) !== '') return answerRepeatedly(message);
-    message.reply(EMPTY, NO_HEADERS);
+    message.reply(EMPTY, PROBE_HEADERS);
   }
 
   #refuse(message: RequestMessage, thrown: unknown, known?: Omit<RejectedRequest, 'origin'>): void {
@@ -177,7 +177,6 @@ export class RequestHandler {
   receiveAtSession(name: string, message: SessionMessage): void {
     try {
       const session = this.sessions.get(name);
-      // An empty message means that the listener is gone. It comes from NATS, or from a client that closed its side.
       if (message.body.length === 0) return session?.gone(message);
       // A stream that stores the client's inbox acknowledges each message to the session.
       if (session !== undefined && acknowledgingStream(message.body) !== undefined) return;

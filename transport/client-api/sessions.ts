@@ -1,4 +1,15 @@
-/** Sessions: requests that keep sending answers, and receive further messages on an unguessable subject. */
+/**
+ * Sessions: requests that keep sending answers, and receive further messages on an unguessable subject.
+ *
+ * An empty message says that the client no longer listens. That is certain if it is NATS's "no responders", or has the
+ * header with which our client declines a response. Without either, it may come from a client of 0.8.0 or earlier, or
+ * from another subscriber of the client's inbox that confirms each message. So the session ends only if the client
+ * shows no sign of life soon afterwards.
+ */
+import type { Clock } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
+import { headerNames } from '../wire/codec.js';
+import { mayBeOurClient } from './headers.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 
 export interface Session {
@@ -7,6 +18,13 @@ export interface Session {
   /** The client no longer listens, as the empty message `notice` says. */
   gone(notice?: SessionMessage): void;
 }
+
+/** As long as a client waits for a silent member. A stream has had a heartbeat by then, and its response. */
+const SIGN_OF_LIFE_MS = 3 * limits.watch_heartbeat_ms;
+
+/** Whether the empty message is certainly from NATS or from the client. */
+export const provesGone = (notice: SessionMessage): boolean =>
+  notice.isNoResponders?.() === true || notice.header(headerNames.declined) !== '';
 
 /** The open sessions, by name. */
 export type Sessions = Map<string, Session>;
@@ -20,12 +38,13 @@ export interface OpenSession {
 }
 
 export function openSession(
-  options: Pick<RequestHandlerOptions, 'sessionName'>,
+  options: Pick<RequestHandlerOptions, 'sessionName' | 'clock'>,
   sessions: Sessions,
   message: RequestMessage,
 ): OpenSession {
   const name = options.sessionName();
   let open = true;
+  let filter: ConfirmationFilter | undefined;
   return {
     name,
     get isOpen() {
@@ -33,14 +52,55 @@ export function openSession(
     },
     begin: (session) => {
       if (!open) return;
-      sessions.set(name, session);
+      filter = new ConfirmationFilter(session, mayBeOurClient(message), options.clock);
+      sessions.set(name, filter);
       message.listen?.(name);
     },
     end: () => {
       if (!open) return;
       open = false;
+      filter?.stop();
       sessions.delete(name);
       message.unlisten?.(name);
     },
   };
+}
+
+/** Keeps the confirmations of other subscribers from a session. */
+class ConfirmationFilter implements Session {
+  /** `doubted`: an empty message has come. `confirmed`: the client has outlived it, so it was another subscriber's. */
+  #state: 'quiet' | 'doubted' | 'confirmed' = 'quiet';
+  #timer: unknown;
+
+  constructor(
+    private readonly session: Session,
+    private readonly isOurClient: boolean,
+    private readonly clock: Clock,
+  ) {}
+
+  receive(body: Uint8Array, message?: SessionMessage): void {
+    if (this.#state === 'doubted') this.#state = 'confirmed';
+    this.session.receive(body, message);
+  }
+
+  gone(notice?: SessionMessage): void {
+    if (notice === undefined || provesGone(notice)) return this.session.gone(notice);
+    if (this.#state === 'quiet') this.#doubt(notice);
+    // A plain program may never send anything. But it closes its stream with one message, not with one for each.
+    else if (!this.isOurClient) this.#state = 'confirmed';
+  }
+
+  stop(): void {
+    this.clock.clearTimeout(this.#timer);
+    this.#state = 'confirmed';
+  }
+
+  #doubt(notice: SessionMessage): void {
+    this.#state = 'doubted';
+    const judge = (): void => {
+      if (this.#state === 'doubted') this.session.gone(notice);
+    };
+    // After a stall, the timer runs before the input is read.
+    this.#timer = this.clock.setTimeout(() => this.clock.soon(judge), SIGN_OF_LIFE_MS);
+  }
 }

@@ -4,8 +4,7 @@
  */
 import { limits } from '../../common/limits.js';
 import type { Answer, PendingRequest } from '../ports/client-api.js';
-import { mayBeOurClient } from './headers.js';
-import { openSession, type Sessions } from './sessions.js';
+import { openSession, provesGone, type Sessions } from './sessions.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 
 type Caller = Pick<PendingRequest, 'request' | 'principal' | 'origin'>;
@@ -47,9 +46,8 @@ export function releasingUnclaimed(
       { request, principal, origin, id: null, timeout_ms, term: message.term, answer: () => undefined },
     ]);
   };
-  // [safety] Our client turns an answer down with an empty message. Another program may confirm it with one.
-  const gone = (notice?: SessionMessage): void =>
-    notice?.isNoResponders?.() === true || mayBeOurClient(message) ? release() : end();
+  // [safety] The caller may hold the lock unless it is certainly gone. Without that proof, the lease must expire.
+  const gone = (notice?: SessionMessage): void => (notice !== undefined && provesGone(notice) ? release() : end());
   // [safety] A client that acknowledges the answer has the lock, also if it later turns down a repeated copy.
   session.begin({ receive: end, gone });
   return {

@@ -14,7 +14,7 @@ import { memberService, nameInUse, type Plan, planKey } from '../client-api/serv
 import type { ClientApi, ClientApiHandlers, ClientApiMeters, ServingMember } from '../ports/client-api.js';
 import type { Self } from '../ports/peers.js';
 import { probeSubject, splitUserSubject, watchSubject } from '../subjects.js';
-import { formatClusterId, NO_HEADERS } from '../wire/codec.js';
+import { DECLINED, formatClusterId, NO_HEADERS } from '../wire/codec.js';
 
 interface Opened extends OpenedApi {
   readonly echoes: MemoryEchoes;
@@ -173,7 +173,7 @@ export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi 
   private replyTarget(session: string): { readonly subject: string; gone(): void } {
     const { self } = this.whenOpen();
     const subject = watchSubject(self.cluster_name, self.member.name, session);
-    const notice = { subject, body: EMPTY, headers: NO_HEADERS, reply: () => undefined };
+    const notice = { subject, body: EMPTY, headers: DECLINED, reply: () => undefined };
     return { subject, gone: () => this.receiveAtSession(session, notice) };
   }
 }

@@ -236,3 +236,13 @@ function tlsOptions({ ca_file, cert_file, key_file }: TlsFiles): NonNullable<Nat
 function checkPair({ cert, key }: { readonly cert: string; readonly key: string }): void {
   if (!certificateIn(cert).checkPrivateKey(createPrivateKey(key))) throw new Error('the key does not match');
 }
+
+export const hasCredentials = ({
+  servers,
+  user,
+  token,
+  nkey_seed,
+  credentials_file,
+  tls,
+}: ConnectionOptions): boolean =>
+  Boolean(user ?? token ?? nkey_seed ?? credentials_file ?? tls?.cert_file ?? secretsIn(servers));

@@ -90,10 +90,11 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
     return super.check();
   }
 
-  unserved(subject: string, cluster_id: string): void {
+  override unserved(subject: string, cluster_id: string, isSilent?: () => boolean): void {
+    super.unserved(subject, cluster_id, isSilent);
     this.#missed = subject;
     this.connection.unserved({
-      isCutOff: async () => (await probeService(this, subject)) === 'unserved',
+      isCutOff: () => this.#isUnserved(subject, isSilent),
       isReached: (other) => this.#isServedAt(other, subject, cluster_id),
     });
   }
@@ -166,11 +167,18 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
     }
   }
 
+  /** Silence counts only after a pong, because the probe may wait behind an upload, or its response behind a download. */
+  async #isUnserved(subject: string, isSilent?: () => boolean): Promise<boolean> {
+    if (isSilent?.() === false) return false;
+    const outcome = await probeService(this, subject);
+    if (outcome !== 'unknown' || isSilent === undefined) return outcome === 'unserved';
+    await this.admitted();
+    return isSilent();
+  }
+
   /** [safety] The address of a former server may now belong to another system. */
   #isServedAt({ nats }: Login, subject: string, cluster_id: string): Promise<boolean> {
-    return withLink(nats, this.#newInbox(), this.clock, async (other) =>
-      cluster_id === '' ? (await probeService(other, subject)) === 'served' : isServedBy(other, subject, cluster_id),
-    );
+    return withLink(nats, this.#newInbox(), this.clock, (other) => isServedBy(other, subject, cluster_id));
   }
 
   #newInbox(): string {

@@ -1,5 +1,5 @@
 /** Uses NATS service discovery to find another cluster of the same name, or members that this one does not reach. */
-import type { Msg, NatsConnection } from 'nats';
+import type { NatsConnection } from 'nats';
 import type { Clock } from '../../common/base/clock.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { isNoResponders } from './messages.js';
@@ -45,7 +45,9 @@ export function findForeignCluster(
         if (error !== null) return finish(null);
         const found = memberIn(message.data, cluster_name);
         // There is no such service at all.
-        if (hasNoResponders(message)) return finish(null);
+        if (isNoResponders(message)) return finish(null);
+        // Another subscriber's reply shows nothing about how long members take.
+        if (readMemberInfo(message.data).cluster === undefined) return;
         if (found === null) return shortenWait(ANSWERS_WITHIN_MS);
         if (found.cluster !== own) return finish(found);
         shortenWait(OTHERS_WITHIN_MS);
@@ -64,14 +66,6 @@ export async function reachesOnlyOthers(link: ClientLink, self: Self, cluster: C
   });
   await searching.catch(() => undefined); // It rejects when its time is over.
   return names.size > 0 && !names.has(self.member.name);
-}
-
-function hasNoResponders(message: Msg): boolean {
-  try {
-    return isNoResponders(message);
-  } catch {
-    return false; // Malformed headers come from a responder, not from NATS.
-  }
 }
 
 function memberIn(data: Uint8Array, cluster_name: string): ServingMember | null {

@@ -1,6 +1,6 @@
 /** Converts NATS messages and publish errors to the types of the ports, and guards subscription callbacks. */
 import type { Msg } from 'nats';
-import { plainBytes } from '../../common/base/bytes.js';
+import { plainBytes, toHex } from '../../common/base/bytes.js';
 import { messageOf } from '../../common/base/realms.js';
 import { headersOf } from './headers.js';
 import { LinkError, type LinkMessage } from '../ports/link.js';
@@ -28,6 +28,14 @@ export const guarded =
     }
   };
 
+/**
+ * The options for a subject to which other processes subscribe too. A server announces only the first plain subscription
+ * to a subject, so none of them could renew it. A queue group of one member gets every message, and is always announced.
+ */
+export const sharedSubject = (): { readonly queue: string } => ({
+  queue: toHex(crypto.getRandomValues(new Uint8Array(8))),
+});
+
 /** Resolves when the server has handled what was sent. Rejects with a LinkError if the connection is lost first. */
 export const flushed = (connection: NatsConnectionLike): Promise<void> =>
   connection.flush().catch((cause: unknown) => {
@@ -35,8 +43,13 @@ export const flushed = (connection: NatsConnectionLike): Promise<void> =>
   });
 
 /** Whether this is NATS's reply for a subject without subscribers. */
-export const isNoResponders = (message: Msg): boolean =>
-  message.data.length === 0 && headersOf(message)?.code === NO_RESPONDERS;
+export function isNoResponders(message: Msg): boolean {
+  try {
+    return message.data.length === 0 && headersOf(message)?.code === NO_RESPONDERS;
+  } catch {
+    return false; // Malformed headers come from a responder, not from NATS.
+  }
+}
 
 /**
  * The answer to a request on `requested`. Through an import NATS replaces each reply subject with another, so there the

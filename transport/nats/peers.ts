@@ -23,7 +23,7 @@ import type { MessageBudgets } from '../wire/held-messages.js';
 import { NodeConnection } from './connection/node-connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { poolOf } from './dial/server-pool.js';
-import { guarded, isNoResponders } from './messages.js';
+import { guarded, isNoResponders, sharedSubject } from './messages.js';
 
 /** What a node's NATS adapters are given. */
 export interface NatsSettings {
@@ -78,6 +78,11 @@ export class NatsPeers extends PeerProtocol {
     this.noteReconnect();
   }
 
+  renewSubscriptions(which: 'control' | 'all'): void {
+    if (which === 'all') poolOf(this.settings.connection.servers).renewSubscriptions();
+    else this.connections?.control.connection.renewSubscriptions();
+  }
+
   /** The control connection counts as up since the first call after its last reconnect. */
   private noteReconnect(): void {
     const reconnects = this.connections?.control.meters.reconnects ?? 0;
@@ -115,6 +120,7 @@ export class NatsPeers extends PeerProtocol {
       waiting,
       name: `${cluster_name} ${member.name} ${channel}`,
       echo_subject: probeSubject(cluster_name, member.id, channel, nuid.next()),
+      account_subject: channel === 'control' ? probeSubject(cluster_name, member.id, channel, nuid.next()) : undefined,
       silence_ms: this.settings.silence_ms,
       clock: this.clock,
       attach: (connection) => this.listen(connection, channel, self, handlers),
@@ -127,6 +133,7 @@ export class NatsPeers extends PeerProtocol {
     const receive = this.receiver(this.settings.request_bytes_max);
     const subscribe = (subject: string, route?: JoinRoute) =>
       connection.subscribe(subject, {
+        ...(route !== undefined && sharedSubject()),
         callback: guarded(({ data }) => {
           // With an empty join request `quoratectl doctor` asks NATS whether any node listens.
           if (route === undefined || data.length > 0) receive(plainBytes(data), route);

@@ -20,7 +20,7 @@ import { ControlLine } from './control-line.js';
 import type { ConnectionOptions } from './credentials.js';
 import { readStatus } from '../wire/replica-status.js';
 import { admitReply, type NatsResponder, receiveAtReplica, withHandler } from './inbound.js';
-import { flushed, guarded } from './messages.js';
+import { flushed, guarded, isNoResponders, sharedSubject } from './messages.js';
 import { leaving, stopTakingWrites } from './leaving.js';
 
 const TICK_MS = 500;
@@ -75,6 +75,7 @@ export class NatsReplicaApi {
       patience: 'endless',
       name,
       echo_subject,
+      account_subject: `${root}.probe.${nuid.next()}`,
       silence_ms: SILENCE_MS,
       denied_ms: DENIED_WAIT_MS,
       clock,
@@ -160,7 +161,7 @@ export class NatsReplicaApi {
     });
     // NATS sends "no responders" to no queue group, and sessions need it to learn that their client has left.
     const receiveNoResponders = guarded((message) => {
-      if (message.data.length > 0 || endpoints.has(message.subject)) return;
+      if (!isNoResponders(message) || endpoints.has(message.subject)) return;
       receiveAtReplica(responder, endpoints, message);
     });
     const sendStatus = guarded((message) => this.sendStatus(message));
@@ -168,7 +169,7 @@ export class NatsReplicaApi {
       nats.subscribe(`${root}.>`, { callback: receiveRequest, queue: QUEUE }),
       nats.subscribe(responder.sessionSubject(root, '*'), { callback: receiveNoResponders }),
       nats.subscribe(`${root}.status`, { callback: sendStatus }),
-      nats.subscribe(replicasSubject(options.cluster_name), { callback: sendStatus }),
+      nats.subscribe(replicasSubject(options.cluster_name), { callback: sendStatus, ...sharedSubject() }),
     ];
   }
 

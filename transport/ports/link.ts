@@ -69,9 +69,10 @@ export interface ClientLink {
   markUrgent?(): void;
   /**
    * Nobody serves a subject that should be served. If that lasts, the link moves to a server where the cluster does.
-   * `cluster_id` is as in the header; if it is empty, any cluster will do.
+   * `cluster_id` is as in the header; if it is empty, any cluster will do. `isSilent` is given if the sign was
+   * silence instead of "no responders", and tells whether it lasts.
    */
-  unserved?(subject: string, cluster_id: string): void;
+  unserved?(subject: string, cluster_id: string, isSilent?: () => boolean): void;
   /** Another cluster answers at an announced server. If that lasts, the link goes to a given one, or its cluster. */
   misled?(cluster_id: string): void;
   /** Opens a link to another known server, whose address it adds to `visited`. Rejects if none is left. */

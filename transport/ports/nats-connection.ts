@@ -22,6 +22,8 @@ export interface NatsConnectionLike {
     readonly closed: Promise<unknown>;
     /** Ends the subscription. */
     unsubscribe(): void;
+    /** Ends it once the messages on their way have arrived. */
+    drain?(): Promise<unknown>;
   };
   /** Yields events such as disconnections. */
   status(): AsyncIterable<{ readonly type: string }>;

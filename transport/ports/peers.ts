@@ -95,9 +95,9 @@ export interface PeerHandlers {
 
 /**
  * Reports that NATS denied this node an action or a connection. Refusals of one `kind` tend to repeat. With `trouble`
- * it is no refusal: no server answered a dial, or this process read too slowly.
+ * it is no refusal: no server answered a dial, this process read too slowly, or the server `kind` lacks its account.
  */
-export type Refused = (kind: string, reason: string, trouble?: 'unreachable' | 'slow') => void;
+export type Refused = (kind: string, reason: string, trouble?: 'unreachable' | 'slow' | 'account') => void;
 
 /** With this, `open` keeps dialling while NATS is unreachable, and reports each failure. A prompt refusal is final. */
 export type Waiting = (reason: Error) => void;
@@ -177,6 +177,8 @@ export interface PeerTransport {
   isolate(for_ms: number): void;
   /** Tests each connection with a message to itself. Called every heartbeat. */
   sendEchoes(): void;
+  /** Subscribes anew, for control messages or for all of this process. A message may be lost meanwhile. */
+  renewSubscriptions?(which: 'control' | 'all'): void;
   readonly meters: PeerMeters;
   /** The XState actors of all the node's connections to NATS, for the inspector. */
   readonly charts?: readonly object[];

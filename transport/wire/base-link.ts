@@ -2,19 +2,18 @@
 import type { Clock } from '../../common/base/clock.js';
 import { TransientMap } from '../../common/base/transient-map.js';
 import { type ClientLink, LinkError, type LinkMessage, type LinkStream, type StreamHandlers } from '../ports/link.js';
-import { encodingOf, headerNames } from './codec.js';
+import { headerNames } from './codec.js';
+import { EmptyReplies, type Expected, expectedOf, isExpected } from './foreign-replies.js';
 import { acknowledgingStream } from './jetstream-ack.js';
 import { isRepeat, wholeOf } from './piece-headers.js';
 import type { Assembly } from './pieces.js';
 
 const STREAMS_MAX = 8;
 
-/** A member answers in the request's encoding, and an announced large request with a session or an error. */
-type Expected = 'msgpack' | 'session' | 'any';
-
 /** A request or stream that still expects answers. */
 interface PendingAnswer {
   readonly subject: string;
+  readonly body: Uint8Array;
   /** Undefined for a stream, which has no timeout. */
   readonly timer: unknown;
   /** The request promised to acknowledge large answers. */
@@ -29,20 +28,10 @@ interface PendingAnswer {
   reject(error: unknown): void;
 }
 
-/** Other subscribers of a subject may answer too, and sooner than a member. */
-function expectedOf(body: Uint8Array, headers: ReadonlyMap<string, string>): Expected {
-  if (headers.has(headerNames.requestBytes)) return 'session';
-  return encodingOf(body) === 'msgpack' && !headers.has(headerNames.piece) ? 'msgpack' : 'any';
-}
-
-function isExpected(expected: Expected, { body, headers, reply }: LinkMessage): boolean {
-  if (expected === 'session') return Boolean(reply) || headers.has(headerNames.error);
-  return expected === 'any' || encodingOf(body) === 'msgpack' || headers.has(headerNames.piece);
-}
-
 export abstract class BaseLink implements ClientLink {
   private readonly waiting = new TransientMap<string, PendingAnswer>();
   private last_token = 0;
+  private readonly emptyReplies = new EmptyReplies();
   readonly streams = new Set<string>();
 
   constructor(protected readonly clock: Clock) {}
@@ -86,9 +75,10 @@ export abstract class BaseLink implements ClientLink {
         this.end(token)?.reject(new LinkError('timeout', `no answer from ${subject} in ${timeout_ms} ms`));
       const timer = this.clock.setTimeout(late, timeout_ms);
       const acknowledges = headers.get(headerNames.acknowledges) === 'yes';
-      const expected = expectedOf(body, headers);
+      const expected = expectedOf(subject, body, headers);
       this.waiting.set(token, {
         subject,
+        body,
         timer,
         acknowledges,
         expected,
@@ -112,9 +102,10 @@ export abstract class BaseLink implements ClientLink {
     const token = this.nextToken();
     this.waiting.set(token, {
       subject,
+      body,
       timer: undefined,
       acknowledges: false,
-      expected: expectedOf(body, headers),
+      expected: expectedOf(subject, body, headers),
       assembly: undefined,
       onAnswer: (message) => {
         handlers.message(message);
@@ -135,7 +126,11 @@ export abstract class BaseLink implements ClientLink {
     const received = read(waiting.subject);
     const stream = received.headers.has(headerNames.piece) ? undefined : acknowledgingStream(received.body);
     if (stream !== undefined && this.streams.size < STREAMS_MAX) this.streams.add(stream);
-    if (stream !== undefined || !isExpected(waiting.expected, received)) return true;
+    const isOurs =
+      received.body.length === 0
+        ? this.emptyReplies.isExpected(waiting.expected, received, this.clock.now_ms())
+        : isExpected(waiting.expected, waiting.body, received);
+    if (stream !== undefined || !isOurs) return true;
     const serial = received.headers.get(headerNames.pieceSerial);
     if (serial !== undefined) {
       if (isRepeat(serial, waiting.serial ?? '')) return true;

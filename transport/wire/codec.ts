@@ -52,8 +52,10 @@ export const headerNames = {
   origins: 'Quorate-For',
   /** The subject of a session without the cluster's name, where a reply subject cannot carry it. */
   session: 'Quorate-Session',
-  /** `yes`: the sender only tests whether NATS lets it publish here. The answer is empty. */
+  /** `yes`: the sender only tests whether NATS lets it publish here. The answer is empty, with this header. */
   probe: 'Quorate-Probe',
+  /** `yes`, with an empty message to a session: the client no longer waits for the responses. */
+  declined: 'Quorate-Declined',
   /** `yes`, with a probe: the answer comes when the member has a new leader, and then has this header too. */
   nextLeader: 'Quorate-Next-Leader',
   /** `yes`, with a probe: the member answers several times, and each answer has its number in this header. */
@@ -78,6 +80,8 @@ export const headerNames = {
 
 type Headers = ReadonlyMap<string, string>;
 export const NO_HEADERS: Headers = new Map();
+/** For the empty message with which a client declines a response. */
+export const DECLINED: ReadonlyMap<string, string> = new Map([[headerNames.declined, 'yes']]);
 
 /** NATS's default `max_payload`. A server that allows more may pass a message on to one that does not. */
 export const MESSAGE_BYTES_MAX = 1024 * 1024;

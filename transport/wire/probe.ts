@@ -2,13 +2,16 @@
 import { errors } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';
 import { type ClientLink, LinkError, type LinkMessage } from '../ports/link.js';
-import { headerNames } from './codec.js';
+import { memberSubject } from '../subjects.js';
+import { headerNames, NO_HEADERS } from './codec.js';
 
 /** [safety] A member that does not know the header refuses the field, and does nothing. */
 export const PROBE_BODY = fromText('{"probe":true}');
 export const PROBE_HEADERS: ReadonlyMap<string, string> = new Map([[headerNames.probe, 'yes']]);
 
 const ANSWER_WITHIN_MS = 1_000;
+/** No member has this name. */
+const NOBODY = '.nobody';
 
 /** `unserved`: NATS reports that the subject has no subscriber. Never rejects. */
 export const probeService = (
@@ -20,10 +23,34 @@ export const probeService = (
     (error: unknown) => (error instanceof LinkError && error.reason === 'noResponders' ? 'unserved' : 'unknown'),
   );
 
+/**
+ * Whether a request to a cluster has failed because no member listens. A timeout counts if another subscriber keeps NATS
+ * from reporting "no responders", which shows on a subject that no member has. Never rejects.
+ */
+export async function showsAbsence(
+  error: unknown,
+  link: Pick<ClientLink, 'request' | 'check'>,
+  cluster: string,
+): Promise<boolean> {
+  if (!isTimeout(error)) return error instanceof LinkError && error.reason === 'noResponders';
+  const subject = memberSubject(cluster, NOBODY, 'maintenance.status');
+  const isSilent = await link.request(subject, PROBE_BODY, NO_HEADERS, ANSWER_WITHIN_MS).then(() => false, isTimeout);
+  // A server that is frozen is silent too.
+  return (
+    isSilent &&
+    Promise.resolve(link.check?.()).then(
+      () => true,
+      () => false,
+    )
+  );
+}
+
+const isTimeout = (error: unknown): boolean => error instanceof LinkError && error.reason === 'timeout';
+
 /** [safety] A member checks the cluster's id, then refuses this body, and does nothing. */
 const UNDECODABLE = fromText('?');
 
-/** Whether the cluster with that id serves the subject, and not another of the same name. Never rejects. */
+/** Whether the cluster with that id serves the subject, or any cluster if the id is empty. Never rejects. */
 export const isServedBy = (link: Pick<ClientLink, 'request'>, subject: string, cluster_id: string): Promise<boolean> =>
   link.request(subject, UNDECODABLE, new Map([[headerNames.clusterId, cluster_id]]), ANSWER_WITHIN_MS).then(
     ({ headers }) => headers.get(headerNames.error) !== errors.ClusterIDMismatch.message,

@@ -80,6 +80,16 @@ export function decodeWatchRequest(body: Uint8Array): WatchRequest & { readonly 
   }
 }
 
+/** Whether the message is meant as one of these requests, even if it is malformed. */
+export function namesWatchRequest(body: Uint8Array): boolean {
+  try {
+    const value = parse('watch', body);
+    return isMap(value) && REQUESTS.split(', ').some((name) => name in value);
+  } catch {
+    return false;
+  }
+}
+
 const readNumberOf = (value: Value | undefined, what: string, name: string): number =>
   readInteger(`watch: ${what}`, readFields(`watch: ${what}`, value, new Set([name])), name);
 

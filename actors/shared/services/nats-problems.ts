@@ -11,6 +11,9 @@ const REFUSALS_MAX = 16;
 /** A connection that stays silent for so long counts as unreachable, even if no dial has failed. */
 const SILENT_MAX_MS = 3_000;
 
+const ADD_ACCOUNT =
+  "add the account and its users to that server's configuration, and reload it; no node needs a restart";
+
 type Link = LinkMeters['link'];
 
 export class NatsProblems {
@@ -22,6 +25,7 @@ export class NatsProblems {
   readonly #refusals = new Map<string, { readonly reason: string; readonly at_ms: number }>();
   readonly #refusalLog: LogThrottle;
   readonly #slowLog: LogThrottle;
+  readonly #accountLog: LogThrottle<{ readonly server: string; readonly reason: string }>;
 
   constructor(
     private readonly clock: Clock,
@@ -31,11 +35,19 @@ export class NatsProblems {
       createLogThrottle(clock, (reason, times) => logger.warn(what, { code, reason, ...(times > 1 && { times }) }));
     this.#refusalLog = throttled('nats-refused', 'NATS refused an operation');
     this.#slowLog = throttled('nats-slow-consumer', 'NATS has dropped a slow connection');
+    this.#accountLog = createLogThrottle(clock, (fields) =>
+      logger.warn("a NATS server lacks this node's account", {
+        code: 'nats-account-missing',
+        ...fields,
+        do: ADD_ACCOUNT,
+      }),
+    );
   }
 
   readonly refused: Refused = (kind, reason, problem) => {
     if (problem === 'unreachable') return this.#beginOutage(reason);
     if (problem === 'slow') return this.#slowLog.note(kind, reason);
+    if (problem === 'account') return this.#accountLog.note(kind, { server: kind, reason });
     this.#refusalLog.note(kind, reason);
     if (!this.#refusals.has(kind) && this.refusals().length >= REFUSALS_MAX) return;
     this.#refusals.set(kind, { reason, at_ms: this.clock.now_ms() });

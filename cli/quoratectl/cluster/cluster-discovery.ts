@@ -2,6 +2,7 @@
 import { fromText } from '../../../common/base/bytes.js';
 import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
 import { discoverMembers } from '../../../transport/wire/member-info.js';
+import { showsAbsence } from '../../../transport/wire/probe.js';
 import { clusterSubject } from '../../../transport/subjects.js';
 import { every, realClock } from '../../../server/process/clock.js';
 import { isAboutRights } from '../../../common/api/errors.js';
@@ -108,8 +109,11 @@ async function othersThan(cluster: string, link: ClientLink): Promise<readonly s
   );
   if (found.has(cluster) || !['timeout', 'noResponders'].includes(discovered)) return undefined;
   const subject = clusterSubject(cluster, 'cluster.list');
-  const pending = await outcomeOf(link.request(subject, fromText('{}'), NO_HEADERS, LOOK_EVERY_MS));
-  return pending === 'noResponders' ? [...found].sort() : undefined;
+  const isAbsent = await link.request(subject, fromText('{}'), NO_HEADERS, LOOK_EVERY_MS).then(
+    () => false,
+    (error: unknown) => showsAbsence(error, link, cluster),
+  );
+  return isAbsent ? [...found].sort() : undefined;
 }
 
 const outcomeOf = (pending: Promise<unknown>): Promise<string> =>

@@ -22,6 +22,8 @@ export class ClusterSearch {
   #name: string | undefined;
   /** The clusters that NATS's service discovery has shown. */
   #found: ReadonlySet<string> = new Set();
+  /** The last search has waited in vain for its whole time. */
+  #hasSearched = false;
   #next_ms = 0;
 
   constructor(identity: ClusterIdentity, queues: SendQueues, replica: string | undefined) {
@@ -50,6 +52,7 @@ export class ClusterSearch {
     });
     const ended = (error?: { readonly reason?: string }): void => {
       this.#found = found;
+      this.#hasSearched = error?.reason === 'timeout';
       // The NATS server logs every request that it forbids.
       if (error?.reason === 'denied') this.#next_ms = Infinity;
     };
@@ -63,8 +66,19 @@ export class ClusterSearch {
       const absent = `no replica named "${this.#replica}" answers`;
       return withDetail(error, `${absent}: start it, or check its name and its NATS permissions`, error);
     }
+    const detail = this.#absence();
+    return detail === undefined ? error : withDetail(error, detail, error.cause ?? error);
+  }
+
+  /** Where another subscriber receives the requests, calls time out instead of failing with "no leader". */
+  causeOfTimeout(): Error | undefined {
+    const detail = this.#hasSearched ? this.#absence() : undefined;
+    return detail === undefined ? undefined : new QuorateError('Unavailable', `quorate: ${detail}`);
+  }
+
+  #absence(): string | undefined {
     const name = this.#name;
-    if (name === undefined || this.#identity.id !== null || this.#found.has(name)) return error;
+    if (name === undefined || this.#identity.id !== null || this.#found.has(name)) return undefined;
     const others = [...this.#found].sort().map((other) => JSON.stringify(other));
     const absent = `no member of a cluster named "${name}" has answered`;
     const detail =
@@ -73,7 +87,7 @@ export class ClusterSearch {
         : `${absent}, but NATS has ${listed(others, 'and')}: check the option clusterName`;
     // Watchers and recipes retry for ever, and would never show the error.
     if (others.length > 0) warnOnce(`cluster ${name}`, detail);
-    return withDetail(error, detail, error.cause ?? error);
+    return detail;
   }
 }
 

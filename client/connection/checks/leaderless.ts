@@ -1,6 +1,9 @@
 /**
  * Fails calls early when the cluster has lost its leader. Calls are retried through an election or a restart, but not
  * once a member reports that there has been no leader for longer than an election takes.
+ *
+ * That needs "no responders" too. After mere silence, the leader may be slow and only that member cut off. So the calls
+ * then wait until their deadline, and the report decides only which error they get.
  */
 import { errorOf } from '../../../common/api/errors.js';
 import type { StatusResult } from '../../../common/operations/status.js';
@@ -16,7 +19,7 @@ const REQUEST_TIMEOUT_MS = 500;
 const RETRY_MS = 200;
 
 type StatusParts = Pick<ConnectionState, 'link' | 'cluster' | 'identity' | 'queues'>;
-type LeaderLossParts = StatusParts & Pick<ConnectionState, 'clock' | 'members'>;
+type LeaderLossParts = StatusParts & Pick<ConnectionState, 'clock' | 'members' | 'attempts'>;
 
 /**
  * The status of a member that has had no leader for longer than an election takes. Null or rejects if there is none.
@@ -49,13 +52,19 @@ export class LeaderLossCheck {
   /** While calls wait for a leader, asks whether a member has been without one for long. One request at a time. */
   run(now_ms: number): void {
     const { queues, clock } = this.#parts;
-    if (this.#next_ms > now_ms || ![...queues.values()].some(waitsForLeader)) return;
+    if (this.#next_ms > now_ms) return;
+    if (![...queues.values()].some((queue) => waitsForLeader(queue) || this.#isUnexplained(queue))) return;
     this.#next_ms = Infinity;
     const allowNext = (): void => {
       this.#next_ms = Math.min(this.#next_ms, clock.now_ms() + RETRY_MS);
     };
     // Without a responder, or without permission for the request, the calls keep waiting.
     this.#failCallsIfLeaderless().then(allowNext, allowNext);
+  }
+
+  #isUnexplained(queue: SendQueue): boolean {
+    if (!queue.isSilent || queue.isLeaderless || !needsLeader(queue)) return false;
+    return [...this.#parts.attempts.values()].some((attempt) => attempt.queue === queue);
   }
 
   async #failCallsIfLeaderless(): Promise<void> {
@@ -65,6 +74,7 @@ export class LeaderLossCheck {
     // This member can still serve requests that need no leader.
     members.noteRunning(status.name);
     for (const queue of queues.values()) {
+      if (needsLeader(queue)) queue.noteLeaderless();
       if (!waitsForLeader(queue)) continue;
       for (const call of [...queue.waiting.all])
         if (mayFailEarly(call)) call.fail(outcomeError(call, errorOf('NoLeader')));
@@ -76,7 +86,8 @@ export class LeaderLossCheck {
 const mayFailEarly = (call: Call): boolean => !call.settled && !call.awaitsOutcome;
 
 /** Whether the queue's calls wait for a leader, and the NATS server says that there is none. */
-const waitsForLeader = ({ destination, backoff, waiting }: SendQueue): boolean =>
-  backoff.isUnserved &&
-  waiting.all.some(mayFailEarly) &&
-  (destination.type === 'leader' || (destination.type === 'single' && destination.member === undefined));
+const waitsForLeader = (queue: SendQueue): boolean =>
+  queue.backoff.isUnserved && queue.waiting.all.some(mayFailEarly) && needsLeader(queue);
+
+const needsLeader = ({ destination }: SendQueue): boolean =>
+  destination.type === 'leader' || (destination.type === 'single' && destination.member === undefined);

@@ -40,9 +40,9 @@ export class SendQueues {
     return this.#byName.has('leader') && !this.#areBatchesDenied;
   }
 
-  /** Whether the last attempt of some queue got NATS's "no responders". */
+  /** Whether the last attempt of some queue got NATS's "no responders", or nothing at all. */
   get isAnyUnserved(): boolean {
-    return [...this.values()].some(({ backoff }) => backoff.isUnserved);
+    return [...this.values()].some(({ backoff, isSilent }) => backoff.isUnserved || isSilent);
   }
 
   isAnyDue(now_ms: number): boolean {
@@ -94,6 +94,7 @@ export class SendQueue {
   readonly roundTrip: RoundTrip;
   /** Attempts without any response yet. Empty for unbatched calls, which gain nothing by waiting. */
   #awaited: readonly Sent[] = [];
+  #silence: 'none' | 'unexplained' | 'leaderless' = 'none';
 
   /* ---- written by send.ts ---- */
 
@@ -117,6 +118,27 @@ export class SendQueue {
   /** When the next message to a far destination may leave without a response. Infinity for a near or busy one. */
   get overlap_ms(): number {
     return (this.#awaited.at(-1)?.sent_ms ?? 0) + this.roundTrip.batch_gap_ms;
+  }
+
+  /**
+   * An attempt is overdue, and none has had a response since. Where another subscriber receives the requests too, this
+   * takes the place of "no responders". But the attempts may have been delivered.
+   */
+  get isSilent(): boolean {
+    return this.#silence !== 'none';
+  }
+
+  /** During the silence, a member has reported that there is no leader. */
+  get isLeaderless(): boolean {
+    return this.#silence === 'leaderless';
+  }
+
+  noteSilence(): void {
+    if (this.#silence === 'none') this.#silence = 'unexplained';
+  }
+
+  noteLeaderless(): void {
+    if (this.#silence === 'unexplained') this.#silence = 'leaderless';
   }
 
   /** Calls wait, and the queue is not backing off. */
@@ -144,6 +166,7 @@ export class SendQueue {
   }
 
   noteRoundTrip(elapsed_ms: number): void {
+    this.#silence = 'none';
     const { mean_ms } = this.roundTrip;
     const excess_ms = SAMPLE_EXCESS_MS[mean_ms === 0 ? 'first' : 'later'];
     this.roundTrip.add(Math.min(elapsed_ms, 2 * mean_ms + excess_ms));

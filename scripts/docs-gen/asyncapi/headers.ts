@@ -45,7 +45,8 @@ const ofRequests: Record<RequestHeader, object> = {
   connection: text("A name for the client's connection, for requests through an import."),
   unordered: yes('A request of this batch may pass earlier requests that wait for a rate limit.'),
   oneResponse: yes('NATS passes on only one response to this client, so its batch gets no notices.'),
-  probe: yes('The member sends an empty answer and does not run the request.'),
+  probe: yes('The member sends an empty answer with this header, and does not run the request.'),
+  declined: yes('With an empty message to a session: the client no longer waits for the responses.'),
   timeline: text('With a probe: a kv.timeline request as JSON, which the member answers.'),
 };
 

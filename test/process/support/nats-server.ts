@@ -85,6 +85,8 @@ export interface TestNatsCluster {
   whileFrozen(server: number, work: () => Promise<void>): Promise<void>;
   /** The server keeps its clients, and loses its routes to a wrong password. After `work`, it is restarted. */
   whileCutOff(server: number, work: () => Promise<void>): Promise<void>;
+  /** Has the server read what `config` returns now. */
+  reload(server: number): Promise<void>;
   /** Resolves when each server has a route to all others. */
   meshed(): Promise<void>;
   stop(): Promise<void>;
@@ -158,6 +160,7 @@ export async function startNatsCluster(count: number, options: NatsClusterOption
       await work().finally(() => server.restart(settings(index)));
       await meshed();
     },
+    reload: (index) => (servers[index] as TestNatsServer).reload(settings(index)),
     meshed,
     stop: async () => void (await Promise.all(servers.map((server) => server.stop()))),
   };

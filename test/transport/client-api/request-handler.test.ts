@@ -11,7 +11,7 @@ import { RequestHandler } from '../../../transport/client-api/request-handler.js
 import type { Answer, PendingRequest, Request } from '../../../transport/ports/client-api.js';
 import { type Endpoint, LEADER_ENDPOINTS, MEMBER_ENDPOINTS } from '../../../transport/subjects.js';
 import { type BatchAnswer, decodeBatchAnswers, encodeBatch } from '../../../transport/wire/batch.js';
-import { decodeAnswer, encodeRequest, headerNames } from '../../../transport/wire/codec.js';
+import { DECLINED, decodeAnswer, encodeRequest, headerNames, NO_HEADERS } from '../../../transport/wire/codec.js';
 import { pack } from '../../../transport/wire/encoders/msgpack-encode.js';
 import { createMessageBudgets } from '../../../transport/wire/held-messages.js';
 import { isServedBy, PROBE_BODY } from '../../../transport/wire/probe.js';
@@ -40,8 +40,8 @@ function openHandler(unsent = 0, budgets = createMessageBudgets(8 * MiB)) {
     handler.receive({ endpoint, term: null, body, header: (name) => headers[name] ?? '', reply });
     return replies;
   };
-  const sendToSession = (body: Uint8Array) =>
-    handler.receiveAtSession('session', { body, header: () => '', reply: () => true });
+  const sendToSession = (body: Uint8Array, headers = NO_HEADERS) =>
+    handler.receiveAtSession('session', { body, header: (name) => headers.get(name) ?? '', reply: () => true });
   // The handler's own wait ends after a few seconds, which a busy machine may need.
   const settled = async (): Promise<void> => {
     while (!handler.isIdle()) await handler.settled();
@@ -232,16 +232,18 @@ test('[safety] no endpoint takes the body of a probe for a request', async () =>
 });
 
 test('[safety] a lock whose answer our client turns down is released, unless it was acknowledged before', () => {
-  const operationsAfter = (...messages: Uint8Array[]) => {
+  const operationsAfter = (headers: ReadonlyMap<string, string>, ...messages: Uint8Array[]) => {
     const { pending, send, sendToSession } = openHandler();
     send('lock.lock', pack({ name: 'job' }), { 'Quorate-Pieces': 'yes' });
     const body = { revision: revision(3), key: Uint8Array.of(1), rev: 3, lease: 7n };
     pending[0]?.answer({ ok: true, header, result: { op: 'lock.lock', body } });
-    for (const message of messages) sendToSession(message);
+    for (const message of messages) sendToSession(message, headers);
     return pending.map(({ request }) => request.op);
   };
-  assert.deepEqual(operationsAfter(EMPTY), ['lock.lock', 'lease.revoke']);
-  assert.deepEqual(operationsAfter(pack({}), EMPTY), ['lock.lock']);
+  assert.deepEqual(operationsAfter(DECLINED, EMPTY), ['lock.lock', 'lease.revoke']);
+  // Without the header, it may be another subscriber's confirmation.
+  assert.deepEqual(operationsAfter(NO_HEADERS, EMPTY), ['lock.lock']);
+  assert.deepEqual(operationsAfter(DECLINED, pack({}), EMPTY), ['lock.lock']);
 });
 
 test('an answer that cannot be encoded fails its request alone, whether small, batched or large', async () => {

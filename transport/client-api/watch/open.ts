@@ -8,11 +8,13 @@ import type { RequestHandlerOptions, RequestMessage, SessionMessage } from '../t
 import { openSession, type Sessions } from '../sessions.js';
 import type { Outlets } from './lanes.js';
 import { NatsWatchStream } from './stream.js';
-import { decodeOpening, decodeWatchRequest } from '../../wire/watch-requests.js';
-import { headerNames } from '../../wire/codec.js';
+import { decodeOpening, decodeWatchRequest, namesWatchRequest } from '../../wire/watch-requests.js';
+import { encodingOf, headerNames } from '../../wire/codec.js';
 
 /** Acknowledges no message, but lets the hub resume the watchers that it paused while the stream was congested. */
 const RESUME: WatchRequest = { type: 'acknowledge', number: 0 };
+
+const OPENING_BRACE = 0x7b;
 
 /** Handles `watch.create`. Throws if the request is invalid. */
 export function openWatch(
@@ -29,8 +31,9 @@ export function openWatch(
   const listener = options.handlers.watching(stream, { ...opening, create }, principal);
   session.begin({
     receive: (body, later = message) => {
+      const isTooLarge = body.length > options.request_bytes_max;
       try {
-        if (body.length > options.request_bytes_max) throw errorOf('RequestTooLarge');
+        if (isTooLarge) throw errorOf('RequestTooLarge');
         const isMark = stream.receiveMark(later);
         if (isMark) return listener.received(RESUME, principal);
         const { request, sender } = decodeLater(body, later, message);
@@ -39,7 +42,7 @@ export function openWatch(
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
         // The stream continues after a malformed request.
-        replyError(message, error, encoding);
+        if (isTooLarge || !isConfirmation(body, stream.mayBeOurClient)) replyError(message, error, encoding);
       }
     },
     gone: () => {
@@ -47,6 +50,15 @@ export function openWatch(
       listener.gone();
     },
   });
+}
+
+/**
+ * Whether a malformed message is the reply of another subscriber of the client's inbox. Our client would take an error
+ * for the end of its stream. A plain program gets one for each JSON object, which it may have mistyped.
+ */
+function isConfirmation(body: Uint8Array, isOurClient: boolean): boolean {
+  if (isOurClient) return !namesWatchRequest(body);
+  return encodingOf(body) === 'json' && body[0] !== OPENING_BRACE;
 }
 
 /** Decodes a request on an open stream, and adds what its headers say. */

@@ -20,6 +20,7 @@ import type { ConnectionOptions } from '../credentials.js';
 import { type Choice, Dialler, LOGIN_TIMEOUT_MS } from '../dial/dialler.js';
 import type { Login } from '../dial/login.js';
 import type { PoolUser } from '../dial/server-pool.js';
+import { resubscribe } from '../dial/socket-io.js';
 import { DialError, isLoss, mayPass } from '../errors.js';
 import { checkServer, type Echo, rest, type RouteSearch, type Tested, testNearer, testRoute } from './checks.js';
 import { compare } from './nearest.js';
@@ -170,6 +171,12 @@ export class Connection implements PoolUser {
   send(event: ConnectionEvent): void {
     // XState's development build warns of each event to a chart that has ended.
     if (this.chart.getSnapshot().status === 'active') this.chart.send(event);
+  }
+
+  /** Only another server can have dropped them. */
+  renewSubscriptions(): void {
+    const { nats } = this;
+    if (nats?.info?.cluster !== undefined && !nats.isClosed()) resubscribe(nats);
   }
 
   /** Reads nothing more in this turn of the event loop. */

@@ -1,15 +1,19 @@
 /** A connection of a node or a replica. It sends echoes to itself, and counts as silent when they do not return. */
-import type { NatsConnection, PublishOptions, Status } from 'nats';
+import { Events, type NatsConnection, type PublishOptions, type Status } from 'nats';
 import type { LinkError } from '../../ports/link.js';
 import type { LinkMeters, Refused, Waiting } from '../../ports/peers.js';
+import { hasCredentials } from '../credentials.js';
 import { DialError, mayPass, refusalIn, reportFailedDial } from '../errors.js';
 import type { Login } from '../dial/login.js';
+import { AccountCheck } from './account-check.js';
 import { Connection, type ConnectionSettings, type Owner } from './connection.js';
 import { DeniedSubjects } from './denied-subjects.js';
 import { Echoes } from './echoes.js';
 
 export interface NodeSettings extends ConnectionSettings, Pick<Owner, 'leave'> {
   readonly echo_subject: string;
+  /** Set for the one connection of a process that checks its account at the other servers. */
+  readonly account_subject?: string | undefined;
   /** After this much silence, the login is replaced. */
   readonly silence_ms: number;
   /** Subscribes on a new login. */
@@ -26,6 +30,7 @@ export class NodeConnection {
   readonly #deniedSubjects: DeniedSubjects;
   /** Those of the last login. While there is none, the silence goes on. */
   #echoes: Echoes | undefined;
+  #accountCheck: AccountCheck | undefined;
   #isSilent = false;
   /** NATS has refused a subscription of this login, so its echoes prove nothing. */
   #isDenied = false;
@@ -56,6 +61,7 @@ export class NodeConnection {
 
   close(): Promise<void> {
     this.#echoes = undefined;
+    this.#accountCheck?.stop();
     return this.connection.close();
   }
 
@@ -147,7 +153,8 @@ export class NodeConnection {
     this.#echoes?.send((count) => put(this.nats, this.settings.echo_subject, count));
   }
 
-  #attach({ nats, socket }: Login, isMove: boolean): void {
+  #attach(login: Login, isMove: boolean): void {
+    const { nats, socket } = login;
     const { settings } = this;
     const echoes = new Echoes(socket, settings.clock, settings.silence_ms);
     if (isMove) this.#interruptions++;
@@ -159,9 +166,20 @@ export class NodeConnection {
         if (error === null && this.#echoes === echoes) this.#receive(echoes, data);
       },
     });
+    this.#checkAccount(login);
     settings.attach?.(nats);
     void this.#followStatus(nats);
     this.#sendEcho();
+  }
+
+  /** A login without credentials is in an account that every server has, as a rule. */
+  #checkAccount(login: Login): void {
+    const { account_subject: subject, options, clock, refused } = this.settings;
+    this.#accountCheck?.stop();
+    this.#accountCheck = undefined;
+    if (subject === undefined || !hasCredentials(options) || login.nats.info?.cluster === undefined) return;
+    this.#accountCheck = new AccountCheck(login, { connection: this.connection, clock, refused, subject });
+    this.#accountCheck.start();
   }
 
   #receive(echoes: Echoes, count: Uint8Array): void {
@@ -189,6 +207,7 @@ export class NodeConnection {
   #lose(isByServer: boolean): void {
     const { name, refused } = this.settings;
     this.#interruptions++;
+    this.#accountCheck?.stop();
     if (!isByServer || this.#echoes?.fellBehind() !== true) return;
     this.#slowConsumers++;
     refused(`${name}: slow`, `${name}: connection lost because this process read too slowly`, 'slow');
@@ -203,7 +222,10 @@ export class NodeConnection {
   }
 
   async #followStatus(nats: NatsConnection): Promise<void> {
-    for await (const status of nats.status()) this.#handleRefusal(nats, status);
+    for await (const status of nats.status()) {
+      if (status.type === Events.Update && nats === this.nats) this.#accountCheck?.start();
+      this.#handleRefusal(nats, status);
+    }
   }
 
   #handleRefusal(nats: NatsConnection, status: Status): void {

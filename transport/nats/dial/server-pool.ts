@@ -54,6 +54,7 @@ export interface PoolUser {
   readonly maySearch: boolean;
   /** Closes its socket, so that it dials again. */
   drop(): void;
+  renewSubscriptions(): void;
   send(event: ConnectionEvent): void;
 }
 
@@ -284,6 +285,10 @@ export class ServerPool {
     this.tryLast(own);
     this.prefer(other);
     for (const user of this.users) if (user.server?.address === own.address) user.drop();
+  }
+
+  renewSubscriptions(): void {
+    for (const user of this.users) user.renewSubscriptions();
   }
 
   prefer({ name, address }: Server): void {

@@ -3,13 +3,16 @@
  * through an asynchronous generator, and gives each message two new ArrayBuffers and each write a promise.
  */
 import type { Socket } from 'node:net';
-import type { NatsConnection } from 'nats';
+import type { NatsConnection, Subscription } from 'nats';
 import { plainBytes } from '../../../common/base/bytes.js';
+
+type Subscribed = Subscription & { readonly queue?: string };
 
 /** What we use of a connection's private `protocol`. */
 interface Protocol {
   readonly parser: { parse(bytes: Uint8Array): void };
   readonly outbound: { readonly buffers: Uint8Array[]; reset(): void };
+  readonly subscriptions: { all(): readonly Subscribed[] };
   sendCommand(command: string | Uint8Array, ...payloads: Uint8Array[]): void;
   flushPending(): void;
 }
@@ -36,4 +39,18 @@ export function useSocketDirectly(nats: NatsConnection, socket: Socket): void {
     protocol.outbound.reset();
     if (bytes.length > 0) socket.write(bytes);
   };
+}
+
+/**
+ * Ends each subscription and makes it again, so that the server announces it to the other servers. It keeps its id, and
+ * with that the messages on their way to this process. A message that reaches the server in between is lost.
+ */
+export function resubscribe(nats: NatsConnection): void {
+  const protocol = protocolOf(nats);
+  for (const subscription of protocol.subscriptions.all()) {
+    // [safety] The subscriptions of a former leader must not come back.
+    if (subscription.isDraining()) continue;
+    const id = subscription.getID();
+    protocol.sendCommand(`UNSUB ${id}\r\nSUB ${subscription.getSubject()} ${subscription.queue ?? ''} ${id}\r\n`);
+  }
 }

@@ -5,7 +5,7 @@ import type { Clock } from '../../../common/base/clock.js';
 import { BaseLink } from '../../wire/base-link.js';
 import { type ClientLink, LinkError, type LinkMessage, WithdrawnError } from '../../ports/link.js';
 import type { NatsConnectionLike } from '../../ports/nats-connection.js';
-import { headerNames, MESSAGE_BYTES_MAX } from '../../wire/codec.js';
+import { DECLINED, headerNames, MESSAGE_BYTES_MAX } from '../../wire/codec.js';
 import { acknowledgement } from '../../wire/piece-headers.js';
 import { notAllowed, type Refusal, refusalIn } from '../errors.js';
 import { toNatsHeaders } from '../headers.js';
@@ -20,6 +20,9 @@ export const uniqueToken = (): string => toHex(crypto.getRandomValues(new Uint8A
 
 /** A member limits what is under way to one connection, so the links that share one give the same name. */
 const names = new WeakMap<NatsConnectionLike, string>();
+
+/** The least time between two renewals of the inbox's subscription. */
+const RENEWAL_MS = 5_000;
 
 export const DEFAULT_NAME = 'quorate client';
 
@@ -47,6 +50,7 @@ export class NatsLink extends BaseLink {
   private isInboxProven = false;
   /** Where a large answer was last acknowledged; null: the server refuses that. */
   private acknowledged: string | null = '';
+  private renewed_ms = -Infinity;
   private readonly withdrawals = new Withdrawals(this.clock);
   private reportEnd: (error: LinkError) => void = () => undefined;
   readonly ended = new Promise<LinkError>((resolve) => (this.reportEnd = resolve));
@@ -103,6 +107,17 @@ export class NatsLink extends BaseLink {
     if (!this.connected || this.nats === undefined) throw this.offlineError();
     if (this.isInboxRefused) this.listen(this.nats);
     await this.admitted();
+  }
+
+  /** Responses are lost if their member's server has dropped the inbox's subscription before it knew the account. */
+  unserved(_subject: string, _cluster_id: string, isSilent?: () => boolean): void {
+    const { nats, answers } = this;
+    if (isSilent === undefined || nats?.info?.cluster === undefined || !this.connected) return;
+    if (answers?.drain === undefined || this.clock.now_ms() - this.renewed_ms < RENEWAL_MS) return;
+    this.renewed_ms = this.clock.now_ms();
+    this.answers = null;
+    answers.drain().catch(() => answers.unsubscribe());
+    this.listen(nats);
   }
 
   /** After a refusal this is retried with each request, because permissions can change. */
@@ -221,7 +236,7 @@ export class NatsLink extends BaseLink {
         return toLinkMessage(message, subject);
       });
       // The member keeps a closed stream going until it receives this empty message.
-      if (!isAwaited && message.reply) this.publish(message.reply, EMPTY);
+      if (!isAwaited && message.reply) this.publish(message.reply, EMPTY, DECLINED);
     } catch (error) {
       this.end(token)?.reject(error);
     }

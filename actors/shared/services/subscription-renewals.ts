@@ -1,0 +1,36 @@
+/**
+ * Renews a node's subscriptions while other members are missing. Their NATS server may have dropped the subscriptions
+ * before it knew the account. The NATS adapter finds that out too, but only at servers where the node can log in.
+ *
+ * A renewal may lose a message. So only the subscriptions for Raft's control messages are renewed on suspicion, and the
+ * others when that has brought a member back.
+ */
+import { recheckPause_ms } from '../../../common/network/recheck-pause.js';
+import type { NodePorts } from '../ports.js';
+
+export class SubscriptionRenewals {
+  #missing = 0;
+  /** Since when members are missing, and the last renewal since then. */
+  #since_ms = 0;
+  #renewed_ms: number | undefined;
+
+  constructor(private readonly ports: Pick<NodePorts, 'clock' | 'peers'>) {}
+
+  /** Called regularly. A member that is back within `response_ms` of a renewal was brought back by it. */
+  noteMissing(missing: number, response_ms = Infinity): void {
+    if (missing === 0 && this.#missing === 0) return;
+    const { clock, peers } = this.ports;
+    const now_ms = clock.now_ms();
+    const followsRenewal = this.#renewed_ms !== undefined && now_ms - this.#renewed_ms <= response_ms;
+    if (missing < this.#missing && followsRenewal) peers.renewSubscriptions?.('all');
+    if (missing > this.#missing) {
+      this.#since_ms = now_ms;
+      this.#renewed_ms = undefined;
+    }
+    this.#missing = missing;
+    const last_ms = this.#renewed_ms ?? this.#since_ms;
+    if (missing === 0 || now_ms - last_ms < recheckPause_ms(last_ms - this.#since_ms)) return;
+    this.#renewed_ms = now_ms;
+    peers.renewSubscriptions?.('control');
+  }
+}

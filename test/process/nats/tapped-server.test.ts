@@ -1,0 +1,43 @@
+/** A silent subscriber to `>` keeps NATS from reporting "no responders". Clients then go by the silence. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { connect } from 'nats';
+import type { QuorateError } from '../../../common/api/errors.js';
+import { until } from '../../support/until.js';
+import { startNatsCluster } from '../support/nats-server.js';
+import { type ScopedCluster, withCluster } from '../support/with-cluster.js';
+
+async function tap(cluster: ScopedCluster, server: string): Promise<void> {
+  const nats = await connect({ servers: server });
+  cluster.beforeStop(() => nats.close());
+  nats.subscribe('>', { callback: () => undefined });
+  await nats.flush();
+}
+
+test('a client leaves a server that has lost its routes', async (t) => {
+  const nats = await startNatsCluster(2);
+  t.after(() => nats.stop());
+  const [near = '', far = ''] = nats.urls;
+  const cluster = await withCluster({ nodes: 1, servers: [far], steadyLeader: true }, t);
+  const client = await cluster.connect({ servers: [near], timeoutMs: 30_000 });
+  await client.text.put('a', 'before');
+  await tap(cluster, near);
+  await nats.whileCutOff(0, async () => {
+    await client.text.put('a', 'after');
+    assert.equal(await client.text.get('a'), 'after');
+  });
+});
+
+test('a call fails with "no leader" when the quorum is lost', async (t) => {
+  const cluster = await withCluster({ nodes: 2 }, t);
+  const client = await cluster.connect();
+  await client.text.put('a', '', { timeoutMs: 20_000 });
+  await tap(cluster, cluster.servers[0] ?? '');
+  await cluster.kill(cluster.names[0] ?? '');
+  await until('a put fails with "no leader"', () =>
+    client.text.put('a', '', { timeoutMs: 4_000 }).then(
+      () => assert.fail('there is no quorum'),
+      ({ message, maybe_applied }: QuorateError) => message === 'etcdserver: no leader' && maybe_applied,
+    ),
+  );
+});

@@ -1,0 +1,152 @@
+/**
+ * Makes sure that the other NATS servers have a node's subscriptions. A server drops those of an account that it does
+ * not know, and gets them no more once it does. Nothing tells the node, and the cluster may work without that server.
+ *
+ * So the node logs in at each other server once, and sends an echo from there. A server that rejects the login, or does
+ * not pass the echo on, is tried again. When it passes at last, the process makes all its subscriptions anew.
+ */
+import { type NatsConnection, nuid, type ServerInfo, type Subscription } from 'nats';
+import { type Clock, orTimeout } from '../../../common/base/clock.js';
+import { recheckPause_ms } from '../../../common/network/recheck-pause.js';
+import type { Server } from '../../../machines/nats/connection.machine.js';
+import type { Refused } from '../../ports/peers.js';
+import { childOf } from '../dial/attempts.js';
+import { infoIn } from '../dial/handshake.js';
+import { hangUp } from '../dial/hang-up.js';
+import type { Login } from '../dial/login.js';
+import { GREETING_TIMEOUT_MS } from '../dial/server-pool.js';
+import { isLoginRejected, isLoss } from '../errors.js';
+import { rest } from './checks.js';
+import type { Connection } from './connection.js';
+
+/** For a new subscription to reach the other server, and for an echo to come from there. */
+const CROSSING_MS = 1_000;
+
+interface Parts {
+  readonly connection: Connection;
+  readonly clock: Clock;
+  readonly refused: Refused;
+  /** For the echoes. */
+  readonly subject: string;
+}
+
+/** Belongs to one login. */
+export class AccountCheck {
+  /** By server id, which changes at each restart. */
+  readonly #passed = new Set<string>();
+  /** By address. */
+  readonly #failed = new Set<string>();
+  #running = new AbortController();
+  #subscription: Subscription | undefined;
+  #onEcho = (): void => undefined;
+
+  constructor(
+    private readonly login: Login,
+    private readonly parts: Parts,
+  ) {
+    this.#subscribe();
+  }
+
+  /** Called at first, and whenever the NATS cluster has changed. */
+  start(): void {
+    this.stop();
+    this.#running = new AbortController();
+    const { signal } = this.#running;
+    this.#run(signal).catch((error: unknown) => {
+      if (!signal.aborted && !isLoss(error)) throw error;
+    });
+  }
+
+  stop(): void {
+    this.#running.abort();
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock, connection } = this.parts;
+    const began_ms = clock.now_ms();
+    let isDone = false;
+    while (!isDone) {
+      await rest({ clock, signal }, recheckPause_ms(clock.now_ms() - began_ms));
+      isDone = true;
+      for (const server of await connection.dialler.pool.others(this.login.server, signal)) {
+        const mustRetry = await this.#check(server, signal);
+        if (mustRetry) isDone = false;
+      }
+    }
+  }
+
+  /** Returns whether the server must be tried again. One that is down gets all subscriptions when it is back. */
+  async #check(server: Server, signal: AbortSignal): Promise<boolean> {
+    const id = await this.#identify(server, signal);
+    if (id === undefined) return this.#failed.has(server.address);
+    if (this.#passed.has(id)) return false;
+    const hasPassed = await this.#passesEcho(server, signal);
+    if (!hasPassed) {
+      this.#failed.add(server.address);
+      return true;
+    }
+    this.#passed.add(id);
+    const hadFailed = this.#failed.delete(server.address);
+    if (hadFailed) this.parts.connection.dialler.pool.renewSubscriptions();
+    return false;
+  }
+
+  /** [safety] Undefined unless it is another server of this NATS cluster: no other system gets the credentials. */
+  async #identify(server: Server, signal: AbortSignal): Promise<string | undefined> {
+    const { dialler } = this.parts.connection;
+    const dial = dialler.dialWith(childOf(signal, GREETING_TIMEOUT_MS).signal);
+    const reached = await dialler.pool.reach(server, dial).catch(() => undefined);
+    if (reached === undefined) return undefined;
+    hangUp(reached.socket);
+    const other = infoIn(reached.greeting);
+    return isNeighbour(this.login.nats, other) ? other.server_id : undefined;
+  }
+
+  async #passesEcho(server: Server, signal: AbortSignal): Promise<boolean> {
+    const { connection, clock, refused } = this.parts;
+    const visit = childOf(signal);
+    try {
+      const { nats } = await connection.dialler.visit(
+        server,
+        visit.signal,
+        `account test of ${connection.dialler.name}`,
+      );
+      const hasArrived = await this.#echo(nats);
+      if (hasArrived) return true;
+      // Only the echo's subscription is made anew at first, because the server may merely have lost its routes.
+      this.#failed.add(server.address);
+      this.#subscribe();
+      await rest({ clock, signal }, CROSSING_MS);
+      return await this.#echo(nats);
+    } catch (error) {
+      if (signal.aborted || !isLoss(error)) throw error;
+      const reason = `the NATS server at ${server.name} rejects the login that ${this.login.server.name} accepts`;
+      if (isLoginRejected(error)) refused(server.name, reason, 'account');
+      return false;
+    } finally {
+      visit.abort();
+    }
+  }
+
+  async #echo(other: NatsConnection): Promise<boolean> {
+    const { clock, subject } = this.parts;
+    const arrived = new Promise<boolean>((resolve) => (this.#onEcho = () => resolve(true)));
+    other.publish(subject);
+    return (await orTimeout(clock, CROSSING_MS, arrived)) === true;
+  }
+
+  /** In a queue group, because a plain subscription also gets what a server forwards for a wildcard subscriber. */
+  #subscribe(): void {
+    this.#subscription?.unsubscribe();
+    const callback = (error: Error | null): void => (error === null ? this.#onEcho() : undefined);
+    this.#subscription = this.login.nats.subscribe(this.parts.subject, { queue: nuid.next(), callback });
+  }
+}
+
+function isNeighbour(
+  { info }: NatsConnection,
+  { cluster, server_id, connect_urls = [] }: Partial<ServerInfo>,
+): boolean {
+  const sharesServers = connect_urls.length === 0 || connect_urls.some((url) => info?.connect_urls?.includes(url));
+  return cluster === info?.cluster && server_id !== info?.server_id && sharesServers;
+}
