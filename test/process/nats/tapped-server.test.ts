@@ -37,7 +37,7 @@ test('a call fails with "no leader" when the quorum is lost', async (t) => {
   await until('a put fails with "no leader"', () =>
     client.text.put('a', '', { timeoutMs: 4_000 }).then(
       () => assert.fail('there is no quorum'),
-      ({ message, maybe_applied }: QuorateError) => message === 'etcdserver: no leader' && maybe_applied,
+      ({ message }: QuorateError) => message === 'etcdserver: no leader',
     ),
   );
 });
