@@ -2,24 +2,27 @@
  * Carries out the backup schedule at one member: runs its disk work, sends its reports and records its failures.
  *
  * The members tell each other of their backups in *reports*. From those, machines/backup/schedule.ts decides when this
- * member writes the next one. After a change of users, each member also writes an *extra* backup (auth-changes.ts),
+ * member writes the next one. After a change of users, each member also writes an *extra* backup (`AuthChanges`),
  * which leaves the schedule as it is.
  */
+import { FIRST_STEP } from '../../common/auth/accounts.js';
+import type { BackupReport } from '../../common/operations/status.js';
+import type { ClusterId, MemberId } from '../../common/raft-types.js';
+import { expiredBackups } from '../../machines/backup/retention.js';
 import {
+  ageOfNewest,
   initialSchedule,
   type Newest,
-  ageOfNewest,
   reportOf,
   type Schedule,
   type ScheduleEvent,
   type ScheduleRules,
   stepSchedule,
 } from '../../machines/backup/schedule.js';
-import type { MemberId } from '../../common/raft-types.js';
-import type { BackupReport } from '../../common/operations/status.js';
+import type { BackupDirectory, ScheduledBackup } from '../../store/ports.js';
+import type { NodePorts } from '../shared/ports.js';
 import type { BackupState } from '../shared/views/backup-schedule.js';
-import { AuthChanges } from './auth-changes.js';
-import { findNewest, type OwnBackup, type ScheduleFiles, writeScheduled } from './files.js';
+import type { Archiver } from './archive/archiver.js';
 
 /** Longer than a copy may take. Work that lasts so long is stuck in the file system, and cannot be cancelled. */
 const STUCK_MINUTES = 15;
@@ -113,5 +116,126 @@ export class ScheduleRunner {
     vitals.counts.backups_failed++;
     this.#step({ type: 'failed' });
     logger.error('scheduled backup failed', { error: this.#error });
+  }
+}
+
+/** A script's changes share one backup: it waits for a pause in them, but not for longer than the maximum. */
+const QUIET_MS = 3_000;
+const WAIT_MS_MAX = 60_000;
+/** A member rests this many times as long as its last backup took, so that frequent changes do not keep it busy. */
+const REST_FACTOR = 10;
+const REST_MS_MAX = 900_000;
+
+/**
+ * Decides when a change of users, roles or passwords calls for an extra backup. Without one, a restore of this member's
+ * newest file would let in clients that are locked out now, or even every client.
+ */
+class AuthChanges {
+  /** The steps (common/auth/accounts.ts) of this member's newest backup, and of its state. */
+  #savedStep = FIRST_STEP;
+  #seenStep = FIRST_STEP;
+  /** When the first and the last change that the backup lacks were seen. */
+  #first_ms = Infinity;
+  #last_ms = Infinity;
+  #rested_ms = -Infinity;
+
+  observe(step: number, now_ms: number): void {
+    if (step === this.#seenStep) return;
+    this.#seenStep = step;
+    this.#first_ms = Math.min(this.#first_ms, now_ms);
+    this.#last_ms = now_ms;
+  }
+
+  noteBackup(step: number, took_ms: number, now_ms: number): void {
+    this.#savedStep = step;
+    this.#first_ms = step < this.#seenStep ? now_ms : Infinity;
+    this.#rested_ms = now_ms + Math.min(REST_FACTOR * took_ms, REST_MS_MAX);
+  }
+
+  needsBackup(now_ms: number): boolean {
+    if (this.#seenStep <= this.#savedStep || now_ms < this.#rested_ms) return false;
+    return now_ms - this.#last_ms >= QUIET_MS || now_ms - this.#first_ms >= WAIT_MS_MAX;
+  }
+}
+
+/* ---- the work on disk ---- */
+
+interface ScheduleFiles {
+  readonly ports: Pick<NodePorts, 'clock' | 'logger' | 'vitals'>;
+  readonly cluster: ClusterId;
+  readonly directory: BackupDirectory;
+  readonly keep: number;
+  readonly archiver?: Pick<Archiver, 'needsBackup' | 'noteBackup' | 'window' | 'damagedBackups'> | undefined;
+  readonly isCorrupt: () => boolean;
+  /** The current step of the users and roles (common/auth/accounts.ts). */
+  readonly authStep: () => number;
+  /** Writes a whole, synced backup to that path, or leaves nothing there. */
+  readonly write: (path: string) => Promise<Readonly<Record<'revision' | 'size_bytes' | 'taken_ms', number>>>;
+}
+
+/** One of this member's files. */
+interface OwnBackup extends Newest {
+  readonly path: string;
+  /** It has the users and roles of this step, or of a later one. */
+  readonly auth_step: number;
+}
+
+/** The only place where the wall clock decides an age. A file dated in the future is ignored. */
+export async function findNewest({ ports: { clock }, cluster, directory }: ScheduleFiles): Promise<OwnBackup | null> {
+  await directory.prepare(cluster);
+  const backups = await directory.list(cluster);
+  const wall_ms = clock.wall_ms();
+  const [newest] = backups.filter(({ stamp_ms }) => stamp_ms <= wall_ms).sort((a, b) => b.stamp_ms - a.stamp_ms);
+  if (newest === undefined) return null;
+  const { path, stamp_ms } = newest;
+  const begun_ms = clock.now_ms() - (wall_ms - stamp_ms);
+  // A file that cannot be read restores no users.
+  const auth_step = await directory.authStepOf(newest).catch(() => FIRST_STEP);
+  return { path, stamp_ms, begun_ms, auth_step };
+}
+
+/** `extra` is the path of a backup that was written only for a change of users. The new backup replaces it. */
+export async function writeScheduled(files: ScheduleFiles, extra?: string): Promise<OwnBackup> {
+  const { cluster, directory } = files;
+  const { clock, logger, vitals } = files.ports;
+  // [safety] Backups of a state that may be corrupt would displace the good ones.
+  if (files.isCorrupt()) throw new Error('the CORRUPT alarm is active, so the earlier backups are kept');
+  const newest = { begun_ms: clock.now_ms(), stamp_ms: Math.floor(clock.wall_ms()), auth_step: files.authStep() };
+  const path = await directory.prepare(cluster);
+  // Also beforehand, so that lowering --backup-keep frees a full disk.
+  await removeExpired(files, null);
+  const { revision, size_bytes: bytes, taken_ms } = await files.write(path);
+  // [safety] A restore to a time trusts the file's name, and the copy may have waited long for its turn.
+  const backup = await directory.publish(cluster, Math.floor(taken_ms), revision);
+  files.archiver?.noteBackup(revision);
+  const took_ms = Math.round(clock.now_ms() - newest.begun_ms);
+  await removeExpired(files, backup, extra);
+  vitals.counts.backups_written++;
+  vitals.counts.last_backup = { bytes, took_ms };
+  logger.info('scheduled backup written', { file: backup.path, revision, bytes, took_ms });
+  return { ...newest, path: backup.path };
+}
+
+/** A file that cannot be removed does not keep new ones from being written. */
+async function removeExpired(files: ScheduleFiles, written: ScheduledBackup | null, extra?: string): Promise<void> {
+  const { cluster, directory, keep } = files;
+  const { window, damagedBackups = [] } = files.archiver ?? {};
+  const listed = await directory.list(cluster);
+  const isIntact = ({ path }: ScheduledBackup): boolean => !damagedBackups.includes(path);
+  // [safety] Frequent changes of users do not displace the regular backups.
+  const replaced = expiredBackups(listed.filter(isIntact), 1, window).filter(({ path }) => path === extra);
+  const all = listed.filter((backup) => !replaced.includes(backup));
+  const intact = all.filter(isIntact);
+  // [safety] A damaged backup displaces no intact one.
+  const expiredIntact = expiredBackups(intact, keep, window);
+  const expiredDamaged = expiredBackups(all, keep, window).filter((backup) => !intact.includes(backup));
+  for (const backup of [...replaced, ...expiredDamaged, ...expiredIntact]) {
+    if (backup.path === written?.path) continue;
+    try {
+      await directory.remove(backup);
+      files.ports.logger.info('old backup removed', { file: backup.path });
+    } catch (error) {
+      files.ports.logger.warn('failed to remove an old backup', { file: backup.path, error });
+    }
   }
 }

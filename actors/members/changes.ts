@@ -4,34 +4,36 @@
  * A *job* is one change with the callers that wait for it. Its *intent* says where it comes from: a client's command, a
  * node's request to join, or the next step of a join or replacement (machines/members/types.ts).
  */
-import { endOf } from '../../common/api/deadline.js';
 import { type Actor, type AnyActorRef, createActor } from 'xstate';
+import { endOf } from '../../common/api/deadline.js';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
-import { findMember, membersOf } from '../../common/api/members.js';
+import { CONFIGURATION_FORMAT, findMember, membersOf, removedIds } from '../../common/api/members.js';
 import { toHex } from '../../common/base/bytes.js';
-import { type Configuration, type MemberId, memberId, type Term } from '../../common/raft-types.js';
+import { type Configuration, index, memberId, type MemberId, type Term } from '../../common/raft-types.js';
 import {
   type ChangeEvent,
   type changeMachine,
   type ChangeResult,
   resultOf,
 } from '../../machines/members/change.machine.js';
+import { membersKnowing } from '../../machines/members/format-gate.js';
 import { isNameTaken } from '../../machines/members/joins.js';
 import { decide } from '../../machines/members/policy.js';
-import type { Intent, MemberOperation } from '../../machines/members/types.js';
+import type { Intent, MemberOperation, View } from '../../machines/members/types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration, applyChange } from '../../machines/raft/membership.js';
+import type { Progress } from '../../machines/raft/progress.js';
 import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
 import { CHANGE_PROPOSAL, post } from '../shared/messages/dispatch.js';
 import { headerOf } from '../shared/responses/header.js';
-import { listMembers } from '../shared/responses/member-list.js';
+import { advertisedUrls, listMembers } from '../shared/responses/member-list.js';
 import { countFailedPromotion } from '../shared/services/metric-counters.js';
+import { isResponsive, raftNow } from '../shared/views/raft.js';
+import { statusNow } from '../shared/views/status.js';
 import { reportsNow } from '../shared/views/views.js';
-import { raftNow } from '../shared/views/raft.js';
 import type { CommittedMembers } from './committed-members.js';
 import type { MembersContext } from './context.js';
 import type { Learners } from './learners.js';
-import { recentView, type Since, viewSince } from './policy-view.js';
 
 /** Bounds both the jobs in the queue and the callers of one job. */
 const WAITING_MAX = 64;
@@ -258,4 +260,57 @@ function withoutExpired(callers: readonly Caller[], now_ms: number): readonly Ca
 
 function fail(callers: readonly Caller[], error: QuorateError): void {
   for (const { pending } of callers) pending.answer({ ok: false, error });
+}
+
+/* ---- the view of the cluster, on which machines/members/policy.ts decides whether a change is safe ---- */
+
+/** The leader's heartbeat round and commit index when a change began. */
+interface Since {
+  readonly round: number;
+  readonly commit: number;
+}
+
+/** In an estimate, a member counts as caught up if it has this share of the committed entries. */
+const CAUGHT_UP_SHARE = 0.9;
+
+/**
+ * The view for a running change. [safety] Only the response to a heartbeat sent after the change began shows that a
+ * member is alive now.
+ */
+const viewSince = (context: MembersContext, raft: RaftContext, since: Since): View =>
+  viewOf(context, raft, ({ round }) => round > since.round, since.commit);
+
+/** An estimate from recent responses, which only decides whether a change is worth starting. */
+const recentView = (context: MembersContext, raft: RaftContext): View =>
+  viewOf(context, raft, (progress) => isResponsive(raft, progress), CAUGHT_UP_SHARE * raft.hardState.commitIndex);
+
+function viewOf(
+  { ports, settings, system }: MembersContext,
+  raft: RaftContext,
+  hasResponded: (progress: Progress) => boolean,
+  caughtUpAt: number,
+): View {
+  const configuration = activeConfiguration(raft);
+  const reports = reportsNow(system);
+  const answered = new Set([raft.self]);
+  const caughtUp = new Set([raft.self]);
+  for (const [id, progress] of raft.progress) {
+    if (!hasResponded(progress) || progress.state === 'snapshot') continue;
+    answered.add(id);
+    if (progress.matchIndex >= caughtUpAt) caughtUp.add(id);
+  }
+  return {
+    self: raft.self,
+    cluster_name: settings.cluster_name,
+    learners_max: settings.learners_max,
+    configuration,
+    base: raft.configurations.at(-1)?.index ?? index(0),
+    commit: raft.hardState.commitIndex,
+    removed: removedIds(configuration, ports.log.firstMembers),
+    answered,
+    caughtUp,
+    advertised: advertisedUrls(reports),
+    formatNeeded: statusNow(system)?.formatNeeded() ?? null,
+    capable: membersKnowing(CONFIGURATION_FORMAT, reports, ports.peers),
+  };
 }

@@ -1,22 +1,27 @@
 /** What a pod does while its node runs: it asks for its place, sets up the users, keeps the records, and leaves. */
 import { readFileSync } from 'node:fs';
 import type { RunningNode } from '../../actors/node/node.js';
+import type { NodePorts } from '../../actors/shared/ports.js';
 import { raftNow } from '../../actors/shared/views/raft.js';
 import { createAuthApi } from '../../client/auth.js';
+import { call, createReader, send } from '../../client/operation-call.js';
+import { membersOf } from '../../common/api/members.js';
 import { MEMBER } from '../../common/api/principal.js';
 import { hex16 } from '../../common/base/bytes.js';
-import type { MemberId } from '../../common/raft-types.js';
+import type { ClusterId, Configuration, Member, MemberId } from '../../common/raft-types.js';
+import { memberForDirectory } from '../../machines/members/joins.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
 import { storedIdentity } from '../../server/options/data-directory.js';
 import { pause, within } from '../../server/process/clock.js';
+import { errorText } from '../../server/process/error-text.js';
 import type { NodeSetup } from '../../server/serve/container.js';
 import type { Companion } from '../../server/serve/serve.js';
 import type { Answer } from '../../transport/ports/client-api.js';
-import { untilConnected } from './connected.js';
-import { tendMembers } from './membership.js';
+import type { Entries } from './kubernetes.js';
 import type { PodValues } from './options.js';
-import { refillPasswords, refillRecords } from './refilling.js';
-import { untilDone } from './retry.js';
+import { ownerOf } from './owner.js';
+import { recordCluster, recordCredentials } from './records.js';
+import { Hindrance, untilDone } from './retry.js';
 import { asRoot } from './root-client.js';
 import { type Credentials, PEER_KEY } from './secrets.js';
 import { CLUSTER, isInOtherNamespace, isSurplus, type Pod, waitingKey } from './stateful-set.js';
@@ -154,4 +159,103 @@ async function leave({ name, set, kubernetes, logger }: Pod, node: RunningNode):
   if (!isSurplus(name, set, replicas)) return;
   logger.info('StatefulSet scaled down; waiting to be removed from the cluster');
   await node.closed;
+}
+
+/** A member runs if its leader has heard it within this many election timeouts. */
+const RUNNING_TIMEOUTS = 3;
+
+const readReport = createReader('maintenance.report', (_header, report) => report);
+
+/**
+ * The running members that this one has not heard since it started. NATS passes no message through a third server, and
+ * DNS may give out a pod's old address for a while. So two followers can both hear their leader, but not each other.
+ */
+async function unheardMembers(node: RunningNode, setup: NodeSetup, ports: NodePorts): Promise<string[]> {
+  const { name, election_ticks, tick_ms } = setup.settings;
+  const { members } = await asRoot(node, setup, async (connection) => {
+    const { members } = await call(connection, 'cluster.list', { linearizable: true }, {});
+    const member = members.find(({ id }) => id === node.stats()?.status.leader)?.name;
+    if (member === undefined) throw new Error('this member knows no leader');
+    return send(connection, { op: 'maintenance.report', body: { try_logins: false } }, { member }, readReport);
+  });
+  return members
+    .filter((member) => member.name !== name && member.state === 'voter')
+    .filter(({ silent_ms }) => silent_ms < RUNNING_TIMEOUTS * election_ticks * tick_ms)
+    .filter(({ id }) => (ports.peers.meters.members.get(id)?.received_ms ?? null) === null)
+    .map((member) => member.name);
+}
+
+/** Finds out whether a pod hears every member that runs. Only then may an upgrade stop the next pod. */
+async function untilConnected(node: RunningNode, setup: NodeSetup, ports: NodePorts): Promise<void> {
+  await node.serving;
+  await untilDone(setup.logger, 'failed to get the running members from the leader; retrying', async () => {
+    const unheard = await unheardMembers(node, setup, ports);
+    if (unheard.length === 0) return;
+    throw new Hindrance(
+      `it is not connected to ${unheard.join(' and ')} yet`,
+      'wait: DNS may still return old addresses. If this persists, check that the pods reach each other on port 2380',
+    );
+  });
+}
+
+interface Leader {
+  readonly cluster: ClusterId;
+  readonly configuration: Configuration;
+  readonly remove: (id: MemberId) => Promise<void>;
+}
+
+/**
+ * Keeps the members in step with the pods. The leader only ever removes members: new pods join by themselves.
+ * [safety] The configuration is older than the state that is read here, and a pod clears its entry before its node
+ * starts. So a waiting directory is never the predecessor of the member that it displaces.
+ */
+export async function tendMembers({ set, kubernetes, logger }: Pod, leader: Leader): Promise<void> {
+  const { cluster, configuration, remove } = leader;
+  // The kept record is first, so that uninstalling never leaves it behind the state.
+  await kubernetes.kept.update(() => ({ [CLUSTER]: hex16(cluster) }));
+  const state = await kubernetes.state.update(() => ({ [CLUSTER]: hex16(cluster) }));
+  const replicas = await kubernetes.replicas();
+  const whyGone = ({ name }: Member): string | undefined => {
+    if (isSurplus(name, set, replicas)) return `the StatefulSet has ${replicas} replicas`;
+    const waiting = state[waitingKey(name)];
+    if (waiting === undefined) return undefined;
+    const directory = { name, id: BigInt(`0x${waiting}`) as MemberId };
+    return memberForDirectory(configuration, directory) ? undefined : 'its pod has lost its volume';
+  };
+  for (const member of membersOf(configuration).filter(({ unstarted }) => !unstarted)) {
+    const why = whyGone(member);
+    if (why === undefined) continue;
+    // The removal of a running member may be refused until that of a dead one is done.
+    await remove(member.id).then(
+      () => logger.info('member removed', { member: member.name, why }),
+      (error: unknown) =>
+        logger.warn('failed to remove a member; retrying', { member: member.name, why, reason: errorText(error) }),
+    );
+  }
+}
+
+const REFILL_EVERY_MS = 5_000;
+
+/** Helm and Argo CD make a deleted object again, empty. Running members fill it. */
+async function refillRecords(pod: Pod, credentials: Credentials, node: RunningNode): Promise<never> {
+  if (ownerOf(pod).cluster === undefined) await node.serving;
+  for (;;) {
+    await untilDone(pod.logger, 'failed to record the peer key and cluster ID in Kubernetes', async () => {
+      const isLeader = node.own.status()?.isLeader === true;
+      await recordCredentials(pod, credentials, isLeader);
+      await recordCluster(pod, isLeader);
+    });
+    await pause(REFILL_EVERY_MS);
+  }
+}
+
+/** The cluster has only the hashes of the users' passwords, so the next pod to start would draw new ones. */
+async function refillPasswords({ kubernetes, logger }: Pod): Promise<never> {
+  let passwords: Entries = {};
+  for (;;) {
+    passwords = await untilDone(logger, "failed to record the users' passwords in Kubernetes", () =>
+      kubernetes.users.update((found) => (Object.keys(found).length === 0 ? passwords : {})),
+    );
+    await pause(REFILL_EVERY_MS);
+  }
 }

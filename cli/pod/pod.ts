@@ -1,22 +1,27 @@
 /** `quorate pod`: a node in a StatefulSet. It learns from Kubernetes how to enter its cluster, and then serves. */
+import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { hex16 } from '../../common/base/bytes.js';
 import { ConfigError, type Given, required, resolveOptions } from '../../server/config/config.js';
-import { defaultDirectory } from '../../server/options/data-directory.js';
-import { exitCodes } from '../../server/process/exit-codes.js';
+import { defaultDirectory, storedIdentity } from '../../server/options/data-directory.js';
 import { reportCrashes } from '../../server/process/crash-report.js';
+import { exitCodes } from '../../server/process/exit-codes.js';
 import { openLogger } from '../../server/process/logger.js';
 import { composeNode } from '../../server/serve/container.js';
 import { serve } from '../../server/serve/serve.js';
+import { Archive } from '../../store/archive/archive.js';
+import { FileDisk } from '../../store/engine/file-disk.js';
+import { restore } from '../restore/restore.js';
 import { checkIn } from './check-in.js';
 import { companionOf } from './companion.js';
 import { claimFounding } from './founding.js';
 import { apiServer, kubernetesOf, ownNamespace } from './kubernetes.js';
 import { podOptions, type PodValues } from './options.js';
 import { clusterIn, ownerOf } from './owner.js';
-import { restoreBackup, targetFlags } from './restoring.js';
-import { untilDone } from './retry.js';
+import { Hindrance, untilDone } from './retry.js';
 import { credentialsOf } from './secrets.js';
 import { namespaceIn, type Pod, setOf } from './stateful-set.js';
+import { setAside } from './volume.js';
 
 const WAITING = 'waiting for Kubernetes';
 
@@ -84,3 +89,34 @@ const memberFlags = (names: readonly string[], domain: string | undefined): Give
   domain === undefined
     ? { 'initial-members': names.join() }
     : { 'initial-cluster': names.map((name) => `${name}=https://${name}.${domain}:2380`).join() };
+
+/* ---- founding a cluster from a backup ---- */
+
+/**
+ * The flags that choose a cluster among the backups in a directory.
+ * [safety] Saved values carry the target of an earlier restore, which would bring back an older cluster in silence.
+ */
+async function targetFlags({ replaces }: Pod, values: PodValues, backup: string): Promise<Given['flags']> {
+  if (!existsSync(backup)) {
+    throw new Hindrance(`the backup to restore is missing: ${backup}`, 'copy it there, or correct restore.file');
+  }
+  if (!statSync(backup).isDirectory()) return {};
+  const clusters = (await new Archive(new FileDisk('.'), [backup]).clusters()).map(({ cluster }) => cluster);
+  const newest = clusters.at(-1);
+  if (newest === undefined) return {};
+  const wanted = values['cluster-id'];
+  if (wanted === undefined) return replaces === hex16(newest) ? { 'cluster-id': replaces } : {};
+  if (wanted === newest || values['older-than'] === newest || !clusters.includes(wanted)) return {};
+  throw new Hindrance(
+    `restore.clusterId is ${hex16(wanted)}, but ${backup} has newer files of cluster ${hex16(newest)}`,
+    `if the value is left from an earlier restore, set restore.clusterId=${hex16(newest)}, and check restore.toTime ` +
+      `and restore.toRevision. To restore the older cluster, add restore.olderThan=${hex16(newest)}`,
+  );
+}
+
+/** Returns the exit code of `quorate restore`. */
+async function restoreBackup(pod: Pod, given: Given, backup: string): Promise<number> {
+  // [safety] An earlier start may have restored another file, or to another target.
+  if (storedIdentity(pod.directory)?.cluster === null) await setAside(pod, 'restored');
+  return restore(given, [backup]);
+}

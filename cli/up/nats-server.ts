@@ -4,17 +4,18 @@
 import type { ChildProcess } from 'node:child_process';
 import { appendFile, readFile, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
+import { join } from 'node:path';
 import { limits } from '../../common/limits.js';
-import { writeTransient } from '../../server/own-nats/files.js';
-import { makeDirectories } from '../../store/engine/file-disk.js';
-import { pause } from '../../server/process/clock.js';
-import { findNatsServer } from '../../server/nats-server/program.js';
 import { ConfigError } from '../../server/config/config.js';
 import { quoted } from '../../server/config/spellings.js';
-import { configuration, filesOf, host, serverName } from './nats-config.js';
-import { endChild } from '../../server/process/process-control.js';
-import { findFreePorts, freePorts, portsFrom, problemOf, whyNot } from '../../server/process/free-ports.js';
+import { commonSettings, natsString } from '../../server/nats-server/config.js';
 import { endLeftover, launchNatsServer } from '../../server/nats-server/launch.js';
+import { findNatsServer } from '../../server/nats-server/program.js';
+import { writeTransient } from '../../server/own-nats/files.js';
+import { pause } from '../../server/process/clock.js';
+import { findFreePorts, freePorts, portsFrom, problemOf, whyNot } from '../../server/process/free-ports.js';
+import { endChild } from '../../server/process/process-control.js';
+import { makeDirectories } from '../../store/engine/file-disk.js';
 
 /** Where NATS servers usually listen, and clients look for them first. */
 export const NATS_PORT = 4222;
@@ -146,4 +147,47 @@ export function greets(port: number, name?: string): Promise<boolean> {
     socket.once('error', () => end(false));
     socket.setTimeout(1_000, () => end(false));
   });
+}
+
+/* ---- the servers' files and configuration ---- */
+
+const host = '127.0.0.1';
+
+/** The name in the server's greeting, which distinguishes it from another server on the same port. */
+const serverName = (name: string): string => `${name}-${process.pid}`;
+
+interface ServerFiles {
+  readonly name: string;
+  readonly config: string;
+  readonly log: string;
+  readonly pid: string;
+}
+const filesOf = (directory: string, index: number): ServerFiles => {
+  const name = `nats-${index + 1}`;
+  const file = (ending: string) => join(directory, `${name}.${ending}`);
+  return { name, config: file('conf'), log: file('log'), pid: file('pid') };
+};
+
+function configuration(
+  files: ServerFiles,
+  port: number,
+  routePorts: readonly number[],
+  index: number,
+  whole_request_bytes: number | null,
+): string {
+  const lines = [
+    '# Written by quorate up at each start.',
+    `server_name: "${serverName(files.name)}"`,
+    `listen: "${host}:${port}"`,
+    `log_file: ${natsString(files.log)}`,
+    `pid_file: ${natsString(files.pid)}`,
+    ...commonSettings(whole_request_bytes),
+  ];
+  if (routePorts.length > 0) {
+    const routes = routePorts.filter((_, other) => other !== index).map((each) => `"nats-route://${host}:${each}"`);
+    lines.push(
+      `cluster { name: "quorate-up", listen: "${host}:${routePorts[index]}", routes: [${routes.join(', ')}] }`,
+    );
+  }
+  return `${lines.join('\n')}\n`;
 }

@@ -1,17 +1,19 @@
 /** Serves `/keys/NAME`: checks the access, makes the call, and sends its result or error. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Connection } from '../../client/connection/connection.js';
-import { type Client, QuorateError } from '../../client/index.js';
+import { isChangedError } from '../../client/history/undo.js';
+import { type Client, compare, op, type Op, QuorateError } from '../../client/index.js';
+import type { Readable } from '../../client/listing/readable.js';
 import { isError, needsLogin } from '../../common/api/errors.js';
 import type { ClientAliases } from '../client-aliases.js';
 import type { Examiner } from '../examiner.js';
 import { type JsonBody, readJson, respond } from '../json-http.js';
 import { type KeyAccess, refusalOf } from './access.js';
-import type { CallName, ResultOf, StoreStatus } from './protocol.js';
-import type { Readable } from '../../client/listing/readable.js';
+import { keyIn, revisionIn, valueIn } from './fields.js';
+import { keyText } from './key-text.js';
+import type { CallName, ResultOf, StoreStatus, WriteOutcome } from './protocol.js';
 import { readDifference, readFacts, readHistory, readListing, readOldValue, readStatus, readValue } from './reads.js';
 import { tableReads } from './tables.js';
-import { deleteKey, putKey, undoKey } from './writes.js';
 
 /** The largest `--max-request-bytes`, in base64. */
 const BODY_BYTES_MAX = 44 * 1024 * 1024;
@@ -61,4 +63,40 @@ export function keyRoutes(
       respond(response, 200, { ok: false, code, error: `${error.message}${doubt}${advice}` });
     }
   };
+}
+
+/* ---- writes: each takes effect only if the key is still as the user saw it ---- */
+
+function putKey(client: Client, body: JsonBody): Promise<WriteOutcome> {
+  const key = keyIn(body);
+  const seen = revisionIn(body, 'seen', 0);
+  return guarded(client, key, seen, op.put(key, valueIn(body), { ignoreLease: seen > 0 }));
+}
+
+function deleteKey(client: Client, body: JsonBody): Promise<WriteOutcome> {
+  const key = keyIn(body);
+  return guarded(client, key, revisionIn(body, 'seen', 1), op.delete(key));
+}
+
+export async function undoKey(client: Client, body: JsonBody): Promise<WriteOutcome> {
+  const key = keyIn(body);
+  const to = revisionIn(body, 'to', 1);
+  const seen = revisionIn(body, 'seen', 1);
+  try {
+    const { header } = await client.kv.undo(key, { to, seen, lease: body['withoutLease'] === true ? 0n : undefined });
+    return { written: true, revision: header.revision, key: keyText(key) };
+  } catch (error) {
+    if (isChangedError(error)) return conflict(client, key);
+    throw error;
+  }
+}
+
+async function guarded(client: Client, key: Uint8Array, seen: number, write: Op): Promise<WriteOutcome> {
+  const { succeeded, header } = await client.kv.txn().if(compare.modRevision(key).equals(seen)).then(write).commit();
+  return succeeded ? { written: true, revision: header.revision, key: keyText(key) } : conflict(client, key);
+}
+
+async function conflict(client: Client, key: Uint8Array): Promise<WriteOutcome> {
+  const { kvs } = await client.kv.get(key, { keysOnly: true });
+  return { written: false, revision: kvs[0]?.modRevision ?? 0, key: keyText(key) };
 }

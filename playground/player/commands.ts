@@ -1,12 +1,20 @@
 /** The commands of scenarios, of lessons and of the playground's buttons. */
-import type { Configuration, Entry, MemberId, ReadId } from '../../common/raft-types.js';
-import { index, memberId, term } from '../../common/raft-types.js';
+import {
+  type Configuration,
+  type Entry,
+  index,
+  memberId,
+  type MemberId,
+  type ReadId,
+  term,
+} from '../../common/raft-types.js';
 import { electionElapsed, otherVoters } from '../../machines/raft/election.js';
 import { roleOf } from '../../machines/raft/raft.machine.js';
-import { type ChangeType, Cluster, defaultSettings, type Observer } from './cluster.js';
+import { lastIndex } from '../../machines/raft/unstable-log.js';
+import { type ChangeType, Cluster, defaultSettings, type Node, type Observer } from './cluster.js';
+import { entryWords, mark, stateName } from './format.js';
 import type { Waiting } from './network.js';
 import type { RaftMachine } from './raft-actor.js';
-import { logWords, statusWords } from './status.js';
 
 /** What commands act on. The command `nodes` replaces the cluster. */
 export interface Scene {
@@ -305,3 +313,19 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
     cluster.send(asId(node), { type: 'link.down', link: link as 'client' }, `finds its ${link} link silent`);
   },
 };
+
+function statusWords({ id, actor }: Node): string {
+  if (actor === null) return `${id} is down`;
+  const { value, context } = actor.getSnapshot();
+  const { hardState, leader, lastApplied, persistedIndex } = context;
+  const stored = `last ${lastIndex(context)} persisted ${persistedIndex}`;
+  const ends = `${stored} commit ${hardState.commitIndex} applied ${lastApplied}`;
+  const rows = [...context.progress].map(
+    ([to, row]) => `\n  ${to} ${row.state} match ${row.matchIndex} next ${row.nextIndex}`,
+  );
+  return `${id} ${stateName(value)} t${hardState.currentTerm} leader ${leader ?? '-'} ${ends}${rows.join('')}`;
+}
+
+function logWords({ id, log }: Node): string {
+  return [`${id} log from ${mark(log.start)}`, ...log.all.map((entry) => `  ${entryWords(entry)}`)].join('\n');
+}

@@ -1,10 +1,96 @@
 /** The tables of docs/reference/limits.md: the limits, what each bounds, and what happens when it is reached. */
 import { bounds } from '../../client/connection/call.js';
 import { limits } from '../../common/limits.js';
-import { authRows } from './auth-limits.js';
-import { backupRows } from './backup-limits.js';
 import { ELSEWHERE, type LimitDescription, table, TUNING } from './limits-format.js';
-import { watchRows } from './watch-limits.js';
+
+/** The rows of docs/reference/limits.md for watches and the event feed. */
+const watchRows = {
+  watch_sessions_max: [
+    'watch streams at one member',
+    'ResourceExhausted: `quorate: too many watch streams on this member (limit 4096); try another member`',
+  ],
+  watchers_per_session_max: [
+    'watchers on one stream, which all watches of a TypeScript client share',
+    'canceled: `quorate: too many watchers on this stream (limit 10000); open a new stream`',
+  ],
+  etcd_api_watchers_per_stream_max: [
+    'watchers on one stream of an etcd client',
+    'canceled: `quorate: too many watchers on this stream (limit 50000); open another stream`',
+  ],
+  watch_ranges_max: ['ranges of one watcher', 'InvalidArgument'],
+  watch_window_bytes_max: ELSEWHERE,
+  watch_bytes_per_second: [
+    'events to a stream without `window_bytes`, after the first 16 MiB; the pieces of a long response',
+    'its watchers fall behind; the next piece waits',
+  ],
+  watch_unsent_bytes_max: TUNING,
+  watch_queued_bytes_max: TUNING,
+  watch_message_bytes: TUNING,
+  watch_fragment_bytes: TUNING,
+  watch_slice_events: TUNING,
+  watch_reads_max: TUNING,
+  watch_read_bytes: TUNING,
+  watch_read_revisions: TUNING,
+  follow_page_bytes: TUNING,
+  watch_previous_bytes_max: TUNING,
+  watch_rest_each_ms: TUNING,
+  watch_rest_ms_max: TUNING,
+  watch_heartbeat_ms: TUNING,
+  watch_heartbeats_unanswered_max: ELSEWHERE,
+  leader_wait_ms: TUNING,
+  leader_waiters_max: TUNING,
+  watch_progress_ms: ELSEWHERE,
+  watch_progress_ms_min: ['the shortest interval between progress notifications', 'the flag is refused'],
+  event_feed_subject_bytes_max: ['the key in an event’s subject', 'the tokens that do not fit become one: `%long`'],
+  event_feed_levels_max: ELSEWHERE,
+  event_feed_prefixes_max: [
+    'remembered sequence numbers; at least the more recently used half is kept',
+    'a forgotten prefix’s subscribers see a gap',
+  ],
+  event_feed_unsent_bytes_max: [
+    'bytes that wait for the NATS server, answers included',
+    'events are dropped, which shows as a gap',
+  ],
+  event_feed_beat_ms: TUNING,
+  etcd_api_revision_bytes_max: [
+    'the events of one revision for one watcher',
+    'canceled: `quorate: the events of revision … have more than 512 MiB; …`',
+  ],
+  etcd_api_revisions_held_bytes: TUNING,
+  etcd_api_watch_stall_ms: [
+    'how long a client may read nothing of a large revision while others wait',
+    'its stream ends with Unavailable',
+  ],
+} as const;
+
+const REFUSED = 'ResourceExhausted: `quorate: this member has … open`';
+
+/** The rows of docs/reference/limits.md for snapshot files. */
+const backupRows = {
+  backup_bytes_per_second_max: TUNING,
+  backup_sync_bytes: TUNING,
+  backup_copy_ms_max: ELSEWHERE,
+  backup_free_bytes_min: ELSEWHERE,
+  backup_free_bytes_max: TUNING,
+  backup_idle_ms: ['how long a snapshot download may go unread', 'it ends, and its file is dropped'],
+  backup_downloads_max: ['snapshot downloads at one member', REFUSED],
+  backup_files_max: ['files that a member keeps for snapshot downloads', REFUSED],
+  backup_reads_max: ['running reads of snapshot downloads', '`etcdserver: too many requests`'],
+  backup_read_bytes_max: TUNING,
+} as const;
+
+/** The rows of docs/reference/limits.md for users and roles. */
+const authRows = {
+  auth_name_bytes_max: ['the name of a user or a role', 'InvalidArgument'],
+  password_bytes_max: ELSEWHERE,
+  bcrypt_cost_min: ELSEWHERE,
+  bcrypt_cost_max: ELSEWHERE,
+  bcrypt_waiting_max: ['passwords that wait to be hashed or compared at one member', '`etcdserver: too many requests`'],
+  tokens_remembered_max: [
+    'tokens whose last use a member remembers',
+    'the member forgets the older half. Those tokens keep their original expiry time',
+  ],
+} as const;
 
 const BUSY = '`etcdserver: too many requests`';
 

@@ -1,30 +1,31 @@
 /** Starts a node's own NATS server: its ports, certificates and files. */
 import { randomBytes } from 'node:crypto';
+import { lookup } from 'node:dns/promises';
 import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
+import { isLoopback, isUnspecified } from '../../common/base/hosts.js';
 import { limits } from '../../common/limits.js';
 import { SocketLock } from '../../store/engine/directory-lock.js';
-import type { ConnectionOptions } from '../../transport/nats/credentials.js';
-import { checkListenable, type ListenAddress, listenAddressOf } from '../process/listen.js';
-import { errorText } from '../process/error-text.js';
-import { keepTlsCurrent } from '../tls/tls-files.js';
-import { findNatsServer } from '../nats-server/program.js';
 import { DirectoryError } from '../../store/errors.js';
-import { explainOwner } from '../options/file-owners.js';
-import { storedIdentity } from '../options/data-directory.js';
+import type { ConnectionOptions } from '../../transport/nats/credentials.js';
+import { ConfigError } from '../config/config.js';
 import { endLeftover } from '../nats-server/launch.js';
+import { findNatsServer } from '../nats-server/program.js';
+import { storedIdentity } from '../options/data-directory.js';
+import { explainOwner } from '../options/file-owners.js';
+import { defaultPeerUrl, hostAndPort, type OwnNatsPlan } from '../options/own-nats-options.js';
+import { within } from '../process/clock.js';
+import { errorText } from '../process/error-text.js';
 import { freePorts } from '../process/free-ports.js';
-import { aliasesOf } from './aliases.js';
+import { checkListenable, type ListenAddress, listenAddressOf } from '../process/listen.js';
 import { routeCertificates } from '../tls/certificate.js';
+import { keepTlsCurrent } from '../tls/tls-files.js';
 import { openClientPort } from './client-port.js';
 import { type ClientAccess, filesIn, type OwnNatsFiles, readDirectPassword, writeTransient } from './files.js';
-import { defaultPeerUrl, hostAndPort, type OwnNatsPlan } from '../options/own-nats-options.js';
-import { isLoopback, isUnspecified } from '../../common/base/hosts.js';
 import type { RouteLogin } from './route-login.js';
 import { Routes } from './routes.js';
 import { type Routing, startRouting } from './routing.js';
 import { Secrets } from './secrets.js';
-import { APP_INBOX, type ServerConfig, serverConfig } from './server-config.js';
-import { tlsLimits } from './tls-limits.js';
+import { APP_INBOX, serverConfig, type ServerConfig } from './server-config.js';
 
 interface OwnNatsSetup {
   readonly plan: OwnNatsPlan;
@@ -190,4 +191,54 @@ function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secret
     written = text;
     return true;
   };
+}
+
+const LOOKUP_MS_MAX = 2_000;
+
+/**
+ * The `listed` URLs that lead to the same address as an `advertised` one, such as a host name for it.
+ * [safety] A URL that leads elsewhere is no alias: it may be that of a predecessor with this node's name.
+ */
+async function aliasesOf(advertised: readonly string[], listed: readonly string[]): Promise<readonly string[]> {
+  const others = listed.filter((url) => !advertised.includes(url));
+  if (others.length === 0) return [];
+  const resolved = await Promise.all([...others, ...advertised].map(addressesOf));
+  const own = resolved.slice(others.length).flat();
+  return others.filter((_, at) => resolved[at]?.some((address) => own.includes(address)));
+}
+
+/** Empty for a name that does not resolve in time. */
+async function addressesOf(url: string): Promise<readonly string[]> {
+  const { host, port } = listenAddressOf(url);
+  const found = lookup(host, { all: true }).catch(() => []);
+  return ((await within(LOOKUP_MS_MAX, found)) ?? []).map(({ address }) => `${address} ${port}`);
+}
+
+/** The suites that every version of NATS takes. Members use TLS 1.3, so they never miss the others. */
+const OF_NATS = /^TLS_ECDHE_.*(GCM_SHA\d+|POLY1305_SHA256|CBC_SHA)$/;
+
+/**
+ * The entries for the NATS server's `tls` blocks that limit TLS versions and cipher suites.
+ * Throws a ConfigError if the peers' TLS has a limit that the server cannot enforce.
+ */
+export function tlsLimits(
+  { protocol, requiresPeerTls }: Pick<OwnNatsPlan, 'protocol' | 'requiresPeerTls'>,
+  version: string,
+  logger: Pick<Logger, 'warn'>,
+): readonly string[] {
+  const isBefore = (other: string): boolean => version.localeCompare(other, 'en', { numeric: true }) < 0;
+  const cannot = (setting: string, because: string, advice: string): void => {
+    if (requiresPeerTls) throw new ConfigError(`${setting} cannot be enforced for peers, as ${because}: ${advice}`);
+    logger.warn('a TLS setting is not enforced for the http:// peer URL', { setting, because });
+  };
+  if (!protocol.hasTls13) cannot('--tls-max-version TLS1.2', 'the NATS server always accepts TLS 1.3', 'remove it');
+  const suites = protocol.suites
+    ?.filter((name) => OF_NATS.test(name))
+    .map((name) => (isBefore('2.12') ? name.replace('POLY1305_SHA256', 'POLY1305') : name));
+  if (suites === undefined) return [];
+  if (suites.length > 0) return [`cipher_suites: ${JSON.stringify(suites)}`];
+  if (!isBefore('2.11')) return ['min_version: "1.3"'];
+  const setting = '--tls-min-version TLS1.3, or --cipher-suites without an ECDHE suite,';
+  cannot(setting, `NATS ${version} is too old to turn TLS 1.2 off`, 'install NATS 2.11 or later');
+  return [];
 }

@@ -1,23 +1,28 @@
 /** Applies a batch of committed entries to the overlay, and collects their changes for the next flush. */
-import { after, type Eventually } from '../../common/base/eventually.js';
-import { decodeCommand } from '../../common/formats/codec.js';
-import type { Command, CommandResult } from '../../common/operations/commands.js';
-import { limits } from '../../common/limits.js';
-import type { Entry, Revision } from '../../common/raft-types.js';
+import { newTally, type Tally } from '../../common/api/cost.js';
 import { pairBytes } from '../../common/api/sizes.js';
+import type { TxnOperation } from '../../common/api/store-types.js';
+import { forEachOperation, isKeyOperation } from '../../common/api/transactions.js';
+import { after, type Eventually } from '../../common/base/eventually.js';
 import { RECORD_WORK, workOfBytes } from '../../common/base/time-slices.js';
+import { decodeCommand } from '../../common/formats/codec.js';
+import { limits } from '../../common/limits.js';
+import type { Command, CommandBody, CommandResult } from '../../common/operations/commands.js';
+import type { Entry, Revision } from '../../common/raft-types.js';
+import type { AppliedEntry } from '../ports.js';
+import { locateOne } from '../read/locate.js';
+import type { Located } from '../read/range.js';
+import { cachedRecord, visitRecords } from '../read/records.js';
+import { toLatin1 } from '../rows/bytes.js';
+import { UNCOUNTED } from '../state/read-budget.js';
+import type { StoreState } from '../state/store-state.js';
 import type { Pending } from '../state/write-batch.js';
+import { recordResult, truncated } from '../tables/recorded-result.js';
+import { clientName, type RequestRecord } from '../tables/request-dedup.js';
 import { AnswerReader } from './answer-reader.js';
 import type { CommandObserver } from './applied-command.js';
 import { execute } from './handlers.js';
-import { prefetch } from './prefetch.js';
 import { digestOf } from './request-digest.js';
-import { recordResult, truncated } from '../tables/recorded-result.js';
-import type { AppliedEntry } from '../ports.js';
-import { UNCOUNTED } from '../state/read-budget.js';
-import { clientName, type RequestRecord } from '../tables/request-dedup.js';
-import type { StoreState } from '../state/store-state.js';
-import type { Tally } from '../../common/api/cost.js';
 
 /** A batch ends once its responses reach this size, so that they can be sent. */
 const ANSWERS_BYTES = 4 * 1024 * 1024;
@@ -126,4 +131,48 @@ function applyCommand(state: StoreState, index: number, command: Command, answer
     const record = { index, client, number: request.number, digest, result: recordResult(result) };
     return { result, executed, command, record };
   });
+}
+
+/** Limits on how far one prefetch looks ahead. */
+const KEYS_MAX = 500;
+const ENTRY_BYTES_MAX = 256 * 1024;
+
+/**
+ * Fills the value cache for commands that are about to be applied, so they do not each wait for the engine.
+ * Prefetches for the entries from position `first` on. Returns the position of the first entry not covered.
+ */
+async function prefetch(state: StoreState, entries: readonly Entry[], first: number): Promise<number> {
+  const absent: Located[] = [];
+  let next = first;
+  let bytes = 0;
+  for (; next < entries.length && absent.length < KEYS_MAX; next++) {
+    const entry = entries[next] as Entry;
+    if (entry.kind !== 'command') continue;
+    bytes += entry.data.length;
+    if (bytes > ENTRY_BYTES_MAX) break;
+    for (const key of keysRead(decodeCommand(entry.data).operation).slice(0, KEYS_MAX)) {
+      const located = locateOne(state, toLatin1(key), Infinity);
+      if (located !== undefined && cachedRecord(state, located) === undefined) absent.push(located);
+    }
+  }
+  const reading = { state, pace: state.pace, share: UNCOUNTED, tally: newTally() };
+  await visitRecords(reading, absent, true, (kv, n) => state.cache.set((absent[n] as Located).key, kv));
+  return next;
+}
+
+/** The single keys whose records the command may read. */
+function keysRead(operation: CommandBody): readonly Uint8Array[] {
+  const keys: Uint8Array[] = [];
+  const add = (each: TxnOperation): void => {
+    if ('range' in each) keys.push(each.range.key);
+    else if ('delete' in each && each.delete.prev_kv) keys.push(each.delete.key);
+    else if ('put' in each && (each.put.prev_kv || each.put.ignore_value || each.put.ignore_lease))
+      keys.push(each.put.key);
+  };
+  if (!isKeyOperation(operation)) return keys;
+  add(operation);
+  if (!('txn' in operation)) return keys;
+  for (const { target, key } of operation.txn.compare) if (target === 'value') keys.push(key);
+  forEachOperation(operation.txn, add);
+  return keys;
 }

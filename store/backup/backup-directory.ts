@@ -1,12 +1,15 @@
 /** One member's files in the directory of scheduled backups, which other members and clusters may share. */
-import { access, constants, readdir, rename, rm } from 'node:fs/promises';
+import { access, constants, open, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { stepOf } from '../../common/auth/accounts.js';
 import { hex16 } from '../../common/base/bytes.js';
 import type { ClusterId } from '../../common/raft-types.js';
+import { BadFileError, type Refuse } from '../bolt/format.js';
+import { BoltReader } from '../bolt/reader.js';
 import { FileDisk } from '../engine/file-disk.js';
+import { readAuthStatus } from '../etcd-file/accounts.js';
 import { nameInFile } from '../member-file-name.js';
 import type { BackupDirectory, ScheduledBackup } from '../ports.js';
-import { readAuthStep } from './auth-step.js';
 
 const NAME = /^(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\dZ)-.+-r(\d{1,16})\.db$/;
 
@@ -67,5 +70,46 @@ export class FileBackupDirectory implements BackupDirectory {
     const time = new Date(stamp_ms).toISOString().replace(/:|\.\d+/g, '');
     const name = `${time}-${hex16(cluster)}-${nameInFile(this.member)}-r${revision}.db`;
     return { path: join(this.root, name), stamp_ms, revision };
+  }
+}
+
+/**
+ * A backup's auth step is read from a few pages, and asynchronously, so that a hung directory blocks nothing. But
+ * BoltReader reads synchronously. This error interrupts it for each page that must be loaded, and it then restarts.
+ */
+class NotLoaded extends Error {
+  constructor(
+    readonly at: number,
+    readonly length: number,
+  ) {
+    super();
+  }
+}
+
+async function readAuthStep(path: string): Promise<number> {
+  const refuse: Refuse = (reason) => {
+    throw new BadFileError(`${path} ${reason}`);
+  };
+  const loaded = new Map<string, Buffer>();
+  const read = (at: number, length: number): Buffer => {
+    const bytes = loaded.get(`${at} ${length}`);
+    if (bytes === undefined) throw new NotLoaded(at, length);
+    return bytes;
+  };
+  const file = await open(path, 'r');
+  try {
+    const { size } = await file.stat();
+    for (;;) {
+      try {
+        return stepOf(readAuthStatus(new BoltReader({ size, read, refuse }), refuse));
+      } catch (error) {
+        if (!(error instanceof NotLoaded)) throw error;
+        const { at, length } = error;
+        const { buffer } = await file.read(Buffer.alloc(length), 0, length, at);
+        loaded.set(`${at} ${length}`, buffer);
+      }
+    }
+  } finally {
+    await file.close();
   }
 }

@@ -12,13 +12,14 @@ import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { EventBatch } from '../apply/apply-events.js';
 import type { DirectoryLock } from '../engine/directory-lock.js';
-import type { Disk, EngineFactory } from '../engine/ports.js';
+import type { Disk, Engine, EngineFactory, EngineWrite } from '../engine/ports.js';
 import { DamagedError, DirectoryError } from '../errors.js';
 import { MvccStore } from '../mvcc.js';
 import type { AppliedChanges, KvStore } from '../ports.js';
+import { asBuffer } from '../rows/bytes.js';
+import { decodeRecord, encodeRecord } from '../state/revision-record.js';
 import { makeQueue } from '../state/store-state.js';
 import { CopyWriter } from './copy-writer.js';
-import { Draft } from './draft.js';
 import { ReplicaFile, sharedRanges } from './replica-file.js';
 import { ReplicaStates } from './replica-states.js';
 
@@ -279,4 +280,50 @@ export class ReplicaStore {
       }
     });
   }
+}
+
+const DIRECTORY = 'draft';
+/** A row is `FIRST | key`, with the value `mod_revision:8 | record`. */
+const FIRST = Uint8Array.of(1);
+const AFTER_ALL = Uint8Array.of(2);
+const REVISION_BYTES = 8;
+const PAGE_BYTES = 2 * 1024 * 1024;
+
+/**
+ * The keys of an unfinished copy, on disk. Pages and changes arrive in any order, and are read back in key order.
+ * Calls must not overlap. Nothing is synced, because no draft is used after a restart.
+ */
+class Draft {
+  #engine: Engine | null = null;
+
+  constructor(private readonly engines: EngineFactory) {}
+
+  /** A key with version 0 is deleted. */
+  async write(kvs: readonly KeyValue[]): Promise<void> {
+    if (kvs.length === 0) return;
+    this.#engine ??= await this.engines.open(DIRECTORY);
+    await this.#engine.write(kvs.map(writeOf), false);
+  }
+
+  async *pages(): AsyncIterable<readonly KeyValue[]> {
+    for await (const rows of this.#engine?.iterate(FIRST, AFTER_ALL, PAGE_BYTES) ?? []) {
+      yield rows.map(([, value]) => decodeRecord(value.subarray(REVISION_BYTES), asBuffer(value).readDoubleBE()));
+    }
+  }
+
+  async clear(): Promise<void> {
+    const engine = this.#engine;
+    this.#engine = null;
+    // An engine with a failed write may also fail to close.
+    await engine?.close().catch(() => undefined);
+    await this.engines.destroy(DIRECTORY);
+  }
+}
+
+function writeOf(kv: KeyValue): EngineWrite {
+  const key = Buffer.concat([FIRST, kv.key]);
+  if (kv.version === 0) return { type: 'delete', key };
+  const revision = Buffer.alloc(REVISION_BYTES);
+  revision.writeDoubleBE(kv.mod_revision);
+  return { type: 'put', key, value: Buffer.concat([revision, encodeRecord({ tombstone: false, kv })]) };
 }

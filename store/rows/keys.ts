@@ -5,14 +5,14 @@
  *     a <lease:8> <key>         attachment of a key to a lease (lease-table.ts)
  *     j <to:8>                  journal: one batch, as a link of the chain, and the keys it changed (index-journal.ts)
  *     j <to:8> <n:4>            the keys of one part of a large batch (write-batch.ts)
- *     k <generation:8> <n:4>    page: a piece of the key index, which replaces older journal rows (index-checkpoint.ts)
+ *     k <generation:8> <n:4>    page: a piece of the key index, which replaces older journal rows (background-work.ts)
  *     l <lease:8>               lease: its TTL and what remained of it (lease-table.ts)
  *     m <name>                  single rows, such as the start of the chain and the membership (store-state.ts)
  *     n <kind> <name>           notes about callers, outside the state's hash (auth-notes.ts)
  *     q <to:8>                  request records of one batch (request-dedup.ts)
  *     r <main:8> <sub:4>        revision: the record of one change of one key (revision-record.ts)
  *     t <number:8>              timeline: its id and its first revision (timeline-table.ts)
- *     u <kind> <name>           users and roles (auth-table.ts)
+ *     u <kind> <name>           users and roles (auth-notes.ts)
  */
 import { putUint64, takeUint32, takeUint64 } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';

@@ -2,12 +2,12 @@
  * Opens a state: loads the key index from its pages and journal, and the replicated tables, but no values.
  * [safety] The chain of applied indexes must be unbroken from the base to its end; otherwise the state is damaged.
  */
-import { limits } from '../../common/limits.js';
 import type { Clock } from '../../common/base/clock.js';
 import { makePace } from '../../common/base/time-slices.js';
-import { StateOverlay } from './state-overlay.js';
-import { JournalReplay, type Mark, readPage } from './index-journal.js';
-import { type KeyIndex, makeIndexLoader } from './key-index.js';
+import { limits } from '../../common/limits.js';
+import type { Engine, EnginePair, EngineWrite } from '../engine/ports.js';
+import { DamagedStateError, DirectoryError } from '../errors.js';
+import { toLatin1 } from '../rows/bytes.js';
 import {
   journalPrefix,
   keyLayout,
@@ -17,10 +17,18 @@ import {
   pagePrefix,
   partOfKey,
   prefixRange,
+  revisionPrefix,
 } from '../rows/keys.js';
+import { moveWrites } from '../tables/lease-table.js';
 import { PAGE_BYTES, type ReplicatedTable } from '../tables/replicated-table.js';
-import { DamagedStateError, DirectoryError } from '../errors.js';
-import type { Engine } from '../engine/ports.js';
+import { JournalReplay, type Mark, readPage } from './index-journal.js';
+import { locationAt } from './key-history.js';
+import { type KeyIndex, makeIndexLoader } from './key-index.js';
+import { PrefixSizes } from './prefix-sizes.js';
+import { RangeCache } from './range-cache.js';
+import { makeReadBudget } from './read-budget.js';
+import { decodeRecord, revisionKey } from './revision-record.js';
+import { StateOverlay } from './state-overlay.js';
 import {
   type Base,
   baseKey,
@@ -38,12 +46,8 @@ import {
   type StoreState,
   timelineIn,
 } from './store-state.js';
-import { makeReadBudget } from './read-budget.js';
+import { measureRecords, readCompactionRow, requestMemory } from './usage.js';
 import { makeValueCache } from './value-cache.js';
-import { RangeCache } from './range-cache.js';
-import { readCompactionRow, requestMemory } from './usage.js';
-import { rollBack } from './roll-back.js';
-import { PrefixSizes } from './prefix-sizes.js';
 
 export async function recoverState(
   engine: Engine,
@@ -161,4 +165,45 @@ async function replayJournal(engine: Engine, base: Base, index: KeyIndex): Promi
   throw new DamagedStateError(
     `store: the state ends at entry ${flushed.index}, but had already reached entry ${base.pages_to}`,
   );
+}
+
+/**
+ * Removes the parts that an interrupted flush has written (write-batch.ts).
+ * `index` and `revision` are those of the last complete flush. `parts` are the keys of the later journal rows.
+ */
+async function rollBack(
+  engine: Engine,
+  index: KeyIndex,
+  revision: number,
+  parts: readonly Uint8Array[],
+): Promise<void> {
+  for await (const rows of engine.iterate(revisionKey(revision + 1, 0), prefixRange(revisionPrefix)[1], PAGE_BYTES)) {
+    await engine.write(await undoRecords(engine, index, rows), true);
+  }
+  // [safety] The journal's rows go last: while they exist, the next start repeats this work.
+  const deletes = parts.map((key): EngineWrite => ({ type: 'delete', key }));
+  await engine.write(deletes, true);
+}
+
+/** Deletes the records and their attachments, and reattaches each key to the lease in its last flushed record. */
+async function undoRecords(engine: Engine, index: KeyIndex, rows: readonly EnginePair[]): Promise<EngineWrite[]> {
+  const writes: EngineWrite[] = [];
+  const flushedRows: Uint8Array[] = [];
+  for (const [row, record] of rows) {
+    const { key, lease } = attachmentOf(record);
+    writes.push({ type: 'delete', key: row }, ...moveWrites(key, { from: lease, to: 0n }));
+    const history = index.get(key, Infinity);
+    const location = history === undefined ? undefined : locationAt(history, Infinity);
+    if (location !== undefined) flushedRows.push(revisionKey(location.main, location.sub));
+  }
+  await measureRecords(engine, flushedRows, (record) => {
+    const { key, lease } = attachmentOf(record);
+    writes.push(...moveWrites(key, { from: 0n, to: lease }));
+  });
+  return writes;
+}
+
+function attachmentOf(record: Uint8Array): { readonly key: string; readonly lease: bigint } {
+  const { key, lease } = decodeRecord(record, 0);
+  return { key: toLatin1(key), lease };
 }

@@ -10,7 +10,7 @@
  *     last batch     records, attachments    j <to> 2    j <to>, the link    tables
  *
  * Until then nothing reads the parts, because their revisions are not flushed. If the node crashes between two batches,
- * recovery finds parts without a link and rolls them back (roll-back.ts), and the log supplies the entries again.
+ * recovery finds parts without a link and rolls them back (recovery.ts), and the log supplies the entries again.
  * A part's row has the form of a link from `to` to `to`, so versions that write no parts can still read them.
  */
 import type { StoredConfiguration } from '../../common/api/store-types.js';

@@ -1,36 +1,35 @@
 /** A member in memory: a real node on a simulated disk, which outlives its restarts. */
-import { raftNow } from '../../actors/shared/views/raft.js';
-import { postIfOpen } from '../../actors/shared/messages/dispatch.js';
 import { type RunningNode, startNode } from '../../actors/node/node.js';
-import { createServices } from '../../actors/shared/services/services.js';
+import { postIfOpen } from '../../actors/shared/messages/dispatch.js';
 import type { Logger, NodePorts, NodeSettings } from '../../actors/shared/ports.js';
+import { createServices } from '../../actors/shared/services/services.js';
+import { raftNow } from '../../actors/shared/views/raft.js';
 import type { Sign } from '../../common/auth/tokens.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import type { MemberId } from '../../common/raft-types.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
+import { resolveOptions } from '../../server/config/config.js';
+import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
+import { errorText } from '../../server/process/error-text.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
+import { RemovedError } from '../../store/errors.js';
 import { FileIdentity } from '../../store/identity.js';
 import { RaftLog } from '../../store/log/raft-log.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { RemovedError } from '../../store/errors.js';
 import { StateDirectories } from '../../store/snapshot/state-directories.js';
 import { MemoryClientApi } from '../../transport/memory/client-api.js';
 import type { MemoryNetwork } from '../../transport/memory/network.js';
 import { MemoryPeers } from '../../transport/memory/peers.js';
-import { resolveOptions } from '../../server/config/config.js';
-import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
-import { errorText } from '../../server/process/error-text.js';
 import { testError } from './arguments.js';
 import { Host } from './host.js';
-import { memberClock, type Ticks } from './member-clock.js';
 import type { Scheduler } from './scheduler.js';
 import { createDisk, type SimulatedDisk } from './simulated/disk.js';
-import { createIncarnation } from './simulated/incarnation.js';
+import { createIncarnation, type Incarnation } from './simulated/incarnation.js';
+import { instantSecrets } from './simulated/instant-secrets.js';
 import { MemoryCopyFiles } from './simulated/memory-copy-files.js';
 import { stillVitals } from './simulated/still-vitals.js';
 import type { Fault, MemberStatus } from './types.js';
-import { instantSecrets } from './simulated/instant-secrets.js';
 
 /** Small files, because they lie in memory. */
 const LOG_FILES = { segment_bytes: 1024 * 1024, allocation_bytes: 64 * 1024 };
@@ -202,4 +201,50 @@ export class Member extends Host {
       limits: this.parts.limits,
     };
   }
+}
+
+/**
+ * A member's timers up to this length only batch or pace work: commit notices, watch events, compaction. They end as
+ * soon as nothing else is due, or an event would never reach its watcher while time stands still.
+ */
+const PACING_MS_MAX = limits.watch_rest_ms_max;
+
+interface Ticks {
+  readonly usual_ms: number;
+  /** The wait for the next tick. */
+  readonly next_ms: () => number;
+}
+
+/** Adapts a member's timers to a time that stands still, or that leaps. */
+function memberClock(clock: Clock, incarnation: Incarnation, scheduler: Scheduler, ticks: Ticks): Clock {
+  /** The callback of a timer that ends early sees the time at which it was due. */
+  let ahead_ms = 0;
+  const setEarlyTimeout = (run: () => void, delay_ms: number): (() => void) => {
+    let isCancelled = false;
+    const runAhead = (): void => {
+      ahead_ms = delay_ms;
+      try {
+        if (!isCancelled) run();
+      } finally {
+        ahead_ms = 0;
+      }
+    };
+    const forget = scheduler.whenIdle(() => incarnation.reach(runAhead));
+    return () => {
+      isCancelled = true;
+      forget();
+    };
+  };
+  return {
+    ...clock,
+    now_ms: () => clock.now_ms() + ahead_ms,
+    setTimeout: (run, delay_ms) => {
+      if (delay_ms === ticks.usual_ms) return clock.setTimeout(run, ticks.next_ms());
+      // A timer that sets itself again waits in full, or it would never let time move.
+      return delay_ms <= PACING_MS_MAX && ahead_ms === 0
+        ? setEarlyTimeout(run, delay_ms)
+        : clock.setTimeout(run, delay_ms);
+    },
+    clearTimeout: (id) => (typeof id === 'function' ? (id as () => void)() : clock.clearTimeout(id)),
+  };
 }

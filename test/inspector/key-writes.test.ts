@@ -1,9 +1,9 @@
 /** What the key browser reports when putting a value back fails. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { undoKey } from '../../inspector/keys/writes.js';
-import { testCluster } from '../../test-kit/testing/index.js';
 import { errorOf } from '../../common/api/errors.js';
+import { undoKey } from '../../inspector/keys/routes.js';
+import { testCluster } from '../../test-kit/testing/index.js';
 
 test('a changed key is a conflict, and an unknown outcome is not', async (t) => {
   await using cluster = await testCluster({ members: 1, seed: 1 });

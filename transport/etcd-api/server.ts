@@ -1,45 +1,51 @@
 /** The etcd API server: gRPC and JSON over HTTP on one port, in front of a cluster that it reaches over NATS. */
 import type { Server as PlainServer, Socket } from 'node:net';
 import type { TlsOptions } from 'node:tls';
-import { errorOf } from '../../common/api/errors.js';
+import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
-import type { HttpListener } from './json/http-types.js';
+import { limits } from '../../common/limits.js';
 import type { MethodMeters } from '../grpc/metrics.js';
 import { createGrpcServer, isGrpc } from '../grpc/server.js';
 import { type Acceptor, type AcceptorOptions, createAcceptor } from '../http2/acceptor.js';
-import { limits } from '../../common/limits.js';
 import { http2Limits } from '../http2/limits.js';
 import { createHttp2Server } from '../http2/server.js';
 import type { RequestHead } from '../http2/types.js';
+import { createMessageBudgets, type HeldMessages, type MessageBudgets } from '../wire/held-messages.js';
 import { callerChecks } from './auth/caller-checks.js';
 import { guardLogins } from './auth/login-guard.js';
 import { createLogins } from './auth/logins.js';
 import { renewalsOver } from './auth/renewals.js';
-import { authService } from './services/auth.js';
-import type { Service } from './service-types.js';
 import type { ClusterPort } from './cluster-port.js';
-import { clusterService } from './services/cluster.js';
 import { certifiedUser, newConnection } from './connections.js';
-import { createServiceContext, type ServiceContext } from './service-context.js';
-import { electionService } from './services/election.js';
+import { grpcMethods } from './grpc-methods.js';
 import { createGateway, type HttpSettings } from './json/gateway.js';
 import { passesWhitelist } from './json/http-access.js';
-import { grpcMethods } from './grpc-methods.js';
+import type { HttpListener } from './json/http-types.js';
+import { createHttp1Server } from './json/http1-server.js';
+import { routeStream } from './json/http2-adapter.js';
+import { Pacer } from './pacer.js';
+import { ProtocolDetector } from './protocol-detection.js';
+import { guardLeader } from './require-leader.js';
+import type { Message } from './schema.js';
+import { createServiceContext, type ServiceContext } from './service-context.js';
+import {
+  noopListener,
+  type Service,
+  type Streaming,
+  type StreamMethod,
+  type UnaryMethod,
+  whenClosed,
+  wrapMethods,
+} from './service-types.js';
+import { authService } from './services/auth.js';
+import { clusterService } from './services/cluster.js';
+import { electionService } from './services/election.js';
 import { healthService } from './services/health.js';
 import { kvService } from './services/kv.js';
-import { guardLeader } from './require-leader.js';
-import { guardLearner } from './learner-guard.js';
 import { leaseService } from './services/lease.js';
 import { lockService } from './services/lock.js';
 import { maintenanceService } from './services/maintenance.js';
-import { createOpenStreams } from './open-streams.js';
-import { createLockWaiters } from './lock-waiters.js';
-import { createMessageBudgets, type HeldMessages, type MessageBudgets } from '../wire/held-messages.js';
-import { Pacer } from './pacer.js';
-import { ProtocolDetector } from './protocol-detection.js';
 import { watchService } from './services/watch.js';
-import { createHttp1Server } from './json/http1-server.js';
-import { routeStream } from './json/http2-adapter.js';
 
 /** The allowance for a request's encoding, beyond its keys and values. */
 const OVERHEAD_BYTES = 512 * 1024;
@@ -173,4 +179,88 @@ function servicesOf(
     electionService(context),
   ].map((service) => guardLearner(service, isLearner));
   return [...made, healthService(new Set(made.map(({ name }) => name)))];
+}
+
+const isServed = (method: string, request: Message): boolean =>
+  method === 'Status' || (method === 'Range' && request['serializable'] === true);
+
+/** As in etcd, the API of a learner serves its status and serializable ranges, and refuses other calls (B-71). */
+function guardLearner(service: Service, isLearner: () => boolean): Service {
+  const guardedCall =
+    (method: UnaryMethod, name: string): UnaryMethod =>
+    (request, caller) =>
+      isLearner() && !isServed(name, request)
+        ? Promise.reject(errorOf('NotSupportedForLearner'))
+        : method(request, caller);
+  const guardedStream =
+    (method: StreamMethod, name: string): StreamMethod =>
+    (streaming) => {
+      if (!isLearner() || name === 'Snapshot') return method(streaming);
+      const refuse = (): void => streaming.end(errorOf('NotSupportedForLearner'));
+      return { ...noopListener, received: refuse, finished: refuse };
+    };
+  return wrapMethods(service, guardedCall, guardedStream);
+}
+
+/** The time that a waiter gets to delete its key. Without a quorum it cannot, and the key stays with its lease. */
+const WITHDRAW_MS = 1_000;
+
+interface LockWaiters {
+  readonly contend: ClusterPort['contend'];
+  /** Fails those that wait, and all later ones, with an error after which clients try another endpoint. */
+  end(): void;
+}
+
+/** Tracks Lock and Campaign calls, which may wait for ever, so that a closing server can end them. */
+function createLockWaiters(cluster: Pick<ClusterPort, 'contend'>, clock: Clock): LockWaiters {
+  const waiting = new Map<AbortController, (error: Error) => void>();
+  let isEnded = false;
+  return {
+    contend: (name, lease, value, { principal, origin, signal }) =>
+      new Promise((resolve, reject) => {
+        if (isEnded) return reject(errorOf('Stopped'));
+        const controller = new AbortController();
+        if (signal.aborted) controller.abort();
+        signal.addEventListener('abort', () => controller.abort(), { once: true });
+        waiting.set(controller, reject);
+        cluster
+          .contend(name, lease, value, { principal, origin, signal: controller.signal })
+          .finally(() => waiting.delete(controller))
+          .then(resolve, (error: Error) => reject(isEnded ? errorOf('Stopped') : error));
+      }),
+    end: () => {
+      isEnded = true;
+      for (const controller of waiting.keys()) controller.abort();
+      if (waiting.size > 0) clock.setTimeout(() => waiting.forEach((fail) => fail(errorOf('Stopped'))), WITHDRAW_MS);
+    },
+  };
+}
+
+interface OpenStreams {
+  /** Wraps a service so that its streams are tracked. */
+  follow(service: Service): Service;
+  /** Ends those that are open, and each that is opened from now on. */
+  end(error: QuorateError): void;
+}
+
+/** Tracks open streams, so that a closing server can end them with an error after which clients reconnect. */
+export function createOpenStreams(): OpenStreams {
+  const open = new Set<Streaming>();
+  let ended: QuorateError | null = null;
+  const followed =
+    (method: StreamMethod): StreamMethod =>
+    (streaming) => {
+      const listener = method(streaming);
+      open.add(streaming);
+      // Deferred until the caller has the listener.
+      if (ended !== null) queueMicrotask(() => streaming.end(ended ?? undefined));
+      return whenClosed(listener, () => open.delete(streaming));
+    };
+  return {
+    follow: (service) => wrapMethods(service, (method) => method, followed),
+    end: (error) => {
+      ended = error;
+      for (const streaming of [...open]) streaming.end(error);
+    },
+  };
 }

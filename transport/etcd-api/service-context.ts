@@ -1,19 +1,19 @@
 /** The context that all etcd services share: the cluster, and the member in whose name they answer. */
-import type { Header } from '../../common/api/store-types.js';
 import { errorOf, isError, QuorateError, truncatedError, withoutDetail } from '../../common/api/errors.js';
-import type { Clock } from '../../common/base/clock.js';
-import { limits } from '../../common/limits.js';
 import { MEMBER } from '../../common/api/principal.js';
+import type { Header } from '../../common/api/store-types.js';
+import { RequestTrace } from '../../common/api/trace.js';
+import { type Clock, sleep } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
+import type { ResultBody } from '../../common/operations/registry.js';
+import type { StatusResult } from '../../common/operations/status.js';
 import type { Request, Result } from '../ports/client-api.js';
 import { refusalOfRequest } from './auth/refusals.js';
-import type { Caller } from './service-types.js';
 import type { Answered, ClusterPort } from './cluster-port.js';
 import { noteSeen } from './connections.js';
-import { leaderCheck } from './election-wait.js';
 import { fromId } from './int64.js';
 import type { Message } from './schema.js';
-import type { ResultBody } from '../../common/operations/registry.js';
-import { RequestTrace } from '../../common/api/trace.js';
+import type { Caller } from './service-types.js';
 
 export interface ServiceContextOptions {
   readonly cluster: ClusterPort;
@@ -167,3 +167,38 @@ export const withoutDetails = (context: ServiceContext): ServiceContext => ({
       throw error instanceof QuorateError ? withoutDetail(error) : error;
     }),
 });
+
+/** A leader whose process has ended is replaced well within this time. */
+const ELECTION_MS = 300;
+const POLL_MS = 10;
+
+type StatusOf = (timeout_ms: number) => Promise<StatusResult>;
+
+/**
+ * Returns a check whether the member knows a leader. So that calls do not fail during a quick election, it waits
+ * once in each term, and all callers share that wait.
+ */
+export function leaderCheck(statusOf: StatusOf, clock: Clock): (timeout_ms: number) => Promise<boolean> {
+  let waitedInTerm = -1;
+  let waiting: Promise<boolean> | null = null;
+  const awaitLeader = async (term: number): Promise<boolean> => {
+    const until_ms = clock.now_ms() + ELECTION_MS;
+    try {
+      while (clock.now_ms() < until_ms) {
+        await sleep(clock, POLL_MS);
+        if ((await statusOf(ELECTION_MS)).leader !== 0n) return true;
+      }
+      waitedInTerm = term;
+      return false;
+    } finally {
+      waiting = null;
+    }
+  };
+  return async (timeout_ms) => {
+    const { leader, leader_lost, raft_term } = await statusOf(timeout_ms);
+    if (leader !== 0n) return true;
+    if (!leader_lost || raft_term === waitedInTerm || timeout_ms < ELECTION_MS) return false;
+    waiting ??= awaitLeader(raft_term);
+    return waiting;
+  };
+}

@@ -4,15 +4,13 @@
  */
 import type { Command } from 'commander';
 import type { Client } from '../../../client/types.js';
-import { within } from '../../../server/process/clock.js';
-import { readDurationMs } from '../../../server/config/spellings.js';
-import type { Globals } from '../globals.js';
 import type { Environment } from '../../../server/config/client-settings.js';
-import { candidatesAt } from './candidates.js';
-import type { Candidates } from './candidates.js';
+import { readDurationMs } from '../../../server/config/spellings.js';
+import { within } from '../../../server/process/clock.js';
 import { flagValues } from '../command-line/arguments.js';
+import type { Globals } from '../globals.js';
 import { settingsBeside } from '../settings/settings.js';
-import { readTypedLine, writeShellWord } from './shell-words.js';
+import { type Candidates, candidatesAt } from './candidates.js';
 import { positionAfter } from './cursor-position.js';
 
 /** Long enough for a nearby cluster, short enough for a person at the prompt. */
@@ -70,4 +68,77 @@ async function candidatesFor(words: readonly string[], typed: string, context: C
   } finally {
     void connecting?.then((connection) => connection.close()).catch(() => undefined);
   }
+}
+
+/* ---- words, as shells read and write them ---- */
+
+interface TypedLine {
+  /** Whole words, the program's name first, without their quotes. */
+  readonly words: readonly string[];
+  /** The word at the cursor, as far as it is typed. */
+  readonly current: string;
+  /** How much of `current` the shell leaves as it is: it replaces what comes after. */
+  readonly kept: number;
+  /** The quote that is open at the cursor. */
+  readonly quote: Quote;
+  /** The word at the cursor is a file that `<` or `>` names. */
+  readonly isRedirected: boolean;
+}
+
+type Quote = '' | '"' | "'";
+
+/** The characters that a backslash escapes; before others it is literal. fish has escapes in single quotes too. */
+const escapable = { '': /[^]/, '"': /["$`\\]/, "'": /(?!)/ } as const;
+const escapableInFish = { ...escapable, "'": /['\\]/ } as const;
+
+/** `breaks` are the characters at which bash begins anew inside a word (COMP_WORDBREAKS). */
+function readTypedLine(line: string, breaks: string, isFish = false): TypedLine {
+  const words: string[] = [];
+  let current = '';
+  let isWord = false;
+  let quote: Quote = '';
+  // Positions in `current`: after the last of the `breaks`, and where the last quote was opened.
+  let broken = 0;
+  let opened = 0;
+  let isRedirected = false;
+  const end = (): void => {
+    if (isWord && !isRedirected) words.push(current);
+    if (isWord) isRedirected = false;
+    current = '';
+    isWord = false;
+    broken = 0;
+  };
+  const characters = [...line];
+  const escapes = isFish ? escapableInFish : escapable;
+  for (let at = 0; at < characters.length; at++) {
+    const character = characters[at] ?? '';
+    const next = characters[at + 1];
+    if (character === quote) quote = '';
+    else if (quote === '' && (character === '"' || character === "'")) {
+      quote = character;
+      opened = current.length;
+      isWord = true;
+    } else if (quote === '' && /\s/.test(character)) end();
+    else if (quote === '' && /[<>]/.test(character)) {
+      end();
+      isRedirected = true;
+    } else if (character === '\\' && escapes[quote].test(next ?? ' ')) {
+      current += next ?? '';
+      isWord = true;
+      at++;
+    } else {
+      current += character;
+      isWord = true;
+      if (quote === '' && breaks.includes(character)) broken = current.length;
+    }
+  }
+  return { words, current, kept: quote === '' ? broken : opened, quote, isRedirected };
+}
+
+/** Quotes a word for insertion after the kept part, inside the open quote. */
+function writeShellWord(text: string, quote: Quote): string {
+  if (quote === "'") return text.replaceAll("'", "'\\''");
+  // Inside double quotes, history expansion of ! cannot be escaped.
+  if (quote === '"') return text.replace(/["$`\\]/g, '\\$&').replaceAll('!', '"\\!"');
+  return text.replace(/[\s!"#$&'()*;<>?[\\\]^`{|}~]/g, '\\$&');
 }

@@ -1,13 +1,11 @@
 /** A command's standard streams, signals and child programs. */
-import { isatty } from 'node:tty';
+import { isatty, type ReadStream } from 'node:tty';
 import { drained, handleSignals, interruption, onOutputFailure } from '../../../server/process/command-signals.js';
 import { shareStandardStreams, standardInput } from '../../../server/process/command-streams.js';
-import { runChild } from './child-process.js';
-import type { ChildEnd, ChildRun } from './child-process.js';
-import { exitCodes } from '../command-error.js';
-import { hiddenInput } from './hidden-input.js';
-import { createInput, readText } from './input.js';
-import type { Input } from './input.js';
+import { ownProcess } from '../../../server/process/process-table.js';
+import { exitCodes, SilentFailure } from '../command-error.js';
+import { type ChildEnd, type ChildRun, runChild } from './child-process.js';
+import { createInput, type Input, readText } from './input.js';
 
 const BACKLOG_BYTES_MAX = 256 * 1024 * 1024;
 /** The memory that a waiting write takes beside its bytes. */
@@ -121,4 +119,54 @@ export function processTerminal(): Terminal {
       return input.readLine();
     },
   };
+}
+
+const CTRL_C = '\x03';
+const CTRL_D = '\x04';
+const CTRL_U = '\x15';
+const ERASE = ['\x7f', '\b'];
+
+/**
+ * Reads a password at a terminal without showing it.
+ * Raw mode turns the terminal's line editing off with its echo, so the usual keys are handled here.
+ */
+function hiddenInput(stdin: ReadStream, next: () => Promise<Buffer | undefined>) {
+  const decoder = new TextDecoder();
+  /** Characters that were typed or pasted ahead. */
+  const ahead: string[] = [];
+  return async (showPrompt: () => void): Promise<string> => {
+    const typed: string[] = [];
+    const restore = (): void => void stdin.setRawMode(false);
+    process.once('exit', restore);
+    stdin.setRawMode(true);
+    try {
+      showPrompt();
+      for (;;) {
+        const character = ahead.shift();
+        if (character === undefined) {
+          const chunk = await next();
+          if (chunk === undefined) return typed.join('');
+          ahead.push(...decoder.decode(chunk, { stream: true }).replaceAll('\r\n', '\n'));
+        } else if (['\r', '\n', CTRL_D].includes(character)) return typed.join('');
+        else if (character === CTRL_C) interrupt();
+        else if (character === CTRL_U) typed.length = 0;
+        else if (ERASE.includes(character)) typed.pop();
+        else typed.push(character);
+      }
+    } finally {
+      process.off('exit', restore);
+      restore();
+    }
+  };
+}
+
+/** Sends the signal that raw mode has kept from this process, and from the script around it. */
+function interrupt(): never {
+  if (ownProcess()?.isForeground === true) {
+    process.stdin.setRawMode(false);
+    process.kill(0, 'SIGINT');
+    // The command would end before the event loop delivers it.
+    process.emit('SIGINT', 'SIGINT');
+  }
+  throw new SilentFailure(exitCodes.interrupted);
 }

@@ -3,13 +3,16 @@ import type { BriefSummary } from '../../../common/api/actor-summaries.js';
 import { grouped } from '../../../common/text/amounts.js';
 import { topOf } from '../model/chart/chart.js';
 import { allFolded } from '../model/chart/layout.js';
+import { rateText } from '../model/format.js';
+import { type Actor, childrenOf } from '../model/member.js';
+import { rateAt } from '../model/rate.js';
 import { ChartView } from '../parts/chart-view.js';
-import { ActorTree } from './actor-tree.js';
+import { linkToActor } from '../route.js';
 import { ApplyPanel } from './apply-panel.js';
 import { infoOf } from './catalog.js';
 import { LeasePanel } from './lease-panel.js';
 import { LogPanel } from './log-panel.js';
-import { summariesOf, summaryOf } from './status.js';
+import { stateText, summariesOf, summaryOf } from './status.js';
 import { WatchPanel } from './watch-panel.js';
 import { Figures, Idle, type PanelProps } from './widgets.js';
 
@@ -64,4 +67,33 @@ function BriefPanel({ actor, summary }: PanelProps & { readonly summary: BriefSu
       {isIdle && !isSwitchedOn && <Idle actor={actor}>Nothing is waiting.</Idle>}
     </>
   );
+}
+
+/** The actors that an actor has started, as a tree. */
+function ActorTree(props: PanelProps) {
+  const { view, member, actor } = props;
+  const children = childrenOf(member, actor);
+  if (children.length === 0) return null;
+  return (
+    <ul className="tree" aria-label={`Actors that ${actor.name} has started`}>
+      {children.map((child) => (
+        <li key={child.sessionId}>
+          <a
+            className={child.status === 'active' ? 'twig' : 'twig over'}
+            href={linkToActor({ member: member.name, actor: child.name })}
+          >
+            <span className="twig-name">{child.name}</span>
+            <span className="twig-state">{stateText(member, child)}</span>
+            <span className="twig-rate">{receivedText(child, view.at_ms)}</span>
+          </a>
+          <ActorTree {...props} actor={child} />
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function receivedText({ boxes }: Actor, at_ms: number): string {
+  const rate = [...boxes.values()].reduce((sum, box) => sum + rateAt(box, at_ms), 0);
+  return rate > 0.05 ? rateText(rate) : '';
 }

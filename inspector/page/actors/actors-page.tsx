@@ -1,12 +1,13 @@
 /** The Actors view: one member's actors as a live picture, and the panel of the selected one. */
-import { useRef, useSyncExternalStore } from 'react';
+import { useRef, useState, useSyncExternalStore } from 'react';
 import { agoText } from '../model/format.js';
 import { leaderOf, statusOf } from '../model/member-status.js';
 import type { Member } from '../model/member.js';
 import { hasLeft } from '../model/membership.js';
 import { ContextTree } from '../parts/context-tree.js';
-import { Mailbox } from '../parts/mailbox.js';
 import { Frame, namesOf, Nobody } from '../parts/frame.js';
+import { Mailbox } from '../parts/mailbox.js';
+import { Badge, Controls } from '../parts/member-card.js';
 import { linkToActor, useRoute } from '../route.js';
 import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
@@ -15,7 +16,6 @@ import { useClientNames } from './client-names.js';
 import { FlowPanel } from './flow-panel.js';
 import { type Problem, problemsOf } from './problems.js';
 import { actorNamed, queueOf, queueText, stateText } from './status.js';
-import { Toolbar } from './toolbar.js';
 import type { PanelProps } from './widgets.js';
 
 export function ActorsPage({ store }: { readonly store: PageStore }) {
@@ -147,3 +147,41 @@ const with_own_panel: ReadonlySet<string> = new Set([
   'state',
   'node',
 ]);
+
+interface Props {
+  readonly store: PageStore;
+  readonly view: View;
+  readonly names: readonly string[];
+  readonly member: Member;
+  readonly actor: string;
+}
+
+/** The toolbar above the picture: the member selector, a button that puts a key, and the member's drills. */
+function Toolbar({ store, view, names, member, actor }: Props) {
+  const [error, setError] = useState('');
+  const put = async (): Promise<void> => {
+    store.goLive();
+    const answer = await store.put();
+    setError(answer.ok ? '' : `The put failed: ${answer.error}.`);
+  };
+  return (
+    <div className="actors-toolbar">
+      <nav aria-label="Members">
+        {names.map((name) => (
+          <a key={name} href={linkToActor({ member: name, actor })} aria-current={name === member.name}>
+            {name} <Badge status={statusOf(name, view.members, view.ages_ms.get(name))} />
+          </a>
+        ))}
+      </nav>
+      {view.file === null && (
+        <button type="button" className="strong" title="Writes quorate/inspector/hello" onClick={() => void put()}>
+          Put a key
+        </button>
+      )}
+      <span className="space refused" role="alert">
+        {error}
+      </span>
+      <Controls key={member.name} store={store} view={view} name={member.name} />
+    </div>
+  );
+}

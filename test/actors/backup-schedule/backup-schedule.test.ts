@@ -5,19 +5,23 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Archiver } from '../../../actors/backup-schedule/archive/archiver.js';
-import { findNewest, writeScheduled } from '../../../actors/backup-schedule/files.js';
-import { type RunnerInput, ScheduleRunner } from '../../../actors/backup-schedule/runner.js';
+import {
+  findNewest,
+  type RunnerInput,
+  ScheduleRunner,
+  writeScheduled,
+} from '../../../actors/backup-schedule/runner.js';
 import type { BackupState } from '../../../actors/shared/views/backup-schedule.js';
-import { realClock } from '../../../server/process/clock.js';
-import { backupOptions, backupSchedule } from '../../../server/options/backup-options.js';
-import { resolveOptions } from '../../../server/config/config.js';
 import { FIRST_STEP, stepOf } from '../../../common/auth/accounts.js';
-import { type ClusterId, memberId } from '../../../common/raft-types.js';
 import type { BackupReport } from '../../../common/operations/status.js';
+import { type ClusterId, memberId } from '../../../common/raft-types.js';
+import { resolveOptions } from '../../../server/config/config.js';
+import { backupOptions, backupSchedule } from '../../../server/options/backup-options.js';
+import { realClock } from '../../../server/process/clock.js';
 import { FileBackupDirectory } from '../../../store/backup/backup-directory.js';
+import { stillVitals } from '../../../test-kit/testing/simulated/still-vitals.js';
 import { exportBytes } from '../../store/etcd-file/files.js';
 import { Driver } from '../../store/kv-steps.js';
-import { stillVitals } from '../../../test-kit/testing/simulated/still-vitals.js';
 import { temporaryDirectory } from '../../support/directories.js';
 import { memoryStore } from '../../support/memory-store.js';
 

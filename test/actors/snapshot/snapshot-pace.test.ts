@@ -1,11 +1,11 @@
 /** Which snapshots are slowed down. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { paced } from '../../../actors/snapshot/pace.js';
+import { paced } from '../../../actors/snapshot/offers.js';
 import { index, memberId, term } from '../../../common/raft-types.js';
-import { testPorts } from '../test-ports.js';
-import { memberOf } from '../../store/kv-steps.js';
 import { manualClock } from '../../client/manual-clock.js';
+import { memberOf } from '../../store/kv-steps.js';
+import { testPorts } from '../test-ports.js';
 
 const configuration = {
   voters: [memberOf(1n, 'voter')],

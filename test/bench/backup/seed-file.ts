@@ -2,7 +2,7 @@
 import { randomFillSync } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import type { TreeWriter } from '../../../store/bolt/tree-writer.js';
-import { ExportFile } from '../../../store/etcd-file/export-file.js';
+import { ExportFile } from '../../../store/etcd-file/export.js';
 import { encodeRevisionKey, kvTags, REVISION_KEY_BYTES } from '../../../store/etcd-file/layout.js';
 import { writeField } from '../../../store/etcd-file/protobuf.js';
 import type { ExportTarget } from '../../../store/ports.js';

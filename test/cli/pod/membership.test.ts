@@ -1,7 +1,7 @@
 /** The leader removes the members whose pods or volumes are gone, and no others. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { tendMembers } from '../../../cli/pod/membership.js';
+import { tendMembers } from '../../../cli/pod/companion.js';
 import type { ClusterId, MemberId } from '../../../common/raft-types.js';
 import { installed } from './api-server.js';
 

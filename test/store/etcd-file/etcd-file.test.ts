@@ -6,8 +6,7 @@ import { test } from 'node:test';
 import { BadFileError } from '../../../store/bolt/format.js';
 import { type EtcdFile, openEtcdFile } from '../../../store/etcd-file/etcd-file.js';
 import { encodeRevisionKey } from '../../../store/etcd-file/layout.js';
-import { LiveKeys } from '../../../store/etcd-file/live-keys.js';
-import { statusOf } from '../../../store/etcd-file/status.js';
+import { LiveKeys, statusOf } from '../../../store/etcd-file/status.js';
 import { temporaryDirectory } from '../../support/directories.js';
 import { boltBytes, type Buckets, changesOf, hex, readContents, withHash, workedExample } from './files.js';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StatusResult } from '../../../common/operations/status.js';
-import { leaderCheck } from '../../../transport/etcd-api/election-wait.js';
+import { leaderCheck } from '../../../transport/etcd-api/service-context.js';
 import { follow } from '../../client/client-of.js';
 import { manualClock } from '../../client/manual-clock.js';
 

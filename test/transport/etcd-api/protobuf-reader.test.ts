@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encode } from '@msgpack/msgpack';
 import { limits } from '../../../common/limits.js';
+import { decodeMessage } from '../../../transport/etcd-api/grpc-methods.js';
 import { parse as parseJson } from '../../../transport/etcd-api/json/json-stream.js';
-import { decodeMessage } from '../../../transport/etcd-api/protobuf-reader.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
 import { parse } from '../../../transport/wire/values.js';
 

@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clientClock } from '../../../client/clock.js';
-import { openClusterClient } from '../../../server/cluster-client/cluster-client.js';
 import { errorOf, type QuorateError } from '../../../common/api/errors.js';
-import type { Caller, Service, Streaming } from '../../../transport/etcd-api/service-types.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
+import { openClusterClient } from '../../../server/cluster-client/cluster-client.js';
 import { newConnection } from '../../../transport/etcd-api/connections.js';
-import { createServiceContext, type ServiceContext } from '../../../transport/etcd-api/service-context.js';
 import { guardLeader } from '../../../transport/etcd-api/require-leader.js';
-import { createOpenStreams } from '../../../transport/etcd-api/open-streams.js';
+import { createOpenStreams } from '../../../transport/etcd-api/server.js';
+import { createServiceContext, type ServiceContext } from '../../../transport/etcd-api/service-context.js';
+import type { Caller, Service, Streaming } from '../../../transport/etcd-api/service-types.js';
 import { manualClock, turn } from '../../client/manual-clock.js';
 import { scriptedLink } from '../../client/scripted-link.js';
-import { ANONYMOUS } from '../../../common/api/principal.js';
 
 type Leader = 'heard' | 'none' | 'unknown' | 'nobody answers';
 const answers = { heard: true, none: false, unknown: null } as const;

@@ -1,8 +1,13 @@
 /** Holds calls back until their caller can be passed on. An open stream or a waiting lock counts as use of a token. */
+import { errorOf, isError, isRefusal } from '../../../common/api/errors.js';
+import { MEMBER } from '../../../common/api/principal.js';
+import { toText } from '../../../common/base/bytes.js';
+import { isCertified, NAMELESS } from '../connections.js';
+import { type FieldBytes, toBytes } from '../int64.js';
 import { type Service, type StreamMethod, type UnaryMethod, whenClosed, wrapMethods } from '../service-types.js';
 import { startLater } from '../start-later.js';
+import { callAs } from './caller-checks.js';
 import { Login } from './logins.js';
-import { admitProbes } from './probes.js';
 
 const WAITING_CALLS: ReadonlySet<string> = new Set(['Lock', 'Campaign']);
 
@@ -43,4 +48,33 @@ export function guardLogins(service: Service, started: Promise<void> | undefined
       WAITING_CALLS.has(name) ? holding(afterRenewal(method)) : afterRenewal(admitProbes(method, name)),
     guardedStream,
   );
+}
+
+/**
+ * The probe reads the key `health`, and takes a denial for success. Other keys keep `user name is empty`, at which a
+ * client that also has a password logs in.
+ */
+const denyingHealth =
+  (range: UnaryMethod): UnaryMethod =>
+  (request, caller) => {
+    if (caller.principal !== NAMELESS) return range(request, caller);
+    return range(request, caller).catch((error: unknown) => {
+      const { key }: { readonly key: FieldBytes } = request;
+      throw isError(error, 'UserEmpty') && toText(toBytes(key)) === 'health' ? errorOf('PermissionDenied') : error;
+    });
+  };
+
+const listingForCertified =
+  (list: UnaryMethod): UnaryMethod =>
+  (request, caller) =>
+    list(request, caller).catch((error: unknown) => {
+      if (!isRefusal(error) || !isCertified(caller.principal)) throw error;
+      return list(request, callAs(MEMBER, caller));
+    });
+
+/** Lets a trusted certificate that names no user pass `etcdctl endpoint health`, also with `--cluster`, as in etcd. */
+function admitProbes(method: UnaryMethod, name: string): UnaryMethod {
+  if (name === 'Range') return denyingHealth(method);
+  if (name === 'MemberList') return listingForCertified(method);
+  return method;
 }

@@ -1,7 +1,5 @@
 /** etcd's Watch service: many watchers on one stream. */
-import type { Clock } from '../../../common/base/clock.js';
-import type { TakeTurn } from '../../../common/base/time-slices.js';
-import type { Header } from '../../../common/api/store-types.js';
+import { defaultRange, defaultWatch } from '../../../common/api/default-requests.js';
 import {
   errors,
   eventsNotEncoded,
@@ -11,21 +9,30 @@ import {
   NO_MEMORY_FOR_WATCHER,
   QuorateError,
 } from '../../../common/api/errors.js';
+import type { Header } from '../../../common/api/store-types.js';
+import { assignId, NO_WATCH_ID, type WatchCreate, type WatchEvent } from '../../../common/api/watch-types.js';
+import { EMPTY, isEmptyRange, NUL } from '../../../common/base/bytes.js';
+import type { Clock } from '../../../common/base/clock.js';
+import type { TakeTurn } from '../../../common/base/time-slices.js';
 import { limits } from '../../../common/limits.js';
-import { assignId, NO_WATCH_ID, type WatchEvent } from '../../../common/api/watch-types.js';
-import { isEmptyRange } from '../../../common/base/bytes.js';
 import { cancelReason } from '../auth/refusals.js';
-import type { Service, Streaming, StreamListener } from '../service-types.js';
 import type { WatchEnd, WatchListener } from '../cluster-port.js';
-import type { ServiceContext } from '../service-context.js';
-import { type Int64, toNumber } from '../int64.js';
+import { type FieldBytes, type Int64, toCount, toNumber } from '../int64.js';
+import { resultOf, type ServiceContext } from '../service-context.js';
+import type { Service, Streaming, StreamListener } from '../service-types.js';
 import { asQuorateError } from '../status-codes.js';
+import { Turn } from './ordered-responses.js';
 import { addFragment, dropFragments, release, sendEvents } from './watch-events.js';
 import { WatchMemory } from './watch-memory.js';
-import { awaitProgress, noteProgress, requestProgress } from './watch-progress.js';
-import { type CreateMessage, readCreate } from './watch-requests.js';
-import { Turn } from './ordered-responses.js';
-import { endIfDone, NO_WATCH, sendLatest, sendResponse, Stream, type WatcherRecord } from './watch-state.js';
+import {
+  endIfDone,
+  NO_WATCH,
+  type Progress,
+  sendLatest,
+  sendResponse,
+  Stream,
+  type WatcherRecord,
+} from './watch-state.js';
 
 interface WatchMessage {
   readonly create_request: CreateMessage | null;
@@ -234,4 +241,83 @@ function drop(stream: Stream, watcher: WatcherRecord): void {
   if (!progress?.awaited.has(watcher)) return;
   progress.awaited.delete(watcher);
   if (progress.awaited.size === 0) requestProgress(stream);
+}
+
+interface CreateMessage {
+  readonly key: FieldBytes;
+  readonly range_end: FieldBytes;
+  readonly start_revision: Int64;
+  readonly progress_notify: boolean;
+  readonly filters: readonly number[];
+  readonly prev_kv: boolean;
+  readonly watch_id: Int64;
+  readonly fragment: boolean;
+}
+
+const FILTERS = ['noput', 'nodelete'] as const;
+
+/** A view would keep all that was read with it in memory for as long as the watcher lives. */
+const copyOr = (bytes: FieldBytes, ifEmpty: Uint8Array): Uint8Array =>
+  bytes.length === 0 ? ifEmpty : Uint8Array.from(bytes);
+
+/** Converts etcd's request to create a watcher to Quorate's. */
+function readCreate(message: CreateMessage): WatchCreate {
+  return {
+    ...defaultWatch({ key: copyOr(message.key, NUL), range_end: copyOr(message.range_end, EMPTY) }),
+    start_revision: toCount(message.start_revision),
+    prev_kv: message.prev_kv,
+    filters: message.filters.flatMap((filter) => FILTERS[filter] ?? []),
+    progress_notify: message.progress_notify,
+  };
+}
+
+/* ---- progress requests ---- */
+
+/** One response for all watchers of the stream, once each has delivered everything up to its revision. */
+function requestProgress(stream: Stream): void {
+  const watchers = [...stream.watchers.values()];
+  if (watchers.length === 0) {
+    void sendRevision(stream);
+    return;
+  }
+  const progress = { awaited: new Set<WatcherRecord>(), revision: Infinity };
+  stream.progress = progress;
+  for (const watcher of watchers) awaitProgress(stream, progress, watcher);
+}
+
+function awaitProgress({ sent_revision }: Stream, { awaited }: Progress, watcher: WatcherRecord): void {
+  awaited.add(watcher);
+  watcher.watch.requestProgress(sent_revision);
+}
+
+async function sendRevision(stream: Stream): Promise<void> {
+  const { context, streaming } = stream;
+  stream.revisionsAwaited++;
+  try {
+    // [safety] Uses a read: a member that is rebuilding its state serves no reads, but its status has an old revision.
+    // This read needs no permission.
+    const body = { ...defaultRange(NUL), serializable: true, keys_only: true, limit: 1 };
+    const answered = await context.request({ op: 'kv.range', body }, streaming);
+    const { revision } = resultOf(answered, 'kv.range');
+    // [safety] A watcher that was created meanwhile may not have reached this revision.
+    if (stream.watchers.size > 0) return requestProgress(stream);
+    sendResponse(stream, answered.header, revision, { watch_id: NO_WATCH_ID });
+  } catch {
+    // As with etcd, a client that gets no response requests progress again.
+  } finally {
+    stream.revisionsAwaited--;
+    endIfDone(stream);
+  }
+}
+
+function noteProgress(stream: Stream, watcher: WatcherRecord, header: Header, revision: number): void {
+  const { progress } = stream;
+  if (!progress?.awaited.has(watcher)) return;
+  progress.awaited.delete(watcher);
+  progress.revision = Math.min(progress.revision, revision);
+  if (progress.awaited.size > 0) return;
+  // Later events were sent in the meantime, and progress must not go backwards.
+  if (progress.revision < stream.sent_revision) return requestProgress(stream);
+  stream.progress = null;
+  sendResponse(stream, header, progress.revision, { watch_id: NO_WATCH_ID });
 }

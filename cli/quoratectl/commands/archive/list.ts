@@ -1,16 +1,20 @@
 /** `archive list`: one line for each revision and each change of users or roles, oldest first. */
+import type { StoreEvent } from '../../../../common/api/store-types.js';
+import { rangeText } from '../../../../common/archive-coverage.js';
 import { hex16 } from '../../../../common/base/bytes.js';
+import type { ClusterId } from '../../../../common/raft-types.js';
+import { grouped } from '../../../../common/text/amounts.js';
 import { leadingZeroProblem, MomentError, momentText, parseMoment } from '../../../../common/text/moments.js';
 import { realClock } from '../../../../server/process/clock.js';
 import type { Archive } from '../../../../store/archive/archive.js';
-import { rangeText } from '../../../../common/archive-coverage.js';
-import type { ArchiveSurvey, AuthChange, RevisionRange } from '../../../../store/archive/types.js';
+import type { ArchiveSurvey, AuthChange, RevisionRange, Stamp } from '../../../../store/archive/types.js';
 import { eventOfRecord, keyOfRecord } from '../../../../store/state/revision-record.js';
 import type { Run } from '../../command-context.js';
 import { badArguments, exitCodes } from '../../command-error.js';
+import { quote } from '../../go-format/quote.js';
+import type { Output } from '../../output/printer.js';
 import type { Terminal } from '../../terminal/terminal.js';
 import { refuseNegative } from '../history/arguments.js';
-import { type Listed, listOutput } from './list-output.js';
 import { openArchive } from './open.js';
 
 /** Small, because the archive keeps what a slow reader has not taken yet. */
@@ -106,3 +110,50 @@ async function* changesOf(
   }
   yield* auth.map(ofAuth);
 }
+
+interface Listed {
+  readonly cluster: ClusterId;
+  readonly stamp: Stamp;
+  readonly events: readonly StoreEvent[];
+  /** A change of users or roles, which has no events. */
+  readonly auth?: string;
+}
+
+/** Quoted only if it needs escapes, so that no name can forge a line. */
+function shown(text: string | Uint8Array): string {
+  const quoted = quote(Buffer.from(text));
+  return quoted.includes('\\') ? quoted : quoted.slice(1, -1);
+}
+
+function summaryOf(events: readonly StoreEvent[], hex: boolean): string {
+  const parts = Object.entries({ put: 'put', delete: 'deleted' }).flatMap(([type, verb]) => {
+    const some = events.filter((event) => event.type === type);
+    if (some[0] === undefined) return [];
+    const { kv, cause } = some[0];
+    const key = hex ? Buffer.from(kv.key).toString('hex') : shown(kv.key);
+    const keys = some.length === 1 ? key : `${grouped(some.length)} keys, ${key} …`;
+    return `${verb} ${keys}${cause === 'user' ? '' : ` (${cause})`}`;
+  });
+  return parts.join('; ');
+}
+
+/** A line of `archive list`. */
+const listOutput: Output<Listed> = {
+  simple: ({ stamp: { revision, time_ms, late, user = '-' }, events, auth }, hex) => {
+    const time = `${momentText(time_ms)}${late ? ' at the latest' : ''}`;
+    return [[revision, time, shown(user), auth === undefined ? summaryOf(events, hex) : shown(auth)].join('  ')];
+  },
+  json: ({ cluster, stamp: { revision, time_ms, late, user }, events, auth }) => ({
+    cluster_id: hex16(cluster),
+    revision,
+    time: new Date(time_ms).toISOString(),
+    late,
+    user,
+    auth,
+    events: events.map(({ type, kv: { key, value }, cause }) => ({
+      type,
+      key,
+      ...(type === 'put' ? { value } : { cause }),
+    })),
+  }),
+};

@@ -2,19 +2,16 @@
 import type { Command } from 'commander';
 import type { Member, MemberListResponse } from '../../../../client/types.js';
 import { QuorateError } from '../../../../common/api/errors.js';
-import { omitEmpty } from '../../go-format/json.js';
-import type { Json } from '../../go-format/json.js';
+import { knownName } from '../../cluster/member-names.js';
+import { defineCommand, type Run } from '../../command-context.js';
+import { type Json, omitEmpty } from '../../go-format/json.js';
 import { quoteText } from '../../go-format/quote.js';
-import { tabular } from '../../output/printer.js';
-import type { Output } from '../../output/printer.js';
+import { type Output, tabular } from '../../output/printer.js';
 import { field, headerFields, idText, withoutRevision } from '../../output/response-parts.js';
 import type { Rows } from '../../output/table.js';
-import { defineCommand } from '../../command-context.js';
-import type { Run } from '../../command-context.js';
 import { type MemberReply, settle } from '../endpoint/each-member.js';
 import { localMemberList, statusOf } from '../endpoint/without-quorum.js';
 import { consistencyFlag, isSerializable } from '../get.js';
-import { withProgress } from './progress.js';
 import { membersShape } from './shapes.js';
 
 interface MemberListFlags {
@@ -98,3 +95,40 @@ const listShapeInHex = ({ header, members: list }: MemberListResponse): Json => 
     })),
   }),
 });
+
+/** Under load a learner is always a few entries behind. With this share of the log it has arrived, as in etcd. */
+const ARRIVED_SHARE = 0.9;
+
+/**
+ * The PROGRESS column, which `member list -w table` has only while a member is joining.
+ * `table` has one row for each of `members`, in their order.
+ */
+function withProgress(table: Rows, members: readonly Member[]): Rows {
+  if (!members.some(isJoining)) return table;
+  return {
+    titles: [...table.titles, 'PROGRESS'],
+    rows: members.map((member, index) => [...(table.rows[index] ?? []), progressText(member)]),
+  };
+}
+
+function isJoining({ state, progress }: Member): boolean {
+  if (state !== 'learner') return state === 'joining' || state === 'unstarted';
+  return progress?.phase !== 'log' || progress.matchIndex < ARRIVED_SHARE * progress.commitIndex;
+}
+
+const progressText = (member: Member): string =>
+  [phaseText(member), member.replaces ? `replaces ${member.replaces.toString(16)}` : '']
+    .filter((part) => part !== '')
+    .join(', ');
+
+function phaseText(member: Member): string {
+  const { state, progress } = member;
+  if (state === 'voter') return '';
+  if (state === 'unstarted') return `waiting for ${knownName(member) || 'it'} to start`;
+  if (!progress) return 'not known yet';
+  const { phase, matchIndex, commitIndex } = progress;
+  if (phase === 'silent') return 'not answering';
+  if (phase === 'snapshot') return 'fetching a snapshot';
+  // A learner may hold entries that are not committed yet.
+  return `${Math.min(matchIndex, commitIndex)} of ${commitIndex} log entries`;
+}

@@ -2,9 +2,11 @@
  * An import in three steps: it reads the whole source, compares it with the cluster and checks the writes, and only
  * then writes. The source is read once, so it may be a pipe, and a file that changes meanwhile does no harm.
  */
+import { hash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { findShortage, type Write } from '../../../../client/history/undo-capacity.js';
 import { errors, QuorateError } from '../../../../common/api/errors.js';
+import { compareBytes, EMPTY } from '../../../../common/base/bytes.js';
 import { counted, grouped, plural } from '../../../../common/text/amounts.js';
 import { shownBytes } from '../../../../common/text/escaping.js';
 import { loginOf } from '../../../../server/config/client-settings.js';
@@ -13,7 +15,6 @@ import { CommandFailure, exitCodes } from '../../command-error.js';
 import type { Output } from '../../output/printer.js';
 import { progressLines } from '../../output/progress.js';
 import { type Change, Destination } from './destination.js';
-import { findDuplicate } from './duplicates.js';
 import type { Source } from './entries.js';
 import { fileSource } from './file-source.js';
 import { jetStreamSource } from './jetstream-source.js';
@@ -206,3 +207,46 @@ const countsOutput: Output<Counts & { readonly dry_run: boolean }> = {
     return lines;
   },
 };
+
+/**
+ * Finds a key that a list has twice, without holding its keys in memory.
+ * A list that is not sorted takes 8 bytes for each key, and calls `onProgress` with the number of keys so far.
+ */
+function findDuplicate(pairs: Spool<Pair>, onProgress: (done: number) => void): Uint8Array | undefined {
+  if (isAscending(pairs)) return undefined;
+  const hashes = new BigUint64Array(pairs.length);
+  let filled = 0;
+  for (const { key } of pairs) {
+    hashes[filled] = hashOf(key);
+    filled += 1;
+    onProgress(filled);
+  }
+  hashes.sort();
+  for (let at = 1; at < hashes.length; at++) {
+    const duplicate = hashes[at] === hashes[at - 1] ? duplicateWithHash(pairs, hashes[at] as bigint) : undefined;
+    if (duplicate !== undefined) return duplicate;
+  }
+  return undefined;
+}
+
+const hashOf = (key: Uint8Array): bigint => hash('sha256', key, 'buffer').readBigUInt64BE();
+
+function isAscending(pairs: Iterable<Pair>): boolean {
+  let previous: Uint8Array = EMPTY;
+  for (const { key } of pairs) {
+    if (compareBytes(previous, key) >= 0) return false;
+    previous = key;
+  }
+  return true;
+}
+
+/** Undefined if different keys share the hash. */
+function duplicateWithHash(pairs: Iterable<Pair>, wanted: bigint): Uint8Array | undefined {
+  const found: Uint8Array[] = [];
+  for (const { key } of pairs) {
+    if (hashOf(key) !== wanted) continue;
+    if (found.some((other) => compareBytes(other, key) === 0)) return key;
+    found.push(key);
+  }
+  return undefined;
+}
