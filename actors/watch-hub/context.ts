@@ -3,6 +3,7 @@ import type { Header } from '../../common/api/store-types.js';
 import type { RevisionEvents } from '../../common/api/watch-types.js';
 import type { ClusterId, EffectOf, Index, MemberId, Term } from '../../common/raft-types.js';
 import type { History, Page } from '../../store/ports.js';
+import { createLogThrottle, repeatFields } from '../shared/logging/log-throttle.js';
 import type { System } from '../shared/messages/dispatch.js';
 import type { WatchHubMessage } from '../shared/messages/watch-hub.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
@@ -24,6 +25,10 @@ export function createContext(input: WatchHubInput, system: System) {
     system,
     rates,
     committedAtStart: input.raft.hardState.commitIndex,
+    compactedLog: createLogThrottle<object>(clock, (fields, times, _, ago_ms) => {
+      const text = 'watch canceled: its next revision was compacted';
+      logger.info(text, { code: 'watch-compacted', ...fields, ...repeatFields(times, ago_ms) });
+    }),
     status: new ReportedStatus(input),
     memory: new WatcherMemory(kv, logger),
     traffic: new WatchTraffic(traffic, rates),

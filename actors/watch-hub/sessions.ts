@@ -1,7 +1,10 @@
 /** The open sessions and their watchers: adds them, sends them responses, and ends them. */
+import { type Origin, readOrigin } from '../../common/api/origin.js';
 import type { Principal } from '../../common/api/principal.js';
 import { normalize, toName } from '../../common/api/ranges.js';
 import { type KeyRange, type WatchCreate, type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
+import { shownBytes } from '../../common/text/escaping.js';
+import { clientOf } from '../../common/traffic/top.js';
 import { denialOfOpen } from '../../machines/permission-checks.js';
 import { advance, newWatcher } from '../../machines/watchers.js';
 import type { WatchStream } from '../../transport/ports/client-api.js';
@@ -110,7 +113,15 @@ export class Sessions {
 
   /** Reports the oldest revision that can still be watched. */
   cancelCompacted(watcher: WatcherRecord): void {
+    this.logCompacted(watcher.bundle.create.ranges, watcher.origin);
     this.cancel(watcher, { compact_revision: this.context.kv.applied.compact_revision });
+  }
+
+  logCompacted([range]: readonly KeyRange[], origin: Origin = ''): void {
+    const { kv, compactedLog } = this.context;
+    const client = clientOf(readOrigin(origin));
+    const key = range && shownBytes(range.key);
+    compactedLog.note(client, { key, client, compact_revision: kv.applied.compact_revision });
   }
 
   /**

@@ -132,6 +132,7 @@ export class StreamRequests {
     const first = startsNow || create.initial_state ? start + 1 : start;
     // Checks `start`, not `first`: an initial state is read at that revision, so it must not be compacted.
     if (!startsNow && start < compact_revision) {
+      sessions.logCompacted(create.ranges, create.origin);
       return session.enqueue(watchResponse([id], revision, { canceled: true, compact_revision }));
     }
     sessions.addWatcher(session, { id, create, principal, first });

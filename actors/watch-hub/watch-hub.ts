@@ -201,6 +201,7 @@ class WatchHub implements Actor<HubMessage> {
     if (!this.isDormant()) this.#requestPromptCommits();
     delivery.beginIfDue();
     polls.tick(now_ms, status.hasLeader);
+    this.#parts.compactedLog.tick();
     const isReplayingLog = delivery.appliedIndex < this.input.raft.hardState.commitIndex;
     for (const session of sessions.all()) {
       session.assumeRead(now_ms - this.#ticked_ms);

@@ -13,7 +13,7 @@ import { defaultWatch } from '../../../common/api/default-requests.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import type { WatchStream } from '../../../transport/ports/client-api.js';
 import { bytesOf, Driver, eagerClock } from '../../store/kv-steps.js';
-import { startedAt, testInput, testPorts, testSettings } from '../test-ports.js';
+import { silentLogger, startedAt, testInput, testPorts, testSettings } from '../test-ports.js';
 
 /** An event of this key cannot be encoded. */
 export const UNENCODABLE = 'unencodable';
@@ -29,9 +29,9 @@ export const create = (given: Partial<WatchCreate> = {}): WatchCreate => ({
 });
 
 /** `commit`: what the member knew to be committed when it started. */
-export async function openHub(commit = 0) {
+export async function openHub(commit = 0, logger = silentLogger) {
   let now_ms = 0;
-  const ports = testPorts({ clock: { ...eagerClock, now_ms: () => now_ms } });
+  const ports = testPorts({ logger, clock: { ...eagerClock, now_ms: () => now_ms } });
   const { kv } = ports;
   await kv.open('store/0');
   const driver = new Driver(kv);

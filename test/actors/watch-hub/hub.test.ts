@@ -6,6 +6,7 @@ import { runInNewContext } from 'node:vm';
 import { errors } from '../../../common/api/errors.js';
 import { watcherBytes } from '../../../common/api/memory.js';
 import { limits } from '../../../common/limits.js';
+import { silentLogger } from '../test-ports.js';
 import { bytesOf, compact, put, remove } from '../../store/kv-steps.js';
 import { create, openHub } from './hub-fixture.js';
 import { statusReport, testSelf } from '../test-ports.js';
@@ -28,13 +29,15 @@ test('a watcher whose window is full gets its events from the store after an ack
 });
 
 test('a watcher that lags behind a compaction is cancelled with the oldest revision that it can watch', async () => {
-  const hub = await openHub();
+  const logged: unknown[] = [];
+  const hub = await openHub(0, { ...silentLogger, info: (_, fields) => void logged.push(fields) });
   const watch = hub.open(create(), 5);
   for (let n = 0; n < 5; n++) await hub.run(put('a', String(n)));
   await hub.run(compact(6));
   hub.tick(limits.watch_heartbeat_ms);
   const [last] = watch.said.filter(({ heartbeat }) => heartbeat === null).at(-1)?.responses ?? [];
   assert.deepEqual([last?.canceled, last?.compact_revision], [true, 6]);
+  assert.deepEqual(logged, [{ code: 'watch-compacted', key: '\\x00', client: 'unnamed', compact_revision: 6 }]);
   assert.deepEqual(watch.revisions(), []);
   await hub.kv.close();
 });
