@@ -37,7 +37,7 @@ const LOG_CODES = {
   'caught-up': 'event',
 
   'event-loop-stalled': 'event',
-  /** These two explain the stall that may follow. */
+  /** It explains the stall that may follow. */
   'cpu-profile': 'event',
   'first-inspection': 'event',
   'lease-expired': 'event',

@@ -2,11 +2,13 @@
 import type { InspectionEvent } from 'xstate';
 import type { ActorSummaries } from '../../common/api/actor-summaries.js';
 import type {
+  EventReport,
   Inspected,
   InspectionKind,
   InspectionRequest,
   MemberSummaryReport,
   PeerMessageReport,
+  SnapshotOf,
 } from '../../common/api/inspection.js';
 import { inReleasedWords, withReleasedType } from '../../common/compat/feed-names.js';
 import type { MemberId, PeerMessage } from '../../common/raft-types.js';
@@ -25,25 +27,10 @@ import {
 } from './inspected-actor.js';
 import { Mailboxes } from './mailboxes.js';
 import { redact } from './redact.js';
+import { actorReport, eventReport, snapshotReport } from './stately-reports.js';
 
 interface Message {
   readonly type: string;
-}
-
-/** The part of `@statelyai/inspect` in use. It converts actors, events and snapshots to its schema. */
-export type CreateInspector = (
-  adapter: { send(report: unknown): void },
-  options: { serialize(report: StatelyReport): object },
-) => {
-  actor(actor: InspectedActor, snapshot: object): void;
-  event(target: InspectedActor, event: unknown, from: { readonly source?: InspectedActor }): void;
-  snapshot(actor: InspectedActor, snapshot: object, after: { readonly event: Message }): void;
-};
-
-interface StatelyReport {
-  readonly type: string;
-  readonly sessionId: string;
-  readonly name?: string;
 }
 
 export interface InspectionInput {
@@ -51,7 +38,6 @@ export interface InspectionInput {
   /** The charts of the connections to NATS. Each is an actor system of its own. */
   readonly connections: readonly InspectedActor[];
   readonly request: InspectionRequest;
-  readonly createInspector: CreateInspector;
   readonly frames_per_second: number;
   readonly self: MemberId;
   nameOf(member: MemberId): string;
@@ -71,11 +57,8 @@ type MicrostepEvent = Extract<InspectionEvent, { type: '@xstate.microstep' }>;
 const SUMMARY_EVERY_FRAMES = 2;
 
 export class Inspection {
-  readonly #stately: ReturnType<CreateInspector>;
-  #budget: EventBudget;
+  readonly #budget: EventBudget;
   #mailboxes = new Mailboxes();
-  /** The actors' names in the feed, by session id. */
-  readonly #names = new Map<string, string>();
   /** The state of each machine when it was last reported, as JSON. */
   readonly #states = new Map<InspectedActor, string>();
   /** Machines whose context may have changed since it was reported, each with its last message. */
@@ -86,16 +69,16 @@ export class Inspection {
   #events: Inspected[] = [];
   /** The receiver of the message just reported. Its microsteps are reported too. */
   #lastReceiver: InspectedActor | null = null;
+  /** The ids of messages count up, and differ from those of other inspections. */
+  readonly #id: string;
+  #reported = 0;
   #requests = 0;
   #clientRequests = 0;
   #frames = 0;
 
   constructor(private readonly input: InspectionInput) {
-    this.#stately = input.createInspector(
-      { send: (report) => void this.#events.push(report as Inspected) },
-      { serialize: (report) => this.#withName(report) },
-    );
-    this.#budget = this.#newBudget();
+    this.#id = this.#now();
+    this.#budget = new EventBudget(input.request.filter.per_second, input.frames_per_second);
     for (const actor of [input.root, ...input.connections]) this.#announce(actor);
   }
 
@@ -116,6 +99,11 @@ export class Inspection {
     }
   }
 
+  /** Whether the steps that Raft takes within its state would be reported now. */
+  get wantsRaftSteps(): boolean {
+    return this.#lastReceiver?.systemId === 'raft';
+  }
+
   /** Ends the current frame, and begins the next. Call it only while no actor is running. */
   frame(): FrameContent {
     for (const [actor, message] of this.#changed) this.#reportSnapshot(actor, message);
@@ -123,24 +111,18 @@ export class Inspection {
     if (boxes.length > 0) this.#events.push({ type: 'quorate.mailboxes', createdAt: this.#now(), boxes });
     if (this.#frames % SUMMARY_EVERY_FRAMES === 0) this.#reportSummary();
     this.#frames++;
-    const frame = { events: this.#events, untold: this.#budget.refused };
+    const frame = { events: this.#events, untold: this.#budget.endFrame() };
     this.#events = [];
-    this.#budget = this.#newBudget();
     // This also forgets an actor that threw, and so never reported its message as handled.
     this.#mailboxes = new Mailboxes();
     return frame;
   }
 
-  #newBudget(): EventBudget {
-    return new EventBudget(this.input.request.filter.per_second / this.input.frames_per_second);
-  }
-
   /** Reports the actor and its descendants. */
   #announce(actor: InspectedActor): void {
-    this.#names.set(actor.sessionId, feedNameOf(actor));
-    const { status, value, context, children = {} } = actor.getSnapshot();
+    const { value, children = {} } = actor.getSnapshot();
     if (value !== undefined) this.#states.set(actor, JSON.stringify(value));
-    this.#stately.actor(actor, { status, value, context: redact(context) });
+    this.#events.push(actorReport(actor, redactedSnapshot(actor), this.#now()));
     for (const child of Object.values(children)) {
       if (child !== undefined && isLasting(child)) this.#announce(child);
     }
@@ -168,7 +150,9 @@ export class Inspection {
     const isInBudget = this.#budget.take(`${target.sessionId} ${message.type}`);
     if (!isInBudget) return;
     this.#lastReceiver = target;
-    this.#stately.event(target, redact(message), source === null ? {} : { source });
+    this.#reported++;
+    const report = { source, event: redact(message) as EventReport['event'], id: `${this.#id}.${this.#reported}` };
+    this.#events.push(eventReport(target, report, this.#now()));
   }
 
   #observePeerMessage({ way, peer, message }: ObservedMessage): void {
@@ -218,8 +202,7 @@ export class Inspection {
 
   #reportSnapshot(actor: InspectedActor, { type }: Message): void {
     this.#changed.delete(actor);
-    const { status, value, context } = actor.getSnapshot();
-    this.#stately.snapshot(actor, { status, value, context: redact(context) }, { event: { type } });
+    this.#events.push(snapshotReport(actor, { snapshot: redactedSnapshot(actor), event: { type } }, this.#now()));
   }
 
   /** The actors' summaries are part of the member's, because released pages fail on an event that they do not know. */
@@ -237,15 +220,6 @@ export class Inspection {
     });
   }
 
-  /** XState names an actor after its machine, but the feed uses its system id. */
-  #withName(report: StatelyReport): object {
-    const name = this.#names.get(report.sessionId);
-    if (report.type !== '@xstate.actor' || name === undefined) return report;
-    if (report.name !== undefined) return { ...report, name };
-    // An actor that is no machine has no chart, so its name is all that defines it.
-    return { ...report, name, definition: JSON.stringify({ id: name }) };
-  }
-
   #wants(actor: string, kind: InspectionKind): boolean {
     const { kinds, actors } = this.input.request.filter;
     return kinds.includes(kind) && (actors.length === 0 || actors.includes(actor));
@@ -254,6 +228,11 @@ export class Inspection {
   #now(): string {
     return String(this.input.wall_ms());
   }
+}
+
+function redactedSnapshot(actor: InspectedActor): SnapshotOf {
+  const { status, value, context } = actor.getSnapshot();
+  return { status, ...(value !== undefined && { value }), context: redact(context) };
 }
 
 interface ObservedMessage {

@@ -16,7 +16,7 @@ import type { NodePorts, Owner } from '../shared/ports.js';
 import type { InspectorView } from '../shared/views/views.js';
 import { runDrill } from './drills.js';
 import type { InspectedActor } from './inspected-actor.js';
-import { type CreateInspector, type FrameContent, Inspection } from './inspection.js';
+import { type FrameContent, Inspection } from './inspection.js';
 import { memberName, memberSummaryOf } from './member-summary.js';
 import { summaryCollector } from './summaries.js';
 
@@ -35,8 +35,8 @@ const CLOSING = 'the member is shutting down';
 
 class Inspector implements Actor<InspectorMessage> {
   readonly view: InspectorView = { inspections: () => this.#open.size };
-  /** The open inspections, each with the function that ends it. */
-  readonly #open = new Map<InspectionStream, (why: string) => void>();
+  /** The open inspections. Null: it has yet to begin. */
+  readonly #open = new Map<InspectionStream, { readonly inspection: Inspection; end(why: string): void } | null>();
   readonly #collectSummaries;
   #wasInspected = false;
 
@@ -50,17 +50,13 @@ class Inspector implements Actor<InspectorMessage> {
   handle(message: InspectorMessage): void {
     switch (message.type) {
       case 'opened':
-        this.#open.set(message.stream, () => undefined);
+        this.#open.set(message.stream, null);
         if (this.#open.size === 1) this.#announce(true);
         this.#logFirstInspection();
-        // Loaded on first use, because most nodes are never inspected.
-        import('@statelyai/inspect').then(
-          ({ createInspector }) => this.#begin(message, createInspector as unknown as CreateInspector),
-          (error: unknown) => this.#rejectInspection(message.stream, error),
-        );
-        return;
+        // The actors are described while none of them is running.
+        return this.input.ports.clock.soon(() => this.#begin(message));
       case 'gone':
-        this.#open.get(message.stream)?.(CLOSING);
+        this.#open.get(message.stream)?.end(CLOSING);
         return this.#forget(message.stream);
       case 'drill':
         return message.answer(runDrill({ ...this.input, system: this.system }, message, (why) => this.#endAll(why)));
@@ -71,7 +67,7 @@ class Inspector implements Actor<InspectorMessage> {
 
   close(): void {
     this.#endAll(CLOSING);
-    this.input.owner.inspected(false);
+    this.input.owner.inspected(null);
   }
 
   summary(): BriefSummary {
@@ -82,18 +78,16 @@ class Inspector implements Actor<InspectorMessage> {
   #logFirstInspection(): void {
     if (this.#wasInspected) return;
     this.#wasInspected = true;
-    this.input.ports.logger.info('starting the first inspection, which begins with a pause', {
-      code: 'first-inspection',
-    });
+    this.input.ports.logger.info('starting the first inspection', { code: 'first-inspection' });
   }
 
   #endAll(why: string): void {
-    for (const end of this.#open.values()) end(why);
+    for (const open of this.#open.values()) open?.end(why);
   }
 
-  /** While a node is inspected, Raft takes no direct steps, and two actors keep a history for their summaries. */
+  /** While a node is inspected, XState takes the steps that are reported, and two actors keep a history. */
   #announce(isOn: boolean): void {
-    this.input.owner.inspected(isOn);
+    this.input.owner.inspected(isOn ? () => this.#wantsRaftSteps() : null);
     postIfOpen(this.system, 'log', { type: 'inspected', isOn });
     postIfOpen(this.system, 'apply', { type: 'inspected', isOn });
   }
@@ -103,17 +97,14 @@ class Inspector implements Actor<InspectorMessage> {
     if (wasOpen && this.#open.size === 0) this.#announce(false);
   }
 
-  /** Loading fails, for example, while no file descriptor is free. The node can do without inspections. */
-  #rejectInspection(stream: InspectionStream, error: unknown): void {
-    if (!this.#open.has(stream)) return;
-    this.#forget(stream);
-    this.#sendFrame(stream, { events: [], untold: 0 }, `the member failed to load its inspector: ${String(error)}`);
-    stream.close();
+  #wantsRaftSteps(): boolean {
+    for (const open of this.#open.values()) if (open?.inspection.wantsRaftSteps) return true;
+    return false;
   }
 
   /** Sends frames until the time is over, the client has gone or the node closes. */
-  #begin({ stream, request, principal }: Opened, createInspector: CreateInspector): void {
-    // The client may have gone, or the actor stopped, while the library was loading.
+  #begin({ stream, request, principal }: Opened): void {
+    // The client may have gone, or the actor stopped, meanwhile.
     const root = this.system.get('node') as unknown as InspectedActor | undefined;
     if (root === undefined || !this.#open.has(stream)) return;
     const { ports, self, cluster } = this.input;
@@ -123,7 +114,6 @@ class Inspector implements Actor<InspectorMessage> {
       root,
       connections,
       request,
-      createInspector,
       frames_per_second: 1_000 / limits.inspection_frame_ms,
       self: self.member.id,
       nameOf: (id) => memberName(this.system, id),
@@ -150,7 +140,7 @@ class Inspector implements Actor<InspectorMessage> {
       this.#sendFrame(stream, inspection.frame(), '');
       timer = clock.setTimeout(next, limits.inspection_frame_ms);
     };
-    this.#open.set(stream, (why) => end(why));
+    this.#open.set(stream, { inspection, end });
     next();
   }
 

@@ -52,15 +52,15 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
   const serving = new Promise<void>((resolve) => (leaderKnown = resolve));
   let steppedDown = (): void => undefined;
   const lastWork: LastWork[] = [];
-  let isInspected = false;
+  let wantsRaftSteps: (() => boolean) | null = null;
   const owner: Owner = {
     leaderKnown,
     steppedDown: () => steppedDown(),
-    inspected: (isOn) => (isInspected = isOn),
+    inspected: (wants) => (wantsRaftSteps = wants),
     atClose: (work) => lastWork.push(work),
   };
 
-  const consensus = withDirectSteps(raft, () => isInspected);
+  const consensus = withDirectSteps(raft, () => wantsRaftSteps !== null && wantsRaftSteps());
   const actors = nodeActorsMachine(ports, consensus, change);
   const reopening = new Reopening(ports.clock, ports.logger);
   const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(actors).provide({

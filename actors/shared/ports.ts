@@ -44,8 +44,8 @@ export interface Owner {
   leaderKnown(): void;
   /** The node has stopped accepting writes. */
   steppedDown(): void;
-  /** The first inspection has begun, or the last one has ended. */
-  inspected(isOn: boolean): void;
+  /** The first inspection has begun, or with null the last one has ended. */
+  inspected(wantsRaftSteps: (() => boolean) | null): void;
   /** Has `work` run after the actors have stopped, while the stores are open. `isClean`: the node has not failed. */
   atClose(work: (isClean: boolean) => Promise<void>): void;
 }

@@ -20,8 +20,6 @@ async function start(t: TestContext, members = 1, logger = silentLogger) {
   const { link } = cluster.connect('operator');
   /** Resolves once the member reports. */
   const inspect = async (member: string, filter: object = {}, for_ms = 60_000) => {
-    // The library that the member loads for it comes in real time.
-    await import('@statelyai/inspect');
     const feed = { text: '', actors: undefined as ActorSummaries | undefined };
     link.stream(
       memberSubject('quorate', member, 'inspect.start'),
@@ -62,7 +60,7 @@ test('every actor but raft has a summary, and a filter selects among them', asyn
   assert.deepEqual(await (await inspect(leader, { kinds: ['letter'] })).next(), {});
 });
 
-test('only the first inspection is logged as the cause of a pause', async (t) => {
+test('only the first inspection is logged', async (t) => {
   const codes: unknown[] = [];
   const { inspect, leader } = await start(t, 1, {
     ...silentLogger,

@@ -79,7 +79,7 @@ export const layers: readonly Layer[] = [
   {
     prefix: 'actors/',
     imports: ['actors/', 'machines/', 'common/', 'store/ports.ts', 'store/errors.ts', 'transport/ports/'],
-    packages: { xstate: all, '@statelyai/inspect': /\/(inspector|inspection)\.ts$/ },
+    packages: { xstate: all },
   },
   {
     prefix: 'client/',

@@ -4,7 +4,7 @@ import { describe, test } from 'node:test';
 import { createInspector } from '@statelyai/inspect';
 import { type AnyActor, createActor, fromCallback, fromPromise, setup } from 'xstate';
 import type { InspectedActor } from '../../../actors/inspector/inspected-actor.js';
-import { type CreateInspector, Inspection } from '../../../actors/inspector/inspection.js';
+import { Inspection } from '../../../actors/inspector/inspection.js';
 import { summaryCollector } from '../../../actors/inspector/summaries.js';
 import { fromClass } from '../../../actors/shared/actor.js';
 import { withReleasedType } from '../../../common/compat/feed-names.js';
@@ -65,7 +65,6 @@ function inspect(root: AnyActor, filter: Partial<InspectionRequest['filter']> = 
     root: root as unknown as InspectedActor,
     request: { for_ms: 1_000, filter: { actors: [], kinds: INSPECTION_KINDS, per_second: 100, ...filter } },
     connections: [],
-    createInspector: createInspector as unknown as CreateInspector,
     frames_per_second: 10,
     self: memberId(1n),
     nameOf: (id) => `n${id}`,
@@ -143,11 +142,45 @@ describe('an inspection', () => {
     actor('catcher').send({ type: 'turn' });
     const { events, untold } = inspection.frame();
     const reported = ofType(events, '@xstate.event').filter(({ event }) => event.type === 'ball');
-    assert.ok(reported.length >= 1 && reported.length <= 10, `${reported.length} reported`);
+    assert.ok(reported.length >= 1 && reported.length <= 20, `${reported.length} reported`);
     assert.equal(reported.length + untold, 1_000);
     assert.equal(boxes(events).find(({ letter: message }) => message === 'ball')?.count, 1_000);
     assert.equal(ofType(events, '@xstate.snapshot').at(-1)?.snapshot.value, 'closed');
     assert.equal(inspection.frame().untold, 0);
+  });
+
+  test('a burst after a quiet time is reported whole, and a lasting flood at no more than the rate', () => {
+    const { root, actor } = startActors();
+    const inspection = inspect(root);
+    const untoldOf = (balls: number): number => {
+      for (let n = 0; n < balls; n++) actor('catcher').send({ type: 'ball' });
+      return inspection.frame().untold;
+    };
+    const flood = Array.from({ length: 40 }, () => 100 - untoldOf(100));
+    assert.deepEqual(flood.slice(-3), [10, 10, 10]);
+    for (let n = 0; n < 10; n++) untoldOf(0);
+    assert.equal(untoldOf(20), 0);
+  });
+
+  test('actors, messages and snapshots are written as @statelyai/inspect writes them', () => {
+    const { root, actor } = startActors();
+    const inspection = inspect(root);
+    const catcher = actor('catcher') as AnyActor;
+    const theirs: object[] = [];
+    const stately = createInspector({ send: (report) => void theirs.push(report) });
+    stately.actor(catcher, { status: 'active', value: 'open', context: {} } as never);
+    catcher.send({ type: 'turn' });
+    stately.event(catcher, { type: 'turn' });
+    stately.snapshot(catcher, { value: 'closed', context: {} } as never, { event: { type: 'turn' } });
+    const ours = inspection
+      .frame()
+      .events.filter(
+        (each) => each.type.startsWith('@') && 'sessionId' in each && each.sessionId === catcher.sessionId,
+      );
+    // The feed names an actor after its system id.
+    const comparable = (report: object): unknown =>
+      JSON.parse(JSON.stringify({ ...report, name: '', createdAt: '', id: typeof (report as { id: unknown }).id }));
+    assert.deepEqual(ours.slice(0, 3).map(comparable), theirs.map(comparable));
   });
 
   test('ticks are counted, and not reported one by one', () => {
