@@ -26,7 +26,7 @@ const releases = {
   },
 };
 
-export const hasCommit = (commit: keyof typeof releases): boolean =>
+export const hasCommit = (commit: string): boolean =>
   spawnSync('git', ['cat-file', '-e', commit], { cwd: projectRoot }).status === 0;
 
 /** For a test's `skip`. */
@@ -41,23 +41,40 @@ interface Released {
 /** It runs with this clone's packages. */
 export async function buildReleased(commit: keyof typeof releases = '87e2d17'): Promise<Released> {
   const { folders, entries } = releases[commit];
-  const built = join(projectRoot, '.cache', `released-${commit}`);
-  if (!existsSync(built)) {
-    mkdirSync(join(projectRoot, '.cache'), { recursive: true });
-    // A build that is cut short must not be taken for a whole one.
-    const cwd = mkdtempSync(`${built}-`);
-    execFileSync('git', ['archive', '-o', join(cwd, 'source.tar'), commit, ...folders, '*.json'], { cwd: projectRoot });
-    execFileSync('tar', ['-xf', 'source.tar'], { cwd });
+  const built = buildOnce(commit, [...folders, '*.json'], (cwd) => {
     const compilerOptions = { noCheck: true, declaration: false, sourceMap: false };
     const files = [...entries, 'client/index.ts'];
     const project = { extends: './tsconfig.json', compilerOptions, files, include: [] };
     writeFileSync(join(cwd, 'quick.json'), JSON.stringify(project));
     execFileSync(process.execPath, [join(projectRoot, 'node_modules/typescript/bin/tsc'), '-p', 'quick.json'], { cwd });
-    // Another test file may have built it meanwhile.
-    if (existsSync(built)) rmSync(cwd, { recursive: true });
-    else renameSync(cwd, built);
-  }
+  });
   const client = (await import(pathToFileURL(join(built, 'dist/client/index.js')).href)) as { connect: typeof connect };
   const [program = '', etcdProgram = ''] = entries.map((entry) => join(built, 'dist', entry.replace(/ts$/, 'js')));
   return { program, etcdProgram, connect: client.connect };
+}
+
+/** Version 0.7.0 or later, with its launchers and its bundle, built by its own scripts. Returns its folder. */
+export function buildWhole(revision: string): string {
+  const commit = execFileSync('git', ['rev-parse', '--short=12', revision], { cwd: projectRoot, encoding: 'utf8' });
+  return buildOnce(commit.trim(), [':!test', ':!docs'], (cwd) => {
+    for (const script of ['transpile', 'bundle']) execFileSync(process.execPath, [`scripts/${script}.mjs`], { cwd });
+    // `quorate inspect` needs a page to start, and no test looks at it.
+    mkdirSync(join(cwd, 'dist/inspector/page'), { recursive: true });
+    writeFileSync(join(cwd, 'dist/inspector/page/index.html'), '');
+  });
+}
+
+function buildOnce(commit: string, paths: readonly string[], build: (folder: string) => void): string {
+  const built = join(projectRoot, '.cache', `released-${commit}`);
+  if (existsSync(built)) return built;
+  mkdirSync(join(projectRoot, '.cache'), { recursive: true });
+  // A build that is cut short must not be taken for a whole one.
+  const cwd = mkdtempSync(`${built}-`);
+  execFileSync('git', ['archive', '-o', join(cwd, 'source.tar'), commit, ...paths], { cwd: projectRoot });
+  execFileSync('tar', ['-xf', 'source.tar'], { cwd });
+  build(cwd);
+  // Another test file may have built it meanwhile.
+  if (existsSync(built)) rmSync(cwd, { recursive: true });
+  else renameSync(cwd, built);
+  return built;
 }

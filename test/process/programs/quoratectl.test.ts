@@ -116,15 +116,6 @@ test('the command of a lock reads the terminal, and gets Ctrl-C', { skip: noScri
   await nothingLeft();
 });
 
-test('the program that a watch runs ends with it', async () => {
-  await client.kv.put('w', '0');
-  const running = run('watch', 'w', '--initial-state', '--', 'sh', '-c', `sh -c 'echo running; exec sleep 600'; :`);
-  await running.printed(/running/, 'stdout');
-  running.child.kill('SIGTERM');
-  await running.ended; // the program has the same output, which closes only with it
-  await client.kv.delete('w');
-});
-
 test('a watch shows each event as it comes, and ends at once at a signal', async () => {
   const running = run('watch', 'w', '--initial-state', '-w', 'json');
   await client.kv.put('w', '1');

@@ -1,10 +1,9 @@
-/** Our programs in shell scripts: with shared, slow and closed pipes, at a terminal, under nohup, and in an outage. */
+/** Our programs in shell scripts, in the cases that the table in ../compare/ cannot express. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { constants, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
-import { isAlive } from '../../../server/process/process-control.js';
 import { temporaryDirectory } from '../../support/directories.js';
 import { flagsFor, Program, quoratectlPath } from '../../support/programs.js';
 import { inTime, until } from '../../support/until.js';
@@ -78,13 +77,6 @@ test('a program that cannot start is reported with the cause, and its lock is re
   assert.equal(await keysUnder('start/'), 0);
 });
 
-test('under nohup, a lock and its command outlive a hang-up', async () => {
-  const job = `sh -c 'kill -HUP 0; quoratectl get hangup/ --prefix --keys-only'`;
-  const { code, stdout } = await shell(`exec nohup quoratectl lock hangup -- ${job}`).ended;
-  assert.match(stdout, /^hangup\//);
-  assert.equal(code, 0);
-});
-
 test('SIGINT makes a check delete its keys', async () => {
   const check = shell('exec quoratectl check perf --prefix check/');
   await until('it writes', async () => (await keysUnder('check/')) > 0);
@@ -107,31 +99,6 @@ describe('on Linux', { skip: noScript }, () => {
     await watch.stop();
   });
 
-  test('a full disk fails a command, which releases its lock', async () => {
-    assert.equal(
-      await outputOf('quoratectl lock full >/dev/full; echo $?; quorate version >/dev/full; echo $?'),
-      '6\n1',
-    );
-    assert.equal(await keysUnder('full/'), 0);
-  });
-
-  const begun = {
-    'quoratectl watch small --rev 1': /value/,
-    'quoratectl lock typed': /typed\//,
-    'quoratectl lock typed -- sh -c "echo begun; exec sleep 600"': /begun/,
-    'quoratectl --user somebody get small': /Password/,
-    'quorate test-server --members 1 --port 0 --control-port 0': /ready/,
-  };
-  for (const [command, sign] of Object.entries(begun)) {
-    test(`Ctrl-C stops the script around ${command}`, async () => {
-      const terminal = atTerminal(`${command}\necho went on`);
-      await terminal.printed(sign);
-      terminal.child.stdin.write('\x03');
-      assert.doesNotMatch((await terminal.ended).stdout, /went on/);
-      assert.equal(await keysUnder('typed/'), 0);
-    });
-  }
-
   test('Ctrl-C during the last write to a file stops the script', async () => {
     const ctrlCAtWrite = `const fs = require('fs');
       const write = fs.writeFileSync;
@@ -142,14 +109,6 @@ describe('on Linux', { skip: noScript }, () => {
     writeFileSync(join(cwd, 'ctrl-c.cjs'), ctrlCAtWrite);
     const terminal = atTerminal(`NODE_OPTIONS='-r ./ctrl-c.cjs' quoratectl get small >saved\necho went on`);
     assert.equal((await terminal.ended).stdout.trim(), '');
-  });
-
-  test('a lock is released when its terminal hangs up', async () => {
-    const terminal = atTerminal('echo $$; exec quoratectl lock closed --ttl 600');
-    const [, pid] = await terminal.printed(/(\d+)\s+closed\//);
-    await terminal.stop('SIGKILL');
-    await until('it ends', () => !isAlive(Number(pid)));
-    assert.equal(await keysUnder('closed/'), 0);
   });
 });
 
