@@ -127,6 +127,8 @@ export async function exit(code: number): Promise<never> {
   // [safety] An exit would swallow a signal that came during the last stretch of work.
   await receiveSignals();
   if (hadTerminal) process.removeAllListeners('SIGINT');
+  // An orphaned witness would stay as a zombie in a container whose first process reaps none.
+  await askWitness?.();
   return exitNow(outputFailureCode || code);
 }
 

@@ -1,5 +1,5 @@
 /** What Node.js does not tell about signals: whether SIGHUP was ignored at the start, and who has sent a SIGINT. */
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import type { Socket } from 'node:net';
@@ -37,10 +37,16 @@ export function hasControllingTerminal(): boolean {
 
 /**
  * Ctrl-C reaches the whole process group, while a program signals only us. So an idle child serves as a witness. The
- * result tells whether a SIGINT was Ctrl-C. In doubt it was, because a script must not go on after that.
+ * result ends it, and tells whether a SIGINT was Ctrl-C. In doubt it was, because a script must not go on after that.
  */
 export function startCtrlCWitness(): () => Promise<boolean> {
-  const witness = spawn('cat', { stdio: ['pipe', 'ignore', 'ignore'] });
+  const isForeground = (): boolean => ownProcess()?.isForeground !== false;
+  let witness: ChildProcess;
+  try {
+    witness = spawn('cat', { stdio: ['pipe', 'ignore', 'ignore'] });
+  } catch {
+    return () => Promise.resolve(isForeground());
+  }
   const ended = once(witness, 'exit').catch(() => undefined);
   const input = witness.stdin as Socket | undefined;
   witness.unref();
@@ -48,6 +54,6 @@ export function startCtrlCWitness(): () => Promise<boolean> {
   return async () => {
     input?.destroy();
     const end = await within(WITNESS_WAIT_MS, ended);
-    return end?.[0] !== 0 && ownProcess()?.isForeground !== false;
+    return end?.[0] !== 0 && isForeground();
   };
 }

@@ -110,6 +110,19 @@ describe('on Linux', { skip: noScript }, () => {
     const terminal = atTerminal(`NODE_OPTIONS='-r ./ctrl-c.cjs' quoratectl get small >saved\necho went on`);
     assert.equal((await terminal.ended).stdout.trim(), '');
   });
+
+  test('a command at a terminal leaves no child for the first process of a container to reap', async () => {
+    const reportChildren = `require('diagnostics_channel').subscribe('child_process', ({ process: child }) =>
+      process.on('exit', () => require('fs').writeSync(1, 'child: ' + child.exitCode)));`;
+    writeFileSync(join(cwd, 'children.cjs'), reportChildren);
+    const terminal = atTerminal(`NODE_OPTIONS='-r ./children.cjs' quoratectl get small`);
+    assert.match((await terminal.ended).stdout, /child: 0/);
+  });
+
+  test('a command at a terminal works if it can start no child', async () => {
+    const terminal = atTerminal(`PATH=/dev/null '${process.execPath}' '${quoratectlPath}' get small`);
+    assert.match((await terminal.ended).stdout, /^small\s+value\s+$/);
+  });
 });
 
 test('a watch outlives an outage of all members, and ends if they stay without a leader', async (t) => {
