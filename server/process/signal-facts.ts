@@ -18,6 +18,8 @@ export function hangupAtStart(): 'ignored' | 'default' | 'unknown' {
   if (launcherSays === 'ignored' || launcherSays === 'default') return launcherSays;
   // Only the `nohup` of Linux replaces standard input too.
   if (isatty(1) || isatty(2) || (isatty(0) && process.platform === 'linux')) return 'default';
+  // It replaces a terminal with an input that is open for writing only.
+  if (/^flags:.*1$/m.test(processFile(process.pid, 'fdinfo/0'))) return 'ignored';
   if (/^SigIgn:.*[13579bdf]$/m.test(processFile(process.ppid, 'status'))) return 'ignored';
   // Bash and zsh name the program that they start in `_`. Other parents only pass it on.
   const isNamed = process.env['_']?.endsWith('/nohup') === true;

@@ -123,6 +123,12 @@ describe('on Linux', { skip: noScript }, () => {
     const terminal = atTerminal(`PATH=/dev/null '${process.execPath}' '${quoratectlPath}' get small`);
     assert.match((await terminal.ended).stdout, /^small\s+value\s+$/);
   });
+
+  test('without a launcher, nohup protects a lock that any program at a terminal starts with pipes', async () => {
+    const command = `sh -c 'kill -HUP $PPID; quoratectl get piped/ --prefix --count-only -w fields'`;
+    const terminal = atTerminal(`env nohup node '${quoratectlPath}' lock piped -- ${command} 2>&1 | cat`);
+    assert.match((await terminal.ended).stdout, /"Count" : 1/);
+  });
 });
 
 test('a watch outlives an outage of all members, and ends if they stay without a leader', async (t) => {
