@@ -1,6 +1,6 @@
 /** The ways to start our programs, and what they inherit and pass on. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { projectRoot, temporaryDirectory } from '../../support/directories.js';
@@ -30,7 +30,9 @@ test("npm's links name Node.js in their first line, which its shims on Windows r
 });
 
 test("the command of a lock gets variables with odd names, and none of the launcher's", async () => {
-  const { stdout } = await shell(`f() { :; }; export -f f; env 'a.b=c=d' quoratectl lock odd -- env`).ended;
+  symlinkSync(process.execPath, join(cwd, 'node'));
+  const script = `f() { :; }; export -f f; env 'a.b=c=d' PATH="$PWD" "$0" lock odd -- /usr/bin/env`;
+  const { stdout } = await shell(script).ended;
   assert.match(stdout, /^a\.b=c=d$/m);
   assert.match(stdout, /^BASH_FUNC_f\W+=/m);
   assert.doesNotMatch(stdout, /_QUORATE_(SIGHUP|ODD)/);
