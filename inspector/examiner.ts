@@ -139,11 +139,13 @@ const redactedTop = (top: Top): Top => ({
 const redactedWarnings = (warnings: readonly LoggedWarning[]) => warnings.map((each) => ({ ...each, details: '' }));
 
 /** [safety] The log fields that hold only figures, members' names or Quorate's own words. Any other is left out. */
-const PUBLIC_FIELD =
-  /^(\w+_(ms|bytes)|why|op|from|to|role|term|(former_)?leader|member|link|times|waiting|shed|ended_at|exit_code|drill|reported_by)$/;
+const PUBLIC_FIELDS = [
+  /^(\w+_(ms|bytes|index|revision)|index|term|times|waiting|shed|entries_behind|exit_code|ended_at)$/,
+  /^(why|op|from|to|role|leader|former_leader|reported_by|member|link|drill)$/,
+];
 
 function redactedEvent(event: PastEvent): PastEvent {
-  const fields = Object.entries(event.fields ?? {}).filter(([name]) => PUBLIC_FIELD.test(name));
+  const fields = Object.entries(event.fields ?? {}).filter(([name]) => PUBLIC_FIELDS.some((each) => each.test(name)));
   const details = fieldsText(fields.map(([name, value]) => ({ name, value })));
   return { ...event, details, fields: Object.fromEntries(fields) };
 }

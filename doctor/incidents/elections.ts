@@ -2,8 +2,8 @@
  * Joins the events of each change of leader, and words it.
  *
  * Events are matched by their terms, and by their order in one member's log, so clocks that differ mix up no two
- * elections. The cause is what the former leader said of itself. If it said nothing, the cause is how its run ended, and
- * otherwise what the followers saw.
+ * elections. The cause is what the former leader said of itself. If it said nothing, the cause is how its run ended,
+ * and otherwise what the followers saw.
  */
 import { listed } from '../../common/text/amounts.js';
 import type { PastEvent } from '../rules/examination.js';
@@ -51,11 +51,11 @@ export function electionsIn(events: readonly PastEvent[]): readonly Election[] {
     const term = Math.min(...[...wins.keys()].filter((each) => each > led));
     byTerm.set(term, [...(byTerm.get(term) ?? []), ...lines]);
   };
-  /** A departure names the term that has ended, or already the next. */
+  /** A departure names the term that has ended, or any later one. */
   const endedBy = (departure: PastEvent): number => {
-    const win = wins.get(termOf(departure));
-    const hasLed = fieldOf(win, 'leader') === fieldOf(departure, 'former_leader');
-    return termOf(departure) - (hasLed ? 0 : 1);
+    const terms = [...wins].filter(([, win]) => fieldOf(win, 'leader') === fieldOf(departure, 'former_leader'));
+    const led = terms.map(([term]) => term).filter((term) => term <= termOf(departure));
+    return led.length > 0 ? Math.max(...led) : termOf(departure) - 1;
   };
   const isNew = (found: PastEvent): boolean => {
     const win = wins.get(termOf(found));
@@ -69,7 +69,8 @@ export function electionsIn(events: readonly PastEvent[]): readonly Election[] {
         const ended = led ?? endedBy(departure);
         const recent = lines.filter(({ at_ms }) => at_ms > departure.at_ms - HANDOVER_MS);
         // A member that finds the same leader again was only cut off.
-        if (termOf(found) !== ended) addAfter(ended, recent);
+        const next = events.find((each) => each.member === member && isElected(each) && each.at_ms >= departure.at_ms);
+        if (termOf(found ?? next) !== ended) addAfter(ended, recent);
       } else if (found !== undefined && isNew(found)) {
         addAfter(termOf(found) - 1, lines);
       }
@@ -128,7 +129,9 @@ function ownCause(why: string, away: Trouble | undefined, disk: Trouble | undefi
 
 function causeOf({ former, events, from_ms }: Election, troubles: readonly Trouble[]): Cause {
   const [away, disk] = ['away', 'disk'].map((kind) => troubles.find((t) => t.kind === kind && t.member === former));
-  const said = events.filter((each) => each.code !== 'role-changed' && (each.member === former || isReport(each)));
+  const said = events.filter(
+    (each) => each.code !== 'role-changed' && (fieldOf(each, 'reported_by') || each.member) === former,
+  );
   const own = said.map((each) => ownCause(fieldOf(each, 'why'), away, disk)).findLast(Boolean);
   if (own !== undefined) return own;
   const saw = (pattern: RegExp) => events.some((each) => isDeparture(each) && pattern.test(fieldOf(each, 'why')));
@@ -145,24 +148,25 @@ function causeOf({ former, events, from_ms }: Election, troubles: readonly Troub
   return { clause: '', isUnknown: former !== '', isShared: true };
 }
 
-function headlineOf({ former, won, events }: Election, { clause, isUnknown }: Cause): string {
+function textOf({ former, won, events, from_ms, to_ms }: Election, { clause, isUnknown }: Cause): string {
+  const leader = fieldOf(won, 'leader');
+  if (former === '') return `${leader} was elected leader in term ${termOf(won)}.`;
   const unknown = isUnknown ? ', cause unknown' : '';
   const which = clause && `, ${clause.replace(/^it /, 'which ').replace(/^its /, 'whose ')}`;
-  const leader = fieldOf(won, 'leader');
-  if (won === undefined) {
-    if (events.some(({ member }) => member === former))
-      return `${former}${which && `${which},`} stepped down${unknown}.`;
-    const members = [...new Set(events.map(({ member }) => member))].sort();
-    return `${listed(members)} lost the leader ${former}${which}${unknown}.`;
+  const subject = clause ? `${former}${which},` : former;
+  if (won !== undefined) {
+    const change = former === leader ? `${subject} was elected again` : `${leader} took over from ${former}${which}`;
+    return `${change}${unknown}. No leader for ${lengthText(to_ms - from_ms)}.`;
   }
-  if (former === '') return `${leader} was elected leader in term ${termOf(won)}.`;
-  if (former === leader) return `${former}${which && `${which},`} was elected again${unknown}.`;
-  return `${leader} took over from ${former}${which}${unknown}.`;
+  // Members that sent no events may have a leader.
+  const members = [...new Set(events.map(({ member }) => member))].sort();
+  const loss = members.includes(former) ? `${subject} stepped down` : `The leader was ${former}${which}`;
+  return `${loss}${unknown}. ${listed(members)} ${members.length > 1 ? 'have' : 'has'} had no leader since.`;
 }
 
 /** Tells an election, and picks the troubles that are part of it. `untold` are those that its text leaves out. */
 export function explain(election: Election, troubles: readonly Trouble[]) {
-  const { former, from_ms, to_ms, won } = election;
+  const { former, from_ms, to_ms } = election;
   const near = troubles.filter((each) => {
     // Nothing shows when a member was killed, if it was back before it was missed.
     const began_ms = each.from_ms - (reasonOf(each) === 'restart' ? NEAR_MS : 0);
@@ -176,9 +180,8 @@ export function explain(election: Election, troubles: readonly Trouble[]) {
   const isPart = (each: Trouble): boolean =>
     each.member === former ? each.kind === 'away' : isShared && each.from_ms <= to_ms;
   const untold = near.filter((each) => each !== cause.trouble && isPart(each));
-  const gap = won === undefined ? 'No leader has been found since.' : `No leader for ${lengthText(to_ms - from_ms)}.`;
   return {
-    text: former === '' ? headlineOf(election, cause) : `${headlineOf(election, cause)} ${gap}`,
+    text: textOf(election, cause),
     isPlanned: cause.isPlanned === true,
     troubles: cause.trouble ? [cause.trouble, ...untold] : untold,
     untold,

@@ -4,7 +4,7 @@
  * An incident is an election with the troubles that led to it, or a trouble without an election. It also takes the
  * symptoms that its members had meanwhile. Any other event is told by itself, together with its repeats.
  */
-import { counted, listed } from '../../common/text/amounts.js';
+import { listed } from '../../common/text/amounts.js';
 import { DAY_MS, MINUTE_MS } from '../../common/text/durations.js';
 import type { PastEvent } from '../rules/examination.js';
 import { type Election, electionsIn, explain } from './elections.js';
@@ -13,10 +13,13 @@ import { reasonOf, type Span, spanOf, stallText, type Trouble, troublesIn, troub
 
 /** Troubles of several members that begin this close together are one. A member takes as long to find its leader. */
 const TOGETHER_MS = 3_000;
+const QUEUEING_MS = 5_000;
 const REPEAT_MS = 10 * MINUTE_MS;
 /** The code and text of the lines that another problem causes. An expensive request is slow by its own fault. */
-const SYMPTOM =
-  /^(slow-request (?!.*a lot of data)|slow-sync|event-loop|role-|leader-|nats-slow|recovered NATS|peer-unr|waiting-)/;
+const SYMPTOMS = [
+  /^(slow-request (?!.*a lot of data)|slow-sync|event-loop-stalled)/,
+  /^(role-|leader-|waiting-|nats-slow-consumer|recovered NATS|other drill requested)/,
+];
 const ROUTINE = /^(role-changed|leader-elected|recovered|peer-unreachable|waiting-.*|first-inspection)$/;
 
 /** What is left out last has the highest weight. */
@@ -79,7 +82,9 @@ const eventsOf = ({ election, troubles, symptoms }: Group): PastEvent[] =>
 const troubled = ({ troubles }: Group, member: string, span: Span): boolean =>
   troubles.some((each) => {
     const after_ms = each.isOpen ? Infinity : reasonOf(each) === 'restart' ? TOGETHER_MS : 0;
-    return each.member === member && overlap({ from_ms: each.from_ms, to_ms: each.to_ms + after_ms }, span);
+    // An overload is logged only once requests have waited so long that they are rejected.
+    const before_ms = each.kind === 'overload' ? QUEUEING_MS : 0;
+    return each.member === member && overlap({ from_ms: each.from_ms - before_ms, to_ms: each.to_ms + after_ms }, span);
   });
 
 function belongsTo(group: Group, trouble: Trouble): boolean {
@@ -94,7 +99,9 @@ function isSymptom(group: Group, event: PastEvent): boolean {
   const { election, troubles } = group;
   const span = spanOf(event);
   if (/quota exceeded/.test(event.text)) return troubles[0]?.kind === 'quota' && troubled(group, event.member, span);
-  if (!SYMPTOM.test(`${event.code} ${event.text}`)) return false;
+  if (event.text === 'snapshot offered') return troubles.some((each) => hasSnapshot(each) && overlap(each, span));
+  if (event.code === 'peer-unreachable') return troubles.some((each) => troubled(group, each.member, span));
+  if (!SYMPTOMS.some((line) => line.test(`${event.code} ${event.text}`))) return false;
   // Only one member may be without a leader, if no winner is known.
   const hadNoLeader = election?.won !== undefined || election?.events.some(({ member }) => member === event.member);
   return (
@@ -103,23 +110,7 @@ function isSymptom(group: Group, event: PastEvent): boolean {
 }
 
 function incidentOf(group: Group): Incident {
-  const { election, troubles, symptoms } = group;
-  const told = election?.untold ?? troubles.filter((each, index) => index === 0 || each.kind !== 'behind');
-  const lagging = troubles.filter((each) => each.kind === 'behind' && !told.includes(each));
-  const isUnknown = told.some((each) => reasonOf(each) === 'silence' && each.member !== election?.former);
-  const slowest = longestOf(symptoms.filter(({ code }) => code === 'slow-request'));
-  const busiest = troubles.flatMap(({ events }) => events.map((each) => fieldOf(each, 'busiest_client'))).find(Boolean);
-  const story = [...sentencesOf(told), ...(isUnknown ? ['Cause unknown.'] : [])];
-  // The troubles of other members come first, because they led to the election.
-  if (election)
-    story.splice(told.some(({ member }) => member !== election.former) ? story.length : 0, 0, election.text);
-  const sentences = [
-    ...story,
-    ...lagging.filter(hasSnapshot).map(({ member }) => `${member} caught up from a snapshot.`),
-    ...lagging.filter(({ isOpen }) => isOpen).map(({ member }) => `${member} is still behind the leader.`),
-    ...(busiest ? [`The busiest client was ${busiest}.`] : []),
-    ...(slowest && lengthOf(slowest) >= 1_000 ? [`Requests took up to ${lengthText(lengthOf(slowest))}.`] : []),
-  ];
+  const { election, troubles } = group;
   const faults = troubles.filter((each) => !isPlanned(each) && each.kind !== 'behind');
   const isFirst = election?.former === '' && troubles.length === 0;
   const isCalm = election === undefined || election.isPlanned || election.former === '';
@@ -127,7 +118,7 @@ function incidentOf(group: Group): Incident {
   const isOpen = election?.to_ms === Infinity || troubles.some((each) => each.isOpen);
   return {
     at_ms: Math.min(election?.from_ms ?? Infinity, ...troubles.map(({ from_ms }) => from_ms)),
-    text: sentences.join(' '),
+    text: storyOf(group).join(' '),
     isWarning: !isCalm || faults.length > 0 || isOpen,
     isOpen,
     isDisruption: true,
@@ -136,15 +127,50 @@ function incidentOf(group: Group): Incident {
   };
 }
 
+function storyOf({ election, troubles, symptoms }: Group): readonly string[] {
+  const told = election?.untold ?? troubles.filter((each, index) => index === 0 || each.kind !== 'behind');
+  const lagging = troubles.filter((each) => each.kind === 'behind' && !told.includes(each));
+  const drills = symptoms.filter((each) => fieldOf(each, 'drill') !== '');
+  const isUnknown = told.some((each) => reasonOf(each) === 'silence' && each.member !== election?.former);
+  const causes = sentencesOf(told, isUnknown && drills.length === 0);
+  const elected = election ? [election.text] : [];
+  const slowest = longestOf(symptoms.filter(({ code }) => code === 'slow-request'));
+  const busiest = troubles.flatMap(({ events }) => events.map((each) => fieldOf(each, 'busiest_client'))).find(Boolean);
+  return [
+    // The troubles of other members come first, because they led to the election.
+    ...(told.some(({ member }) => member !== election?.former) ? [...causes, ...elected] : [...elected, ...causes]),
+    ...drills.map((each) => `A drill was requested: ${fieldOf(each, 'drill')} ${each.member}.`),
+    ...lagging.filter(hasSnapshot).map(({ member }) => `${member} caught up from a snapshot.`),
+    ...lagging.filter(({ isOpen }) => isOpen).map(({ member }) => `${member} is still behind the leader.`),
+    ...(busiest ? [`The busiest client was ${busiest}.`] : []),
+    ...(slowest && lengthOf(slowest) >= 1_000 ? [`Requests took up to ${lengthText(lengthOf(slowest))}.`] : []),
+  ];
+}
+
 /** Members that had the same trouble share a sentence. */
-function sentencesOf(troubles: readonly Trouble[]): string[] {
+function sentencesOf(troubles: readonly Trouble[], isUnknown: boolean): readonly string[] {
+  const unknown = isUnknown ? ', cause unknown' : '';
+  const partition = partitionText(troubles);
+  if (partition !== undefined) return [`${partition}${unknown}.`];
   const wordsOf = (trouble: Trouble): string => troubleText(trouble, [], 0);
   return troubles.flatMap((trouble) => {
     const alike = troubles.filter((each) => wordsOf(each) === wordsOf(trouble));
     if (alike[0] !== trouble) return [];
     const members = [...new Set(alike.map(({ member }) => member))].sort();
-    return `${troubleText(trouble, members, Math.max(...alike.map(lastedOf)))}.`;
+    const text = troubleText(trouble, members, Math.max(...alike.map(lastedOf)));
+    return `${text}${reasonOf(trouble) === 'silence' ? unknown : ''}.`;
   });
+}
+
+/** Undefined unless one member missed all the others that were missed, and was missed itself. */
+function partitionText(troubles: readonly Trouble[]): string | undefined {
+  if (troubles.length < 3 || troubles.some((each) => reasonOf(each) !== 'silence')) return undefined;
+  const isMissedOnlyBy = (name: string) => (each: Trouble) => each.events.every(({ member }) => member === name);
+  const alone = troubles.find((one) => troubles.filter((each) => each !== one).every(isMissedOnlyBy(one.member)));
+  if (alone === undefined) return undefined;
+  const others = listed(troubles.flatMap((each) => (each === alone ? [] : each.member)).sort());
+  if (alone.isOpen) return `${alone.member} is still cut off from ${others}`;
+  return `${alone.member} was cut off from ${others} for ${lengthText(lastedOf(alone))}`;
 }
 
 const isLoss = (event: PastEvent): boolean =>
@@ -174,8 +200,8 @@ function plainIncident(events: readonly PastEvent[]): Incident {
   const worst = longestOf(events) as PastEvent;
   const members = [...new Set(events.map(({ member }) => member))].sort();
   const count = events.reduce((sum, each) => sum + (Number(fieldOf(each, 'times')) || 1), 0);
-  const others = members.length > 1 ? `, on ${listed(members)}` : '';
-  const repeats = count > 1 ? ` This happened ${counted(count, 'time')}${others}.` : '';
+  const where = members.length > 1 ? `, on ${listed(members)}` : '';
+  const repeats = count > 1 ? ` And ${count - 1} more like it${where}.` : '';
   return {
     at_ms: events.at(-1)?.at_ms ?? 0,
     text: `${plainText(worst).replace(/\.$/, '')}.${repeats}`,
@@ -211,5 +237,6 @@ function plainText(event: PastEvent): string {
   // It may have waited during a stall, before the member could read it.
   const took = lengthText(lengthOf(event) + Number(fields['unread_ms_max'] ?? 0));
   const cause = text.replace(/^slow request: (?=waited)/, 'it ').replace(/^slow request: /, '');
-  return `A ${op}${key ? ` of ${key}` : ''}${client ? ` from ${client}` : ''} took up to ${took} on ${member}: ${cause}`;
+  const request = `${op}${key ? ` of ${key}` : ''}${client ? ` from ${client}` : ''}`;
+  return `A ${request} took up to ${took} on ${member}: ${cause}`;
 }

@@ -34,7 +34,7 @@ const SIGNS: readonly (readonly [line: RegExp, kind: Kind, isOpen: boolean])[] =
   [/^disk-slow /, 'disk', true],
   [/^(slow-sync |recovered the disk)/, 'disk', false],
   [/^(member-behind |catching-up (catching up with|fetching))/, 'behind', true],
-  [/^(catching-up |caught-up |recovered .*accepting watchers)/, 'behind', false],
+  [/^(catching-up snapshot received|caught-up |recovered .*accepting watchers)/, 'behind', false],
   [/^overloaded /, 'overload', true],
   [/^recovered no longer overloaded/, 'overload', false],
   [/^quota-full /, 'quota', true],
@@ -79,7 +79,7 @@ function troubleOf(event: PastEvent): Trouble | undefined {
   const sign = SIGNS.find(([line]) => line.test(`${event.code} ${event.text}`));
   if (sign === undefined) return undefined;
   if (/^(event-loop-stalled|slow-sync)$/.test(event.code) && lengthOf(event) < LONG_MS) return undefined;
-  const member = fieldOf(event, 'member') || fieldOf(event, 'to') || event.member;
+  const member = fieldOf(event, 'member') || event.member;
   return { kind: sign[1], isOpen: sign[2], member, ...spanOf(event), events: [event] };
 }
 
@@ -166,7 +166,7 @@ export function troubleText(trouble: Trouble, who: readonly string[], lasted_ms 
     case 'behind':
       return `${names} ${be} behind the leader${time}${hasSnapshot(trouble) ? ', and caught up from a snapshot' : ''}`;
     case 'overload':
-      return `${names} ${be} overloaded${time}, and rejected requests`;
+      return `${names} ${be} overloaded${time}, and ${trouble.isOpen ? 'may reject' : 'rejected'} requests`;
     case 'quota':
       return `The store ${trouble.isOpen ? 'is still' : 'was'} full${time}: ${names} reached the quota, so puts failed`;
     case 'memory':

@@ -84,7 +84,7 @@ test('doctor lists the events of old and new members in order, escaped, and stay
   const { health, events = [] } = diagnose(examined({ reports: { n1, n2 } }));
   assert.equal(health, 'healthy');
   assert.deepEqual(recentEventLines(events, []).slice(2), [
-    '  8 h ago: n1 stalled for 900 ms (paused, starved of CPU or blocked in a system call). This happened 2 times.',
+    '  8 h ago: n1 stalled for 900 ms (paused, starved of CPU or blocked in a system call). And 1 more like it.',
     '  60 s ago: n2 logged: the leader changed (why: handed over, former_leader: n3).',
     '  5 s ago: The lease of the key \\x1b[2J expired: cause unknown.',
     '  1 older or less important incident left out.',

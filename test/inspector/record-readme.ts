@@ -15,7 +15,7 @@ const output = fileURLToPath(new URL('../../../docs/inspector.gif', import.meta.
 /** The narrowest window with three cards in a row. A README shows about 830 px, so a wider one shrinks the states. */
 const viewport = { width: 1024, height: 900 };
 
-/** Kills the leader, and calls `shoot` at each scene with the number of seconds to show it for. */
+/** Kills the leader and opens that incident. Calls `shoot` at each scene with the number of seconds to show it for. */
 async function playFailover(page: Page, shoot: (seconds: number) => Promise<void>): Promise<void> {
   await page.locator('[data-verdict="healthy"]').waitFor();
   await page.locator('.card [data-state="raft.follower.following"][data-active="true"]').nth(1).waitFor();
@@ -31,7 +31,13 @@ async function playFailover(page: Page, shoot: (seconds: number) => Promise<void
   await shoot(3.5);
   await page.locator('[data-verdict="warning"]').waitFor();
   await page.locator('.card [data-drill="start"]').waitFor();
-  await shoot(3.5);
+  await shoot(2.5);
+  const showEvents = page.getByRole('button', { name: 'Events ↓' });
+  await showEvents.click();
+  await page.locator('.happenings summary', { hasText: /took over from.*still unreachable/ }).click();
+  await page.locator('.happenings li li').first().waitFor();
+  await showEvents.click();
+  await shoot(4.5);
 }
 
 /** The election's line and the cards down to the foot of their charts. The verdict above them changes its height. */

@@ -1,5 +1,5 @@
 /** The rows of the list of events: the members' incidents, with what this page has seen of them. */
-import type { Incident } from '../../../doctor/incidents/incidents.js';
+import { type Incident, WEIGHT } from '../../../doctor/incidents/incidents.js';
 import type { PastEvent } from '../../../doctor/rules/examination.js';
 import type { LoggedEvent } from './event-log.js';
 
@@ -8,7 +8,7 @@ const near_ms = 2_000;
 
 export type Line = LoggedEvent & Partial<PastEvent>;
 
-export interface Row extends Pick<Incident, 'at_ms' | 'text' | 'isWarning' | 'isOpen'> {
+export interface Row extends Pick<Incident, 'at_ms' | 'text' | 'isWarning' | 'isOpen' | 'weight'> {
   /** It stays the same while an incident gains lines. */
   readonly id: string;
   /** Oldest first. */
@@ -27,7 +27,7 @@ export function rowsOf(incidents: readonly Incident[], seen: readonly LoggedEven
     if (row !== undefined && entry.kind === undefined) row.lines.push(entry);
     // The first role that the page sees is no event, but a recording has nothing else to begin with.
     else if (entry.kind !== 'state' || incidents.length === 0)
-      alone.push({ at_ms: entry.at_ms, text, isWarning: false, isOpen: false, lines: [entry] });
+      alone.push({ at_ms: entry.at_ms, text, isWarning: false, isOpen: false, weight: WEIGHT.other, lines: [entry] });
   }
   const counts = new Map<string, number>();
   return [...rows, ...alone]

@@ -1,7 +1,7 @@
 /** The incidents that the members remember or this page has seen. Each opens to the lines behind it. */
 import { useEffect, useMemo, useState } from 'react';
 import { counted } from '../../../common/text/amounts.js';
-import { incidentsIn } from '../../../doctor/incidents/incidents.js';
+import { incidentsIn, WEIGHT } from '../../../doctor/incidents/incidents.js';
 import type { PastEvent } from '../../../doctor/rules/examination.js';
 import { call } from '../keys/live.js';
 import type { PageStore } from '../store.js';
@@ -38,8 +38,7 @@ export function EventList({ store, view }: { readonly store: PageStore; readonly
           onChange={({ target }) => setSearch(target.value)}
         />
         <label>
-          <input type="checkbox" checked={onlyWarnings} onChange={({ target }) => setOnlyWarnings(target.checked)} />{' '}
-          Warnings only
+          <input type="checkbox" checked={onlyWarnings} onChange={() => setOnlyWarnings(!onlyWarnings)} /> Warnings only
         </label>
       </div>
       {caveat !== '' && <p className="hint">{caveat}</p>}
@@ -53,20 +52,27 @@ export function EventList({ store, view }: { readonly store: PageStore; readonly
   );
 }
 
+/** Scrolls to the list, and lets the keyboard go on from there. */
+export function showEvents(): void {
+  const list = document.getElementById('happened');
+  list?.focus({ preventScroll: true });
+  list?.scrollIntoView();
+}
+
 interface RowProps {
   readonly row: Row;
   /** Undefined for a line from before the page's recording. */
   readonly goTo: (line: Line) => (() => void) | undefined;
 }
 
-function EventRow({ row: { at_ms, text, isWarning, isOpen, lines }, goTo }: RowProps) {
+function EventRow({ row: { at_ms, text, isWarning, isOpen, weight, lines }, goTo }: RowProps) {
   const [isExpanded, setExpanded] = useState(false);
   return (
     <li data-level={isWarning ? 'warn' : 'info'}>
       <details onToggle={({ currentTarget }) => setExpanded(currentTarget.open)}>
         <summary>
           <time>{momentText(at_ms)}</time>
-          <span className="sentence">
+          <span className={weight < WEIGHT.other ? 'sentence quiet' : 'sentence'}>
             {isOpen && <b className="ongoing">ongoing</b>} {text}
           </span>
           <span className="hint">{counted(lines.length, 'line')}</span>

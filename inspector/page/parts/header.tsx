@@ -8,6 +8,7 @@ import type { Freshness } from '../model/freshness.js';
 import { agoText, clockText, timeText } from '../model/format.js';
 import { Names, ThemeButton, Title } from '../title.js';
 import { ElectionLine } from './election.js';
+import { showEvents } from './event-list.js';
 import { Verdict } from './verdict.js';
 
 interface Props {
@@ -24,7 +25,7 @@ export function Header({ store, view, current }: Props & { readonly current: 'cl
         <Moment store={store} view={view} />
         <span className="space" />
         {current === 'cluster' && view.bytes > 0 && (
-          <button type="button" onClick={() => document.getElementById('happened')?.scrollIntoView()}>
+          <button type="button" onClick={showEvents}>
             Events ↓
           </button>
         )}

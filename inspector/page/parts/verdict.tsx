@@ -7,6 +7,7 @@ import type { Finding } from '../../../doctor/rules/examination.js';
 import { call } from '../keys/live.js';
 import type { Health } from '../model/health.js';
 import type { View } from '../view.js';
+import { showEvents } from './event-list.js';
 
 export function Verdict({ view: { file, isLive, health, bytes } }: { readonly view: View }) {
   const [choice, choose] = useState<boolean>();
@@ -46,11 +47,9 @@ function RecentIncidents({ events }: { readonly events: Health['events'] }) {
   if (last === undefined) return null;
   const show = (event: React.MouseEvent): void => {
     event.stopPropagation();
-    // The link may first have to open the Cluster view.
-    setTimeout(() => {
-      document.getElementById('happened')?.focus({ preventScroll: true });
-      document.getElementById('happened')?.scrollIntoView();
-    }, 100);
+    if (document.getElementById('happened') !== null) showEvents();
+    // The link first opens the Cluster view.
+    else addEventListener('hashchange', () => requestAnimationFrame(showEvents), { once: true });
   };
   return (
     <a className="recent-incidents" href="#cluster" title={last.text} onClick={show}>

@@ -1,0 +1,133 @@
+/** The events that real members logged during staged faults are told as the faults that they were. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { incidentsIn } from '../../doctor/incidents/incidents.js';
+import type { PastEvent } from '../../doctor/rules/examination.js';
+
+type Row = [number, number, string, PastEvent['level'], string, string, Record<string, string>];
+
+function eventOf([at_ms, clock_offset_ms, member, level, code, text, fields]: Row): PastEvent {
+  return { at_ms, clock_offset_ms, age_ms: 0, member, level, code, text, fields, details: '' };
+}
+
+const records = readFileSync(new URL('../../../test/doctor/staged-events.txt', import.meta.url), 'utf8');
+
+function staged(name: string): PastEvent[] {
+  const record = records.split(/^# /m).find((each) => each.startsWith(`${name}\n`)) ?? '';
+  const lines = record.trim().split('\n').slice(1);
+  return lines.map((line) => eventOf(JSON.parse(line) as Row));
+}
+
+/** A warning begins with "!". */
+const told = (events: readonly PastEvent[]): string[] =>
+  incidentsIn(events).map(({ isWarning, text }) => `${isWarning ? '! ' : ''}${text}`);
+
+const expected: Record<string, readonly string[]> = {
+  'nine faults of 0.8.0': [
+    'n3 was elected leader in term 2.',
+    '! n1 took over from n3, which stalled for 3 s (paused, starved of CPU or blocked in a system call). ' +
+      'No leader for 1.1 s.',
+    '! n2 took over from n1, whose disk stood for 3.9 s. No leader for 34 ms. Requests took up to 3.9 s.',
+    '! n1, n2 and n3 were cut off from NATS for 2.3 s. n2, which had lost its connection to NATS, ' +
+      'was elected again. No leader for 2.4 s.',
+    '! n1, n2 and n3 were cut off from NATS for 3.9 s. n3 took over from n2, ' +
+      'which had lost its connection to NATS. No leader for 5.2 s.',
+    '! n1 stalled for 6 s (paused, starved of CPU or blocked in a system call).',
+    '! The lease of the key nightly<b>/1d0c6a60ccb0df71 expired: its holder stopped renewing it, ' +
+      'or could not reach the cluster.',
+    '! The disk of n1 stood for 3.9 s.',
+    '! n1 took over from n3, which stalled for 8 s (paused, starved of CPU or blocked in a system call). ' +
+      'No leader for 1.3 s.',
+    '! The store was full for 4 s: n1, n2 and n3 reached the quota, so puts failed.',
+  ],
+  'leader down': [
+    '! n1 took over from n2, whose process or NATS server exited. No leader for 58 ms. ' +
+      'n2 is still unreachable from n1.',
+  ],
+  'leader crashed': [
+    '! n2 took over from n1, ' +
+      "which crashed with exit code 1 (Cannot read properties of undefined (reading 'index')), " +
+      'and was down for 6.8 s. No leader for 288 ms.',
+  ],
+  'quorum down': [
+    '! n2 and n3 are still unreachable from n1, cause unknown. n1, which had lost its quorum, ' +
+      'stepped down. n1 has had no leader since.',
+  ],
+  'quorum lost': [
+    '! n2 and n3 were killed or lost power, and were down for 15 s. n1, which had lost its quorum, ' +
+      'was elected again. No leader for 14 s. Requests took up to 15 s.',
+  ],
+  'all killed': ['! n1, n2 and n3 were killed or lost power, and restarted. n1 was elected leader in term 10.'],
+  'stuck and restarted, 0.8.0': [
+    '! n2 took over from n1, which handed over, cause unknown. No leader for 79 ms. ' +
+      'n1 was stopped on request, and was down for 6.8 s.',
+  ],
+  'stuck and restarted': [
+    '! n2 took over from n1, whose disk stood for at least an election timeout. No leader for 16 ms. ' +
+      'n1 was stopped on request, and was down for 967 ms.',
+  ],
+  'move-leader': ['n1 took over from n3, which was asked to hand over (move-leader). No leader for 4 ms.'],
+  'killed, then paused': [
+    '! n2 took over from n1, which was killed or lost power, and restarted. No leader for 28 ms.',
+    '! n1 took over from n2, which stalled for 2.5 s (paused, starved of CPU or blocked in a system call). ' +
+      'No leader for 1 s.',
+  ],
+  'rolling restart': [
+    'n1 was stopped on request, and was down for 1.1 s.',
+    'n1 took over from n2, which was stopped on request, and was down for 891 ms. No leader for 16 ms.',
+    'n3 was stopped on request, and was down for 956 ms.',
+  ],
+  snapshot: ['n2 was stopped on request, and was down for 4.3 s. n2 caught up from a snapshot.'],
+  'follower isolated': ['! n1 was cut off from n2 and n3 for 6.1 s. A drill was requested: isolate n1.'],
+  'lock holder killed': [
+    '! The lock nightly<b> was lost when its lease expired: its holder stopped renewing it, ' +
+      'or could not reach the cluster.',
+  ],
+  overload: ['! n3 is still overloaded, and may reject requests. Requests took up to 3.8 s.'],
+};
+
+for (const [name, texts] of Object.entries(expected)) {
+  test(`${name}: is told, and each event is in one incident`, () => {
+    const events = staged(name);
+    assert.deepEqual(told(events), texts);
+    const grouped = incidentsIn(events).flatMap((incident) => incident.events);
+    assert.deepEqual([grouped.length, new Set(grouped).size], [events.length, events.length]);
+  });
+}
+
+test('elections keep their causes if a clock was set after they were logged', () => {
+  const causes = (events: readonly PastEvent[]) =>
+    told(events).flatMap((text) => /n. took over from n., \w+ \w+/.exec(text)?.[0] ?? []);
+  const events = staged('nine faults of 0.8.0');
+  const shifted = events.map((each) => (each.member === 'n1' ? { ...each, at_ms: each.at_ms - 25_000 } : each));
+  const expectedCauses = causes(events).map((text) => text.replace(/ (stalled|was)$/, ''));
+  const found = causes(shifted).map((text) => text.replace(/ (stalled|was)$/, ''));
+  assert.deepEqual(found.sort(), expectedCauses.sort());
+});
+
+test('a handover that failed is not the cause of a later election', () => {
+  const failed = eventOf([
+    -60_000,
+    0,
+    'n2',
+    'info',
+    'leader-handover',
+    'handing over leadership',
+    { why: 'move-leader' },
+  ]);
+  assert.deepEqual(told([failed, ...staged('leader down')]).slice(1), expected['leader down']);
+});
+
+test('a member that lost its leader, and follows it again after a restart, has caused no election', () => {
+  const rows: Row[] = [
+    [0, 0, 'n1', 'info', 'leader-elected', 'elected leader', { leader: 'n1', term: '2' }],
+    [9_000, 0, 'n2', 'warn', 'leader-lost', 'no leader', { former_leader: 'n1', term: '2', why: 'no message' }],
+    [20_000, 0, 'n2', 'warn', 'previous-run', 'restarted after the previous run was killed', {}],
+    [21_000, 0, 'n2', 'info', 'leader-elected', 'following a leader', { leader: 'n1', term: '2' }],
+  ];
+  assert.deepEqual(told(rows.map(eventOf)).slice(1), [
+    '! n2 lost contact with the leader n1: no message.',
+    '! n2 was killed or lost power, and restarted.',
+  ]);
+});
