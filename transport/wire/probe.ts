@@ -19,7 +19,9 @@ export const probeService = (
   subject: string,
 ): Promise<'served' | 'unserved' | 'unknown'> =>
   link.request(subject, PROBE_BODY, PROBE_HEADERS, ANSWER_WITHIN_MS).then(
-    () => 'served',
+    // Without the header, the reply may be from a member of 0.8.0 or earlier, or from any other subscriber.
+    async ({ headers }) =>
+      headers.has(headerNames.probe) || (await isServedBy(link, subject, '')) ? 'served' : 'unknown',
     (error: unknown) => (error instanceof LinkError && error.reason === 'noResponders' ? 'unserved' : 'unknown'),
   );
 

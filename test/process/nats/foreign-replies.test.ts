@@ -74,5 +74,7 @@ test('silence shows which member is absent', async () => {
     isServedBy(link, absent, ''),
   ]);
   assert.deepEqual(outcomes, [true, 'unknown', false]);
-  await until('the member responds', async () => (await probeService(link, subjectOf('batch'))) === 'served');
+  assert.equal(await probeService(link, subjectOf('batch')), 'served');
+  const fresh = await connectLink({ servers: cluster.servers }, realClock);
+  assert.equal(await probeService(fresh, absent).finally(() => fresh.close()), 'unknown');
 });
