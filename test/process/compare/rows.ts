@@ -1,5 +1,14 @@
 /** The table of the comparison: commands, and the situations in which each of them runs. */
-import type { Run } from './run.js';
+import type { Site } from './site.js';
+
+/** What a situation can do to a command that runs. */
+export interface Controls {
+  readonly site: Site;
+  signal(signal: NodeJS.Signals): void;
+  type(keys: string): void;
+  closeTerminal(): void;
+  floodAndCompact(): Promise<void>;
+}
 
 export interface Situation {
   /** The shell's line around `job`, which is the script that runs the command. */
@@ -8,7 +17,7 @@ export interface Situation {
   readonly before?: string;
   readonly after?: string;
   /** What happens once the command has begun. */
-  readonly act?: (run: Run) => unknown;
+  readonly act?: (run: Controls) => unknown;
   /** Standard output goes where it cannot be read. */
   readonly losesOutput?: true;
   /** Standard error, whose texts may change, is mixed into standard output. */
@@ -21,7 +30,7 @@ export interface Situation {
 const atTerminal = (line: string): string => `exec script -qec '${line}; true' /dev/null`;
 const terminal = { around: atTerminal('job'), after: '2>&1', mixesOutput: true } as const;
 const signalling = (signal: NodeJS.Signals): Situation => ({ act: (run) => run.signal(signal) });
-const closeTerminal = (run: Run) => run.closeTerminal();
+const closeTerminal = (run: Controls) => run.closeTerminal();
 
 export const situations = {
   'a pipe': {},

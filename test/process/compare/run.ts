@@ -9,7 +9,7 @@ import { temporaryDirectory } from '../../support/directories.js';
 import { Program } from '../../support/programs.js';
 import { inTime, until } from '../../support/until.js';
 import { freePorts } from '../support/ports.js';
-import type { Command, Situation } from './rows.js';
+import type { Command, Controls, Situation } from './rows.js';
 import type { Site } from './site.js';
 
 export interface Outcome {
@@ -34,7 +34,7 @@ const POLL_MS = 100;
 const FLOOD = { changes: 600, value: 'v'.repeat(50_000) };
 const SHOWN_CHARACTERS_MAX = 300;
 
-export class Run {
+export class Run implements Controls {
   readonly #directory = realpathSync(temporaryDirectory());
   readonly #name = basename(this.#directory);
   #started: Program | undefined;
