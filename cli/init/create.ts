@@ -1,22 +1,26 @@
 /** The files of a new cluster, and the steps that start it. */
 import { ROOT } from '../../common/auth/accounts.js';
 import { quoted } from '../../server/config/spellings.js';
+import { natsString } from '../../server/nats-server/config.js';
+import { checkAccounts, importsFile, importStep, withExports } from './app-accounts.js';
 import { appFile, contextFile, contextOf, natsContextFiles } from './client-files.js';
 import { jsonFile } from './folder/draft.js';
 import { emptyState, STATE_FILE } from './folder/state.js';
-import { gitIgnore, type Run } from './folder/writing.js';
+import { type File, gitIgnore, type Run } from './folder/writing.js';
 import { commonSpaceNote, requireRoom } from './limits.js';
 import { ADMIN } from './logins.js';
 import { nscAdd, nscPush, USERS_FILE, usersFile } from './nats-users.js';
 import { nodeFiles } from './node-files.js';
 import type { Plan } from './plan.js';
 import { setupScript } from './scripts.js';
-import { inFolder, RELOAD_NATS, type Step, stepsText } from './steps.js';
+import { inFolder, OLD_NATS, RELOAD_NATS, type Step, stepsText } from './steps.js';
 
 const STEPS_FILE = 'README.txt';
 
 export async function creation(plan: Plan): Promise<Omit<Run, 'id'>> {
-  const { space_bytes, apps } = plan;
+  const { space_bytes, apps, appAccounts } = plan;
+  const names = apps.map(({ name }) => name);
+  if (appAccounts !== undefined) checkAccounts(plan, names, appAccounts);
   if (space_bytes !== undefined) requireRoom(apps.map(() => space_bytes));
   const notes = [
     ...(space_bytes === undefined ? [] : [commonSpaceNote(space_bytes)]),
@@ -30,13 +34,21 @@ export async function creation(plan: Plan): Promise<Omit<Run, 'id'>> {
     contextFile(plan, plan.admin, adminFlags),
     ...natsContextFiles(plan.folder, contextOf(plan, plan.admin, adminFlags)),
     ...apps.map((app) => appFile(plan, app, plan.flagsFor(app.name))),
-    ...(plan.nats === 'passwords' ? [await usersFile(plan)] : []),
-    jsonFile(STATE_FILE, { ...emptyState(plan.context), toAdd: [ROOT, ...apps.map(({ name }) => name)] }),
+    ...(plan.nats === 'passwords' ? await natsFiles(plan) : []),
+    jsonFile(STATE_FILE, { ...emptyState(plan.context), toAdd: [ROOT, ...names] }),
     setupScript,
     { path: STEPS_FILE, content: steps },
   ];
   const summary = `Created ${plan.folder}. It holds the cluster's secrets, so keep it safe.`;
   return { files, output: `${summary} ${STEPS_FILE} has these steps:\n\n${steps}` };
+}
+
+async function natsFiles(plan: Plan): Promise<readonly File[]> {
+  const { name, appAccounts } = plan;
+  const users = await usersFile(plan);
+  if (appAccounts === undefined) return [users];
+  const imports = [...appAccounts.keys()].map((app) => importsFile(name, app));
+  return [{ ...users, content: withExports(users.content, name, appAccounts) }, ...imports];
 }
 
 function firstSteps(plan: Plan): readonly Step[] {
@@ -66,6 +78,10 @@ function natsSteps(plan: Plan): readonly Step[] {
     const users = [plan.node, plan.admin, ...plan.apps].flatMap((login) => nscAdd(plan, login));
     return [
       ['Create the NATS account and its users:', `nsc add account --name=${plan.name}`, ...users, nscPush(plan.name)],
+      routeStep(
+        'KEY',
+        `\nKEY is the account's public key, from:  nsc describe account --name=${plan.name} --field=sub`,
+      ),
     ];
   }
   return [
@@ -77,9 +93,20 @@ function natsSteps(plan: Plan): readonly Step[] {
         '- Otherwise, follow "A server without accounts" in docs/reference/access.md.\n' +
         '  A first account would turn off JetStream, or lock out your clients.',
     ],
-    ["Check each NATS server's configuration, and reload it:", RELOAD_NATS],
+    ...[...(plan.appAccounts ?? [])].map(([app, account]) => importStep(plan, app, account)),
+    [`Check each NATS server's configuration, and reload it.\n${OLD_NATS}`, RELOAD_NATS],
+    routeStep(natsString(plan.name)),
   ];
 }
+
+/** NATS rejects a reload that adds both an account and its route, although `nats-server -t` accepts the file. */
+const routeStep = (account: string, note = ''): Step => [
+  "Give the account a route of its own, so that other accounts' traffic cannot delay the cluster.\n" +
+    'Skip this with one NATS server, with NATS 2.9, or if Quorate has no account of its own.\n' +
+    `Once every server has the account, add this to the cluster block of each:  accounts: [${account}]${note}\n` +
+    'Then reload all servers again, at the same time:',
+  RELOAD_NATS,
+];
 
 function appSteps(plan: Plan): readonly Step[] {
   if (plan.apps.length === 0) return [];

@@ -26,7 +26,7 @@ export const credsOfNode = (name: string): string => join('nodes', name, `${name
 export const credsOfClient = ({ name, natsUser }: Login): string =>
   `${name === ADMIN ? '' : 'apps/'}${name}${stampOf(natsUser)}.creds`;
 
-const FIND_MEMBERS = '$SRV.INFO.quorate';
+export const FIND_MEMBERS = '$SRV.INFO.quorate';
 /** What `nats micro` sends. */
 const FIND_SERVICES = '$SRV.>';
 
@@ -48,7 +48,7 @@ export const withServiceDiscovery = (entry: string): string =>
   entry.replace(natsString(FIND_MEMBERS), () => natsString(FIND_SERVICES));
 
 /** One entry of an `accounts` block. A second such block would silently replace the operator's accounts. */
-export async function usersFile({ name: cluster, node, admin, apps }: Plan): Promise<File> {
+export async function usersFile({ name: cluster, node, admin, apps }: Plan): Promise<File & { content: string }> {
   const own = [`${cluster}.>`, `_quorate.${cluster}.>`, `_INBOX.${cluster}.>`];
   const lines = [
     `# The NATS account of the Quorate cluster "${cluster}". The passwords are bcrypt hashes.`,

@@ -60,7 +60,23 @@ export const perNodeOptions = {
   'peer-trusted-ca-file': serveOptions['peer-trusted-ca-file'],
 } satisfies Options;
 
-export const limitOptions = {
+const appAccounts: Kind<ReadonlyMap<string, string>> = {
+  placeholder: 'app=account',
+  takes: 'applications with their NATS accounts, such as orders=shop,billing=finance',
+  read: (text) => {
+    const accounts = new Map<string, string>();
+    for (const pair of text.split(',')) {
+      const [, app, account] = /^\s*([\w-]+)=([\w-]+)\s*$/.exec(pair) ?? [];
+      if (app === undefined || account === undefined || accounts.has(app)) return undefined;
+      accounts.set(app, account);
+    }
+    return accounts;
+  },
+};
+
+/** These work for a new folder, and for one that exists. */
+export const appOptions = {
+  'app-account': { help: 'Let applications use the cluster from their own NATS accounts', kind: appAccounts },
   'app-space': {
     help: 'How much each application may store (default: 500MiB for up to two, less for more)',
     kind: size(2 ** 20, 2 ** 50),
@@ -102,14 +118,14 @@ export const checkOptions = {
   'install-step': { help: "Read a node's file for install.sh, which runs this", kind: textSuchAs('step', 'a step') },
 } satisfies Options;
 
-export type ChangeValues = Values<typeof changeOptions & typeof limitOptions & Pick<typeof planOptions, 'servers'>> & {
+export type ChangeValues = Values<typeof changeOptions & typeof appOptions & Pick<typeof planOptions, 'servers'>> & {
   readonly skipsCheck: boolean;
 };
 
 export const initOptions = {
   ...planOptions,
   ...perNodeOptions,
-  ...limitOptions,
+  ...appOptions,
   ...changeOptions,
   ...checkOptions,
 } satisfies Options;

@@ -6,9 +6,10 @@ import { collectTexts, ConfigError, type Given, resolveOptions, type Values } fr
 import { hostAndPort, isRoutable } from '../../server/options/own-nats-options.js';
 import { listenAddressOf } from '../../server/process/listen.js';
 import { secretsIn } from '../../transport/nats/server-urls.js';
+import type { AppAccounts } from './app-accounts.js';
 import { defaultSpace } from './limits.js';
 import { checkAppNames, type ClientLogin, type Login, newClient, newLogin, newPeerKey, NODE } from './logins.js';
-import { limitOptions, LOCAL_ETCD_URL, perNodeOptions, planOptions, ports } from './options.js';
+import { appOptions, LOCAL_ETCD_URL, perNodeOptions, planOptions, ports } from './options.js';
 
 /** Texts by flag. */
 export type Flags = Readonly<Record<string, string>>;
@@ -39,6 +40,7 @@ export interface Plan extends Cluster {
   readonly node: Login;
   readonly admin: ClientLogin;
   readonly apps: readonly ClientLogin[];
+  readonly appAccounts: AppAccounts | undefined;
   /** What each application may store. Without applications there is no limit, unless one is given. */
   readonly space_bytes: number | undefined;
   readonly flagsFor: FlagsFor;
@@ -50,7 +52,7 @@ type PlanValues = Values<typeof planOptions>;
 const NAME_LENGTH_MAX = 200;
 
 export function makePlan(given: Given, folder: string): Plan {
-  const values = resolveOptions({ ...planOptions, ...limitOptions }, given);
+  const values = resolveOptions({ ...planOptions, ...appOptions }, given);
   const { 'cluster-name': name, apps = [], 'initial-cluster': peerUrls = new Map() } = values;
   const flagsFor = perNodeFlags(given);
   const shared = flagsFor('');
@@ -71,6 +73,7 @@ export function makePlan(given: Given, folder: string): Plan {
     node: newLogin(name, NODE),
     admin: newClient(name, ROOT),
     apps: apps.map((app) => newClient(name, app)),
+    appAccounts: values['app-account'],
     space_bytes: values['app-space'] ?? (apps.length > 0 ? defaultSpace(apps.length) : undefined),
     flagsFor,
   };

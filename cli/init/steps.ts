@@ -9,6 +9,8 @@ export type Step = readonly [text: string, ...commands: string[]];
 
 export const RELOAD_NATS = 'nats-server -t -c /etc/nats/nats.conf && nats-server --signal reload';
 
+export const OLD_NATS = 'Before NATS 2.9.17, restart it instead: a reload loses the subscriptions of all its clients.';
+
 export const inFolder = ({ folder }: Cluster, path: string): string => quoted(join(folder, path));
 
 export const initCommand = ({ folder }: Cluster, flags: string): string => `quorate init ${quoted(folder)} ${flags}`;
@@ -32,7 +34,7 @@ export const installStep = (cluster: Cluster, text: string, members: readonly st
 ];
 
 export const reloadStep = (cluster: Cluster): Step => [
-  'Copy the users to each NATS server, and reload it. If you have pasted them, paste them again.',
+  `Copy the users to each NATS server, and reload it. If you have pasted them, paste them again.\n${OLD_NATS}`,
   `${initCommand(cluster, '--check')} && scp ${inFolder(cluster, USERS_FILE)} root@HOST:/etc/nats/`,
   `ssh root@HOST '${RELOAD_NATS}'`,
 ];

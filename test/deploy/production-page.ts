@@ -12,7 +12,6 @@ assert.deepEqual(more, [], 'the page has a step that no test follows');
 export const page = { init, copy, reload, install, setup, check, run };
 export const [includeLine = ''] = /accounts \{ include .*? \}/.exec(readFileSync(join(root, PAGE), 'utf8')) ?? [];
 export const [application = ''] = blocks('js');
-export const [routePings = ''] = /(?<=cluster \{\n)[^}]+/.exec(blocks('text').join()) ?? [];
 
 export const HOSTS = ['a', 'b', 'c', 'd'];
 export const hostsFile = `127.0.0.1 localhost\n${HOSTS.map((name, at) => `10.0.0.${at + 1} ${name}\n`).join('')}`;

@@ -10,6 +10,7 @@ import { nscAdd, nscPush, nscRevoke, userEntry } from '../nats-users.js';
 import type { ChangeValues } from '../options.js';
 import type { FlagsFor } from '../plan.js';
 import { initCommand, setupStep, type Step } from '../steps.js';
+import { addExports, removeExports } from './accounts.js';
 import { natsSteps, type Outcome } from './outcome.js';
 import { changeSpace, checkRoom, spaceOf } from './space.js';
 import { newClientTls } from './tls-holders.js';
@@ -37,15 +38,17 @@ export async function addApps(cluster: ExistingCluster, values: ChangeValues, fl
   changeState(cluster.draft, ({ toAdd }) => ({ toAdd: [...new Set([...toAdd, ...apps])] }));
   const space = values['app-space'] === undefined ? undefined : changeSpace(cluster, values);
   checkRoom(cluster);
+  const exported = addExports(cluster, values);
   const inNats: readonly Step[] =
     cluster.nats === 'operator' && nsc.length > 0
       ? [['Add the NATS users:', ...nsc, nscPush(cluster.name)]]
       : natsSteps(cluster);
   const files = apps.map((name) => cluster.draft.shown(appPath(name)));
   return {
-    notes: [...notes, ...(space?.notes ?? apps.map((name) => spaceOf(cluster, name)))],
+    notes: [...notes, ...exported.notes, ...(space?.notes ?? apps.map((name) => spaceOf(cluster, name)))],
     steps: [
       ...(space?.steps ?? []),
+      ...exported.steps,
       ...inNats,
       setupStep(cluster, "Add the cluster's users"),
       [`Start ${listed(apps)} with ${listed(files)}.`],
@@ -85,12 +88,14 @@ export function requireApp(cluster: ExistingCluster, flag: string, name: string,
 export function removeApps(cluster: ExistingCluster, { 'remove-app': apps = [] }: ChangeValues): Outcome {
   const { draft } = cluster;
   const revoked: string[] = [];
+  const imports: Step[] = [];
   for (const name of apps) {
     requireApp(cluster, 'remove-app', name);
     const current = natsUserOf(cluster.name, name) + stampOf(cluster.loginOf(name)?.user ?? '');
     revoked.push(...(entryOf(readState(draft).replaced, name) ?? []), current);
     for (const user of cluster.natsUsersOf(name)) cluster.usersFile?.remove(user);
     draft.remove(appPath(name));
+    imports.push(...removeExports(cluster, name));
     changeState(draft, ({ toAdd, toRemove, replaced, oldestValid }) => ({
       toAdd: toAdd.filter((each) => each !== name),
       toRemove: [...toRemove, name],
@@ -107,6 +112,7 @@ export function removeApps(cluster: ExistingCluster, { 'remove-app': apps = [] }
   return {
     notes: [`Removed ${listed(apps)} from ${cluster.folder}.`],
     steps: [
+      ...imports,
       ...inNats,
       setupStep(cluster, "Delete the cluster's users and roles"),
       ['DANGER: the keys stay, and take space. If you no longer need them, delete them:', ...deletions],

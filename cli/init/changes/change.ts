@@ -13,7 +13,7 @@ import {
   changeOptions,
   type ChangeValues,
   checkOptions,
-  limitOptions,
+  appOptions,
   perNodeOptions,
   planOptions,
   TLS_FLAGS,
@@ -21,6 +21,7 @@ import {
 import { type FlagsFor, perNodeFlags } from '../plan.js';
 import { initCommand, stepsText } from '../steps.js';
 import { warn, warnOfCase } from '../warnings.js';
+import { changeAccounts } from './accounts.js';
 import { addApps, removeApps } from './apps.js';
 import { renewCertificates } from './certificates.js';
 import { addMember, removeMember } from './members.js';
@@ -45,7 +46,8 @@ interface Change {
 
 /** The first that is chosen counts. */
 const changes: readonly Change[] = [
-  { chosenBy: ['add-app'], alsoTakes: ['app-space', ...CLIENT_TLS_FLAGS], make: addApps },
+  { chosenBy: ['add-app'], alsoTakes: ['app-space', 'app-account', ...CLIENT_TLS_FLAGS], make: addApps },
+  { chosenBy: ['app-account'], make: changeAccounts },
   { chosenBy: ['remove-app'], make: removeApps },
   { chosenBy: ['add-member'], alsoTakes: Object.keys(perNodeOptions), leavesLogins: true, make: addMember },
   { chosenBy: ['remove-member'], leavesLogins: true, make: removeMember },
@@ -61,7 +63,7 @@ export const chosenFlags = (values: object): readonly string[] =>
   Object.entries(values).flatMap(([flag, value]) => (value === undefined || value === false ? [] : [flag]));
 
 export async function change(given: Given, folder: string): Promise<Omit<Run, 'id'>> {
-  const values = resolveOptions({ ...changeOptions, ...limitOptions }, given);
+  const values = resolveOptions({ ...changeOptions, ...appOptions }, given);
   // A variable such as QUORATE_CERT may be meant for another command, so it replaces no file.
   const others = chosenFlags(given.flags).filter((flag) => !(flag in values) && !(flag in checkOptions));
   const chosen = choose(folder, [...chosenFlags(values), ...others]);

@@ -23,6 +23,8 @@ peerKey:
 
 externalNats:
   # Your NATS servers. Default: each member runs its own.
+  # Give Quorate's account a route of its own on each of them (NATS 2.10 or newer; see docs/shared-nats.md):
+  #   cluster { accounts: [quorate] }
   servers: []
   # A Secret of variables, such as QUORATE_NATS_USER and QUORATE_NATS_PASSWORD. It may be missing.
   existingSecret: ''

@@ -8,7 +8,7 @@ import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
 import { blocksOf } from '../../access/guide-shell.js';
 import { application, asLocalCopy, hostsFile, includeLine } from '../../deploy/production-page.js';
-import { natsConfig, onMachine, page, routePings } from '../../deploy/production-page.js';
+import { natsConfig, onMachine, page } from '../../deploy/production-page.js';
 import { until } from '../../kubernetes/processes.js';
 import { releasedFile, removeContainers, run, startContainer, unpack } from '../containers.js';
 import type { Container } from '../containers.js';
@@ -110,6 +110,9 @@ let machines = await newMachines();
 let [n1, n2, n3] = machines;
 
 after(removeContainers);
+
+/** These servers carry no other traffic, so they may notice a dead machine in seconds. */
+const routePings = '  ping_interval: "1s"\n  ping_max: 3\n';
 
 test('docs/running.md leads from NATS servers with users to a first application', async () => {
   n1.sh(page.init);

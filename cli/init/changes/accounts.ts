@@ -1,0 +1,53 @@
+/** Lets applications use the cluster from their own NATS accounts, and ends that again. */
+import {
+  accountsIn,
+  type AppAccounts,
+  checkAccounts,
+  importsFile,
+  importsPath,
+  importStep,
+  removeImportsStep,
+  withExports,
+  withoutExports,
+} from '../app-accounts.js';
+import type { ExistingCluster } from '../existing.js';
+import { USERS_FILE } from '../nats-users.js';
+import type { ChangeValues } from '../options.js';
+import type { Step } from '../steps.js';
+import { natsSteps, type Outcome } from './outcome.js';
+
+const accountsOf = ({ usersFile, draft }: ExistingCluster): AppAccounts =>
+  accountsIn(usersFile === undefined ? '' : draft.text(USERS_FILE));
+
+export function changeAccounts(cluster: ExistingCluster, values: ChangeValues): Outcome {
+  const { notes, steps } = addExports(cluster, values);
+  return { notes, steps: [...steps, ...natsSteps(cluster)] };
+}
+
+/** Its steps go before the reload of NATS. */
+export function addExports(cluster: ExistingCluster, { 'app-account': accounts }: ChangeValues): Outcome {
+  if (accounts === undefined) return { notes: [], steps: [] };
+  const { draft, name } = cluster;
+  const earlier = [...accountsOf(cluster)].filter(([app]) => cluster.apps.includes(app));
+  checkAccounts(cluster, cluster.apps, new Map([...earlier, ...accounts]));
+  const left = earlier.filter(([app, account]) => (accounts.get(app) ?? account) !== account);
+  draft.write({ path: USERS_FILE, content: withExports(draft.text(USERS_FILE), name, accounts) });
+  for (const app of accounts.keys()) draft.write(importsFile(name, app));
+  return {
+    notes: [...accounts].map(([app, account]) => `${app} may use the cluster from the NATS account ${account}.`),
+    steps: [
+      ...left.map(([app, account]) => removeImportsStep(app, account)),
+      ...[...accounts].map(([app, account]) => importStep(cluster, app, account)),
+    ],
+  };
+}
+
+/** [safety] Otherwise the account would still receive the application's events. Returns steps for before the reload. */
+export function removeExports(cluster: ExistingCluster, app: string): readonly Step[] {
+  const { draft } = cluster;
+  const account = accountsOf(cluster).get(app);
+  if (account === undefined) return [];
+  draft.write({ path: USERS_FILE, content: withoutExports(draft.text(USERS_FILE), app) });
+  if (draft.has(importsPath(app))) draft.remove(importsPath(app));
+  return [removeImportsStep(app, account)];
+}
