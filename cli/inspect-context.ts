@@ -3,7 +3,7 @@ import { inspectOptions } from '../inspector/inspect.js';
 import { collectTexts, ConfigError, type Given, type Options } from '../server/config/config.js';
 import { anyText } from '../server/config/flag-types.js';
 import { bare } from '../server/config/spellings.js';
-import { besides, type Settings } from '../server/config/client-settings.js';
+import { notOverridden, type Settings } from '../server/config/client-settings.js';
 import { CommandFailure } from './quoratectl/command-error.js';
 import { savedContexts } from './quoratectl/settings/context-files.js';
 import { readNatsContext } from './quoratectl/settings/nats-context.js';
@@ -33,10 +33,13 @@ export function withContext(given: Given): Given {
 /** The context's values for the settings that are not `given`. */
 function readContext(name: string, given: Settings, environment: Given['environment']): Settings {
   try {
-    const saved = besides(savedContexts(environment).read(name), given);
+    const saved = notOverridden(savedContexts(environment).read(name), given);
     const natsName = bare(saved.get('nats-context') ?? '');
     if (natsName === '') return saved;
-    const all = new Map([...besides(readNatsContext(natsName, environment), new Map([...saved, ...given])), ...saved]);
+    const all = new Map([
+      ...notOverridden(readNatsContext(natsName, environment), new Map([...saved, ...given])),
+      ...saved,
+    ]);
     if (all.has('servers') || given.has('servers')) return all;
     throw new ConfigError(`NATS context "${natsName}" has no "url": save it again, or use --servers`);
   } catch (error) {

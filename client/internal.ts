@@ -20,5 +20,5 @@ export type { Client, ResponseHeader } from './types.js';
 export { type Changes, type CopyEnds, type Page, PagedCopy, type PageRequest } from './values/paged-copy.js';
 export type { Watcher } from './watch-types.js';
 export { type StreamPool, createStreamPool, createWatchApi } from './watch.js';
-export { type SharedResponse, type Subscriber, Subscription, type WatchStream } from './watch/subscription.js';
+export { type SharedResponse, type Subscriber, Subscription, type SubscribedStream } from './watch/subscription.js';
 export { CompactedWatchError, isCompacted } from './watch/watcher.js';

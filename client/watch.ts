@@ -10,7 +10,7 @@ import type { Namespace } from './namespace.js';
 import type { Bytes } from './types.js';
 import type { Watcher, WatchOptions } from './watch-types.js';
 import { openWatchStream } from './watch/stream.js';
-import type { StreamSource, WatchStream } from './watch/subscription.js';
+import type { StreamSource, SubscribedStream } from './watch/subscription.js';
 import { createWatcher } from './watch/watcher.js';
 import type { Origin } from '../common/api/origin.js';
 
@@ -39,7 +39,7 @@ function isLarge({ ranges }: WatchCreate, link: ClientLink): boolean {
 }
 
 export function createStreamPool({ state }: Connection): StreamPool {
-  const streams = new Set<WatchStream>();
+  const streams = new Set<SubscribedStream>();
   const endAll: StreamPool['endAll'] = (error) => {
     for (const stream of streams) stream.endAll(error);
   };

@@ -1,7 +1,7 @@
 /** `quorate inspect --data-dir`: finds the flags that connect to a node's own NATS server. */
 import { existsSync } from 'node:fs';
 import { readOwnServer } from '../server/own-nats/client-access.js';
-import { besides } from '../server/config/client-settings.js';
+import { notOverridden } from '../server/config/client-settings.js';
 import { collectTexts, ConfigError, type Given, type Options } from '../server/config/config.js';
 import { bare, readPath } from '../server/config/spellings.js';
 import { filesIn } from '../server/own-nats/files.js';
@@ -17,5 +17,5 @@ export function withOwnServer(options: Options, given: Given): Given {
   const isInherited = given.flags['data-dir'] === undefined;
   if (isInherited && (settings.has('servers') || !existsSync(filesIn(directory).client))) return given;
   const saved = readOwnServer(directory, settings, (message) => new ConfigError(message));
-  return { ...given, flags: { ...given.flags, ...Object.fromEntries(besides(saved, settings)) } };
+  return { ...given, flags: { ...given.flags, ...Object.fromEntries(notOverridden(saved, settings)) } };
 }

@@ -110,7 +110,7 @@ export class MergedStream implements WatchListener {
     else this.send([this.served.rejectionOf(watcher.create, revision, why)]);
   }
 
-  private listenerOf(watcher: Watcher): cluster.WatchListener {
+  private listenerOf(watcher: Watcher): cluster.WatcherCallbacks {
     const ids = [watcher.id];
     return {
       created: (header, revision) => {

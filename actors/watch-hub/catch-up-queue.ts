@@ -1,7 +1,7 @@
 /** The watchers that wait for their turn to read from the store (catch-up.ts). */
 import { advance } from '../../machines/watchers.js';
 import type { Rates } from '../shared/services/rates.js';
-import { type CatchingUp, needsRead, type Session, type WatcherRecord } from './session.js';
+import { type CatchingUp, needsRead, type HubSession, type WatcherRecord } from './session.js';
 
 export class CatchUpQueue {
   readonly #ready = new Set<WatcherRecord>();
@@ -53,7 +53,7 @@ export class CatchUpQueue {
   }
 
   /** Queues the lagging watchers of a session, if its window has space again. */
-  releaseLagging(session: Session): void {
+  releaseLagging(session: HubSession): void {
     if (session.lagging.size === 0 || !session.isHalfFree) return;
     for (const watcher of session.lagging) {
       watcher.state = advance(watcher.state, { type: 'windowOpened' });

@@ -23,7 +23,7 @@ import {
   openWatchers,
   passesFilters,
   type RevisionTransfer,
-  type Session,
+  type HubSession,
   type Span,
   type WatcherRecord,
 } from './session.js';
@@ -223,7 +223,7 @@ export class RevisionTransfers {
   /** In the order of their next turns. */
   readonly #all = new Set<RevisionTransfer>();
   /** The sessions that have a transfer under way. */
-  readonly #busySessions = new Set<Session>();
+  readonly #busySessions = new Set<HubSession>();
   #isReadingPart = false;
   /** A transfer is assembling one response for watchers that accept no fragments. */
   #isJoining = false;

@@ -11,7 +11,7 @@ import { advance } from '../../machines/watchers.js';
 import type { Job } from '../shared/queues/backlog.js';
 import type { Channel } from './channels.js';
 import type { HubContext } from './context.js';
-import { type Bundle, holdBack, passesFilters, type Session, type Span, type WatcherRecord } from './session.js';
+import { type Bundle, holdBack, passesFilters, type HubSession, type Span, type WatcherRecord } from './session.js';
 import type { Sessions } from './sessions.js';
 
 interface FanOutContext extends Pick<HubContext, 'clock' | 'rates' | 'channels' | 'queue'> {
@@ -86,7 +86,7 @@ export class FanOut {
     const upTo = writes.at(-1)?.revision ?? channel.delivered;
     const from = writes[0]?.revision ?? Infinity;
     check(from > channel.delivered, 'a channel delivers each revision once', from);
-    const receivers = new Set<Session>();
+    const receivers = new Set<HubSession>();
     const now_ms = this.context.clock.now_ms();
     for (const [bundle, events] of eventsByBundle(channel, writes)) {
       receivers.add(bundle.session);

@@ -16,7 +16,7 @@ import type { CatchUp, RevisionTransfers } from './catch-up.js';
 import type { HubContext } from './context.js';
 import type { Delivery } from './delivery.js';
 import type { Polls } from './polls.js';
-import type { Session, WatcherRecord } from './session.js';
+import type { HubSession, WatcherRecord } from './session.js';
 import type { Sessions } from './sessions.js';
 
 interface SummarizedParts extends Pick<HubContext, 'queue' | 'channels' | 'traffic'> {
@@ -91,7 +91,7 @@ function slowestOf(parts: SummarizedParts, revision: number): readonly WatcherRe
   return slowest;
 }
 
-function catchingUpByStream({ queue, catchUp, transfers }: SummarizedParts): ReadonlyMap<Session, WatcherRecord> {
+function catchingUpByStream({ queue, catchUp, transfers }: SummarizedParts): ReadonlyMap<HubSession, WatcherRecord> {
   const groups = [...catchUp.reading, ...firstOf(transfers.all, QUEUED_MAX)];
   const found = [
     ...firstOf(queue.ready, QUEUED_MAX),
@@ -136,7 +136,7 @@ interface Paused extends Pick<WatcherSummary, 'client' | 'keys'> {
  */
 export class PausedWatchers {
   /** The first few of each stream, by id. */
-  readonly #bySession = new WeakMap<Session, Map<number, Paused>>();
+  readonly #bySession = new WeakMap<HubSession, Map<number, Paused>>();
 
   constructor(private readonly clock: Clock) {}
 
@@ -150,12 +150,12 @@ export class PausedWatchers {
     this.#bySession.set(session, paused);
   }
 
-  remove(session: Session, id: number): void {
+  remove(session: HubSession, id: number): void {
     this.#bySession.get(session)?.delete(id);
   }
 
   /** The longest pause of each of the first streams that have one. */
-  summaries(sessions: Iterable<Session>, revision: number): readonly WatcherSummary[] {
+  summaries(sessions: Iterable<HubSession>, revision: number): readonly WatcherSummary[] {
     const rows: WatcherSummary[] = [];
     for (const session of sessions) {
       const [longest] = this.#bySession.get(session)?.values() ?? [];

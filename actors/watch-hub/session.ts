@@ -19,7 +19,7 @@ import type { Tally } from '../../common/api/cost.js';
 
 /** Watchers of one session with the same ranges and options. They share responses. */
 export interface Bundle {
-  readonly session: Session;
+  readonly session: HubSession;
   /** The same for equal ranges and options. */
   readonly name: string;
   /** Sorted, and without overlaps. */
@@ -84,7 +84,7 @@ export interface WaitingRequest {
 }
 
 /** A served stream, with what the hub keeps about it. */
-export class Session extends ServedStream<WatcherRecord> {
+export class HubSession extends ServedStream<WatcherRecord> {
   readonly bundles = new Map<string, Bundle>();
   /** Watchers that are paused because the window is full. */
   readonly lagging = new Set<WatcherRecord>();

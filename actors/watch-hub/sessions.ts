@@ -9,7 +9,7 @@ import { denialOfOpen } from '../../machines/permission-checks.js';
 import { advance, newWatcher } from '../../machines/watchers.js';
 import type { WatchStream } from '../../transport/ports/client-api.js';
 import type { HubContext } from './context.js';
-import { beginsInPast, type Bundle, fragmented, Session, type WatcherRecord } from './session.js';
+import { beginsInPast, type Bundle, fragmented, HubSession, type WatcherRecord } from './session.js';
 
 interface NewWatcher {
   readonly id: number;
@@ -20,7 +20,7 @@ interface NewWatcher {
 }
 
 export class Sessions {
-  readonly #byStream = new Map<WatchStream, Session>();
+  readonly #byStream = new Map<WatchStream, HubSession>();
   /** The permissions that all watchers were checked against. */
   #authGeneration: object | null = null;
   #receivers = 0;
@@ -36,21 +36,21 @@ export class Sessions {
     return this.#receivers;
   }
 
-  all(): Iterable<Session> {
+  all(): Iterable<HubSession> {
     return this.#byStream.values();
   }
 
-  get(stream: WatchStream): Session | undefined {
+  get(stream: WatchStream): HubSession | undefined {
     return this.#byStream.get(stream);
   }
 
-  open(stream: WatchStream, window_bytes: number): Session {
-    const session = new Session(stream, window_bytes, this.context.clock.now_ms());
+  open(stream: WatchStream, window_bytes: number): HubSession {
+    const session = new HubSession(stream, window_bytes, this.context.clock.now_ms());
     this.#byStream.set(stream, session);
     return session;
   }
 
-  end(session: Session): void {
+  end(session: HubSession): void {
     if (session.ended) return;
     session.noteEnded();
     this.#byStream.delete(session.stream);
@@ -71,7 +71,7 @@ export class Sessions {
   }
 
   /** Sends the outbox. A failed send leaves a gap, so the session ends and its client resumes elsewhere. */
-  flushOrEnd(session: Session): void {
+  flushOrEnd(session: HubSession): void {
     // A flush that cancels a watcher leaves the cancellation in the outbox.
     while (session.hasQueued && !session.isBlocked && !session.ended) {
       const cancel = (watcher: WatcherRecord, cancel_reason: string) => this.cancel(watcher, { cancel_reason });
@@ -81,7 +81,7 @@ export class Sessions {
 
   /* ---- watchers ------------------------------------------------------------------------------------------------ */
 
-  addWatcher(session: Session, { id, create, principal, first }: NewWatcher): void {
+  addWatcher(session: HubSession, { id, create, principal, first }: NewWatcher): void {
     const { kv, clock, rates, memory, channels, queue } = this.context;
     const bundle = this.#bundleFor(session, create);
     const { settled } = channels.of(bundle);
@@ -148,7 +148,7 @@ export class Sessions {
     }
   }
 
-  #bundleFor(session: Session, create: WatchCreate): Bundle {
+  #bundleFor(session: HubSession, create: WatchCreate): Bundle {
     const ranges = normalize(create.ranges);
     const name = bundleName(ranges, create);
     const known = session.bundles.get(name);

@@ -16,7 +16,7 @@ import type { CatchUp } from './catch-up.js';
 import type { HubContext } from './context.js';
 import type { Delivery } from './delivery.js';
 import type { PausedWatchers } from './hub-summary.js';
-import { beginsInPast, type Session, type WaitingRequest, type WatcherRecord } from './session.js';
+import { beginsInPast, type HubSession, type WaitingRequest, type WatcherRecord } from './session.js';
 import type { Sessions } from './sessions.js';
 
 interface StreamRequestsContext extends HubContext {
@@ -33,7 +33,7 @@ export class StreamRequests {
   constructor(private readonly context: StreamRequestsContext) {}
 
   /** Requests are handled in order, except `acknowledge` and `end`, which need no store and never wait. */
-  receive(session: Session, request: WatchRequest, principal: Principal): void {
+  receive(session: HubSession, request: WatchRequest, principal: Principal): void {
     if (request.type === 'acknowledge' || request.type === 'end') return this.#handle(session, request, principal);
     const { delivery, sessions } = this.context;
     const index = Math.max(this.#indexNeeded(request), indexOf(principal));
@@ -81,7 +81,7 @@ export class StreamRequests {
     return { type: 'noMemory', create: { ...create, ranges: [], filters: [], initial_after: EMPTY } };
   }
 
-  #handle(session: Session, request: WaitingRequest['request'], principal: Principal): void {
+  #handle(session: HubSession, request: WaitingRequest['request'], principal: Principal): void {
     const { sessions, progress, queue, catchUp, paused, delivery } = this.context;
     switch (request.type) {
       case 'create':
@@ -117,7 +117,7 @@ export class StreamRequests {
     sessions.flushOrEnd(session);
   }
 
-  #create(session: Session, create: WatchCreate, principal: Principal): void {
+  #create(session: HubSession, create: WatchCreate, principal: Principal): void {
     const { kv, traffic, sessions, catchUp } = this.context;
     const { revision, compact_revision } = kv.applied;
     const reason = this.#reasonToReject(session, create, principal);
@@ -146,7 +146,7 @@ export class StreamRequests {
     requestLog.note({ op: 'watch.create', keys: ranges[0], principal, origin, answer, trace: new RequestTrace(clock) });
   }
 
-  #reasonToReject(session: Session, create: WatchCreate, principal: Principal): string | null {
+  #reasonToReject(session: HubSession, create: WatchCreate, principal: Principal): string | null {
     const { kv, isLearner, memory, rates } = this.context;
     const { revision } = kv.applied;
     const denied = denial(kv, principal, { op: 'watch.create', body: create });
@@ -161,7 +161,7 @@ export class StreamRequests {
     return rates.refusalOfWatcher(principal, normalize(create.ranges), beginsInPast(create, revision))?.message ?? null;
   }
 
-  #reject(session: Session, create: WatchCreate, cancel_reason: string): void {
+  #reject(session: HubSession, create: WatchCreate, cancel_reason: string): void {
     session.enqueue(session.rejectionOf(create, this.context.kv.applied.revision, { cancel_reason }));
   }
 }
@@ -180,14 +180,14 @@ export class Progress {
   constructor(private readonly context: ProgressContext) {}
 
   /** Responds to a progress request, once all the session's watchers have reached the same revision. */
-  notifyIfRequested(session: Session): void {
+  notifyIfRequested(session: HubSession): void {
     if (!session.awaitsProgress) return;
     const revision = this.#commonRevision(session);
     if (revision !== null) session.respondWithProgress(revision);
   }
 
   /** The revision up to which every watcher of the session was sent its events. Null if there is none right now. */
-  #commonRevision({ watchers }: Session): number | null {
+  #commonRevision({ watchers }: HubSession): number | null {
     const { channels, kv } = this.context;
     if (watchers.size === 0) return channels.plain.delivered;
     const { delivered } = channels;
@@ -204,7 +204,7 @@ export class Progress {
   }
 
   /** Sends a notification to each watcher with `progress_notify` that has been idle. */
-  notifyIdleWatchers(session: Session, now_ms: number): void {
+  notifyIdleWatchers(session: HubSession, now_ms: number): void {
     const { channels, watch_progress_ms } = this.context;
     for (const watcher of session.notified) {
       const { delivered } = channels.of(watcher.bundle);
@@ -215,7 +215,7 @@ export class Progress {
   }
 
   /** Each second: cancels compacted watchers. The heartbeat has the delivered revision, and the watchers behind it. */
-  sendHeartbeatIfDue(session: Session, now_ms: number): void {
+  sendHeartbeatIfDue(session: HubSession, now_ms: number): void {
     if (!session.isHeartbeatDue(now_ms)) return;
     const { kv, sessions, channels, status } = this.context;
     session.noteHeartbeat(now_ms);

@@ -53,7 +53,7 @@ import { Delivery, DeliveryPause, PreviousValues } from './delivery.js';
 import { FanOut } from './fan-out.js';
 import { hubSummary, PausedWatchers } from './hub-summary.js';
 import { Polls } from './polls.js';
-import type { Session } from './session.js';
+import type { HubSession } from './session.js';
 import { Sessions } from './sessions.js';
 import { Progress, StreamRequests } from './stream-requests.js';
 
@@ -139,7 +139,7 @@ class WatchHub implements Actor<HubMessage> {
     return hubSummary(this.#parts);
   }
 
-  #ifOpen(stream: WatchStream, use: (session: Session) => void): void {
+  #ifOpen(stream: WatchStream, use: (session: HubSession) => void): void {
     const session = this.#parts.sessions.get(stream);
     if (session !== undefined) use(session);
   }

@@ -13,7 +13,7 @@ import type { Source } from '../shared/services/flow-table.js';
 import type { Rates } from '../shared/services/rates.js';
 import { sourceOf, type TrafficCounter } from '../shared/services/traffic-counter.js';
 import type { WatcherMemoryUse } from '../shared/views/views.js';
-import type { Group, Session, WatcherRecord } from './session.js';
+import type { Group, HubSession, WatcherRecord } from './session.js';
 
 /** Of the watchers that share one response, at most this many are counted. */
 const RECEIVERS_MAX = 4;
@@ -52,13 +52,13 @@ export class WatchTraffic {
     if (isRejected) load.refusals += weight;
   }
 
-  countEvents(session: Session, sent: SentEvents): void {
+  countEvents(session: HubSession, sent: SentEvents): void {
     this.#eventsSent += sent.watch_ids.length * sent.events.length;
     this.charge(session, sent);
   }
 
   /** Charges rates and statistics, but does not add to `eventsSent`. That suits the keys of an initial state. */
-  charge(session: Session, sent: SentEvents): void {
+  charge(session: HubSession, sent: SentEvents): void {
     if (this.rates.limitsWatchers) {
       const receivers = sent.watch_ids.flatMap((id) => session.watchers.get(id) ?? []);
       this.rates.chargeEvents(receivers, sent.events);
@@ -66,7 +66,7 @@ export class WatchTraffic {
     this.#sampleReceivers(session, sent);
   }
 
-  #sampleReceivers(session: Session, { watch_ids, events }: SentEvents): void {
+  #sampleReceivers(session: HubSession, { watch_ids, events }: SentEvents): void {
     const { counter } = this;
     const bytes = eventsBytes(events);
     const weight = bytes === 0 ? 0 : counter.sample(bytes * watch_ids.length);
@@ -105,7 +105,7 @@ export class WatchTraffic {
   }
 
   /** A random sample of the open watchers, each with the number of watchers that it stands for. */
-  *sample(sessions: readonly Session[], polls: readonly Poll[]): Iterable<readonly [Source, number]> {
+  *sample(sessions: readonly HubSession[], polls: readonly Poll[]): Iterable<readonly [Source, number]> {
     const total = sessions.reduce((sum, { watchers }) => sum + watchers.size, polls.length);
     const weight = Math.ceil(total / REPORTED_MAX);
     const isDrawn = (): boolean => this.counter.draw() * weight < 1;

@@ -12,7 +12,7 @@ import { mayFound } from './founding.js';
 import type { PodValues } from './options.js';
 import { clusterIn, hasData, keepOwner, ownerOf, requireNoOtherMember } from './owner.js';
 import { NAMESPACE, readRecords, recordCluster, recordNamespace, recordPassword, type Records } from './records.js';
-import { Hindrance } from './retry.js';
+import { StartBlocked } from './retry.js';
 import { credentialsOf, drawKeyForCopy, settlePeerKey } from './secrets.js';
 import { CLUSTER, FOUNDER, type Pod, podNames, waitingKey } from './stateful-set.js';
 import { putReplacedBack, setAside, setRemovedAside } from './volume.js';
@@ -37,7 +37,7 @@ export async function checkIn(pod: Pod, values: PodValues, keyFile: string): Pro
   try {
     return await exchange(pod, values, keyFile);
   } catch (error) {
-    if (error instanceof Hindrance || !staysMember || !existsSync(keyFile)) throw error;
+    if (error instanceof StartBlocked || !staysMember || !existsSync(keyFile)) throw error;
     pod.logger.warn('Kubernetes check-in failed; starting from the volume', { reason: errorText(error) });
     return { names: [pod.name], isNew: false };
   }
@@ -49,7 +49,7 @@ async function takeVolume(pod: Pod, values: PodValues, keyFile: string): Promise
   const { namespace } = ownerOf(pod);
   if (namespace === pod.namespace || namespace === values['moved-from']) return keepOwner(pod);
   if (namespace === values['copied-from']) return takeCopy(pod, values, keyFile);
-  throw new Hindrance(
+  throw new StartBlocked(
     `its volume belongs to the namespace ${namespace}, not to ${pod.namespace}`,
     `for an independent copy, set volumes.copiedFrom=${namespace}. If the pods there have stopped for good, set ` +
       `volumes.movedFrom=${namespace}. Then delete the pods here`,
@@ -60,7 +60,7 @@ async function takeVolume(pod: Pod, values: PodValues, keyFile: string): Promise
 function requireNotOutdated({ directory }: Pod): void {
   const mark = join(directory, OUTDATED);
   if (!existsSync(mark)) return;
-  throw new Hindrance(
+  throw new StartBlocked(
     `its data is marked as outdated; the reason is in ${mark}`,
     `before you delete any volume, read "Outdated members" in the chart's README`,
   );
@@ -90,7 +90,7 @@ async function setReplacedAside(pod: Pod, values: PodValues): Promise<void> {
   if (replaces === undefined || replaces !== (clusterIn(directory) ?? ownerOf(pod).cluster)) return;
   if (hasData(directory)) {
     if (values['restore-file'] === undefined) {
-      throw new Hindrance(
+      throw new StartBlocked(
         `its volume has data of cluster ${replaces}, which restore.replaces would replace with an empty one`,
         'set restore.file, or remove restore.replaces. To discard this data, delete the claim and the pod',
       );
@@ -114,7 +114,7 @@ async function enterAs(pod: Pod, records: Records): Promise<'member' | 'founder'
   }
   const namespace = kept[NAMESPACE] ?? pod.namespace;
   if (namespace !== pod.namespace) {
-    throw new Hindrance(
+    throw new StartBlocked(
       `it has no data, and the recorded cluster belongs to the namespace ${namespace}`,
       `see "Copy or move a namespace" in the chart's README. If no pod has data, see "Restore a backup"`,
     );
@@ -131,7 +131,7 @@ function requireRecordedCluster(pod: Pod, { state, kept }: Records): void {
   const predecessors = storedIdentity(pod.directory)?.lineage.predecessors.map(hex16) ?? [];
   const own = [clusterIn(pod.directory), ...predecessors];
   if (cluster === undefined || recorded.length === 0 || recorded.some((each) => own.includes(each))) return;
-  throw new Hindrance(
+  throw new StartBlocked(
     `its volume has data of cluster ${cluster}, but the recorded cluster is ${recorded[0]}`,
     'to discard this data, delete the claim and the pod. To go back to it, stop the other cluster, remove ' +
       'restore from the values, and run: ' +
@@ -161,7 +161,7 @@ async function chooseSource(pod: Pod, original: string): Promise<string> {
   const copied = names.filter((name) => endOf(name) !== '').sort((a, b) => endOf(b).localeCompare(endOf(a)));
   const [newest] = copied;
   if (newest === undefined || 2 * copied.length <= names.length) {
-    throw new Hindrance(
+    throw new StartBlocked(
       `${copied.length} of ${names.length} pods have a copy of cluster ${original}, but a majority is needed`,
       'wait if the other pods are starting. Otherwise copy their volumes too, or lower replicas',
     );
@@ -177,7 +177,7 @@ async function chooseSource(pod: Pod, original: string): Promise<string> {
  */
 async function takeCopy(pod: Pod, values: PodValues, keyFile: string): Promise<void> {
   if (values['peer-domain'] === undefined) {
-    throw new Hindrance(
+    throw new StartBlocked(
       "with external NATS servers, a copy would serve the original's clients",
       'restore a backup into a new installation with another clusterName instead',
     );

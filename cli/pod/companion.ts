@@ -21,7 +21,7 @@ import type { Entries } from './kubernetes.js';
 import type { PodValues } from './options.js';
 import { ownerOf } from './owner.js';
 import { recordCluster, recordCredentials } from './records.js';
-import { Hindrance, untilDone } from './retry.js';
+import { StartBlocked, untilDone } from './retry.js';
 import { asRoot } from './root-client.js';
 import { type Credentials, PEER_KEY } from './secrets.js';
 import { CLUSTER, isInOtherNamespace, isSurplus, type Pod, waitingKey } from './stateful-set.js';
@@ -191,7 +191,7 @@ async function untilConnected(node: RunningNode, setup: NodeSetup, ports: NodePo
   await untilDone(setup.logger, 'failed to get the running members from the leader; retrying', async () => {
     const unheard = await unheardMembers(node, setup, ports);
     if (unheard.length === 0) return;
-    throw new Hindrance(
+    throw new StartBlocked(
       `it is not connected to ${unheard.join(' and ')} yet`,
       'wait: DNS may still return old addresses. If this persists, check that the pods reach each other on port 2380',
     );

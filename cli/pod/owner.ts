@@ -6,7 +6,7 @@ import { storedIdentity } from '../../server/options/data-directory.js';
 import { filesIn, readStoredJson } from '../../server/own-nats/files.js';
 import { isVolumeEntry } from '../../store/directory-entries.js';
 import { replaceFileAt } from '../../store/engine/file-disk.js';
-import { Hindrance } from './retry.js';
+import { StartBlocked } from './retry.js';
 import { namespaceIn, type Pod, setOf } from './stateful-set.js';
 
 export interface Owner {
@@ -59,7 +59,7 @@ export function requireNoOtherMember(pod: Pod): void {
     .filter((name) => setOf(name) !== undefined);
   const other = [ownerOf(pod).pod, ...holders].find((name) => name !== pod.name);
   if (other === undefined) return;
-  throw new Hindrance(
+  throw new StartBlocked(
     `its volume has the data of ${other}`,
     `keep the volume, and bind it to the claim of ${other}. See "Volumes on the wrong claims" in the chart's README`,
   );

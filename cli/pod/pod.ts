@@ -18,7 +18,7 @@ import { claimFounding } from './founding.js';
 import { apiServer, kubernetesOf, ownNamespace } from './kubernetes.js';
 import { podOptions, type PodValues } from './options.js';
 import { clusterIn, ownerOf } from './owner.js';
-import { Hindrance, untilDone } from './retry.js';
+import { StartBlocked, untilDone } from './retry.js';
 import { credentialsOf } from './secrets.js';
 import { namespaceIn, type Pod, setOf } from './stateful-set.js';
 import { setAside } from './volume.js';
@@ -98,7 +98,7 @@ const memberFlags = (names: readonly string[], domain: string | undefined): Give
  */
 async function targetFlags({ replaces }: Pod, values: PodValues, backup: string): Promise<Given['flags']> {
   if (!existsSync(backup)) {
-    throw new Hindrance(`the backup to restore is missing: ${backup}`, 'copy it there, or correct restore.file');
+    throw new StartBlocked(`the backup to restore is missing: ${backup}`, 'copy it there, or correct restore.file');
   }
   if (!statSync(backup).isDirectory()) return {};
   const clusters = (await new Archive(new FileDisk('.'), [backup]).clusters()).map(({ cluster }) => cluster);
@@ -107,7 +107,7 @@ async function targetFlags({ replaces }: Pod, values: PodValues, backup: string)
   const wanted = values['cluster-id'];
   if (wanted === undefined) return replaces === hex16(newest) ? { 'cluster-id': replaces } : {};
   if (wanted === newest || values['older-than'] === newest || !clusters.includes(wanted)) return {};
-  throw new Hindrance(
+  throw new StartBlocked(
     `restore.clusterId is ${hex16(wanted)}, but ${backup} has newer files of cluster ${hex16(newest)}`,
     `if the value is left from an earlier restore, set restore.clusterId=${hex16(newest)}, and check restore.toTime ` +
       `and restore.toRevision. To restore the older cluster, add restore.olderThan=${hex16(newest)}`,

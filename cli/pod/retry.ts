@@ -8,7 +8,7 @@ import { exitCodeOf, exitCodes } from '../../server/process/exit-codes.js';
 const RETRY_MS = 1_000;
 
 /** Why a pod must not start, and what its operator can do about it. */
-export class Hindrance extends Error {
+export class StartBlocked extends Error {
   constructor(
     reason: string,
     readonly advice: string,
@@ -20,7 +20,7 @@ export class Hindrance extends Error {
 /** `waiting` is logged with each failure's reason. A failure with an exit code of its own, as a full disk, is final. */
 export async function untilDone<T>(logger: Logger, waiting: string, step: () => Promise<T>): Promise<T> {
   const log = createLogThrottle<unknown>(realClock, (error) => {
-    if (error instanceof Hindrance) logger.warn(`this pod is waiting: ${error.message}`, { do: error.advice });
+    if (error instanceof StartBlocked) logger.warn(`this pod is waiting: ${error.message}`, { do: error.advice });
     else logger.warn(waiting, { reason: errorText(error) });
   });
   for (;;) {
@@ -28,7 +28,7 @@ export async function untilDone<T>(logger: Logger, waiting: string, step: () => 
       return await step();
     } catch (error) {
       if (exitCodeOf(error) !== exitCodes.failed) throw error;
-      log.note(error instanceof Hindrance ? error.message : waiting, error);
+      log.note(error instanceof StartBlocked ? error.message : waiting, error);
     }
     await pause(RETRY_MS);
   }

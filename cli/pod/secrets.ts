@@ -11,7 +11,7 @@ import { replaceFileAt } from '../../store/engine/file-disk.js';
 import { ignoreMissing } from '../../store/engine/ignore-missing.js';
 import type { Entries, Stored } from './kubernetes.js';
 import type { PodValues } from './options.js';
-import { Hindrance } from './retry.js';
+import { StartBlocked } from './retry.js';
 import type { Pod } from './stateful-set.js';
 
 export const PEER_KEY = 'peer.key';
@@ -43,7 +43,7 @@ export async function settlePeerKey(pod: Pod, file: string, role: 'member' | 'fo
     found[PEER_KEY] || role === 'joiner' ? {} : { [PEER_KEY]: own || draw() },
   );
   if (!shared) {
-    throw new Hindrance(
+    throw new StartBlocked(
       `the Secret ${pod.set}-peer-key is empty. An empty pod will not generate a new key or create a second cluster`,
       `start a member that has its volume, which refills the Secret, or see "Restore a backup" in the chart's README`,
     );

@@ -28,7 +28,7 @@ export class CommandFailure extends Error {
 export const badArguments = (message: string): CommandFailure => new CommandFailure(exitCodes.badArguments, message);
 
 /** Like `badArguments`, with what the command takes and a correct example. */
-export const wrongWords = (message: string, takes: string, example: string): CommandFailure =>
+export const usageWithExample = (message: string, takes: string, example: string): CommandFailure =>
   badArguments(`${message}; it takes ${takes}, for example: quoratectl ${example}`);
 
 /** Why a lease or a lock was lost. It has its own line, because scripts match etcdctl's text in the next. */

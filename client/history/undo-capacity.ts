@@ -31,7 +31,7 @@ interface Growth {
 export const noSpaceError = (cause: string): QuorateError =>
   detailedError('NoSpace', `${cause}; raise that limit, and keep the history: the old values are read from it`);
 
-const bytesOf = (step: Write): number => WRITE_OVERHEAD_BYTES + pairBytes(step);
+const writeSize = (step: Write): number => WRITE_OVERHEAD_BYTES + pairBytes(step);
 const prefixText = (prefix: Uint8Array): string => new TextDecoder().decode(prefix);
 
 /**
@@ -47,7 +47,7 @@ export async function findShortage(
   let bytes = 0;
   let hasPuts = false;
   for (const write of writes()) {
-    bytes += bytesOf(write);
+    bytes += writeSize(write);
     hasPuts ||= write.action !== 'delete';
   }
   // Deletions are never rejected for their size.
@@ -108,7 +108,7 @@ function growthsOf(writes: Iterable<Write>, usages: readonly RuleUsage[], namesp
       const prefix = prefixText(key.subarray(0, length));
       const id = JSON.stringify([rule.pattern, prefix]);
       const growth = growths.get(id) ?? { rule, prefix, bytes: 0, keys: 0 };
-      growth.bytes += bytesOf(step);
+      growth.bytes += writeSize(step);
       if (step.action === 'put_back') growth.keys += 1;
       if (step.action === 'delete') growth.keys -= 1;
       growths.set(id, growth);

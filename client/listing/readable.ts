@@ -54,7 +54,7 @@ export class Readable {
     if (this.#spans === null || this.#spans === undefined) return kv.get(key, options);
     const parts = intersect(this.#spans, spanOf({ key, range_end: options.rangeEnd }));
     const read = ({ from, to }: Span, limit?: number) =>
-      kv.get(bytesOf(from), { ...options, rangeEnd: bytesOf(to), limit });
+      kv.get(boundToKey(from), { ...options, rangeEnd: boundToKey(to), limit });
     // The response needs a header even if no part is readable, and every user may make this read.
     const { header } = await kv.get(NUL, {
       serializable: options.serializable,
@@ -93,4 +93,4 @@ function intersect(spans: readonly Span[], wanted: Span): Span[] {
 }
 
 /** A span's bounds have one character for each byte. An open end is a character above 0xff, and NUL on the wire. */
-const bytesOf = (bound: string): Uint8Array => (bound.charCodeAt(0) > 0xff ? NUL : fromName(bound));
+const boundToKey = (bound: string): Uint8Array => (bound.charCodeAt(0) > 0xff ? NUL : fromName(bound));

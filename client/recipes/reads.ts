@@ -31,7 +31,7 @@ export function kvsOf(response: OpResponse | undefined): readonly KeyValue[] {
   return response.kvs;
 }
 
-export const bytesOf = (value: Bytes): Uint8Array => (typeof value === 'string' ? fromText(value) : value);
+export const asBytes = (value: Bytes): Uint8Array => (typeof value === 'string' ? fromText(value) : value);
 
 /** Decodes a recipe's key as UTF-8, or else as one character per byte. */
 export const textOf = (bytes: Uint8Array): string =>

@@ -11,7 +11,7 @@ import { clockOf } from '../clock.js';
 import { withJson } from '../convert/to-json.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, Client, Comparison, GetResponse, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
-import { bytesOf, kvsOf } from './reads.js';
+import { asBytes, kvsOf } from './reads.js';
 import { WAIT_OPTIONS, type WaitOptions, withinLimits, withTimeout } from '../connection/wait.js';
 
 /**
@@ -98,7 +98,7 @@ interface Write {
 /** By `keyName`. */
 type Reads = ReadonlyMap<string, Read>;
 
-const keyName = (key: Bytes): string => toHex(bytesOf(key));
+const keyName = (key: Bytes): string => toHex(asBytes(key));
 
 /** Reads the keys in one transaction, so at one revision. */
 async function readAll(client: Client, keys: readonly Bytes[], signal: AbortSignal): Promise<Reads> {
@@ -154,7 +154,7 @@ function newAttempt(client: Client, isolation: Isolation, known: Reads, signal: 
     },
     revision: async (key) => (await read(key)).kv?.modRevision ?? 0,
     put: (key, value, options) => {
-      writes.set(keyName(key), { key, value: bytesOf(value), operation: op.put(key, value, options) });
+      writes.set(keyName(key), { key, value: asBytes(value), operation: op.put(key, value, options) });
     },
     delete: (key) => void writes.set(keyName(key), { key, value: undefined, operation: op.delete(key) }),
   };

@@ -62,7 +62,7 @@ export class WatchBuffer implements AsyncIterator<WatchResponse, undefined> {
   }
 
   private append(response: WatchResponse): void {
-    const bytes = bytesOf(response);
+    const bytes = responseSize(response);
     this.buffered.push({ response, bytes });
     this.bytes += bytes;
   }
@@ -117,7 +117,7 @@ function endReader(ending: { error: Error | null }, reader: Reader): void {
 /** Estimated memory of an event, apart from its keys and values. */
 const EVENT_BYTES = 256;
 
-const bytesOf = ({ events }: WatchResponse): number =>
+const responseSize = ({ events }: WatchResponse): number =>
   events.reduce((sum, { kv, prevKv }) => {
     const before = prevKv === undefined ? 0 : pairBytes(prevKv);
     return sum + EVENT_BYTES + pairBytes(kv) + before;

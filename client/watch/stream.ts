@@ -31,17 +31,20 @@ import { SecondMessageCheck } from './one-response.js';
 import { deliver, endAll, handleRejectedOpening, loseMember, receive, receiveEncoded, sendCreate } from './protocol.js';
 import type { StreamState } from './stream-state.js';
 import { StreamWatchers } from './stream-watchers.js';
-import type { StreamSource, Subscription, WatchStream } from './subscription.js';
+import type { StreamSource, Subscription, SubscribedStream } from './subscription.js';
 import { CHECK_MS, OPENING_MS, StreamTimeouts } from './timeouts.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
 
 /** The member sends at most this much beyond the last acknowledgement. */
 const WINDOW_BYTES = 8 * 1024 * 1024;
 
-export const openWatchStream = (connection: ConnectionState, requireLeader: boolean, pool: StreamSource): WatchStream =>
-  new Stream(connection, requireLeader, pool);
+export const openWatchStream = (
+  connection: ConnectionState,
+  requireLeader: boolean,
+  pool: StreamSource,
+): SubscribedStream => new Stream(connection, requireLeader, pool);
 
-class Stream implements WatchStream {
+class Stream implements SubscribedStream {
   readonly #stream: StreamState;
   readonly #memberCheck: MemberCheck;
   /** Set while NATS permissions forbid opening the stream at a named member. */

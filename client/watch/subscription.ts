@@ -15,7 +15,7 @@ import type { WatchResponse } from '../watch-types.js';
 export const REPLICA_CUT_OFF = 'the replica is cut off from the cluster';
 
 /** A stream as its subscriptions and its pool see it. stream.ts implements it. */
-export interface WatchStream {
+export interface SubscribedStream {
   readonly requireLeader: boolean;
   readonly hasCapacity: boolean;
   readonly isEmpty: boolean;
@@ -37,7 +37,7 @@ export interface WatchStream {
 /** The pool of streams, as the streams see it. ../watch.ts implements it. */
 export interface StreamSource {
   /** A stream with capacity for a watcher, at none of `fullMembers`. Watchers of different users share streams. */
-  take(create: WatchCreate, requireLeader: boolean, fullMembers?: readonly string[]): WatchStream;
+  take(create: WatchCreate, requireLeader: boolean, fullMembers?: readonly string[]): SubscribedStream;
   /** A member has accepted a watcher that was rejected for lack of memory, so it may accept more. */
   noteFreeMemory(): void;
 }
@@ -92,9 +92,9 @@ export class Subscription {
   /** Its owner can poll instead, so it never waits for a member's memory. */
   canPoll = false;
   /** Null while detached. */
-  private stream: WatchStream | null = null;
+  private stream: SubscribedStream | null = null;
   /** The stream that it left with a full buffer. */
-  private pausedOn: WatchStream | null = null;
+  private pausedOn: SubscribedStream | null = null;
   private isAcceptedOnce = false;
   /** The subscriber holds the beginning of a response whose rest has not come yet. */
   private hasFragments = false;
@@ -113,7 +113,7 @@ export class Subscription {
   constructor(
     private readonly subscriber: Subscriber,
     private readonly create: WatchCreate,
-    private readonly takeStream: (create: WatchCreate) => WatchStream,
+    private readonly takeStream: (create: WatchCreate) => SubscribedStream,
     private readonly connection: Pick<ConnectionState, 'lifecycle' | 'history' | 'log'>,
     /** The principal's token is read anew whenever the watcher is created at a member. */
     readonly principal: Principal,

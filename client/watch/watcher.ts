@@ -19,7 +19,7 @@ import { type Closing, disposable } from '../disposable.js';
 import type { ResponseHeader } from '../types.js';
 import type { CompactedError, Watcher, WatcherEvents, WatchOptions, WatchResponse } from '../watch-types.js';
 import { type BufferOwner, WatchBuffer } from './buffer.js';
-import { type WatchStream, type SharedResponse, type Subscriber, Subscription } from './subscription.js';
+import { type SubscribedStream, type SharedResponse, type Subscriber, Subscription } from './subscription.js';
 
 /** Ends a watch whose next revision was compacted. Read the state anew, and watch from `compactRevision` or later. */
 export class CompactedWatchError extends QuorateError implements CompactedError {
@@ -47,7 +47,7 @@ export const orPolling = (options: WatchOptions): WatchOptions & { readonly [CAN
 interface WatcherParts {
   readonly create: WatchCreate;
   /** Gives the stream that the subscription joins, at the start and after each pause. */
-  readonly takeStream: () => WatchStream;
+  readonly takeStream: () => SubscribedStream;
   readonly connection: ConnectionState;
   readonly principal: Principal;
   /** Transforms responses for the caller, as a namespace does. */

@@ -26,10 +26,11 @@ export const shareOf = (load: Load, total: Load): number =>
   FIGURES.reduce((most, figure) => Math.max(most, load[figure] / (total[figure] || 1)), 0);
 
 /** The bytes that a load makes the members store, send and examine. The limits of bytes per second count the same. */
-export const bytesOf = (load: Load): number => load.bytes_in + load.bytes_out + load.bytes_scanned;
+export const totalBytes = (load: Load): number => load.bytes_in + load.bytes_out + load.bytes_scanned;
 
 /** One number by which unlike loads are ranked: a read counts 1, a write 2, and so do 8 kB or 20 watchers. */
-export const costOf = (load: Load): number => load.reads + 2 * load.writes + bytesOf(load) / 4_000 + load.watchers / 10;
+export const costOf = (load: Load): number =>
+  load.reads + 2 * load.writes + totalBytes(load) / 4_000 + load.watchers / 10;
 
 export function groupBy<Item>(items: readonly Item[], nameOf: (item: Item) => string): Map<string, Item[]> {
   const groups = new Map<string, Item[]>();

@@ -5,7 +5,7 @@
  *
  * Here the reader has left the lesson after step 5. `?scenario=election/campaign` opens a scenario instead.
  */
-import type { Session } from '../player/session.js';
+import type { Playthrough } from '../player/session.js';
 
 export interface ScriptName {
   readonly kind: 'lesson' | 'scenario';
@@ -26,10 +26,10 @@ const allowedMoves = [
 ];
 
 /** The last step that belongs to the script. All later steps are the reader's own. */
-export const lastScriptedStep = ({ steps }: Session): number =>
+export const lastScriptedStep = ({ steps }: Playthrough): number =>
   steps.findLastIndex(({ move }) => move.narration !== null);
 
-export function queryOf({ kind, name }: ScriptName, session: Session, at: number): string {
+export function queryOf({ kind, name }: ScriptName, session: Playthrough, at: number): string {
   const query = new URLSearchParams({ [kind]: name });
   if (at > 0) query.set('step', `${at}`);
   const from = lastScriptedStep(session);
@@ -71,7 +71,7 @@ export function scriptIn(query: URLSearchParams): ScriptName | undefined {
 }
 
 /** Makes the query's moves in a new session of its script, and returns the step to show. Throws if it cannot. */
-export function follow(query: URLSearchParams, session: Session): number {
+export function follow(query: URLSearchParams, session: Playthrough): number {
   const stepIn = (field: string): number => {
     const text = query.get(field) ?? '0';
     const last = session.steps.length - 1;

@@ -2,7 +2,7 @@
 import { type ReactNode, useEffect, useId, useRef } from 'react';
 import { lastScriptedStep, type ScriptName } from '../course/address.js';
 import type { Lesson } from '../course/lessons.js';
-import { Session } from '../player/session.js';
+import { Playthrough } from '../player/session.js';
 import { blocksOf, freePlay, isFreePlay, lessonOf, lessons, scenarios } from './catalog.js';
 import { addressWith } from './host.js';
 import type { Player } from './use-player.js';
@@ -82,7 +82,7 @@ function Parts({ lesson, player }: Props & { readonly lesson: Lesson }) {
   const current = narrationOf(player);
   // The reader's own moves have replaced the later parts of this session.
   const open = (heading: string) => {
-    const { steps } = new Session(blocksOf(script));
+    const { steps } = new Playthrough(blocksOf(script));
     load(
       script,
       steps.findIndex(({ move }) => move.narration === heading),

@@ -3,13 +3,13 @@ import { useEffect, useState } from 'react';
 import { prefersReducedMotion } from '../../inspector/page/browser.js';
 import { follow, lastScriptedStep, queryOf, scriptIn, type ScriptName, STEPS_MAX } from '../course/address.js';
 import { explain, isRoutine, type Sentence } from '../explain/step.js';
-import { Session, type Step } from '../player/session.js';
+import { Playthrough, type Step } from '../player/session.js';
 import { blocksOf, firstLesson } from './catalog.js';
 import { currentQuery, onHistoryMove, pushQuery, replaceQuery } from './host.js';
 
 interface State {
   readonly script: ScriptName;
-  readonly session: Session;
+  readonly session: Playthrough;
   readonly at: number;
   /** The reader came from the step before, so the picture moves from there. */
   readonly hasAdvanced: boolean;
@@ -44,7 +44,7 @@ export const speeds = [0.5, 1, 2, 4];
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 function loaded(script: ScriptName, at = 0): State {
-  return { script, session: new Session(blocksOf(script)), at, hasAdvanced: false, playsTo: null, error: '' };
+  return { script, session: new Playthrough(blocksOf(script)), at, hasAdvanced: false, playsTo: null, error: '' };
 }
 
 /** A faulty address opens its script from the start, or else the first lesson. */

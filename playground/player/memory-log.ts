@@ -11,7 +11,7 @@ import type {
 } from '../../common/raft-types.js';
 import { index, term } from '../../common/raft-types.js';
 
-const bytesOf = (entry: Entry): number => (entry.kind === 'command' ? entry.data.length + 32 : 128);
+const entrySize = (entry: Entry): number => (entry.kind === 'command' ? entry.data.length + 32 : 128);
 
 export class MemoryLog implements LogView {
   start: SnapshotMark;
@@ -34,7 +34,7 @@ export class MemoryLog implements LogView {
   }
 
   get bytes(): number {
-    return this.entries.reduce((sum, entry) => sum + bytesOf(entry), 0);
+    return this.entries.reduce((sum, entry) => sum + entrySize(entry), 0);
   }
 
   termAt(at: Index): Term | undefined {
@@ -49,7 +49,7 @@ export class MemoryLog implements LogView {
       const entry = this.entries[at - this.start.index - 1];
       if (entry === undefined) break;
       found.push(entry);
-      bytes += bytesOf(entry);
+      bytes += entrySize(entry);
       if (bytes >= bytes_max) break;
     }
     return found;

@@ -32,7 +32,7 @@ const stepwise = /^(stabilize|deliver|write|report)\b[^;]*$/;
 const printing = /^(status|log|messages)\b/;
 const interruption = new Error('the reader left the command here');
 
-export class Session {
+export class Playthrough {
   steps: Step[] = [];
   private events: Handled[] = [];
   private lost: Waiting[] = [];
@@ -113,7 +113,7 @@ export class Session {
  * The last change of role up to the step `at`, with all members that made it in that step and still have the role.
  * Undefined if no member has, or the change was in an earlier part of the script.
  */
-export function lastRoleChange({ steps }: Session, at: number) {
+export function lastRoleChange({ steps }: Playthrough, at: number) {
   const now = steps[at];
   const part = steps.slice(0, at + 1).filter(({ move, isStart }) => !isStart && move.narration === now?.move.narration);
   const changesOf = ({ events }: Step) =>

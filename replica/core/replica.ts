@@ -29,7 +29,7 @@ import { overloadWarning } from '../../actors/shared/logging/overload-warning.js
 import { readLanes } from '../../common/overload/read-lanes.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';
-import type { Answered, ClusterWatch, WatchListener } from '../../transport/etcd-api/cluster-port.js';
+import type { Answered, ClusterWatch, WatcherCallbacks } from '../../transport/etcd-api/cluster-port.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import { ownWatches } from '../../server/cluster-client/own-watches.js';
@@ -267,7 +267,7 @@ export class Replica {
     return this.options.store.eventsFrom;
   }
 
-  watch(given: WatchCreate, listener: WatchListener): ClusterWatch {
+  watch(given: WatchCreate, listener: WatcherCallbacks): ClusterWatch {
     const { revision, floor } = this.#tracker;
     // [safety] A watcher that starts "now" must not get events from before an answer that was passed on.
     const isBehind = given.start_revision === 0 && this.isConnected && revision < floor;

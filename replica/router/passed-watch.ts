@@ -25,11 +25,11 @@
 import { errorOf, isError, type QuorateError, withoutDetail } from '../../common/api/errors.js';
 import type { Header } from '../../common/api/store-types.js';
 import type { WatchCreate } from '../../common/api/watch-types.js';
-import type { ClusterWatch, WatchEnd, WatchListener } from '../../transport/etcd-api/cluster-port.js';
+import type { ClusterWatch, WatchEnd, WatcherCallbacks } from '../../transport/etcd-api/cluster-port.js';
 import type { Replica } from '../core/replica.js';
 
 /** A watcher that ends before it is created. */
-export function refusedWatch(listener: WatchListener, end: WatchEnd): ClusterWatch {
+export function refusedWatch(listener: WatcherCallbacks, end: WatchEnd): ClusterWatch {
   let isCancelled = false;
   queueMicrotask(() => {
     if (!isCancelled) listener.ended(end);
@@ -62,9 +62,9 @@ export class PassedWatch implements ClusterWatch {
   constructor(
     private readonly replica: Replica,
     private readonly create: WatchCreate,
-    private readonly listener: WatchListener,
+    private readonly listener: WatcherCallbacks,
     private readonly movable: Set<PassedWatch>,
-    open: (listener: WatchListener) => ClusterWatch,
+    open: (listener: WatcherCallbacks) => ClusterWatch,
   ) {
     this.#source = open(this.#relay((call, shown) => this.#enqueue(call, shown)));
   }
@@ -108,9 +108,9 @@ export class PassedWatch implements ClusterWatch {
   }
 
   /** A listener for the source, which hands each call to `deliver`. */
-  #relay(deliver: Deliver): WatchListener {
+  #relay(deliver: Deliver): WatcherCallbacks {
     const { listener } = this;
-    const response: WatchListener['response'] = (header, wire) =>
+    const response: WatcherCallbacks['response'] = (header, wire) =>
       deliver(() => listener.response?.(header, wire), { ...header, revision: wire.revision });
     return {
       ...(listener.response !== undefined && { response }),

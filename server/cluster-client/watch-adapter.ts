@@ -1,16 +1,16 @@
-/** Adapts a subscription to the etcd API's `WatchListener`. It buffers nothing: a slow listener pauses it. */
+/** Adapts a subscription to the etcd API's `WatcherCallbacks`. It buffers nothing: a slow listener pauses it. */
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { Header } from '../../common/api/store-types.js';
 import type { WatchCreate } from '../../common/api/watch-types.js';
-import type { ClusterWatch, WatchListener } from '../../transport/etcd-api/cluster-port.js';
+import type { ClusterWatch, WatcherCallbacks } from '../../transport/etcd-api/cluster-port.js';
 import {
   CompactedWatchError,
   type ConnectionState,
   type SharedResponse,
   type Subscriber,
   Subscription,
-  type WatchStream,
+  type SubscribedStream,
 } from '../../client/internal.js';
 
 export type WatchPhase = 'new' | 'attached' | 'detached' | 'ended';
@@ -27,10 +27,10 @@ export class WatchAdapter implements Subscriber, ClusterWatch {
 
   constructor(
     create: WatchCreate,
-    takeStream: (create: WatchCreate) => WatchStream,
+    takeStream: (create: WatchCreate) => SubscribedStream,
     connection: ConnectionState,
     principal: Principal,
-    private readonly listener: WatchListener,
+    private readonly listener: WatcherCallbacks,
     observe?: WatchObserver,
   ) {
     this.subscription = new Subscription(this, create, takeStream, connection, principal);

@@ -36,7 +36,7 @@ export class RecentLines {
     const fields = fieldsOf(rest);
     const event = { at_ms, level, code: textOf(code), text: textOf(text), fields };
     this.#lines.push({ event, advice: textOf(advice), bytes: Buffer.byteLength(JSON.stringify(event)) });
-    while (bytesOf(this.#lines) > BYTES_MAX) this.#dropOne();
+    while (totalBytes(this.#lines) > BYTES_MAX) this.#dropOne();
   }
 
   events(): readonly LoggedEvent[] {
@@ -72,7 +72,7 @@ function fieldsOf(given: Record<string, unknown>): LoggedEvent['fields'] {
   }
 }
 
-const bytesOf = (lines: readonly Line[]): number => lines.reduce((sum, { bytes }) => sum + bytes, 0);
+const totalBytes = (lines: readonly Line[]): number => lines.reduce((sum, { bytes }) => sum + bytes, 0);
 
 function largestGroup(lines: readonly Line[], by: 'code' | 'text'): readonly Line[] {
   const sizes = new Map<string, number>();

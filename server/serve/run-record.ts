@@ -69,7 +69,7 @@ class RunRecord {
   }
 
   #content(): Buffer {
-    return bytesOf({ ...this.#run, warnings: this.#lines.warnings() });
+    return encodeRun({ ...this.#run, warnings: this.#lines.warnings() });
   }
 
   /** Writes in the background, because a disk that stands still must not hold up the event loop. */
@@ -100,10 +100,10 @@ class RunRecord {
 }
 
 /** The content of the file, padded to its size. The oldest warnings are dropped until the rest fits. */
-function bytesOf(run: LastRun): Buffer {
+function encodeRun(run: LastRun): Buffer {
   const text = JSON.stringify(run);
   if (Buffer.byteLength(text) > FILE_BYTES && run.warnings.length > 0) {
-    return bytesOf({ ...run, warnings: run.warnings.slice(1) });
+    return encodeRun({ ...run, warnings: run.warnings.slice(1) });
   }
   const bytes = Buffer.alloc(FILE_BYTES, ' ');
   bytes.write(text);

@@ -111,16 +111,16 @@ function appendEntry(content: LogContent, entry: Entry): void {
 function moveStart(content: LogContent, mark: SnapshotMark): void {
   content.start = mark;
   const dropped = content.entries.splice(0, Math.max(0, mark.index + 1 - content.first));
-  content.bytes -= bytesOf(dropped);
+  content.bytes -= entriesSize(dropped);
   if (content.entries.length === 0) content.first = Math.max(mark.index + 1, content.first + dropped.length);
   else content.first += dropped.length;
 }
 
 function dropFrom(content: LogContent, at: number): void {
-  content.bytes -= bytesOf(content.entries.splice(at));
+  content.bytes -= entriesSize(content.entries.splice(at));
 }
 
-const bytesOf = (entries: readonly Entry[]): number =>
+const entriesSize = (entries: readonly Entry[]): number =>
   entries.reduce((sum, entry) => sum + encodedEntryBytes(entry), 0);
 
 /** [safety] No index is missing between where the log starts and where it ends. */

@@ -58,7 +58,7 @@ async function estimate({ index, flushed, engine }: StoreState): Promise<UsageEs
   await readSizes(engine, strata);
 
   const total_bytes = flushed.record_bytes + flushed.records * ROW_BYTES;
-  const bytesOf = ({ records, read }: Stratum): number =>
+  const stratumSize = ({ records, read }: Stratum): number =>
     stride *
     records *
     (read.records > 0 ? ROW_BYTES + read.bytes / read.records : total_bytes / (flushed.records || 1));
@@ -68,12 +68,12 @@ async function estimate({ index, flushed, engine }: StoreState): Promise<UsageEs
   // The sample may miss a few keys that have most of the history. Then use the total minus the current records.
   const history_bytes =
     old_sampled >= old_records / 2
-      ? (sum(old, bytesOf) * old_records) / (old_sampled || 1)
-      : total_bytes - sum(current, bytesOf);
+      ? (sum(old, stratumSize) * old_records) / (old_sampled || 1)
+      : total_bytes - sum(current, stratumSize);
   const bounded = (bytes: number): number => Math.round(Math.max(0, Math.min(total_bytes, bytes)));
   const prefixes = [...groupBy(strata, ({ prefix }) => prefix)]
     .filter(([prefix]) => prefix !== '')
-    .map(([prefix, parts]) => ({ prefix: fromLatin1(prefix), bytes: bounded(sum(parts, bytesOf)) }))
+    .map(([prefix, parts]) => ({ prefix: fromLatin1(prefix), bytes: bounded(sum(parts, stratumSize)) }))
     .sort((a, b) => b.bytes - a.bytes);
   return { history_bytes: bounded(history_bytes), prefixes: prefixes.slice(0, PREFIXES_SHOWN) };
 }

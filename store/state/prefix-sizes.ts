@@ -17,7 +17,7 @@ export const PUT_RECORD_BYTES = ROW_BYTES + recordLayout.putHead;
 export class PrefixCounts {
   readonly #byPattern: ReadonlyMap<string, Counters>;
   /** Prefixes share a counter although many counters are free again. Only a recount can separate them. */
-  isCrowded = false;
+  needsRecount = false;
   /** The bytes of all keys' put records. They are counted only while there is a rule. */
   put_bytes = 0;
 
@@ -42,7 +42,7 @@ export class PrefixCounts {
       counter.keys += keys;
       if (bytes >= 0 || counter.bytes > 0) continue;
       counters.delete(prefix);
-      this.isCrowded ||= counters.has(OTHERS) && counters.size < 0.9 * SCOPES_PER_RULE_MAX;
+      this.needsRecount ||= counters.has(OTHERS) && counters.size < 0.9 * SCOPES_PER_RULE_MAX;
     }
   }
 
@@ -101,7 +101,7 @@ export class PrefixSizes {
   next: PrefixCounts | null = null;
 
   get isCountDue(): boolean {
-    return this.current.rules !== this.wanted || this.current.isCrowded;
+    return this.current.rules !== this.wanted || this.current.needsRecount;
   }
 
   /** `isEmpty`: the store has no records to count. */

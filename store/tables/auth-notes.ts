@@ -57,8 +57,8 @@ export class AuthNotesTable implements ReplicatedTable, AuthNotes {
   }
 
   #set(name: string, text: string | undefined): void {
-    const bytesOf = (row?: string): number => (row === undefined ? 0 : name.length + row.length + ROW_BYTES);
-    this.bytes += bytesOf(text) - bytesOf(this.#rows.get(name));
+    const rowSize = (row?: string): number => (row === undefined ? 0 : name.length + row.length + ROW_BYTES);
+    this.bytes += rowSize(text) - rowSize(this.#rows.get(name));
     if (text === undefined) {
       this.#rows.delete(name);
       return;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { diffValues } from '../../client/index.js';
 import { shownDifference } from '../../inspector/keys/diff-lines.js';
 import { keyBytes, keyText } from '../../inspector/keys/key-text.js';
-import { bytesOf, editableOf } from '../../inspector/page/model/editable.js';
+import { encodeEditable, editableOf } from '../../inspector/page/model/editable.js';
 import { withFolder } from '../../inspector/page/model/key-paths.js';
 import { hexDump, indentJson, textPart } from '../../inspector/page/model/value-formats.js';
 import { concatBytes, fromText } from '../../common/base/bytes.js';
@@ -25,10 +25,10 @@ test('a draft has no carriage return for a text area to lose, and gives the same
   for (const value of samples) {
     const editable = editableOf(value);
     assert.ok(editable.format !== 'bytes' && !editable.text.includes('\r'));
-    assert.deepEqual(bytesOf(editable), value);
+    assert.deepEqual(encodeEditable(editable), value);
   }
   assert.equal(editableOf(new Uint8Array(300_000)).format, 'bytes');
-  for (const text of ['0 a', 'zz']) assert.ok(bytesOf({ format: 'hex', text }) instanceof Error);
+  for (const text of ['0 a', 'zz']) assert.ok(encodeEditable({ format: 'hex', text }) instanceof Error);
 });
 
 test('indenting JSON changes only its white space', () => {

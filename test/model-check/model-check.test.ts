@@ -12,7 +12,7 @@ import { checkedCounterexample } from '../../playground/course/counterexample.js
 import { explain } from '../../playground/explain/step.js';
 import type { RaftMachine } from '../../playground/player/raft-actor.js';
 import { parse, play, print } from '../../playground/player/scenario.js';
-import { Session } from '../../playground/player/session.js';
+import { Playthrough } from '../../playground/player/session.js';
 import type { Configuration } from './configuration.js';
 import { configurations } from './configurations.js';
 import { scenarioOf } from './counterexample.js';
@@ -74,7 +74,7 @@ describe('a violation is found, and its scenario plays on the broken chart', () 
       assert.equal(result.violation?.property, property);
       const scenario = scenarioOf(named(name), machine, result);
       assert.equal(print(play(parse(scenario), machine).blocks), scenario);
-      const { steps } = new Session(parse(scenario), machine);
+      const { steps } = new Playthrough(parse(scenario), machine);
       for (const [i, each] of steps.entries()) assert.ok(explain(each, steps[i - 1]).length > 0);
       assert.ok(steps.at(-1)?.move.narration?.startsWith(`${property} is violated`));
     });
@@ -88,7 +88,8 @@ test('the counterexample of figure 8 commits an entry and then elects a leader w
   assert.match(scenario, /^ {2}apply \[2\/t2 "e2"\]$[^]*^3 leader\S* t5 [^]*^3 log .*\n.*\n {2}2\/t3 "e2b"/m);
   const repaired = print(play(parse(scenario)).blocks);
   assert.doesNotMatch(repaired, /apply \[2\/t2/);
-  const endingOf = (text: string) => new Session(checkedCounterexample(parse(text))).steps.at(-1)?.move.narration ?? '';
+  const endingOf = (text: string) =>
+    new Playthrough(checkedCounterexample(parse(text))).steps.at(-1)?.move.narration ?? '';
   assert.match(endingOf(scenario), /no longer plays as recorded/, 'the playground claims no violation with the rule');
   assert.match(endingOf(repaired), /^Leader Completeness/, 'it plays to the end what plays as recorded');
 });

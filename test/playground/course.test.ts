@@ -5,14 +5,15 @@ import test from 'node:test';
 import { follow, queryOf, scriptIn } from '../../playground/course/address.js';
 import { lessonsOf } from '../../playground/course/lessons.js';
 import { clientsOf } from '../../playground/player/client.js';
-import { lastRoleChange, type Session, type Step } from '../../playground/player/session.js';
+import { lastRoleChange, type Playthrough, type Step } from '../../playground/player/session.js';
 import { act, lessonSession, said } from './support.js';
 
 const lessons = lessonsOf(readFileSync('docs/raft-step-by-step.md', 'utf8'));
 const transitions = readFileSync('docs/reference/raft.md', 'utf8');
 
 /** The step at which "Next" comes to rest. */
-const restOf = ({ steps }: Session, heading: string) => steps.findLastIndex(({ move }) => move.narration === heading);
+const restOf = ({ steps }: Playthrough, heading: string) =>
+  steps.findLastIndex(({ move }) => move.narration === heading);
 
 /**
  * For each part of each lesson, in order: what its steps must say for the guide's text to be true. What follows

@@ -2,18 +2,18 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { parse } from '../../playground/player/scenario.js';
-import { Session } from '../../playground/player/session.js';
+import { Playthrough } from '../../playground/player/session.js';
 import { newestLeader } from '../../playground/player/view.js';
 import { readScenario, scenarioNames } from '../scenarios/files.js';
 import { act, said, stepUntil } from './support.js';
 
-const withLeader = (): Session => new Session(parse('nodes 3; campaign 1; stabilize'));
+const withLeader = (): Playthrough => new Playthrough(parse('nodes 3; campaign 1; stabilize'));
 
-const storyOf = (session: Session): string => session.steps.map((_, at) => said(session, at)).join('\n');
+const storyOf = (session: Playthrough): string => session.steps.map((_, at) => said(session, at)).join('\n');
 
 test('every step of every scenario is explained in whole sentences', () => {
   for (const name of scenarioNames()) {
-    const story = storyOf(new Session(readScenario(name)));
+    const story = storyOf(new Playthrough(readScenario(name)));
     assert.doesNotMatch(story, /undefined|null|NaN|\[object|members? [,.]| {2}|[^.]$/m, name);
   }
 });
@@ -29,7 +29,7 @@ test('each kind of refusal and of stepping down has its own reason', () => {
     'election/leader-gone': /is gone, so it did not wait for its timer/,
   };
   for (const [name, reason] of Object.entries(reasons)) {
-    assert.match(storyOf(new Session(readScenario(`${name}.txt`))), reason);
+    assert.match(storyOf(new Playthrough(readScenario(`${name}.txt`))), reason);
   }
 });
 
@@ -59,7 +59,7 @@ test('a crash loses what was only in memory, and a write of unknown outcome may 
 });
 
 test('entries that a snapshot replaces are not called lost, and its value arrives with it', () => {
-  const session = new Session(readScenario('snapshots/snapshot-slow-follower.txt'));
+  const session = new Playthrough(readScenario('snapshots/snapshot-slow-follower.txt'));
   assert.doesNotMatch(storyOf(session), /overwrote|lost entr/);
   const values = act(session, 'stabilize').members.map(({ storedValue }) => storedValue);
   assert.notEqual(values[0], null);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { parse, play } from '../../playground/player/scenario.js';
-import { Session } from '../../playground/player/session.js';
+import { Playthrough } from '../../playground/player/session.js';
 import { newestLeader } from '../../playground/player/view.js';
 import { readScenario, scenarioNames } from '../scenarios/files.js';
 import { act, stepUntil } from './support.js';
@@ -10,7 +10,7 @@ import { act, stepUntil } from './support.js';
 test('every scenario shows all its comments, and ends with the terms and commits that its test reaches', () => {
   for (const name of scenarioNames()) {
     const blocks = readScenario(name);
-    const session = new Session(blocks);
+    const session = new Playthrough(blocks);
     for (const line of blocks.flatMap(({ comment }) => comment)) {
       assert.ok(
         session.steps.some(({ move }) => move.narration?.includes(line.slice(1).trim())),
@@ -26,7 +26,7 @@ test('every scenario shows all its comments, and ends with the terms and commits
 });
 
 test('a command continues from the step that is shown, also in the middle of another command', () => {
-  const session = new Session(readScenario('election/campaign.txt'));
+  const session = new Playthrough(readScenario('election/campaign.txt'));
   for (const [at, { members, messages }] of [...session.steps.entries()].reverse()) {
     session.act(at, 'status');
     assert.equal(session.steps.length, at + 2);
@@ -35,13 +35,13 @@ test('a command continues from the step that is shown, also in the middle of ano
 });
 
 test('a command that fails halfway leaves no change', () => {
-  const session = new Session(parse('nodes 3'));
+  const session = new Playthrough(parse('nodes 3'));
   assert.throws(() => act(session, 'crash 1 9'), /no node 9/);
   assert.equal(act(session, 'status').members[0]?.role, 'follower');
 });
 
 test('the minority of a partition replicates an entry, cannot commit it, and loses it later', () => {
-  const session = new Session(parse('nodes 5\ncampaign 1\nstabilize'));
+  const session = new Playthrough(parse('nodes 5\ncampaign 1\nstabilize'));
   const steps = Array<string>(80).fill('step');
   const third = (...commands: string[]) =>
     act(session, ...commands, ...steps).members.map(({ log }) => `${log[2]?.entry.kind} ${log[2]?.state}`);
@@ -52,7 +52,7 @@ test('the minority of a partition replicates an entry, cannot commit it, and los
 
 test('a failover is no split vote, also where two members have drawn the same timeout', () => {
   for (const script of ['nodes 3', 'nodes 5', 'nodes 3 heartbeat=4 seed=168', 'nodes 5 heartbeat=4 seed=168']) {
-    const session = new Session(parse(script));
+    const session = new Playthrough(parse(script));
     const elect = () => newestLeader(stepUntil(session, (step) => newestLeader(step) !== undefined)) ?? assert.fail();
     const first = elect();
     act(session, 'stabilize', `crash ${first.id}`);

@@ -13,7 +13,7 @@ import { openClusterClient } from '../../server/cluster-client/cluster-client.js
 import { Router } from '../../replica/router/router.js';
 import { Replica } from '../../replica/core/replica.js';
 import { resultOf } from '../../transport/etcd-api/service-context.js';
-import type { WatchListener } from '../../transport/etcd-api/cluster-port.js';
+import type { WatcherCallbacks } from '../../transport/etcd-api/cluster-port.js';
 import type { MorePorts } from '../../test-kit/testing/member.js';
 import { type MemoryCluster, startMemoryCluster } from '../../test-kit/testing/memory-cluster.js';
 import { memoryDirectory } from '../store/replica/replica-directory.js';
@@ -133,7 +133,7 @@ function callsOf(router: Router) {
 export function watch(at: Replica | Router, startRevision = 0, prefix = '/a/') {
   const seen: string[] = [];
   const create = toCreate(prefix, { prefix: true, startRevision, prevKv: true });
-  const listener: WatchListener = {
+  const listener: WatcherCallbacks = {
     created: (_, revision) => seen.push(`created ${revision}`),
     fragment: ignore,
     dropFragments: ignore,

@@ -11,7 +11,7 @@ import { fromText, toText } from '../../common/base/bytes.js';
 import type { ClusterClient } from '../../server/cluster-client/cluster-client.js';
 import type { Replica } from '../../replica/core/replica.js';
 import { Router } from '../../replica/router/router.js';
-import type { Answered, ClusterPort, WatchListener } from '../../transport/etcd-api/cluster-port.js';
+import type { Answered, ClusterPort, WatcherCallbacks } from '../../transport/etcd-api/cluster-port.js';
 
 const UNREACHED = 99;
 const how = { principal: ANONYMOUS, timeout_ms: 1_000 };
@@ -46,7 +46,7 @@ function routed(cluster: Partial<ClusterPort>) {
     },
   } satisfies Partial<Replica>;
   const router = new Router(copy as unknown as Replica, cluster as ClusterClient);
-  const listener: WatchListener = {
+  const listener: WatcherCallbacks = {
     ...{ created: nothing, fragment: nothing, dropFragments: nothing, progress: nothing },
     events: (_header, revision) => void seen.push(`events ${revision}, floor ${store.floor}`),
     ended: ({ compact_revision }) => void seen.push(`compacted ${compact_revision}`),

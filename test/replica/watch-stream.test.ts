@@ -6,7 +6,7 @@ import type { Header } from '../../common/api/store-types.js';
 import type { WatchCreate, WatchEvent, WatchMessage } from '../../common/api/watch-types.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import { MergedStream } from '../../replica/nats-watches.js';
-import type { WatchListener } from '../../transport/etcd-api/cluster-port.js';
+import type { WatcherCallbacks } from '../../transport/etcd-api/cluster-port.js';
 import type { WatchStream } from '../../transport/ports/client-api.js';
 import { manualClock } from '../client/manual-clock.js';
 
@@ -16,7 +16,7 @@ const event = { event: { kv: { key: EMPTY, value: EMPTY } }, prev_kv: null } as 
 class Source {
   state = 'running';
   revision = 20;
-  constructor(readonly listener: WatchListener) {}
+  constructor(readonly listener: WatcherCallbacks) {}
   pause = () => void (this.state = 'paused');
   resume = () => void (this.state = 'running');
   cancel = () => void (this.state = 'cancelled');
@@ -33,7 +33,7 @@ function twoWatchers(window_bytes: number) {
     send: (message) => sent.push(message) && 1,
     close: () => undefined,
   };
-  const watch = (_create: unknown, _principal: unknown, listener: WatchListener): Source => {
+  const watch = (_create: unknown, _principal: unknown, listener: WatcherCallbacks): Source => {
     const source = new Source(listener);
     sources.push(source);
     listener.created(header, 5);

@@ -12,7 +12,7 @@ import { headerNames } from '../wire/codec.js';
 import { mayBeOurClient } from './headers.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 
-export interface Session {
+export interface ResponseSession {
   /** Receives a message sent to the session's subject. */
   receive(body: Uint8Array, message?: SessionMessage): void;
   /** The client no longer listens, as the empty message `notice` says. */
@@ -27,13 +27,13 @@ export const provesGone = (notice: SessionMessage): boolean =>
   notice.isNoResponders?.() === true || notice.header(headerNames.declined) !== '';
 
 /** The open sessions, by name. */
-export type Sessions = Map<string, Session>;
+export type Sessions = Map<string, ResponseSession>;
 
 export interface OpenSession {
   readonly name: string;
   readonly isOpen: boolean;
   /** Starts receiving, unless the session has already ended. */
-  begin(session: Session): void;
+  begin(session: ResponseSession): void;
   end(): void;
 }
 
@@ -67,13 +67,13 @@ export function openSession(
 }
 
 /** Keeps the confirmations of other subscribers from a session. */
-class ConfirmationFilter implements Session {
+class ConfirmationFilter implements ResponseSession {
   /** `doubted`: an empty message has come. `confirmed`: the client has outlived it, so it was another subscriber's. */
   #state: 'quiet' | 'doubted' | 'confirmed' = 'quiet';
   #timer: unknown;
 
   constructor(
-    private readonly session: Session,
+    private readonly session: ResponseSession,
     private readonly isOurClient: boolean,
     private readonly clock: Clock,
   ) {}

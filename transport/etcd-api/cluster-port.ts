@@ -26,7 +26,7 @@ export interface RequestOptions {
 }
 
 /** Receives one watcher's notifications in order; `ended` is the last. */
-export interface WatchListener {
+export interface WatcherCallbacks {
   /** The watcher was accepted, and watches from the state at `revision`. */
   created(header: Header, revision: number): void;
   /** The first events of a large response, which `events` completes. Watchers that share it get the same lists. */
@@ -91,7 +91,7 @@ export interface ClusterPort {
    */
   hasLostLeader(): Promise<boolean>;
   /** Many watchers share a stream from one member. Without a leader it waits. */
-  watch(create: WatchCreate, principal: Principal, listener: WatchListener): ClusterWatch;
+  watch(create: WatchCreate, principal: Principal, listener: WatcherCallbacks): ClusterWatch;
   /**
    * Waits in the queue of keys below `name` until the lease's own key, `name/LEASE`, is the oldest. Deletes the key if
    * the signal aborts.

@@ -58,12 +58,12 @@ export class Upkeep {
       await disk.remove(path);
       ports.logger.info('old archive file removed', { file: path });
     }
-    this.bytes = bytesOf(localFiles);
+    this.bytes = totalBytes(localFiles);
     const { restorable } = expiredCount === 0 ? survey : await this.#survey();
     const isRestorable = restorable.some(({ last }) => last >= archived);
     // The next backup must exist before --archive-bytes removes the changes that follow the newest one.
     const sinceBackup = localFiles.filter(({ revision }) => revision > (backups.at(-1)?.revision ?? 0));
-    const staysRestorable = bytesOf(sinceBackup) < bytes_max / 2;
+    const staysRestorable = totalBytes(sinceBackup) < bytes_max / 2;
     this.#needsBackupOf = isRestorable && staysRestorable ? 0 : archived;
   }
 
@@ -77,5 +77,5 @@ export class Upkeep {
   }
 }
 
-const bytesOf = (files: readonly { readonly bytes: number }[]): number =>
+const totalBytes = (files: readonly { readonly bytes: number }[]): number =>
   files.reduce((sum, { bytes }) => sum + bytes, 0);

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { rootToken } from '../../../server/auth/as-root.js';
 import { signerOf } from '../../../server/auth/secrets.js';
-import { besides, namesIn, type Settings, shownServers } from '../../../server/config/client-settings.js';
+import { notOverridden, namesIn, type Settings, shownServers } from '../../../server/config/client-settings.js';
 import { readConfigFile } from '../../../server/config/config-file.js';
 import { ConfigError } from '../../../server/config/config.js';
 import { bare, readPath } from '../../../server/config/spellings.js';
@@ -76,7 +76,7 @@ function natsLogin(file: Settings, run: LastRun, given: Settings): Settings {
   if (run.servers === '') return new Map();
   const isAsNode = IDENTITY_FLAGS.every((flag) => !given.has(flag) || given.get(flag) === file.get(flag));
   if (!isAsNode || secretsIn(namesIn(given.get('servers') ?? '')) !== undefined) return new Map();
-  const added = new Map(besides(new Map([...file].filter(([flag]) => flag in natsOptions)), given));
+  const added = new Map(notOverridden(new Map([...file].filter(([flag]) => flag in natsOptions)), given));
   const hasLogin = [...IDENTITY_FLAGS, 'cert'].some((flag) => file.has(flag));
   // The nodes' NATS user may subscribe to no other inbox.
   if (hasLogin && !given.has('inbox-prefix')) added.set('inbox-prefix', `${etcdApiInbox(run.cluster_name)}.doctor`);

@@ -1,6 +1,6 @@
 /** `compaction`: forgets the history before a revision. */
 import type { Command } from 'commander';
-import { CommandFailure, exitCodes, wrongWords } from '../command-error.js';
+import { CommandFailure, exitCodes, usageWithExample } from '../command-error.js';
 import { boolFlag } from '../command-line/flags.js';
 import { parseInt64, toCount } from '../go-format/numbers.js';
 import { defineCommand } from '../command-context.js';
@@ -18,7 +18,7 @@ export const compactionCommand = (): Command =>
 const compaction: Run<CompactionFlags> = async (context, words, { physical }) => {
   const [word] = words;
   if (word === undefined || words.length > 1) {
-    throw wrongWords('compaction command needs 1 argument', 'the first revision to keep', 'compaction 42');
+    throw usageWithExample('compaction command needs 1 argument', 'the first revision to keep', 'compaction 42');
   }
   const revision = revisionOf(word);
   await (await context.client()).kv.compact(toCount(revision), { physical });

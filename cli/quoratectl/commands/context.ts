@@ -1,9 +1,9 @@
 /** `context save | select | unselect | ls | show | rm | edit`: named settings, as the NATS command line has them. */
 import { resolve } from 'node:path';
 import type { Command, Option } from 'commander';
-import { lackOf, savedContexts } from '../settings/context-files.js';
+import { whyIncomplete, savedContexts } from '../settings/context-files.js';
 import type { Contexts } from '../settings/context-files.js';
-import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-error.js';
+import { badArguments, CommandFailure, exitCodes, usageWithExample } from '../command-error.js';
 import { boolFlag, takesFile, textFlag } from '../command-line/flags.js';
 import { contextFlags, DEFAULT_SERVERS, shownSetting } from '../globals.js';
 import { shownServers } from '../../../server/config/client-settings.js';
@@ -14,7 +14,7 @@ import { tabular } from '../output/printer.js';
 import type { Rows } from '../output/table.js';
 import { defineCommand, defineGroup } from '../command-context.js';
 import type { Run, CommandContext } from '../command-context.js';
-import { besides } from '../../../server/config/client-settings.js';
+import { notOverridden } from '../../../server/config/client-settings.js';
 
 const saveDescription = `Saves the global flags of this command line, and their environment variables, under a name. An
 existing context keeps its other settings; an empty flag removes one. Files are saved as paths.
@@ -50,7 +50,7 @@ const contextsOf = ({ environment }: CommandContext): Contexts => savedContexts(
 function nameIn(words: readonly string[], command: string, example = `context ${command} prod`): string {
   const [name] = words;
   if (name !== undefined && words.length === 1) return name;
-  throw wrongWords(`context ${command} needs 1 argument`, 'the name of a context', example);
+  throw usageWithExample(`context ${command} needs 1 argument`, 'the name of a context', example);
 }
 
 const save: Run<SaveFlags> = async (context, words, { description, select: isSelected }) => {
@@ -60,13 +60,13 @@ const save: Run<SaveFlags> = async (context, words, { description, select: isSel
   const given = givenSettings(context);
   const known = contexts.names().includes(name);
   if (given.size === 0 && description === '' && !known) {
-    throw wrongWords(`there is nothing to save in ${contexts.fileOf(name)}`, 'global flags', example);
+    throw usageWithExample(`there is nothing to save in ${contexts.fileOf(name)}`, 'global flags', example);
   }
-  const settings = new Map([...(known ? besides(contexts.readAsItIs(name), given) : []), ...given]);
+  const settings = new Map([...(known ? notOverridden(contexts.readAsItIs(name), given) : []), ...given]);
   if (description !== '') settings.set('description', description);
   for (const [flag, text] of settings) if (text === '') settings.delete(flag);
-  if (lackOf(settings) !== undefined) {
-    if (known && given.size === 0) contexts.read(name); // an emptied context is not repaired with defaults
+  if (whyIncomplete(settings) !== undefined) {
+    if (known && given.size === 0) contexts.requireValid(name); // an emptied context is not repaired with defaults
     settings.set('servers', DEFAULT_SERVERS);
   }
   await contexts.save(name, settings);
@@ -92,7 +92,7 @@ function textToKeep(option: Option, text: string): string {
 const select: Run<unknown> = async (context, words) => {
   const name = nameIn(words, 'select');
   const contexts = contextsOf(context);
-  contexts.read(name);
+  contexts.requireValid(name);
   await contexts.select(name);
   await showContext(context, name);
 };
@@ -102,7 +102,7 @@ const unselect: Run<unknown> = async (context) => contextsOf(context).select(und
 const remove: Run<unknown> = async (context, words) => {
   const name = nameIn(words, 'rm');
   const contexts = contextsOf(context);
-  if (!contexts.names().includes(name)) contexts.read(name); // the error lists the contexts
+  contexts.requireExisting(name);
   contexts.remove(name);
   if (contexts.selected() !== name) return;
   await contexts.select(undefined);
@@ -112,7 +112,7 @@ const remove: Run<unknown> = async (context, words) => {
 const edit: Run<unknown> = async (context, words) => {
   const name = nameIn(words, 'edit');
   const contexts = contextsOf(context);
-  if (!contexts.names().includes(name)) contexts.read(name); // the error lists the contexts
+  contexts.requireExisting(name);
   const { VISUAL = '', EDITOR = '' } = context.environment;
   const editor = VISUAL || EDITOR || 'vi';
   // A shell runs the editor, because the variable may hold more than a program's name: `code --wait`.
@@ -120,7 +120,7 @@ const edit: Run<unknown> = async (context, words) => {
   const { error } = await context.terminal.run({ words: line, environment: {}, readsInput: true });
   if (error !== '')
     throw new CommandFailure(exitCodes.error, `${editor}: ${error}; set VISUAL or EDITOR to another editor`);
-  contexts.read(name);
+  contexts.requireValid(name);
 };
 
 /* ---- what is shown ----------------------------------------------------------------------------------------------- */

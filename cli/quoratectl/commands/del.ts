@@ -10,7 +10,7 @@ import type { Output } from '../output/printer.js';
 import { field, headerFields, headerShape, pairFields, pairLines, pairShape } from '../output/response-parts.js';
 import { defineCommand } from '../command-context.js';
 import type { Run, ToBytes } from '../command-context.js';
-import { wrongWords } from '../command-error.js';
+import { usageWithExample } from '../command-error.js';
 import { boolFlag } from '../command-line/flags.js';
 import type { Terminal } from '../terminal/terminal.js';
 import { prefixAndFromKey, rangeOf } from './get.js';
@@ -46,7 +46,11 @@ const WARNING_DELAY_MS = 2_000;
 export async function delOperation(words: readonly string[], flags: DelFlags, toBytes: ToBytes, terminal: Terminal) {
   const [keyWord, endWord] = words;
   if (keyWord === undefined || words.length > 2) {
-    throw wrongWords('del command needs one argument as key and an optional argument as range_end', 'a key', 'del foo');
+    throw usageWithExample(
+      'del command needs one argument as key and an optional argument as range_end',
+      'a key',
+      'del foo',
+    );
   }
   if (flags.prefix && flags.fromKey) throw prefixAndFromKey();
   const { key, options } = rangeOf(keyWord, endWord, flags, toBytes);

@@ -6,7 +6,7 @@ import { recentEventLines } from '../../../doctor/recent-events.js';
 import type { Diagnosis, Finding } from '../../../doctor/rules/examination.js';
 import { type Output, unsupportedFormat } from '../output/printer.js';
 import { defineCommand, type Run } from '../command-context.js';
-import { SilentFailure, wrongWords } from '../command-error.js';
+import { SilentFailure, usageWithExample } from '../command-error.js';
 import { flagValues } from '../command-line/arguments.js';
 import type { Globals } from '../globals.js';
 
@@ -33,7 +33,7 @@ export const doctorCommand = (): Command =>
   defineCommand('doctor', 'Diagnose the cluster, and suggest fixes', doctor).summary(description);
 
 const doctor: Run<unknown> = async (context, words) => {
-  if (words.length > 0) throw wrongWords('too many arguments for doctor', 'none', 'doctor -w json');
+  if (words.length > 0) throw usageWithExample('too many arguments for doctor', 'none', 'doctor -w json');
   const format = context.format();
   if (format !== 'simple' && format !== 'json') throw unsupportedFormat(format);
   const globalsWith = (added: Settings): Globals =>

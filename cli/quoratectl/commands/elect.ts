@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { fromText } from '../../../common/base/bytes.js';
 import { defineCommand } from '../command-context.js';
 import type { Run, CommandContext } from '../command-context.js';
-import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-error.js';
+import { badArguments, CommandFailure, exitCodes, usageWithExample } from '../command-error.js';
 import { boolFlag } from '../command-line/flags.js';
 import { getOutput } from './get.js';
 import { showHeld, unlessInterrupted, untilInterrupted, whileHeld } from './lock.js';
@@ -19,7 +19,7 @@ const elect: Run<{ readonly listen: boolean }> = async (context, words, { listen
   const [name, proposal] = words;
   if (name === undefined || words.length > 2) {
     const needed = 'elect takes one election name argument and an optional proposal argument';
-    throw wrongWords(needed, 'a name and the value to publish as leader', 'elect scheduler host1');
+    throw usageWithExample(needed, 'a name and the value to publish as leader', 'elect scheduler host1');
   }
   if (proposal === undefined && !listen) {
     throw badArguments('no proposal argument but -l not set; add a proposal to campaign, or -l to observe');

@@ -17,7 +17,7 @@ import {
 } from '../output/response-parts.js';
 import { defineCommand } from '../command-context.js';
 import type { Run, ToBytes } from '../command-context.js';
-import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-error.js';
+import { badArguments, CommandFailure, exitCodes, usageWithExample } from '../command-error.js';
 import { boolFlag, choiceFlag, countFlag } from '../command-line/flags.js';
 import { takes } from '../../../common/base/suggestions.js';
 import { revisionFlag, revisionOf } from './history/revision-flag.js';
@@ -87,7 +87,11 @@ export const prefixAndFromKey = (): CommandFailure =>
 export function getOperation(words: readonly string[], flags: GetFlags, toBytes: ToBytes) {
   const [keyWord, endWord] = words;
   if (keyWord === undefined) {
-    throw wrongWords('get command needs one argument as key and an optional argument as range_end', 'a key', 'get foo');
+    throw usageWithExample(
+      'get command needs one argument as key and an optional argument as range_end',
+      'a key',
+      'get foo',
+    );
   }
   if (flags.prefix && flags.fromKey) throw prefixAndFromKey();
   if (flags.keysOnly && flags.countOnly) {

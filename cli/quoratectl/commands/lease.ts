@@ -26,7 +26,7 @@ import type { Output, Printer } from '../output/printer.js';
 import { field, headerFields, headerShape, idText } from '../output/response-parts.js';
 import { defineCommand, defineGroup } from '../command-context.js';
 import type { Run } from '../command-context.js';
-import { badArguments, CommandFailure, exitCodes, wrongWords, lossWarning } from '../command-error.js';
+import { badArguments, CommandFailure, exitCodes, usageWithExample, lossWarning } from '../command-error.js';
 import { boolFlag, timeFlag } from '../command-line/flags.js';
 import type { Terminal } from '../terminal/terminal.js';
 
@@ -70,7 +70,7 @@ function grantedTtlMs(words: readonly string[], flag_ms: number): number {
     return flag_ms;
   }
   if (word === undefined || words.length > 1) {
-    throw wrongWords('lease grant command needs TTL argument', 'a TTL in seconds', 'lease grant 60');
+    throw usageWithExample('lease grant command needs TTL argument', 'a TTL in seconds', 'lease grant 60');
   }
   try {
     return Math.max(1, toCount(parseInt64(word, 10) * 1_000n));
@@ -139,7 +139,7 @@ async function untilLost(terminal: Terminal, print: Printer<KeepAliveResponse>, 
 function leaseArgument(words: readonly string[], command: string, needed: string): bigint {
   const [word] = words;
   if (word === undefined || words.length > 1) {
-    throw wrongWords(needed, 'an ID from lease list', `lease ${command} 326963a02758b527`);
+    throw usageWithExample(needed, 'an ID from lease list', `lease ${command} 326963a02758b527`);
   }
   try {
     return parseInt64(word, 16);

@@ -6,7 +6,7 @@ import { EMPTY, fromText } from '../../../common/base/bytes.js';
 import type { Held } from '../cluster/lock-session.js';
 import { defineCommand } from '../command-context.js';
 import type { Run, CommandContext } from '../command-context.js';
-import { CommandFailure, exitCodes, lossWarning, wrongWords } from '../command-error.js';
+import { CommandFailure, exitCodes, lossWarning, usageWithExample } from '../command-error.js';
 import { timeFlag } from '../command-line/flags.js';
 import { getOutput } from './get.js';
 
@@ -38,7 +38,7 @@ const lock: Run<{ readonly ttl: number; readonly killAfter: number }> = async (c
   const [name, ...program] = words;
   if (name === undefined) {
     const needed = 'lock takes a lock name argument and an optional command to execute';
-    throw wrongWords(needed, 'a name', 'lock nightly -- ./backup.sh');
+    throw usageWithExample(needed, 'a name', 'lock nightly -- ./backup.sh');
   }
   const signal = context.terminal.interruption();
   const client = await context.client();

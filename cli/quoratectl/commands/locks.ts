@@ -5,7 +5,7 @@ import type { LockList } from '../../../common/fields/lock-fields.js';
 import { shownBytes } from '../../../common/text/escaping.js';
 import { freeingCommand, lockTable } from '../../../common/tables/locks.js';
 import { defineCommand, type Run } from '../command-context.js';
-import { wrongWords } from '../command-error.js';
+import { usageWithExample } from '../command-error.js';
 import { leaseHex } from '../output/format-lease.js';
 import { alignedLines, type Output } from '../output/printer.js';
 
@@ -18,7 +18,7 @@ export const locksCommand = (): Command =>
     .summary(description);
 
 const locks: Run<unknown> = async (context, [prefix = '', ...rest]) => {
-  if (rest.length > 0) throw wrongWords('too many arguments for locks', 'at most a prefix', 'locks jobs/');
+  if (rest.length > 0) throw usageWithExample('too many arguments for locks', 'at most a prefix', 'locks jobs/');
   const client = await context.client();
   const list = await client.listLocks(fromText(prefix));
   await context.print(locksOutput, list);

@@ -5,7 +5,7 @@ import { counted, grouped } from '../../../common/text/amounts.js';
 import { shownBytes } from '../../../common/text/escaping.js';
 import type { FolderEntry } from '../cluster/list-folder.js';
 import { defineCommand, type Run } from '../command-context.js';
-import { badArguments, exitCodes, wrongWords } from '../command-error.js';
+import { badArguments, exitCodes, usageWithExample } from '../command-error.js';
 import { type Output, TABLE_ROWS_MAX, unsupportedFormat } from '../output/printer.js';
 
 const description = `A folder is the part of a key up to the next slash. Its count includes the keys at every depth.
@@ -18,7 +18,7 @@ export const lsCommand = (): Command =>
   defineCommand('ls', 'List the keys and folders of one level', ls, ['keys']).usage('[prefix]').summary(description);
 
 const ls: Run<unknown> = async (context, [prefix = '', ...rest]) => {
-  if (rest.length > 0) throw wrongWords('too many arguments for ls', 'at most a prefix', 'ls /app/');
+  if (rest.length > 0) throw usageWithExample('too many arguments for ls', 'at most a prefix', 'ls /app/');
   const { terminal } = context;
   const format = context.format();
   if (!(format in entriesOutput)) throw unsupportedFormat(format);

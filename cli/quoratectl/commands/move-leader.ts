@@ -4,7 +4,7 @@ import { parseHexUint64 } from '../go-format/numbers.js';
 import type { Output } from '../output/printer.js';
 import { defineCommand } from '../command-context.js';
 import type { Run } from '../command-context.js';
-import { badArguments, wrongWords } from '../command-error.js';
+import { badArguments, usageWithExample } from '../command-error.js';
 
 export const moveLeaderCommand = (): Command =>
   defineCommand('move-leader', 'Make another member the leader', moveLeader, ['memberIds']).usage('<member-id>');
@@ -29,7 +29,7 @@ const takesId = 'a member ID from member list';
 function memberArgument(words: readonly string[]): bigint {
   const [word] = words;
   if (word === undefined || words.length > 1) {
-    throw wrongWords('move-leader command needs 1 argument', takesId, 'move-leader 8211f1d0f64f3269');
+    throw usageWithExample('move-leader command needs 1 argument', takesId, 'move-leader 8211f1d0f64f3269');
   }
   try {
     return parseHexUint64(word);

@@ -10,7 +10,7 @@ import type { Output } from '../output/printer.js';
 import { field, headerFields, headerShape, pairFields, pairLines, pairShape } from '../output/response-parts.js';
 import { defineCommand } from '../command-context.js';
 import type { Run, ToBytes } from '../command-context.js';
-import { badArguments, wrongWords } from '../command-error.js';
+import { badArguments, usageWithExample } from '../command-error.js';
 import type { CommandFailure } from '../command-error.js';
 import { boolFlag, textFlag, timeFlag } from '../command-line/flags.js';
 
@@ -52,7 +52,7 @@ const put: Run<PutFlags> = async (context, words, flags) => {
 export function putOperation(words: readonly string[], flags: PutFlags, toBytes: ToBytes, read: Uint8Array = EMPTY) {
   const [keyWord, valueWord] = words;
   const needed = 'put command needs 1 argument and input from stdin or 2 arguments';
-  const noValue = (): CommandFailure => wrongWords(needed, 'a key and its value', 'put foo bar');
+  const noValue = (): CommandFailure => usageWithExample(needed, 'a key and its value', 'put foo bar');
   if (keyWord === undefined) throw noValue();
   if (flags.ignoreValue && valueWord !== undefined) {
     throw badArguments("put command needs only 1 argument when 'ignore-value' is set");

@@ -4,7 +4,7 @@ import type { ReplicaStatus } from '../../../common/api/replica-status.js';
 import { printable } from '../../../common/text/escaping.js';
 import { ageText, reasonText, stateText } from '../../../doctor/rules/replica-rules.js';
 import { defineCommand, defineGroup, type Run } from '../command-context.js';
-import { wrongWords } from '../command-error.js';
+import { usageWithExample } from '../command-error.js';
 import { alignedLines, type Output } from '../output/printer.js';
 
 const ANSWERS_WITHIN_MS = 1_000;
@@ -18,7 +18,7 @@ export const replicaCommand = (): Command =>
   );
 
 const list: Run<unknown> = async (context, words) => {
-  if (words.length > 0) throw wrongWords('too many arguments for replica list', 'none', 'replica list -w json');
+  if (words.length > 0) throw usageWithExample('too many arguments for replica list', 'none', 'replica list -w json');
   const { globals, settings, terminal } = context;
   const print = await context.printer(output);
   const within_ms = settings.has('command-timeout') ? globals.commandTimeout : ANSWERS_WITHIN_MS;

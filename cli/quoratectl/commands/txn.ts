@@ -7,7 +7,7 @@ import type { Output } from '../output/printer.js';
 import { field, headerFields, headerShape, noHeader } from '../output/response-parts.js';
 import { defineCommand } from '../command-context.js';
 import type { Run } from '../command-context.js';
-import { wrongWords } from '../command-error.js';
+import { usageWithExample } from '../command-error.js';
 import { boolFlag } from '../command-line/flags.js';
 import type { Terminal } from '../terminal/terminal.js';
 import { delOutput } from './del.js';
@@ -44,7 +44,7 @@ export const txnCommand = (): Command =>
 
 const txn: Run<TxnFlags> = async (context, words, { interactive }) => {
   if (words.length > 0) {
-    throw wrongWords('txn command does not accept argument', 'standard input', 'txn < requests.txt');
+    throw usageWithExample('txn command does not accept argument', 'standard input', 'txn < requests.txt');
   }
   context.format();
   const { terminal } = context;

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { variableOf } from '../globals.js';
 import { quoteText } from '../go-format/quote.js';
-import { badArguments, wrongWords } from '../command-error.js';
+import { badArguments, usageWithExample } from '../command-error.js';
 import { boolFlag } from '../command-line/flags.js';
 import { revisionFlag } from './history/revision-flag.js';
 
@@ -40,14 +40,14 @@ export function watchArguments(
   const program = dashAt === undefined ? [] : words.slice(dashAt);
   if (dashAt !== undefined && program.length === 0) {
     const needed = 'bad number of arguments (found separator --, but no commands)';
-    throw wrongWords(needed, 'a program after it', 'watch foo -- echo changed');
+    throw usageWithExample(needed, 'a program after it', 'watch foo -- echo changed');
   }
   if (given.length > 0 && target.key !== '') {
     throw badArguments('bad number of arguments (found conflicting environment key)');
   }
   const named = target.key === '' ? given : [target.key, ...(target.rangeEnd === '' ? [] : [target.rangeEnd])];
   const [key, rangeEnd] = named;
-  if (key === undefined) throw wrongWords('bad number of arguments', 'a key', 'watch foo');
+  if (key === undefined) throw usageWithExample('bad number of arguments', 'a key', 'watch foo');
   // As in etcdctl: with more than two words there is no range end.
   return { key, rangeEnd: named.length === 2 ? rangeEnd : undefined, program };
 }

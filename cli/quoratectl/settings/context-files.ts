@@ -21,7 +21,11 @@ export interface Contexts {
   selected(): string | undefined;
   /** Throws if the name is invalid. */
   fileOf(name: string): string;
-  /** Throws if the file is missing or invalid, or has lost the way to its cluster. */
+  /** Throws if there is no such context. The error lists the saved ones. */
+  requireExisting(name: string): void;
+  /** Throws if the file is missing or invalid, or no longer says where its cluster is. */
+  requireValid(name: string): void;
+  /** Throws like `requireValid`. */
   read(name: string): Settings;
   /** The same, but a file that was emptied is returned too. */
   readAsItIs(name: string): Settings;
@@ -43,23 +47,28 @@ export function savedContexts(environment: Environment): Contexts {
     if (isName(name)) return pathTo('context', `${name}.yaml`);
     throw badArguments(`invalid context name ${JSON.stringify(name)}: expected a name such as prod or eu-west.2`);
   };
+  const requireExisting = (name: string): void => {
+    if (!names().includes(name)) throw noContext('context', name, fileOf(name), names());
+  };
   const readAsItIs = (name: string): Settings => {
-    const file = fileOf(name);
-    if (!names().includes(name)) throw noContext('context', name, file, names());
-    return readConfigFile(file, keys(), badArguments, `context ${JSON.stringify(name)}`);
+    requireExisting(name);
+    return readConfigFile(fileOf(name), keys(), badArguments, `context ${JSON.stringify(name)}`);
+  };
+  const read = (name: string): Settings => {
+    const settings = readAsItIs(name);
+    const problem = whyIncomplete(settings);
+    if (problem === undefined) return settings;
+    const repair = `quoratectl context save ${name} --servers …`;
+    throw badArguments(`context ${JSON.stringify(name)}: ${fileOf(name)} ${problem}; save it again: ${repair}`);
   };
   return {
     names,
     fileOf,
     selected: () => (directory === undefined ? undefined : selectedIn(pathTo('context.txt'))),
     readAsItIs,
-    read: (name) => {
-      const settings = readAsItIs(name);
-      const lack = lackOf(settings);
-      if (lack === undefined) return settings;
-      const repair = `quoratectl context save ${name} --servers …`;
-      throw badArguments(`context ${JSON.stringify(name)}: ${fileOf(name)} ${lack}; save it again: ${repair}`);
-    },
+    read,
+    requireExisting,
+    requireValid: (name) => void read(name),
     save: (name, settings) => {
       // Where the cluster is comes first, so that a file that is cut off still has it.
       const ordered = Object.fromEntries(keys().map((key) => [key, settings.get(key)]));
@@ -75,8 +84,8 @@ export function savedContexts(environment: Environment): Contexts {
 
 const keys = (): readonly string[] => [...contextFlags(), 'description'];
 
-/** Defaults in place of what is lacking would lead to another cluster. Undefined: nothing is. */
-export function lackOf(settings: Settings): string | undefined {
+/** Why the settings do not say where their cluster is, or undefined. Defaults would lead to another cluster. */
+export function whyIncomplete(settings: Settings): string | undefined {
   const isEmpty = (flag: string): boolean => namesIn(bare(settings.get(flag) ?? '')).length === 0;
   const isLost = (flag: string): boolean => settings.has(flag) && isEmpty(flag);
   const places = ['servers', 'nats-context'];

@@ -12,7 +12,7 @@ import { savedContexts } from './context-files.js';
 import { badArguments, CommandFailure, exitCodes } from '../command-error.js';
 import { whatIsWrong } from '../command-line/flags.js';
 import { variableOf } from '../globals.js';
-import { besides } from '../../../server/config/client-settings.js';
+import { notOverridden } from '../../../server/config/client-settings.js';
 import type { Environment, Settings } from '../../../server/config/client-settings.js';
 import { quoteText } from '../go-format/quote.js';
 import { readNatsContext } from './nats-context.js';
@@ -85,13 +85,13 @@ function contextSettings(
   const contexts = savedContexts(environment);
   const name = nameNearest(flags, variables, () => contexts.selected());
   const given = new Map([...variables, ...flags]);
-  const saved = name === '' ? noSettings() : besides(contexts.read(name), given);
+  const saved = name === '' ? noSettings() : notOverridden(contexts.read(name), given);
   const natsName = bare(given.get('nats-context') ?? saved.get('nats-context') ?? '');
   const directory = bare(given.get('data-dir') ?? saved.get('data-dir') ?? '');
   const nearer = new Map([...saved, ...given]);
   const borrowed = new Map([
-    ...(natsName === '' ? [] : besides(readNatsContext(natsName, environment), nearer)),
-    ...(directory === '' ? [] : besides(readDirectory(readPath(directory), nearer, badArguments), nearer)),
+    ...(natsName === '' ? [] : notOverridden(readNatsContext(natsName, environment), nearer)),
+    ...(directory === '' ? [] : notOverridden(readDirectory(readPath(directory), nearer, badArguments), nearer)),
   ]);
   const settings = new Map([...borrowed, ...saved]);
   if (natsName !== '' && !settings.has('servers') && !given.has('servers')) {

@@ -3,7 +3,7 @@
  * the same machine, so they count only where quoratectl's own settings do not get it in, and go to no server that is
  * known to be another than theirs.
  */
-import { besides, namesIn, type Environment, type Settings } from '../../../server/config/client-settings.js';
+import { notOverridden, namesIn, type Environment, type Settings } from '../../../server/config/client-settings.js';
 import { hostAndPort, readAddress } from '../../../transport/nats/server-urls.js';
 import type { CommandLine } from '../command-line/arguments.js';
 import type { Globals } from '../globals.js';
@@ -24,7 +24,7 @@ const FLAGS = [
 /** The settings to add to the command line. Empty if it needs none. */
 export async function sharedCredentials(line: CommandLine, environment: Environment): Promise<Settings> {
   const valueOf = (flag: string): string => environment[`QUORATE_${flag.toUpperCase().replaceAll('-', '_')}`] ?? '';
-  const shared = besides(new Map(FLAGS.map((flag) => [flag, valueOf(flag)])), line.settings);
+  const shared = notOverridden(new Map(FLAGS.map((flag) => [flag, valueOf(flag)])), line.settings);
   if (shared.size === 0 || line.helpWanted || !needsCluster(line.command)) return new Map();
   if (!areMeantFor(line, valueOf('servers'), valueOf('nats-user'))) return new Map();
   const { lacksCredentials } = await import('../cluster/connect.js');

@@ -17,7 +17,7 @@ import { type RequestOptions, UNTIL_OUTCOME } from '../../connection/call.js';
 import { compare, op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
 import type { EventCause } from '../../watch-types.js';
-import { bytesOf, firstMatch, kvsOf, getWithRetry } from '../reads.js';
+import { asBytes, firstMatch, kvsOf, getWithRetry } from '../reads.js';
 import type { Session } from '../session.js';
 import { awaitDeletion } from '../wait-for-event.js';
 import { retryUntilDone, withinLimits } from '../../connection/wait.js';
@@ -116,7 +116,7 @@ function putOrFind<Key extends Bytes>(
 /** Whether the key is already as `winFound` would leave it: rewritten, with this lease and value. */
 function isWonBy(found: KeyValue, lease: bigint, value: ClaimValue): boolean {
   const isRewritten = found.modRevision > found.createRevision;
-  const hasValue = value === null || compareBytes(found.value, bytesOf(value)) === 0;
+  const hasValue = value === null || compareBytes(found.value, asBytes(value)) === 0;
   return isRewritten && found.lease === lease && hasValue;
 }
 

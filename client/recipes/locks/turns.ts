@@ -5,7 +5,7 @@
 import type { QueuePosition } from '../../../machines/client/contender.machine.js';
 import { toHex } from '../../../common/base/bytes.js';
 import { namespacePrefixOf } from '../../namespace.js';
-import { bytesOf } from '../reads.js';
+import { asBytes } from '../reads.js';
 import type { Client } from '../../types.js';
 
 /**
@@ -51,7 +51,7 @@ function queuesOf(session: object): Queues {
 /** The order of the session's contenders for `key`. */
 export function turnsAt(session: { readonly client: Client }, key: string): Turns {
   const queues = queuesOf(session);
-  const name = toHex(namespacePrefixOf(session.client)) + toHex(bytesOf(key));
+  const name = toHex(namespacePrefixOf(session.client)) + toHex(asBytes(key));
   return {
     isContested(taker) {
       for (const other of queues.get(name) ?? []) if (other !== taker && other.isWanted()) return true;

@@ -2,7 +2,7 @@
 import { type KeyboardEvent, type ReactNode, useMemo, useState } from 'react';
 import { sizeText } from '../../../common/text/amounts.js';
 import type { WriteOutcome } from '../../keys/protocol.js';
-import { bytesOf, type Editable, editableAs, editableOf } from '../model/editable.js';
+import { encodeEditable, type Editable, editableAs, editableOf } from '../model/editable.js';
 import { shortPath } from '../model/key-paths.js';
 import { jsonError, toBase64 } from '../model/value-formats.js';
 import { linkTo } from '../route.js';
@@ -31,7 +31,7 @@ export function Editor({ draft, change, close, children }: Props) {
     if (!(next instanceof Error)) change({ ...draft, value: next, isChanged: true });
   };
   const save = (over: number): void => {
-    const bytes = bytesOf(value);
+    const bytes = encodeEditable(value);
     setProblem(bytes instanceof Error ? bytes.message : '');
     if (!(bytes instanceof Error)) write('put', { key, seen: over, value: toBase64(bytes) });
   };
@@ -94,7 +94,7 @@ function Sources({
   readonly setValue: (next: Editable | Error) => void;
 }) {
   const convert = (format: 'text' | 'hex'): void => {
-    const bytes = bytesOf(value);
+    const bytes = encodeEditable(value);
     setValue(bytes instanceof Error ? bytes : editableAs(format, bytes));
   };
   const load = async (file: File): Promise<Editable> => {

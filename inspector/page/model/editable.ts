@@ -40,7 +40,7 @@ export function editableOf(bytes: Uint8Array): Editable {
   return { format: 'bytes', bytes };
 }
 
-export function bytesOf(editable: Editable): Uint8Array | Error {
+export function encodeEditable(editable: Editable): Uint8Array | Error {
   if (editable.format === 'bytes') return editable.bytes;
   if (editable.format === 'hex') return readHex(editable.text);
   const { text, bom, ends } = editable;

@@ -5,7 +5,7 @@ import { noMemoryForWatcher } from '../../../common/api/errors.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import { makeTurns } from '../../../common/base/time-slices.js';
 import { openClusterClient } from '../../../server/cluster-client/cluster-client.js';
-import type { ClusterPort, WatchListener } from '../../../transport/etcd-api/cluster-port.js';
+import type { ClusterPort, WatcherCallbacks } from '../../../transport/etcd-api/cluster-port.js';
 import { newConnection } from '../../../transport/etcd-api/connections.js';
 import { fromJson } from '../../../transport/etcd-api/json/json-codec.js';
 import { createServiceContext } from '../../../transport/etcd-api/service-context.js';
@@ -22,7 +22,7 @@ async function openServer(t: TestContext, agent = 'grpc-go/1.60.0') {
   link.onSent = (sent) => sent.answerAll();
   const client = await openClusterClient(link, 'quorate', null, clock);
   t.after(() => client.close());
-  const watchers: WatchListener[] = [];
+  const watchers: WatcherCallbacks[] = [];
   const watch: ClusterPort['watch'] = (_create, _principal, listener) => {
     watchers.push(listener);
     return NO_WATCH;

@@ -73,7 +73,7 @@ export class WatchOutlet implements LaneUser {
   /** Further events should wait in the store. */
   get isFull(): boolean {
     if (this.#phase === 'unpaced') return false;
-    if (this.#isCrowded) return this.#queued_bytes > 0 || !this.#window.isOpen;
+    if (this.#isOverMemoryLimit) return this.#queued_bytes > 0 || !this.#window.isOpen;
     return this.#queued_bytes > 0 && this.#queued_bytes > this.#window.size_bytes + limits.watch_message_bytes;
   }
 
@@ -89,7 +89,7 @@ export class WatchOutlet implements LaneUser {
   /** Returns false once a message was lost. The stream then ends, and its client resumes. */
   send(body: Uint8Array): boolean {
     const isNear = this.#phase === 'paced' && this.#lane === undefined;
-    const skipsQueue = isNear && this.#isCrowded && !this.isFull;
+    const skipsQueue = isNear && this.#isOverMemoryLimit && !this.isFull;
     this.#queue.push({ body });
     this.#count(body.length);
     if (skipsQueue) this.flush();
@@ -146,7 +146,7 @@ export class WatchOutlet implements LaneUser {
     this.#moveTo(undefined);
   }
 
-  get #isCrowded(): boolean {
+  get #isOverMemoryLimit(): boolean {
     return this.parts.outlets.queued_bytes > limits.watch_unsent_bytes_max;
   }
 

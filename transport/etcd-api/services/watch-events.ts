@@ -25,7 +25,7 @@ export function addFragment(
   memory.add(hold, events);
   const most = limits.etcd_api_revision_bytes_max;
   if (hold.revision.bytes > most) throw revisionTooLarge(revision, most, 'watch fewer keys, or without prev_kv');
-  if (!memory.isCrowded(hold)) return;
+  if (!memory.lacksMemoryFor(hold)) return;
   watcher.watch.pause();
   memory.waiting.set(watcher, () => watcher.watch.resume());
 }

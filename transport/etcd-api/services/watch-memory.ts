@@ -47,7 +47,7 @@ export class WatchMemory {
   }
 
   /** Whether other revisions use up the memory that this one needs. */
-  isCrowded({ revision }: Hold): boolean {
+  lacksMemoryFor({ revision }: Hold): boolean {
     return this.bytes - revision.bytes > limits.etcd_api_revisions_held_bytes;
   }
 

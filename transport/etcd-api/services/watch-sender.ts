@@ -47,7 +47,7 @@ export class WatchSender {
   }
 
   sendEvents(response: EncodedResponse): void {
-    this.write(() => this.stepsOf(response), bytesOf(response));
+    this.write(() => this.stepsOf(response), encodedSize(response));
   }
 
   /** `sent` is not called if the stream closes first. */
@@ -55,7 +55,7 @@ export class WatchSender {
     const isFirst = !this.isBusy;
     this.full = true;
     for (const response of responses) {
-      this.unsent_bytes += bytesOf(response);
+      this.unsent_bytes += encodedSize(response);
       this.queue.push(() => this.stepsOf(response));
     }
     this.queue.push(() => {
@@ -80,7 +80,7 @@ export class WatchSender {
 
   private stepsOf(response: EncodedResponse): Iterable<boolean> {
     const { head, items } = response;
-    const isSmall = items.length === 1 && bytesOf(response) < SHARED_BYTES_MIN;
+    const isSmall = items.length === 1 && encodedSize(response) < SHARED_BYTES_MIN;
     if (isSmall) return [this.streaming.send(encodeResponse(head, items[0]))];
     return this.streaming.sendInSteps(encodeResponse(head), items);
   }
@@ -121,4 +121,4 @@ export class WatchSender {
   }
 }
 
-const bytesOf = ({ items }: EncodedResponse): number => items.reduce((sum, { length }) => sum + length, 0);
+const encodedSize = ({ items }: EncodedResponse): number => items.reduce((sum, { length }) => sum + length, 0);

@@ -16,7 +16,7 @@ import type { Clock } from '../../../common/base/clock.js';
 import type { TakeTurn } from '../../../common/base/time-slices.js';
 import { limits } from '../../../common/limits.js';
 import { cancelReason } from '../auth/refusals.js';
-import type { WatchEnd, WatchListener } from '../cluster-port.js';
+import type { WatchEnd, WatcherCallbacks } from '../cluster-port.js';
 import { type FieldBytes, type Int64, toCount, toNumber } from '../int64.js';
 import { resultOf, type ServiceContext } from '../service-context.js';
 import type { Service, Streaming, StreamListener } from '../service-types.js';
@@ -144,7 +144,7 @@ function endCancelled(stream: Stream, watcher: WatcherRecord, turn: Turn): void 
 /* ---- responses --------------------------------------------------------------------------------------------------- */
 
 /** A class, because there is one for each watcher: closures would take ten times the memory. */
-class Listener implements WatchListener {
+class Listener implements WatcherCallbacks {
   constructor(
     private readonly stream: Stream,
     private readonly watcher: WatcherRecord,

@@ -5,7 +5,7 @@ import { Archive } from '../../../../store/archive/archive.js';
 import type { ArchiveSurvey } from '../../../../store/archive/types.js';
 import { FileDisk } from '../../../../store/engine/file-disk.js';
 import type { CommandContext } from '../../command-context.js';
-import { badArguments, wrongWords } from '../../command-error.js';
+import { badArguments, usageWithExample } from '../../command-error.js';
 import { quoteText } from '../../go-format/quote.js';
 import { unsupportedFormat } from '../../output/printer.js';
 import { progressLines } from '../../output/progress.js';
@@ -22,7 +22,7 @@ export async function openArchive(
   const wrong = directories.find((path) => !statSync(path, { throwIfNoEntry: false })?.isDirectory());
   if (wrong !== undefined || directories.length === 0) {
     const problem = wrong === undefined ? 'needs a directory' : `cannot find the directory ${quoteText(wrong)}`;
-    throw wrongWords(`archive ${command} ${problem}`, "the members' --backup-dir", `archive ${command} /backups`);
+    throw usageWithExample(`archive ${command} ${problem}`, "the members' --backup-dir", `archive ${command} /backups`);
   }
   if (!/^[0-9a-f]{0,16}$/i.test(id)) throw badArguments(`--cluster-id takes up to 16 hex digits, not ${quoteText(id)}`);
   const archive = new Archive(new FileDisk('.'), directories);

@@ -6,7 +6,7 @@ import { omitEmpty } from '../../go-format/json.js';
 import { quoteText } from '../../go-format/quote.js';
 import { headerFields } from '../../output/response-parts.js';
 import { defineCommand, defineGroup, type Run } from '../../command-context.js';
-import { badArguments, wrongWords } from '../../command-error.js';
+import { badArguments, usageWithExample } from '../../command-error.js';
 import { boolFlag } from '../../command-line/flags.js';
 import { lineFrom, rangeText, roleOutput } from './role-output.js';
 import { authOutput, changeOutput, expectWords } from './shared.js';
@@ -92,7 +92,7 @@ function rangeIn(words: readonly string[], { prefix, fromKey }: RangeFlags) {
 const grant: Run<RangeFlags> = async (context, [name = '', given = '', ...keys], flags) => {
   if (keys.length === 0) {
     const message = 'role grant command requires role name, permission type, and key [endkey] as its argument';
-    throw wrongWords(message, 'read, write or readwrite', 'role grant-permission shop readwrite /shop/ --prefix');
+    throw usageWithExample(message, 'read, write or readwrite', 'role grant-permission shop readwrite /shop/ --prefix');
   }
   const type = PERMISSION_TYPES.find((each) => each === given.toLowerCase());
   if (type === undefined) throw badArguments(`invalid permission type: ${given}; it must be read, write or readwrite`);
@@ -104,7 +104,7 @@ const grant: Run<RangeFlags> = async (context, [name = '', given = '', ...keys],
 const revoke: Run<RangeFlags> = async (context, [name = '', ...keys], flags) => {
   if (keys.length === 0) {
     const message = 'role revoke-permission command requires role name and key [endkey] as its argument';
-    throw wrongWords(message, 'the range as it was granted', 'role revoke-permission shop /shop/ --prefix');
+    throw usageWithExample(message, 'the range as it was granted', 'role revoke-permission shop /shop/ --prefix');
   }
   const { key, rangeEnd } = rangeIn(keys, flags);
   const response = await (await context.client()).auth.roleRevokePermission(name, key, { rangeEnd });

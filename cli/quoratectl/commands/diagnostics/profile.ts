@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { limits } from '../../../../common/limits.js';
 import { defineCommand, type Run } from '../../command-context.js';
-import { badArguments, CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
+import { badArguments, CommandFailure, exitCodes, usageWithExample } from '../../command-error.js';
 import { boolFlag, durationFlag } from '../../command-line/flags.js';
 import { formatDuration } from '../../go-format/numbers.js';
 import { type Output, unsupportedFormat } from '../../output/printer.js';
@@ -28,7 +28,11 @@ const profile: Run<Flags> = async (context, words, { duration, force }) => {
   const { terminal } = context;
   const [member, path = `${member}.cpuprofile`] = words;
   if (!member || !path || words.length > 2) {
-    throw wrongWords('profile command needs 1 or 2 arguments', "a member's name, and optionally a file", 'profile n1');
+    throw usageWithExample(
+      'profile command needs 1 or 2 arguments',
+      "a member's name, and optionally a file",
+      'profile n1',
+    );
   }
   if (duration <= 0 || duration > limits.profile_ms_max) {
     throw badArguments(`--duration is ${formatDuration(duration)}; it must be above 0 and at most ${LONGEST}`);

@@ -1,11 +1,11 @@
 /** `top`: the clients, prefixes and users that ask most of the cluster right now. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { bytesOf, costOf, FIGURES, type Load } from '../../../../common/traffic/load.js';
+import { totalBytes, costOf, FIGURES, type Load } from '../../../../common/traffic/load.js';
 import { topNotes, topTables } from '../../../../common/tables/top.js';
 import type { Top, TopRow } from '../../../../common/traffic/top.js';
 import { defineCommand, type Run } from '../../command-context.js';
-import { badArguments, exitCodes, SilentFailure, wrongWords } from '../../command-error.js';
+import { badArguments, exitCodes, SilentFailure, usageWithExample } from '../../command-error.js';
 import { boolFlag, choiceFlag, countFlag, durationFlag } from '../../command-line/flags.js';
 import { type Output, unsupportedFormat } from '../../output/printer.js';
 import { endpoints } from '../endpoint/each-member.js';
@@ -28,7 +28,7 @@ const ORDERS = new Map<string, Order>([
   ['load', costOf],
   ['reads', ({ reads }) => reads],
   ['writes', ({ writes }) => writes],
-  ['bytes', bytesOf],
+  ['bytes', totalBytes],
   ['watchers', ({ watchers }) => watchers],
   ['refusals', ({ refusals }) => refusals],
 ]);
@@ -48,7 +48,7 @@ export const topCommand = (): Command =>
     .addOption(countFlag('--limit', 'Rows per table; 0 shows all').default(8));
 
 const top: Run<Flags> = async (context, words, flags) => {
-  if (words.length > 0) throw wrongWords('too many arguments for top', 'none', 'top --sort writes');
+  if (words.length > 0) throw usageWithExample('too many arguments for top', 'none', 'top --sort writes');
   const { terminal, globals } = context;
   const format = context.format();
   if (format !== 'simple' && format !== 'json') throw unsupportedFormat(format);

@@ -12,7 +12,7 @@ import { type Output, unsupportedFormat } from '../../output/printer.js';
 import { progressLines } from '../../output/progress.js';
 import { field, headerFields, headerShape, idText } from '../../output/response-parts.js';
 import { type CommandContext, defineCommand, type Run } from '../../command-context.js';
-import { badArguments, CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
+import { badArguments, CommandFailure, exitCodes, usageWithExample } from '../../command-error.js';
 import { boolFlag, countFlag, fileFlag, nameFlag } from '../../command-line/flags.js';
 import { leaseOf } from '../put.js';
 import { undoAdvice } from './archive-advice.js';
@@ -55,7 +55,7 @@ function targetOf({ to, toTime }: UndoFlags): number | Date {
   if (typeof to === 'number') refuseNegative({ to });
   if (toTime === '') {
     if (to !== 0) return to;
-    throw wrongWords('undo command needs --to', 'a revision that quoratectl log lists', 'undo foo --to 42');
+    throw usageWithExample('undo command needs --to', 'a revision that quoratectl log lists', 'undo foo --to 42');
   }
   if (to !== 0) throw badArguments('--to and --to-time cannot be used together');
   try {
@@ -68,13 +68,13 @@ function targetOf({ to, toTime }: UndoFlags): number | Date {
 /** A variable that a script has left unset must not turn a guard off, or make the prefix match every key. */
 function refuseEmptyValues({ settings }: CommandContext, key: Uint8Array, { seen, dryRun, prefix }: UndoFlags): void {
   if (seen === 0 && settings.has('seen')) {
-    throw wrongWords('--seen is empty or 0', 'the newest revision that you saw', 'undo foo --to 42 --seen 45');
+    throw usageWithExample('--seen is empty or 0', 'the newest revision that you saw', 'undo foo --to 42 --seen 45');
   }
   if (!dryRun && settings.get('dry-run')?.trim() === '') {
     throw badArguments('--dry-run is empty; it takes true or false');
   }
   if (prefix && key.length === 0) {
-    throw wrongWords('the prefix is empty', 'at least one character', 'undo --prefix /app/ --to 42');
+    throw usageWithExample('the prefix is empty', 'at least one character', 'undo --prefix /app/ --to 42');
   }
 }
 

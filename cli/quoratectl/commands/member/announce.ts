@@ -9,7 +9,7 @@ import { namesIn, shownServers } from '../../../../server/config/client-settings
 import type { Output } from '../../output/printer.js';
 import { defineCommand } from '../../command-context.js';
 import type { Run } from '../../command-context.js';
-import { badArguments, wrongWords } from '../../command-error.js';
+import { badArguments, usageWithExample } from '../../command-error.js';
 import { boolFlag, nameFlag } from '../../command-line/flags.js';
 import { knownName } from '../../cluster/member-names.js';
 import { checkFormat, findMembers, memberWord } from './arguments.js';
@@ -35,7 +35,7 @@ const add: Run<AddFlags> = async (context, words, { peerUrls, learner }) => {
   const [name = ''] = words;
   if (name === '' || words.length > 1) {
     const mistake = name === '' ? 'member name not provided' : 'too many arguments';
-    throw wrongWords(mistake, 'the name of the new member', 'member add n4');
+    throw usageWithExample(mistake, 'the name of the new member', 'member add n4');
   }
   checkFormat(context);
   const client = await context.client();

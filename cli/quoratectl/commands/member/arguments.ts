@@ -4,7 +4,7 @@ import { detailedError } from '../../../../common/api/errors.js';
 import { quoteText } from '../../go-format/quote.js';
 import { unsupportedFormat } from '../../output/printer.js';
 import type { CommandContext } from '../../command-context.js';
-import { badArguments, wrongWords } from '../../command-error.js';
+import { badArguments, usageWithExample } from '../../command-error.js';
 import { knownName, nameOrId } from '../../cluster/member-names.js';
 
 /** etcdctl makes the change first and then fails to print it, which looks as if nothing had changed. */
@@ -17,7 +17,7 @@ export function checkFormat(context: CommandContext): void {
 export function memberWord(words: readonly string[], example: string): string {
   const [word = ''] = words;
   if (word !== '' && words.length === 1) return word;
-  throw wrongWords('member ID is not provided', 'the name or the ID of one member', example);
+  throw usageWithExample('member ID is not provided', 'the name or the ID of one member', example);
 }
 
 /** An id wins over a name of hex digits. A name fits two members while one replaces the other. */

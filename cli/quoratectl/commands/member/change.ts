@@ -5,7 +5,7 @@ import { namesIn } from '../../../../server/config/client-settings.js';
 import type { Output } from '../../output/printer.js';
 import { defineCommand } from '../../command-context.js';
 import type { CommandContext, Run } from '../../command-context.js';
-import { wrongWords } from '../../command-error.js';
+import { usageWithExample } from '../../command-error.js';
 import { nameFlag } from '../../command-line/flags.js';
 import { checkFormat, findMemberId, memberWord } from './arguments.js';
 import { changeLine, membersShape } from './shapes.js';
@@ -31,7 +31,7 @@ const update: Run<{ readonly peerUrls: string }> = (context, words, { peerUrls }
   const example = 'member update n2 --peer-urls http://n2:2380';
   const word = memberWord(words, example);
   const urls = namesIn(peerUrls);
-  if (urls.length === 0) throw wrongWords('member peer urls not provided', '--peer-urls', example);
+  if (urls.length === 0) throw usageWithExample('member peer urls not provided', '--peer-urls', example);
   return change(context, word, 'Update', (cluster, id) => cluster.memberUpdate(id, urls));
 };
 

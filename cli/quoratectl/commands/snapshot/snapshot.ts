@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { quoted } from '../../../../server/config/spellings.js';
 import { defineCommand, defineGroup } from '../../command-context.js';
 import type { Run } from '../../command-context.js';
-import { CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
+import { CommandFailure, exitCodes, usageWithExample } from '../../command-error.js';
 import { boolFlag, fileFlag, nameFlag } from '../../command-line/flags.js';
 
 const saveExamples = `Examples:
@@ -43,7 +43,7 @@ const status: Run<{ readonly skipHashCheck: boolean }> = async (context, words, 
 
 function fileArgument([path = '', ...more]: readonly string[], complaint: string, command: string): string {
   if (path !== '' && path !== '-' && more.length === 0) return path;
-  throw wrongWords(complaint, 'the name of a file', `snapshot ${command} backup.db`);
+  throw usageWithExample(complaint, 'the name of a file', `snapshot ${command} backup.db`);
 }
 
 const RESTORE_VALUES = [

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { loginOf } from '../../../../server/config/client-settings.js';
 import { defineCommand, type Run } from '../../command-context.js';
-import { badArguments, wrongWords } from '../../command-error.js';
+import { badArguments, usageWithExample } from '../../command-error.js';
 import { boolFlag, nameFlag } from '../../command-line/flags.js';
 import { type Format, unsupportedFormat } from '../../output/printer.js';
 import type { ImportFlags } from './import.js';
@@ -21,7 +21,8 @@ export const exportCommand = (): Command =>
     .addOption(boolFlag('--include-leased', false, 'Also export the keys that have a lease'));
 
 const runExport: Run<{ readonly includeLeased: boolean }> = async (context, [prefix = '', ...rest], flags) => {
-  if (rest.length > 0) throw wrongWords('too many arguments for export', 'at most a prefix', 'export /app/ > app.json');
+  if (rest.length > 0)
+    throw usageWithExample('too many arguments for export', 'at most a prefix', 'export /app/ > app.json');
   refuseOtherFormats(context.format());
   context.terminal.promptOnStderr();
   const { exportKeys } = await import('./export.js');
@@ -51,11 +52,11 @@ export const importCommand = (): Command =>
 const runImport: Run<ImportFlags> = async (context, words, flags) => {
   const sources = words.length + (flags.fromJetstream === '' ? 0 : 1);
   if (sources !== 1) {
-    throw wrongWords('import needs one source', 'a file, - or --from-jetstream BUCKET', 'import keys.json');
+    throw usageWithExample('import needs one source', 'a file, - or --from-jetstream BUCKET', 'import keys.json');
   }
   // An empty value, as from an unset variable, must not turn a dry run into a real one.
   if (context.settings.get('dry-run')?.trim() === '') {
-    throw wrongWords('--dry-run has an empty value', 'true or false', 'import keys.json --dry-run');
+    throw usageWithExample('--dry-run has an empty value', 'true or false', 'import keys.json --dry-run');
   }
   const { name, password } = loginOf(context.globals);
   if (words[0] === '-' && name !== '' && password === undefined) {

@@ -67,7 +67,7 @@ function quorateReader(): FormatReader {
       refuseOtherFields(item, ['key', 'value', 'leased']);
       const { leased = false } = item;
       if (typeof leased !== 'boolean') throw new BadFile('"leased" must be true or false');
-      return { key: bytesOf(item, 'key'), value: bytesOf(item, 'value'), isLeased: leased };
+      return { key: readBytesField(item, 'key'), value: readBytesField(item, 'value'), isLeased: leased };
     },
     finish({ format }) {
       if (format === EXPORT_FORMAT) return [];
@@ -117,7 +117,7 @@ function consulReader(): FormatReader {
       if ('value' in item) ignoredField ??= otherField(item, CONSUL_FIELDS);
       else refuseOtherFields(item, CONSUL_FIELDS);
       if (Number(item['flags'] ?? 0) !== 0) flagged += 1;
-      return { key: bytesOf(item, 'key'), value: consulValueOf(item), isLeased: false };
+      return { key: readBytesField(item, 'key'), value: consulValueOf(item), isLeased: false };
     },
     finish: () => [
       ...(flagged === 0 ? [] : [`Consul's flags of ${counted(flagged, 'key')} are not imported`]),
@@ -160,7 +160,7 @@ function refuseOtherFields(item: Fields, known: readonly string[]): void {
 }
 
 /** Text, or bytes as Quorate's export writes them. */
-function bytesOf(item: Fields, name: string): Uint8Array {
+function readBytesField(item: Fields, name: string): Uint8Array {
   const given = item[name];
   if (isObject(given) && Object.keys(given).join() === 'base64') return base64Of(given, 'base64');
   if (given === undefined) throw new BadFile(`"${name}" is missing`);
