@@ -32,8 +32,12 @@ export class WriteWindow {
   admitsMore(writes: number, bytes: number): boolean {
     if (writes < this.writes_min && bytes < limits.write_bytes_in_flight_min) return true;
     if (writes >= limits.writes_in_flight_max || bytes >= limits.write_bytes_in_flight_max) return false;
+    const writes_usual = Math.max(this.writes_min, WRITES_PER_MS * this.#quickest_ms);
+    // Waiting raises one of the two bounds, but not both. A backlog of many large writes would fill a segment of the
+    // log in every other round, and each new segment and each trim costs syncs for which all writers wait.
+    if (writes >= writes_usual && bytes >= limits.write_bytes_in_flight_min) return false;
     const idle_ms = Math.max(0, this.#spare_ms() - this.#spareBefore_ms);
-    const writes_wanted = Math.max(this.writes_min, WRITES_PER_MS * this.#quickest_ms) + WRITES_PER_MS * idle_ms;
+    const writes_wanted = writes_usual + WRITES_PER_MS * idle_ms;
     return writes < writes_wanted && bytes < limits.write_bytes_in_flight_min + BYTES_PER_MS * idle_ms;
   }
 

@@ -146,8 +146,8 @@ class HandleFile implements DiskFile {
   }
 
   /** Writes real zeros: a sparse file would cost each later sync a metadata update. */
-  async allocate(size: number): Promise<void> {
-    while (this.size < size) await this.write(ZEROS.subarray(0, Math.min(ZEROS.length, size - this.size)), this.size);
+  async allocate(size: number, from = this.size): Promise<void> {
+    for (let at = from; at < size; at += ZEROS.length) await this.write(ZEROS.subarray(0, size - at), at);
   }
 
   async truncate(size: number): Promise<void> {

@@ -27,8 +27,8 @@ export interface DiskFile {
   write(bytes: Uint8Array, at: number): Promise<void>;
   /** Writes all of `bytes` at `at`. Only these bytes are durable when this resolves. Never retry it after a failure. */
   writeSynced(bytes: Uint8Array, at: number): Promise<void>;
-  /** Extends the file with zeros to `size`, so that later writes below it change no metadata. */
-  allocate(size: number): Promise<void>;
+  /** Writes zeros up to `size`, so that later writes there change no metadata. `from`: the file's end, or a hole. */
+  allocate(size: number, from?: number): Promise<void>;
   truncate(size: number): Promise<void>;
   /** Everything written is durable when this resolves. [safety] A failed sync is never retried: the node exits. */
   sync(): Promise<void>;

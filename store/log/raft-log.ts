@@ -7,7 +7,7 @@ import { applyRecord, emptyContent, lastIndex, type LogContent, logStateOf, slic
 import { FRAME_HEAD, type FramePosition, sealFrame } from './log-frames.js';
 import { type LogReading, noteRecord, readLog, type SegmentInfo } from './log-recovery.js';
 import { encodeRecords, type LogRecord } from './log-records.js';
-import { type LogOptions, RESERVE_SHARE, spaceAhead } from './log-options.js';
+import { holeAhead, type LogOptions, RESERVE_SHARE, spaceAhead } from './log-options.js';
 import { encodeSegmentHead, LOG_DIRECTORY, segmentPath } from './log-segments.js';
 import type { Bootstrap, LogState, LogStore } from '../ports.js';
 import { DamagedError, DirectoryError, DiskError } from '../errors.js';
@@ -18,6 +18,8 @@ export class RaftLog implements LogStore {
   #segments: SegmentInfo[] = [];
   #nextFrame: FramePosition = { segment: 1, sequence: 1, chain: 0 };
   #position = 0;
+  /** The file is filled with zeros up to here. The rest of it is a hole. */
+  #allocated = 0;
   #file: DiskFile | null = null;
   /** The result of `read`, kept until the log is opened. */
   #reading: LogReading | null = null;
@@ -192,7 +194,8 @@ export class RaftLog implements LogStore {
     const chain = sealFrame(bytes, this.#nextFrame);
     const end = this.#position + bytes.length;
     const ahead_bytes = spaceAhead(bytes.length, this.options);
-    if (end + FRAME_HEAD + RESERVE_SHARE * ahead_bytes <= file.size) await file.writeSynced(bytes, this.#position);
+    if (end + FRAME_HEAD + RESERVE_SHARE * ahead_bytes <= this.#allocated)
+      await file.writeSynced(bytes, this.#position);
     else await this.#writeAndGrow(file, bytes, ahead_bytes);
     this.#position = end;
     this.written_bytes += bytes.length;
@@ -211,25 +214,35 @@ export class RaftLog implements LogStore {
       await file.sync();
     }
     await file.write(bytes, this.#position);
-    await file.allocate(file.size + ahead_bytes);
+    const zerosFrom = Math.max(this.#allocated, needed_bytes);
+    this.#allocated = zerosFrom + ahead_bytes;
+    await file.allocate(this.#allocated, zerosFrom);
+    const wanted_bytes = needed_bytes + holeAhead(bytes.length, this.options);
+    if (wanted_bytes > file.size) await file.truncate(wanted_bytes);
     await file.sync();
   }
 
   async #nextSegment(): Promise<void> {
-    await this.#requireFile().close();
+    const file = this.#requireFile();
+    // The hole moves to the new segment.
+    const hole_bytes = file.size - this.#allocated;
+    if (hole_bytes > 0) await file.truncate(this.#allocated);
+    await file.close();
     this.#nextFrame = { ...this.#nextFrame, segment: this.#nextFrame.segment + 1 };
     this.#segments.push({ number: this.#nextFrame.segment, highest: 0 });
-    await this.#makeSegment();
+    await this.#makeSegment(hole_bytes);
   }
 
   /** [safety] The file, its header and its directory entry are durable before the first batch is written to it. */
-  async #makeSegment(): Promise<void> {
+  async #makeSegment(hole_bytes = 0): Promise<void> {
     const file = await this.disk.open(segmentPath(this.#nextFrame.segment));
     this.#file = file;
     if (file.size > 0) await file.truncate(0);
     const head = encodeSegmentHead(this.#nextFrame, this.#content);
     await file.write(head, 0);
     await file.allocate(head.length + spaceAhead(0, this.options));
+    this.#allocated = file.size;
+    if (hole_bytes > 0) await file.truncate(this.#allocated + hole_bytes);
     await file.sync();
     await this.disk.syncDirectory(LOG_DIRECTORY);
     this.#position = head.length;
@@ -247,6 +260,7 @@ export class RaftLog implements LogStore {
     if (reading.torn) await this.#eraseTail(file, reading.position);
     await file.write(reading.lastWrite.bytes, reading.lastWrite.at);
     await file.allocate(reading.position + spaceAhead(0, this.options));
+    this.#allocated = file.size;
     await file.sync();
     await this.disk.syncDirectory(LOG_DIRECTORY);
   }

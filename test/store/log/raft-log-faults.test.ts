@@ -74,12 +74,12 @@ describe('segments', () => {
 
   test('a batch that nearly fills the file is synced once, with the space for the next ones', async () => {
     const steps = await stepsOfTwoWrites(400);
-    assert.deepEqual(steps, ['write', 'allocate', 'sync', 'write', 'sync']);
+    assert.deepEqual(steps, ['write', 'allocate', 'truncate', 'sync', 'write', 'sync']);
   });
 
   test('[safety] the file is durably long enough for a batch before that is written', async () => {
     const steps = await stepsOfTwoWrites(600);
-    assert.deepEqual(steps, ['truncate', 'sync', 'write', 'allocate', 'sync', 'write', 'sync']);
+    assert.deepEqual(steps, ['truncate', 'sync', 'write', 'allocate', 'truncate', 'sync', 'write', 'sync']);
   });
 
   test('[safety] the last batch is written again at open: a failed sync said nothing about it', async () => {
