@@ -1,12 +1,11 @@
 /** Adds an answered request to its client's traffic statistics, which `quoratectl top` shows. */
 import { isError, isAboutRights, type QuorateError } from '../../common/api/errors.js';
 import { changesNothing } from '../../common/api/transactions.js';
-import { declarationOf } from '../../common/operations/registry.js';
-import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
+import { declarationOf, shownKeys } from '../../common/operations/registry.js';
+import type { Answer, Operation, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import { answerCost, requestBytes, weightOf } from '../../transport/ports/message-size.js';
 import { isHousekeeping } from '../shared/services/housekeeping.js';
 import { sourceOf, type TrafficCounter } from '../shared/services/traffic-counter.js';
-import { rangeOf } from '../shared/services/request-keys.js';
 
 /** After these errors the request goes to another member, which counts it. */
 const PASSED_ON = [
@@ -17,6 +16,15 @@ const PASSED_ON = [
   'MemberBehind',
   'NotSupportedForLearner',
 ] as const;
+
+/** The log shows their keys, but the statistics count them under no prefix. */
+const WITHOUT_PREFIX: ReadonlySet<Operation> = new Set([
+  'lock.unlock',
+  'election.proclaim',
+  'election.resign',
+  'election.leader',
+  'election.observe',
+]);
 
 export function countRequest(traffic: TrafficCounter, pending: PendingRequest, answer: Answer): void {
   const { request } = pending;
@@ -29,7 +37,7 @@ export function countRequest(traffic: TrafficCounter, pending: PendingRequest, a
   const weight = traffic.sample(bytes_in + bytes_out + bytes_scanned);
   if (weight === 0 || isHousekeeping(pending)) return;
   if (!answer.ok && isPassedOn(answer.error)) return;
-  const load = traffic.loadOf(sourceOf(pending, rangeOf(request)));
+  const load = traffic.loadOf(sourceOf(pending, WITHOUT_PREFIX.has(request.op) ? undefined : shownKeys(request)));
   load[isRead(request) ? 'reads' : 'writes'] += weight;
   load.bytes_in += weight * bytes_in;
   load.bytes_out += weight * bytes_out;

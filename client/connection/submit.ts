@@ -1,6 +1,7 @@
 /** Creates a call: gives it a number, a deadline and a size, and queues it. */
 import { badRequest, errorOf, type QuorateError } from '../../common/api/errors.js';
-import { pairBytes, rangeBytes, txnBytes } from '../../common/api/sizes.js';
+import { txnBytes } from '../../common/api/sizes.js';
+import { sizes } from '../../common/operations/registry.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import { onAbort } from './wait.js';
 import { Call, type Submission } from './call.js';
@@ -22,7 +23,7 @@ export function submit(state: ConnectionState, submission: Submission): Call {
   const terms = {
     number: attempted?.number ?? calls.takeNumber(),
     principal: options?.principal ?? state.principal,
-    bytes: bytesOf(request),
+    bytes: wireBytes(request),
     budget_ms: Math.min(given_ms, BUDGET_MAX_MS),
     now_ms: state.clock.now_ms(),
   };
@@ -46,21 +47,8 @@ const abortError = (call: Call, reason: unknown): QuorateError => noOutcomeError
 
 const LEASE_BYTES = 24;
 
-function bytesOf(request: Request): number {
-  switch (request.op) {
-    case 'kv.put':
-    case 'kv.register':
-      return FRAME_BYTES + pairBytes(request.body);
-    case 'kv.range':
-    case 'kv.delete':
-      return FRAME_BYTES + rangeBytes(request.body);
-    case 'kv.txn':
-      return FRAME_BYTES + txnBytes(request.body, FRAME_BYTES);
-    case 'kv.history':
-      return FRAME_BYTES + request.body.key.length;
-    case 'lease.keepalive':
-      return FRAME_BYTES + LEASE_BYTES * request.body.ids.length;
-    default:
-      return FRAME_BYTES;
-  }
+function wireBytes({ op, body }: Request): number {
+  if (op === 'kv.txn') return FRAME_BYTES + txnBytes(body, FRAME_BYTES);
+  if (op === 'lease.keepalive') return FRAME_BYTES + LEASE_BYTES * body.ids.length;
+  return FRAME_BYTES + sizes[op].requestBytes(body);
 }

@@ -1,5 +1,5 @@
 /** The bytes of keys and values in pairs, ranges and transactions, for limits, buffers and the quota. */
-import type { PutRequest, TxnOperation, TxnRequest } from './store-types.js';
+import type { KeyValue, PutRequest, TxnOperation, TxnRequest } from './store-types.js';
 import type { KeyRange, WatchEvent } from './watch-types.js';
 
 export const pairBytes = (pair: { readonly key: Uint8Array; readonly value: Uint8Array }): number =>
@@ -9,6 +9,20 @@ export function eventsBytes(events: readonly WatchEvent[]): number {
   let bytes = 0;
   for (const { event, prev_kv } of events) bytes += pairBytes(event.kv) + (prev_kv === null ? 0 : pairBytes(prev_kv));
   return bytes;
+}
+
+export const pairsOf = (events: readonly WatchEvent[]): readonly KeyValue[] =>
+  events.flatMap(({ event, prev_kv }) => (prev_kv === null ? event.kv : [event.kv, prev_kv]));
+
+/** The most rows that are visited or encoded in one turn of the event loop. */
+export const ROWS_AT_ONCE = 1_000;
+
+/** A long list is sampled, because visiting every pair would be a large part of the cost of the response. */
+export function estimatedBytes(kvs: readonly KeyValue[]): number {
+  const stride = Math.ceil(kvs.length / ROWS_AT_ONCE) || 1;
+  let sum = 0;
+  for (let position = 0; position < kvs.length; position += stride) sum += pairBytes(kvs[position] as KeyValue);
+  return sum * stride;
 }
 
 export const rangeBytes = (range: KeyRange): number => range.key.length + range.range_end.length;

@@ -3,15 +3,15 @@ import { PERMISSION_TYPES } from '../auth/accounts.js';
 import { checkNewName, hashIn } from '../auth/passwords.js';
 import { checked, field } from '../fields/field.js';
 import { keyRange } from '../fields/key-range.js';
-import { linearizableRead, loggedWrite, operation } from './operation.js';
+import { administrative, linearizableRead, loggedWrite, operation } from './operation.js';
 
 const { text, texts, bytes, headerRevision: revision } = field;
 const newName = checked(text, checkNewName);
 const permission = { type: field.oneOf(PERMISSION_TYPES), key: bytes, range_end: bytes };
 
 const grpc = (method: string) => ({ service: 'Auth', method, names: { permType: 'type' } }) as const;
-const read = { ...linearizableRead, needs: 'root' } as const;
-const change = { ...loggedWrite, response: { revision } } as const;
+const read = { ...administrative, ...linearizableRead, needs: 'root' } as const;
+const change = { ...administrative, ...loggedWrite, response: { revision } } as const;
 
 /** The leader replaces a password by its hash before it makes the command. */
 const secret = { password: text, hashed_password: text };
@@ -33,6 +33,7 @@ export const authOperations = [
     route: 'readIndex',
     effect: 'read',
     needs: 'nothing',
+    ...administrative,
     attempt_ms: 5_000,
   }),
   // A new token for the caller's valid one. It is empty while auth is disabled, with JWTs, and for a NATS user.
@@ -44,6 +45,7 @@ export const authOperations = [
     effect: 'read',
     urgent: true,
     needs: 'user',
+    ...administrative,
   }),
   operation('auth.status', {
     ...read,

@@ -1,7 +1,7 @@
 /** The membership operations. */
 import { CATCH_UP_PHASES, checkMemberName } from '../api/members.js';
 import { checked, field } from '../fields/field.js';
-import { operation } from './operation.js';
+import { administrative, operation } from './operation.js';
 
 const member = field.map('member', {
   id: field.memberId,
@@ -35,6 +35,7 @@ const target = { id: field.memberId, name };
 
 /** A leader waits ten heartbeats before it refuses a change. A second attempt before that would leave it in doubt. */
 const change = {
+  ...administrative,
   servedBy: 'leader',
   route: 'delegate',
   effect: 'write',
@@ -53,6 +54,7 @@ export const clusterOperations = [
     effect: 'read',
     urgent: true,
     needs: 'user',
+    ...administrative,
     grpc: { service: 'Cluster', method: 'MemberList', header: 'withoutRevision' },
   }),
   operation('cluster.add', {

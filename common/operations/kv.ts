@@ -4,14 +4,27 @@ import { deleteTuple, kind, putTuple, txnTuple } from './kv-codec.js';
 import { digestOperation } from './kv-digest.js';
 import { deleteResult, putResult, txnResult } from './kv-results.js';
 import { withNewLease, withNewLeases } from './new-leases.js';
-import { putCost, txnCost } from '../api/sizes.js';
-import { isReadOnly, isSerializable, makesLease } from '../api/transactions.js';
+import { defaultRange, isHeaderProbe } from '../api/default-requests.js';
+import type { DeleteResult, OperationResult, RangeResult, TxnRequest, TxnResult } from '../api/store-types.js';
+import type { KeyRange } from '../api/watch-types.js';
+import { estimatedBytes, pairBytes, putCost, rangeBytes, txnBytes, txnCost } from '../api/sizes.js';
+import { forEachOperation, isReadOnly, isSerializable, makesLease } from '../api/transactions.js';
 import { validateKey, validatePut, validateTxn } from '../api/validation.js';
+import { EMPTY } from '../base/bytes.js';
 import { command, tupleOf } from './command.js';
 import { field } from '../fields/field.js';
 import { deleteRequest, putRequest, rangeRequest, txnRequest } from '../fields/kv-request-codec.js';
 import { deleteResponse, putResponse, rangeResponse, txnResponse } from '../fields/kv-response-codec.js';
-import { linearizableRead, loggedWrite, operation } from './operation.js';
+import {
+  linearizableRead,
+  listOfEvents,
+  listOfPairs,
+  loggedWrite,
+  noKeys,
+  operation,
+  type PairLists,
+  small,
+} from './operation.js';
 import { keyChange } from '../fields/watch-fields.js';
 import { mayDelete, mayPut, mayRead, mayTransact, single } from '../auth/key-rules.js';
 
@@ -24,6 +37,8 @@ export const kvOperations = [
     effect: 'read',
     needs: mayRead,
     batched: true,
+    keys: { ...noKeys, reads: (range) => [range], chargedAs: (range) => (isHeaderProbe(range) ? null : { range }) },
+    size: { ...listOfPairs(({ kvs }: RangeResult) => kvs), requestBytes: rangeBytes },
     validate: validateKey,
     metric: 'Range',
   }),
@@ -31,6 +46,14 @@ export const kvOperations = [
     request: putRequest,
     response: putResponse,
     ...loggedWrite,
+    keys: { ...noKeys, writes: ({ key }) => [{ key, range_end: EMPTY }], chargedAs: (put) => ({ put }) },
+    size: {
+      requestBytes: pairBytes,
+      resultBytes: ({ prev_kv }) => (prev_kv === null ? 0 : pairBytes(prev_kv)),
+      rows: ({ prev_kv }) => (prev_kv === null ? 0 : 1),
+      hasFreeRows: true,
+      pairs: (put) => pairsIn({ put }),
+    },
     validate: validatePut,
     toCommand: (put, leader) => ({ type: 'put', put: withNewLease(put, leader) }),
     quotaCost: putCost,
@@ -40,6 +63,8 @@ export const kvOperations = [
     request: deleteRequest,
     response: deleteResponse,
     ...loggedWrite,
+    keys: { ...noKeys, writes: (range) => [range], chargedAs: (range) => ({ delete: range }) },
+    size: { ...listOfPairs(({ prev_kvs }: DeleteResult) => prev_kvs), requestBytes: rangeBytes },
     validate: validateKey,
     toCommand: (request) => ({ type: 'delete', delete: request }),
     metric: 'DeleteRange',
@@ -55,6 +80,13 @@ export const kvOperations = [
     effect: 'write',
     needs: mayTransact,
     batched: true,
+    keys: { reads: keysReadBy, writes: keysWrittenBy, chargedAs: (txn) => ({ txn }), shownAs: firstKeysIn },
+    size: {
+      requestBytes: txnBytes,
+      resultBytes: (txn) => pairsIn({ txn }).reduce((sum, pairs) => sum + estimatedBytes(pairs), 0),
+      rows: rowsIn,
+      pairs: (txn) => pairsIn({ txn }),
+    },
     validate: (txn, { txn_ops_max }) => validateTxn(txn, txn_ops_max),
     toCommand: (txn, leader) => ({ type: 'txn', txn: withNewLeases(txn, leader) }),
     quotaCost: txnCost,
@@ -68,6 +100,8 @@ export const kvOperations = [
     },
     response: { revision: field.headerRevision },
     ...loggedWrite,
+    keys: noKeys,
+    size: small,
     toCommand: ({ revision }) => ({ type: 'compact', revision }),
     metric: 'Compaction',
   }),
@@ -93,6 +127,8 @@ export const kvOperations = [
     },
     ...linearizableRead,
     needs: ({ key }, rights) => mayRead(single(key), rights),
+    keys: { ...noKeys, reads: ({ key }) => [single(key)], chargedAs: ({ key }) => ({ range: defaultRange(key) }) },
+    size: { ...listOfEvents, requestBytes: ({ key }) => key.length, hasFreeRows: true },
     validate: validateKey,
   }),
   operation('kv.revision', {
@@ -100,8 +136,53 @@ export const kvOperations = [
     response: { revision: field.headerRevision, revision_then: field.integer },
     ...linearizableRead,
     needs: 'user',
+    keys: noKeys,
+    size: small,
   }),
 ] as const;
+
+function keysReadBy(txn: TxnRequest): readonly KeyRange[] {
+  const ranges: KeyRange[] = [...txn.compare];
+  for (const each of [...txn.success, ...txn.failure]) {
+    if ('range' in each) ranges.push(each.range);
+    if ('txn' in each) ranges.push(...keysReadBy(each.txn));
+  }
+  return ranges;
+}
+
+function keysWrittenBy(txn: TxnRequest): readonly KeyRange[] {
+  const ranges: KeyRange[] = [];
+  forEachOperation(txn, (each) => {
+    if ('put' in each) ranges.push(single(each.put.key));
+    if ('delete' in each) ranges.push(each.delete);
+  });
+  return ranges;
+}
+
+/** The first write, or else the first read, without a walk through the whole transaction. */
+function firstKeysIn({ compare, success, failure }: TxnRequest): KeyRange | undefined {
+  const operations = [...success, ...failure];
+  const first = operations.find((each) => !('range' in each)) ?? operations[0];
+  if (first === undefined) return compare[0];
+  if ('txn' in first) return firstKeysIn(first.txn);
+  if ('put' in first) return single(first.put.key);
+  return 'range' in first ? first.range : first.delete;
+}
+
+function pairsIn(result: OperationResult): PairLists {
+  if ('range' in result) return [result.range.kvs];
+  if ('put' in result) return result.put.prev_kv === null ? [] : [[result.put.prev_kv]];
+  return 'delete' in result ? [result.delete.prev_kvs] : result.txn.responses.flatMap(pairsIn);
+}
+
+/** Each response of a transaction is a row too. */
+function rowsIn({ responses }: TxnResult): number {
+  return responses.reduce((sum, response) => {
+    if ('range' in response) return sum + 1 + response.range.kvs.length;
+    if ('put' in response) return sum + 1;
+    return sum + 1 + ('delete' in response ? response.delete.prev_kvs.length : rowsIn(response.txn));
+  }, 0);
+}
 
 export const kvCommands = [
   command('put', {

@@ -14,10 +14,13 @@ import {
   timeToLiveResponse,
 } from '../fields/lease-fields.js';
 import { message } from '../fields/message.js';
-import { loggedWrite, operation } from './operation.js';
-import { mayWriteLeases } from '../auth/key-rules.js';
+import { EMPTY } from '../base/bytes.js';
+import { asRead, asWrite, loggedWrite, noKeys, operation, small } from './operation.js';
+import { mayWriteLeases, single } from '../auth/key-rules.js';
 
 const LEASE_COST_BYTES = 64;
+
+const chargedAsRead = { ...noKeys, chargedAs: () => asRead(single(EMPTY)) };
 
 export const leaseOperations = [
   operation('lease.grant', {
@@ -28,6 +31,8 @@ export const leaseOperations = [
     },
     response: message('lease', { revision: field.headerRevision, id: field.leaseId, ttl_ms: grantedTtl }),
     ...loggedWrite,
+    keys: { ...noKeys, chargedAs: () => asWrite(EMPTY) },
+    size: small,
     validate: validateTtl,
     toCommand: ({ id, ttl_ms }, leader) => ({ type: 'lease.grant', ...newLease(id, ttl_ms, leader) }),
     quotaCost: () => LEASE_COST_BYTES,
@@ -37,6 +42,9 @@ export const leaseOperations = [
     request: { id: always(field.leaseId) },
     response: { revision: field.headerRevision },
     ...loggedWrite,
+    // Only the state knows the keys of a lease. The order of writes and the replica's router look them up.
+    keys: noKeys,
+    size: small,
     toCommand: ({ id }) => ({ type: 'lease.revoke', id, expired: false }),
     metric: 'LeaseRevoke',
     grpc: { service: 'Lease', method: 'LeaseRevoke' },
@@ -52,6 +60,8 @@ export const leaseOperations = [
     effect: 'idempotent',
     urgent: true,
     needs: mayWriteLeases,
+    keys: noKeys,
+    size: small,
     batched: true,
   }),
   operation('lease.timetolive', {
@@ -61,6 +71,12 @@ export const leaseOperations = [
     route: 'leaderRead',
     effect: 'read',
     needs: ({ id, keys }, { hasLease }) => !keys || hasLease('read', id),
+    keys: chargedAsRead,
+    size: {
+      ...small,
+      resultBytes: ({ keys }) => keys.reduce((sum, key) => sum + key.length, 0),
+      rows: ({ keys }) => keys.length,
+    },
     batched: true,
   }),
   operation('lease.list', {
@@ -70,6 +86,8 @@ export const leaseOperations = [
     route: 'readIndex',
     effect: 'read',
     needs: (_, { hasAllLeases }) => hasAllLeases('read'),
+    keys: chargedAsRead,
+    size: { ...small, rows: ({ leases }) => leases.length },
   }),
 ] as const;
 

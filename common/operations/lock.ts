@@ -5,7 +5,9 @@ import { validateTtl } from '../api/validation.js';
 import { always, checked, field } from '../fields/field.js';
 import { keyValue } from '../fields/kv-response-codec.js';
 import { requestedTtl } from '../fields/lease-fields.js';
-import { operation } from './operation.js';
+import { single } from '../auth/key-rules.js';
+import type { KeyValue } from '../api/store-types.js';
+import { asRead, asWrite, type Keys, listOfPairs, noKeys, operation, small } from './operation.js';
 import { message, propertiesOf } from '../fields/message.js';
 import type { Rights } from '../auth/rights.js';
 import { contenders } from './lock-queue.js';
@@ -37,9 +39,26 @@ const leader: typeof leaderKey = {
 /** A campaign's value is read and written after its TTL, but listed before it. */
 const campaignProperties = propertiesOf({ name: key, lease, value, ttl_ms: requestedTtl });
 
+/** A contender's key is named after its lease, so no renewal reads it ahead. */
+const joinsQueue: Keys<{ readonly name: Uint8Array; readonly value?: Uint8Array }> = {
+  ...noKeys,
+  writes: ({ name }) => [contenders(name)],
+  orderedAs: () => [],
+  chargedAs: ({ name, value }) => asWrite(contenders(name).key, value),
+};
+const readsQueue: Keys<{ readonly name: Uint8Array }> = {
+  ...noKeys,
+  reads: ({ name }) => [contenders(name)],
+  shownAs: ({ name }) => single(name),
+};
+const writesLeader: Keys<{ readonly leader: { readonly key: Uint8Array } }> = {
+  ...noKeys,
+  writes: ({ leader }) => [single(leader.key)],
+};
+
 /** The lock service takes each step as the caller, so the steps are checked too. */
-const writes = { servedBy: 'leader', route: 'delegate', effect: 'write', needs: 'user' } as const;
-const queues = { ...writes, needs: mayQueue } as const;
+const writes = { servedBy: 'leader', route: 'delegate', effect: 'write', needs: 'user', size: small } as const;
+const queues = { ...writes, needs: mayQueue, keys: joinsQueue } as const;
 const reads = { ...writes, effect: 'read', needs: mayReadQueue } as const;
 
 /** Only the last step uses the lease. Without the right to it, the contender would have waited for nothing. */
@@ -64,7 +83,13 @@ export const lockOperations = [
     ...queues,
     validate: validateTtl,
   }),
-  operation('lock.unlock', { request: { key }, response: { revision }, ...writes, urgent: 'prepares' }),
+  operation('lock.unlock', {
+    request: { key },
+    response: { revision },
+    ...writes,
+    keys: { ...noKeys, writes: ({ key }) => [single(key)] },
+    urgent: 'prepares',
+  }),
   operation('lock.list', {
     request: { prefix: field.bytes },
     response: lockList,
@@ -73,6 +98,8 @@ export const lockOperations = [
     effect: 'read',
     // The handler leaves out the locks that the caller may not read.
     needs: 'user',
+    keys: noKeys,
+    size: small,
     batched: true,
   }),
   operation('election.campaign', {
@@ -81,11 +108,18 @@ export const lockOperations = [
     ...queues,
     validate: validateTtl,
   }),
-  operation('election.proclaim', { request: { leader, value }, response: { revision }, ...writes }),
+  operation('election.proclaim', {
+    request: { leader, value },
+    response: { revision },
+    ...writes,
+    keys: { ...writesLeader, chargedAs: ({ leader, value }) => asWrite(leader.key, value) },
+  }),
   operation('election.leader', {
     request: { name: key },
     response: { revision, kv: keyValue },
     ...reads,
+    keys: { ...readsQueue, chargedAs: ({ name }) => asRead(contenders(name)) },
+    size: { ...listOfPairs(({ kv }: { readonly kv: KeyValue }) => [kv]), hasFreeRows: true },
   }),
   operation('election.observe', {
     request: {
@@ -95,6 +129,7 @@ export const lockOperations = [
     },
     response: { revision, kv: keyValue },
     ...reads,
+    keys: readsQueue,
   }),
-  operation('election.resign', { request: { leader }, response: { revision }, ...writes }),
+  operation('election.resign', { request: { leader }, response: { revision }, ...writes, keys: writesLeader }),
 ] as const;

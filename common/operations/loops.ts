@@ -5,6 +5,7 @@
  */
 import { badRequest, errorOf } from '../api/errors.js';
 import { isSingle } from '../api/ranges.js';
+import { pairBytes } from '../api/sizes.js';
 import { validateKey, validateTtl } from '../api/validation.js';
 import { mayReadAll, single } from '../auth/key-rules.js';
 import type { Rights } from '../auth/rights.js';
@@ -16,7 +17,7 @@ import type { Field } from '../fields/message.js';
 import { keyRanges } from '../fields/watch-fields.js';
 import { limits } from '../limits.js';
 import { contenders, type NamedContender, placeOf } from './lock-queue.js';
-import { operation } from './operation.js';
+import { type Keys, listOfEvents, noKeys, operation, small, watchedKeys } from './operation.js';
 
 const revision = field.headerRevision;
 
@@ -68,6 +69,13 @@ const mayLeave = (named: NamedContender, { has }: Rights): boolean => has('write
 const mayHold = (named: NamedContender, rights: Rights): boolean =>
   rights.has('read', contenders(named.name)) && mayLeave(named, rights);
 
+/** These requests are free, because they usually only renew a lease. A write that follows is charged itself. */
+const holderKeys: Keys<NamedContender> = {
+  ...noKeys,
+  writes: ({ name }) => [contenders(name)],
+  orderedAs: (named) => [single(placeOf(named).key)],
+};
+
 /** The lock service takes each step as the caller, so the steps are checked too. */
 const atLeader = { servedBy: 'leader', route: 'delegate', effect: 'idempotent' } as const;
 const renewing = { ...atLeader, urgent: 'prepares' } as const;
@@ -85,6 +93,8 @@ const holding = {
     lease: field.leaseId,
   },
   needs: mayHold,
+  keys: holderKeys,
+  size: small,
   validate: validateTtl,
 };
 
@@ -93,6 +103,8 @@ const leaving = {
   request: contender,
   response: { revision },
   needs: mayLeave,
+  keys: holderKeys,
+  size: small,
 };
 
 export const loopOperations = [
@@ -121,6 +133,8 @@ export const loopOperations = [
     route: (request) => (request.cursor === null ? 'readIndex' : 'local'),
     effect: 'read',
     needs: mayReadAll,
+    keys: watchedKeys,
+    size: listOfEvents,
     // A missing key is read as the single key \0.
     validate: ({ ranges }) => (ranges.some((range) => isSingle(range) && isNul(range.key)) ? 'EmptyKey' : null),
   }),
@@ -130,6 +144,8 @@ export const loopOperations = [
     response: { revision, lease: field.leaseId, ttl_ms: grantedTtl },
     ...renewing,
     needs: ({ key }, { has }) => has('read', single(key)) && has('write', single(key)),
+    keys: { ...noKeys, writes: ({ key }) => [single(key)] },
+    size: { ...small, requestBytes: pairBytes },
     validate: (request) => validateKey(request) ?? validateTtl(request),
   }),
   operation('lock.hold', {

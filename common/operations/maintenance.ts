@@ -3,7 +3,7 @@ import { badRequest } from '../api/errors.js';
 import { limits } from '../limits.js';
 import { checked, field } from '../fields/field.js';
 import { message } from '../fields/message.js';
-import { operation } from './operation.js';
+import { administrative, operation } from './operation.js';
 import { report } from '../fields/report.js';
 import { traffic } from '../fields/traffic.js';
 import { usage } from '../fields/usage.js';
@@ -101,12 +101,13 @@ const profileDuration = checked(field.integer, (value) => {
 });
 
 /** The member that a request names answers from what it knows itself. */
-const aboutMember = { request: {}, servedBy: 'named', route: 'local', effect: 'read' } as const;
+const aboutMember = { ...administrative, request: {}, servedBy: 'named', route: 'local', effect: 'read' } as const;
 
 export const maintenanceOperations = [
   operation('maintenance.status', {
     request: {},
     response: status,
+    ...administrative,
     servedBy: 'member',
     route: 'local',
     effect: 'read',
@@ -133,6 +134,7 @@ export const maintenanceOperations = [
       compact_revision: field.integer,
       hash_revision: field.integer,
     }),
+    ...administrative,
     servedBy: 'member',
     route: 'local',
     effect: 'read',
@@ -143,6 +145,7 @@ export const maintenanceOperations = [
   operation('maintenance.defragment', {
     request: {},
     response: {},
+    ...administrative,
     servedBy: 'member',
     route: 'local',
     // A repeated request waits for the rewrite that is under way.
@@ -168,6 +171,7 @@ export const maintenanceOperations = [
   operation('maintenance.moveleader', {
     request: { target: field.memberId },
     response: {},
+    ...administrative,
     servedBy: 'leader',
     route: 'transfer',
     // A target that already leads answers with success at once.

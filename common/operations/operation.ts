@@ -3,6 +3,11 @@ import type { ErrorName } from '../api/errors.js';
 import { message, type RequestCodec, type ResponseCodec, type Shape, type TypeOf } from '../fields/message.js';
 import type { Random } from '../base/clock.js';
 import type { Rule } from '../auth/rights.js';
+import { defaultPut, defaultRange } from '../api/default-requests.js';
+import { estimatedBytes } from '../api/sizes.js';
+import type { KeyValue, TxnOperation } from '../api/store-types.js';
+import type { KeyRange } from '../api/watch-types.js';
+import { EMPTY } from '../base/bytes.js';
 
 /** How a node serves a request. */
 export type Route =
@@ -39,7 +44,36 @@ export interface GrpcMethod {
   readonly header?: 'withoutRevision' | 'none';
 }
 
-interface Behaviour<Body, Command> {
+/** The keys that a request touches. */
+export interface Keys<Body> {
+  reads(body: Body): readonly KeyRange[];
+  /** All that it may change. A replica responds only once its copy of these is current. */
+  writes(body: Body): readonly KeyRange[];
+  /** What the rate limits count it as, or null if it is free. With an empty key, it counts only for the user. */
+  chargedAs(body: Body): TxnOperation | null;
+  /** The keys whose renewals must wait for it, if those are fewer than `writes`. */
+  orderedAs?(body: Body): readonly KeyRange[];
+  /** What the log and `top` show, if that is not its first write, or else its first read. */
+  shownAs?(body: Body): KeyRange | undefined;
+}
+
+export type PairLists = readonly (readonly KeyValue[])[];
+
+/** The size of a request and of its result. Bytes are those of keys and values, without their framing. */
+export interface Size<Body, Result> {
+  requestBytes(body: Body): number;
+  resultBytes(result: Result): number;
+  /** The pairs, events or other items. A result with many is encoded in slices. */
+  rows(result: Result): number;
+  /** Released versions counted no rows for it. So only the log does, and no client meets a limit sooner. */
+  readonly hasFreeRows?: true;
+  /** A prefix's rate limit is charged for those that are below the prefix. */
+  pairs(result: Result): PairLists;
+}
+
+interface Behaviour<Body, Result, Command> {
+  readonly keys: Keys<Body>;
+  readonly size: Size<Body, Result>;
   /** It has no subject of its own: a request to that operation's subject selects it by having one of these fields. */
   readonly variantOf?: { readonly name: string; readonly selectedBy: readonly string[] };
   /** Which members subscribe to `<cluster>.<name>`: the leader, all that know a leader, or none (`named`). */
@@ -77,7 +111,7 @@ export interface Declaration<
   Result = unknown,
   R extends Route = Route,
   Command = unknown,
-> extends Behaviour<Body, Command> {
+> extends Behaviour<Body, Result, Command> {
   readonly name: Name;
   readonly request: RequestCodec<Body>;
   readonly response: ResponseCodec<Result>;
@@ -100,6 +134,43 @@ export const loggedWrite = {
 /** What most reads declare. */
 export const linearizableRead = { servedBy: 'leader', route: 'readIndex', effect: 'read', batched: true } as const;
 
+export const noKeys: Keys<unknown> = { reads: () => [], writes: () => [], chargedAs: () => null };
+
+/** Neither the request nor its result grows with the stored data. */
+export const small: Size<unknown, unknown> = {
+  requestBytes: () => 0,
+  resultBytes: () => 0,
+  rows: () => 0,
+  pairs: () => [],
+};
+
+/** What an operation on the cluster as a whole declares. */
+export const administrative = { keys: noKeys, size: small } as const;
+
+/** The size of a result that is a list of pairs. */
+export const listOfPairs = <Result>(list: (result: Result) => readonly KeyValue[]): Size<unknown, Result> => ({
+  ...small,
+  resultBytes: (result) => estimatedBytes(list(result)),
+  rows: (result) => list(result).length,
+  pairs: (result) => [list(result)],
+});
+
+export const listOfEvents = listOfPairs(({ events }: { readonly events: readonly { readonly kv: KeyValue }[] }) =>
+  events.map(({ kv }) => kv),
+);
+
+/** For `chargedAs`. */
+export const asRead = ({ key, range_end }: KeyRange): TxnOperation => ({ range: { ...defaultRange(key), range_end } });
+export const asWrite = (key: Uint8Array, value: Uint8Array = EMPTY): TxnOperation => ({
+  put: { ...defaultPut(key), value },
+});
+
+export const watchedKeys: Keys<{ readonly ranges: readonly KeyRange[] }> = {
+  ...noKeys,
+  reads: ({ ranges }) => ranges,
+  chargedAs: ({ ranges }) => ({ txn: { compare: [], success: ranges.map(asRead), failure: [] } }),
+};
+
 /** `put` of `kv.put`: the beginning of error texts about a request. */
 export const shortName = (name: string): string => name.slice(name.indexOf('.') + 1);
 
@@ -114,7 +185,7 @@ export function operation<
   const Command = never,
 >(
   name: Name,
-  declared: Behaviour<RequestType<Request>, Command> & {
+  declared: Behaviour<RequestType<Request>, ResponseType<Response>, Command> & {
     readonly request: Request;
     readonly response: Response;
     readonly route: R | ((body: RequestType<Request>) => R);

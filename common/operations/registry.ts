@@ -1,5 +1,6 @@
 /** All declared operations, and the types that are derived from their declarations. */
 import { errorOf, type QuorateError } from '../api/errors.js';
+import type { KeyRange } from '../api/watch-types.js';
 import { authOperations } from './auth.js';
 import { authCommands } from './auth-commands.js';
 import { clusterOperations } from './cluster.js';
@@ -8,7 +9,7 @@ import { leaseCommands, leaseOperations } from './lease.js';
 import { lockOperations } from './lock.js';
 import { loopOperations } from './loops.js';
 import { maintenanceOperations } from './maintenance.js';
-import type { Declaration, Route, ValidationSettings } from './operation.js';
+import type { Declaration, Route, Size, ValidationSettings } from './operation.js';
 import { snapshotOperations } from './snapshot.js';
 import { timelineCommands, timelineOperations } from './timeline.js';
 import { watchOperations } from './watch.js';
@@ -49,15 +50,6 @@ export type Result<Op extends Operation = Operation> = {
 /** These operations manage the cluster as a whole. They change no key, have no cost and ignore namespaces. */
 export type Administration = Extract<Operation, `${'auth' | 'cluster' | 'maintenance' | 'snapshot'}.${string}`>;
 
-/** Code that lists the keys of each write checks the rest against this, so that no new operation escapes it. */
-export type ChangesNoKey =
-  | Administration
-  | `kv.${'range' | 'history' | 'compact' | 'revision' | 'timeline'}`
-  | `lease.${'grant' | 'keepalive' | 'timetolive' | 'list'}`
-  | `watch.${'history' | 'follow'}`
-  | `election.${'leader' | 'observe'}`
-  | 'lock.list';
-
 /** The operations that may take one of the routes `R`. */
 export type RoutedTo<R extends Route> = {
   [Op in Operation]: ReturnType<ByName[Op]['route']> & R extends never ? never : Op;
@@ -66,6 +58,17 @@ export type RoutedTo<R extends Route> = {
 const byName = new Map<Operation, Declaration>(allDeclarations.map((each) => [each.name, each]));
 
 export const declarationOf = (op: Operation): Declaration => byName.get(op) as Declaration;
+
+/** A table, because it is read several times for each request. */
+export const sizes = Object.fromEntries([...byName].map(([op, { size }]) => [op, size])) as Readonly<
+  Record<Operation, Size<unknown, unknown>>
+>;
+
+/** The keys by which the log and the statistics describe a request. */
+export function shownKeys({ op, body }: Request): KeyRange | undefined {
+  const { keys } = declarationOf(op);
+  return keys.shownAs ? keys.shownAs(body) : (keys.writes(body)[0] ?? keys.reads(body)[0]);
+}
 
 /** The operation whose subject carries this one. */
 export const endpointOf = (op: Operation): Operation => (declarationOf(op).variantOf?.name ?? op) as Operation;

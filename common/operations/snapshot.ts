@@ -1,7 +1,7 @@
 /** The operations that download a member's state as an etcd snapshot file. */
 import { badRequest } from '../api/errors.js';
 import { checked, field } from '../fields/field.js';
-import { operation } from './operation.js';
+import { administrative, operation } from './operation.js';
 
 const byteCount = (name: string) =>
   checked(field.integer, (value) => {
@@ -9,7 +9,7 @@ const byteCount = (name: string) =>
   });
 
 /** None is a `read`: a copy takes disk space and time, which a client that may only read must not claim. */
-const step = { servedBy: 'member', effect: 'idempotent', needs: 'root' } as const;
+const step = { ...administrative, servedBy: 'member', effect: 'idempotent', needs: 'root' } as const;
 
 export const snapshotOperations = [
   // Nothing is copied before the first read, so a repeated request only leaves an id that expires.

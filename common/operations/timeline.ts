@@ -5,7 +5,7 @@
 import { count } from '../decoding/decode-checks.js';
 import { field } from '../fields/field.js';
 import { command, tupleOf } from './command.js';
-import { linearizableRead, operation } from './operation.js';
+import { linearizableRead, noKeys, operation, small } from './operation.js';
 
 export const TIMELINE_FORMAT = 4;
 
@@ -26,6 +26,8 @@ export const timelineOperations = [
     // [safety] A member that lags would take a position that it has not reached for lost.
     ...linearizableRead,
     needs: 'nothing',
+    keys: noKeys,
+    size: small,
   }),
 ] as const;
 

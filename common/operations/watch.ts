@@ -1,7 +1,8 @@
 /** The watch operation that has a single response. Watch streams are in transport/wire/watch-requests.ts. */
 import { field } from '../fields/field.js';
 import { message } from '../fields/message.js';
-import { operation } from './operation.js';
+import { eventsBytes, pairsOf } from '../api/sizes.js';
+import { operation, small, watchedKeys } from './operation.js';
 import { keyRanges, watchEvent } from '../fields/watch-fields.js';
 import { mayReadAll } from '../auth/key-rules.js';
 
@@ -25,5 +26,12 @@ export const watchOperations = [
     route: 'readIndex',
     effect: 'read',
     needs: mayReadAll,
+    keys: watchedKeys,
+    size: {
+      ...small,
+      resultBytes: ({ events }) => eventsBytes(events),
+      rows: ({ events }) => events.length,
+      pairs: ({ events }) => [pairsOf(events)],
+    },
   }),
 ] as const;

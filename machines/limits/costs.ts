@@ -1,5 +1,4 @@
 /** What a request costs at each meter before it runs. */
-import { defaultPut, defaultRange, isHeaderProbe } from '../../common/api/default-requests.js';
 import type { Principal } from '../../common/api/principal.js';
 import { isSingle, toName } from '../../common/api/ranges.js';
 import { pairBytes, rangeBytes } from '../../common/api/sizes.js';
@@ -8,8 +7,7 @@ import type { KeyRange } from '../../common/api/watch-types.js';
 import { mayPerform } from '../../common/auth/key-rules.js';
 import { type AuthState, deny } from '../../common/auth/rights.js';
 import { EMPTY } from '../../common/base/bytes.js';
-import { contenders } from '../../common/operations/lock-queue.js';
-import type { Administration, Request } from '../../common/operations/registry.js';
+import { asRead } from '../../common/operations/operation.js';
 import type { Meter, MeterName } from './meter.js';
 import { type MeteredScope, meterOf, type Meters } from './meters.js';
 
@@ -19,41 +17,6 @@ export type Costs = Map<Meter, number>;
 /** These bound how many reads can run before the first large answer is counted. */
 const RANGE_SHARE = 1 / 16;
 const KEY_SHARE = 1 / 256;
-
-const read = ({ key, range_end }: KeyRange): TxnOperation => ({ range: { ...defaultRange(key), range_end } });
-const write = (key: Uint8Array, value: Uint8Array = EMPTY): TxnOperation => ({ put: { ...defaultPut(key), value } });
-
-/** The operations that cost nothing. */
-type Free =
-  | Administration
-  | `kv.${'compact' | 'revision' | 'timeline'}`
-  | `lease.${'keepalive' | 'revoke'}`
-  | `lock.${'unlock' | 'leave' | 'list'}`
-  | `election.${'resign' | 'leave' | 'observe'}`;
-
-/** These usually only renew a lease. If one has to write its key, that write has a cost. */
-type Renewing = 'kv.register' | 'lock.hold' | 'election.hold';
-
-/** The operation on keys that a request counts as. One with an empty key counts only for the user. */
-export function countedAs(request: Request): TxnOperation | null {
-  const { op, body } = request;
-  if (op === 'kv.range') return isHeaderProbe(body) ? null : { range: body };
-  if (op === 'kv.put') return { put: body };
-  if (op === 'kv.delete') return { delete: body };
-  if (op === 'kv.txn') return { txn: body };
-  if (op === 'kv.history') return { range: defaultRange(body.key) };
-  if (op === 'watch.history' || op === 'watch.follow') {
-    return { txn: { compare: [], success: body.ranges.map(read), failure: [] } };
-  }
-  if (op === 'lock.lock') return write(contenders(body.name).key);
-  if (op === 'election.campaign') return write(contenders(body.name).key, body.value);
-  if (op === 'election.proclaim') return write(body.leader.key, body.value);
-  if (op === 'election.leader') return read(contenders(body.name));
-  if (op === 'lease.grant') return write(EMPTY);
-  if (op === 'lease.list' || op === 'lease.timetolive') return { range: defaultRange(EMPTY) };
-  op satisfies Free | Renewing;
-  return null;
-}
 
 interface Pricing {
   readonly state: AuthState;
@@ -103,7 +66,7 @@ function addTransaction(pricing: Pricing, costs: Costs, { compare, success, fail
     return sum;
   };
   const onlyCompares = success.length + failure.length === 0;
-  const most = ofBranch(onlyCompares ? compare.map(read) : success);
+  const most = ofBranch(onlyCompares ? compare.map(asRead) : success);
   for (const [meter, amount] of ofBranch(failure)) most.set(meter, Math.max(amount, most.get(meter) ?? 0));
   for (const [meter, amount] of most) addToMeter(costs, meter, amount);
   if (onlyCompares) return;

@@ -5,13 +5,11 @@ import { needsRequestId, onAbort, unlessAborted } from '../../client/internal.js
 import { isHeaderProbe } from '../../common/api/default-requests.js';
 import { asQuorateError, errorOf, isOverRate, isRefusal, withoutDetail } from '../../common/api/errors.js';
 import { MEMBER } from '../../common/api/principal.js';
-import type { TxnRequest } from '../../common/api/store-types.js';
-import { forEachOperation } from '../../common/api/transactions.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
-import { EMPTY, NUL } from '../../common/base/bytes.js';
+import { NUL } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import { contenders } from '../../common/operations/lock-queue.js';
-import { type ChangesNoKey, type Request, routeOf, validate } from '../../common/operations/registry.js';
+import { declarationOf, type Request, routeOf, validate } from '../../common/operations/registry.js';
 import type { Answered, ClusterPort, RequestOptions } from '../../transport/etcd-api/cluster-port.js';
 import { linearizable } from '../../transport/etcd-api/services/fresh-reads.js';
 import type { ClusterClient } from '../../server/cluster-client/cluster-client.js';
@@ -196,29 +194,10 @@ const unknownOutcome = (): Error => errorOf('TimeoutDueToConnectionLost', true);
 
 const isRangeOrTxn = (request: Request): request is Read => request.op === 'kv.range' || request.op === 'kv.txn';
 
-const single = (key: Uint8Array): KeyRange => ({ key, range_end: EMPTY });
-
-/** The keys that a request may change. A lock counts as a put at the start of its queue. */
+/** The keys that a request may change. A revocation may delete any key of the copy that has its lease. */
 function changedBy({ op, body }: Request, replica: Replica): readonly KeyRange[] {
-  if (op === 'kv.put' || op === 'kv.register' || op === 'lock.unlock') return [single(body.key)];
-  if (op === 'kv.delete') return [body];
-  if (op === 'kv.txn') return changedByTxn(body);
   if (op === 'lease.revoke') return replica.holdsKeyOf(body.id) ? [{ key: NUL, range_end: NUL }] : [];
-  if (op === 'lock.lock' || op === 'election.campaign') return [single(contenders(body.name).key)];
-  if (op === 'lock.hold' || op === 'election.hold') return [contenders(body.name)];
-  if (op === 'lock.leave' || op === 'election.leave') return [contenders(body.name)];
-  if (op === 'election.proclaim' || op === 'election.resign') return [single(body.leader.key)];
-  op satisfies ChangesNoKey;
-  return [];
-}
-
-function changedByTxn(txn: TxnRequest): readonly KeyRange[] {
-  const changed: KeyRange[] = [];
-  forEachOperation(txn, (each) => {
-    if ('put' in each) changed.push(single(each.put.key));
-    else if ('delete' in each) changed.push(each.delete);
-  });
-  return changed;
+  return declarationOf(op).keys.writes(body);
 }
 
 /** An answer that says nothing about keys need not wait for the copy. An ended lease says that its keys are gone. */

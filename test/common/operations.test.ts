@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { badRequest } from '../../common/api/errors.js';
 import { checked, field } from '../../common/fields/field.js';
 import { writeAll } from '../../common/fields/message.js';
-import { operation } from '../../common/operations/operation.js';
+import { administrative, operation } from '../../common/operations/operation.js';
 import { commandDeclarations, declarations } from '../../common/operations/registry.js';
 
 const name = checked(field.text, (text) => {
@@ -19,6 +19,7 @@ const { request, response } = operation('example.add', {
   route: 'delegate',
   effect: 'write',
   needs: 'root',
+  ...administrative,
 });
 
 test('a request is read with its defaults and written without them', () => {

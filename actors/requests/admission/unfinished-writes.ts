@@ -1,12 +1,10 @@
 /** The keys and leases that each sender's unanswered writes may change, for the requests that would pass them. */
 import { ANY_SENDER, type Sender } from '../../../common/api/origin.js';
-import { fromName, isSingle, overlaps, toName } from '../../../common/api/ranges.js';
-import { forEachOperation } from '../../../common/api/transactions.js';
+import { fromName, overlaps, toName } from '../../../common/api/ranges.js';
 import type { KeyRange } from '../../../common/api/watch-types.js';
 import { compareBytes, EMPTY } from '../../../common/base/bytes.js';
 import { TransientMap } from '../../../common/base/transient-map.js';
-import { placeOf } from '../../../common/operations/lock-queue.js';
-import type { ChangesNoKey } from '../../../common/operations/registry.js';
+import { declarationOf } from '../../../common/operations/registry.js';
 import type { EarlierWrites, PendingRequest, Request } from '../../../transport/ports/client-api.js';
 import type { NodePorts } from '../../shared/ports.js';
 
@@ -90,45 +88,20 @@ export class UnfinishedWrites {
   }
 
   #subjectsOf({ op, body }: Request): Iterable<Subject> {
-    switch (op) {
-      case 'kv.put':
-      case 'kv.register':
-      case 'lock.unlock':
-        return [toName(body.key)];
-      case 'kv.delete':
-        return [deletedBy(body)];
-      case 'kv.txn': {
-        const keys = new Set<Subject>();
-        forEachOperation(body, (each) => {
-          if ('put' in each) keys.add(toName(each.put.key));
-          if ('delete' in each) keys.add(deletedBy(each.delete));
-        });
-        return keys;
-      }
-      case 'lock.hold':
-      case 'lock.leave':
-      case 'election.hold':
-      case 'election.leave':
-        return [toName(placeOf(body).key)];
-      case 'election.proclaim':
-      case 'election.resign':
-        return [toName(body.leader.key)];
-      case 'lease.grant':
-        return [body.id];
-      case 'lease.revoke': {
-        // A registration and a lock's holder have a lease with just their key.
-        const key = this.ports.kv.leases.keyFrom(body.id, '');
-        return key === undefined ? [body.id] : [body.id, key];
-      }
-      default:
-        // A lock with a lease gets a key that no request reads ahead.
-        op satisfies ChangesNoKey | 'lock.lock' | 'election.campaign';
-        return [];
+    if (op === 'lease.grant') return [body.id];
+    if (op === 'lease.revoke') {
+      // A registration and a lock's holder have a lease with just their key.
+      const key = this.ports.kv.leases.keyFrom(body.id, '');
+      return key === undefined ? [body.id] : [body.id, key];
     }
+    const { keys } = declarationOf(op);
+    const subjects = new Set<Subject>();
+    for (const range of keys.orderedAs?.(body) ?? keys.writes(body)) {
+      subjects.add(range.range_end.length === 0 ? toName(range.key) : range);
+    }
+    return subjects;
   }
 }
-
-const deletedBy = (range: KeyRange): Subject => (isSingle(range) ? toName(range.key) : range);
 
 const isUnfinished = (writes: Writes | undefined): writes is Writes => writes?.isFinished === false;
 

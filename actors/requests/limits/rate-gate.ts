@@ -8,7 +8,8 @@
 import { endOf } from '../../../common/api/deadline.js';
 import { txnBytes } from '../../../common/api/sizes.js';
 import { toName } from '../../../common/api/ranges.js';
-import { type Costs, costsOf, countedAs } from '../../../machines/limits/costs.js';
+import { declarationOf } from '../../../common/operations/registry.js';
+import { type Costs, costsOf } from '../../../machines/limits/costs.js';
 import type { Meter } from '../../../machines/limits/meter.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import type { NodePorts } from '../../shared/ports.js';
@@ -75,7 +76,8 @@ export class RateGate {
 
   /** Returns the request if it may be admitted now. Otherwise it will take one of the exits. */
   pass(pending: PendingRequest, exits: Exits, now_ms: number): PendingRequest | null {
-    const operation = pending.principal.type === 'member' ? null : countedAs(pending.request);
+    const { op, body } = pending.request;
+    const operation = pending.principal.type === 'member' ? null : declarationOf(op).keys.chargedAs(body);
     if (operation === null) return pending;
     const costs = costsOf(this.rates.meters, this.ports.kv, pending.principal, operation, now_ms);
     const heldBy = this.#blockingMeter(costs, this.#lanes.size === 0 ? null : laneOf(pending), now_ms);

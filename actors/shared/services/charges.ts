@@ -4,16 +4,16 @@
  */
 import { pairCost, type Tally } from '../../../common/api/cost.js';
 import type { LimitRules } from '../../../common/api/limit-rules.js';
-import type { KeyValue, OperationResult } from '../../../common/api/store-types.js';
+import type { KeyValue } from '../../../common/api/store-types.js';
 import { compareBytes } from '../../../common/base/bytes.js';
+import { ROWS_AT_ONCE } from '../../../common/api/sizes.js';
+import type { PairLists } from '../../../common/operations/operation.js';
+import { sizes } from '../../../common/operations/registry.js';
 import { groupBy } from '../../../common/traffic/load.js';
 import type { Costs } from '../../../machines/limits/costs.js';
 import type { Meter } from '../../../machines/limits/meter.js';
-import type { Answer, Result } from '../../../transport/ports/client-api.js';
-import { answerCost, ROWS_AT_ONCE } from '../../../transport/ports/message-size.js';
-import type { WatchEvent } from '../../../common/api/watch-types.js';
-
-type PairLists = readonly (readonly KeyValue[])[];
+import type { Answer } from '../../../transport/ports/client-api.js';
+import { answerCost } from '../../../transport/ports/message-size.js';
 
 /** The tokens that a request has taken from each meter of bytes, until its real cost is known. */
 export type Reservations = ReadonlyMap<Meter, number>;
@@ -52,7 +52,8 @@ export function settle(
   const byKey = [...reservations.keys()].filter(
     (meter) => meter.name === 'read-bytes-per-second' && paysByKey(meter, result?.op === 'kv.range'),
   );
-  const bytesByMeter = result === null || byKey.length === 0 ? null : costsByKey(rules, byKey, listsOf(result));
+  const lists = result === null || byKey.length === 0 ? null : sizes[result.op].pairs(result.body);
+  const bytesByMeter = lists && costsByKey(rules, byKey, lists);
   for (const [meter, estimate] of reservations) {
     if (meter.name === 'write-bytes-per-second') {
       meter.charge(unsent_bytes, now_ms);
@@ -90,23 +91,3 @@ export function costsByKey(rules: LimitRules, meters: readonly Meter[], lists: P
   }
   return costs;
 }
-
-/** The key-value pairs in a response. */
-function listsOf({ op, body }: Result): PairLists {
-  if (op === 'kv.range') return [body.kvs];
-  if (op === 'kv.put') return listsOfOperation({ put: body });
-  if (op === 'kv.delete') return [body.prev_kvs];
-  if (op === 'kv.txn') return listsOfOperation({ txn: body });
-  if (op === 'kv.history' || op === 'watch.follow') return [body.events.map(({ kv }) => kv)];
-  if (op === 'election.leader') return [[body.kv]];
-  return op === 'watch.history' ? [pairsOf(body.events)] : [];
-}
-
-function listsOfOperation(result: OperationResult): PairLists {
-  if ('range' in result) return [result.range.kvs];
-  if ('put' in result) return result.put.prev_kv === null ? [] : [[result.put.prev_kv]];
-  return 'delete' in result ? [result.delete.prev_kvs] : result.txn.responses.flatMap(listsOfOperation);
-}
-
-export const pairsOf = (events: readonly WatchEvent[]): readonly KeyValue[] =>
-  events.flatMap(({ event, prev_kv }) => (prev_kv === null ? event.kv : [event.kv, prev_kv]));

@@ -19,7 +19,8 @@ import type { Meter } from '../../../machines/limits/meter.js';
 import { meterOf, Meters, watchMeterOf } from '../../../machines/limits/meters.js';
 import type { Watcher as WatcherState } from '../../../machines/watchers.js';
 import type { NodePorts } from '../ports.js';
-import { costsByKey, pairsOf, paysByKey } from './charges.js';
+import { pairsOf } from '../../../common/api/sizes.js';
+import { costsByKey, paysByKey } from './charges.js';
 
 export interface RatedWatcher {
   readonly principal: Principal;

@@ -7,8 +7,8 @@ import { fromText } from '../../../common/base/bytes.js';
 import { printable, shownBytes } from '../../../common/text/escaping.js';
 import { clientOf } from '../../../common/traffic/top.js';
 import type { FinishedRequest, Request } from '../../../transport/ports/client-api.js';
-import { answerCost, requestBytes, rowsOf, weightOf } from '../../../transport/ports/message-size.js';
-import { type Keys, rangeOf } from './request-keys.js';
+import { answerCost, requestBytes, weightOf } from '../../../transport/ports/message-size.js';
+import { shownKeys, sizes } from '../../../common/operations/registry.js';
 import { isHeaderProbe } from '../../../common/api/default-requests.js';
 
 const FIXED_TEXTS: ReadonlySet<string> = new Set(Object.values(errors).map(({ message }) => message));
@@ -20,7 +20,8 @@ export const operationOf = ({ op, request }: FinishedRequest): string => (isProb
 /** Sizes and phases of 0 are left out. */
 export function requestFields(finished: FinishedRequest, spent_ms: Readonly<Record<Phase, number>>) {
   const { request, principal, origin, answer, trace } = finished;
-  const { key, range_end } = (request ? keysOf(request) : finished.keys) ?? {};
+  const { key, range_end } = (request && !isProbe(request) ? shownKeys(request) : finished.keys) ?? {};
+  const result = answer && 'result' in answer ? answer.result : undefined;
   return {
     op: operationOf(finished),
     ...(key && { key: shownBytes(key) }),
@@ -34,7 +35,7 @@ export function requestFields(finished: FinishedRequest, spent_ms: Readonly<Reco
     ...aboveZero({
       request_bytes: request ? requestBytes(request) : 0,
       response_bytes: answer ? weightOf(answer) : 0,
-      response_count: answer ? rowsOf(answer) : 0,
+      response_count: result ? sizes[result.op].rows(result.body) : 0,
       examined_bytes: trace.tally.examined_bytes + trace.tally.skipped_bytes,
       changed_keys: trace.changedKeys,
     }),
@@ -51,14 +52,6 @@ export function costOf({ request, answer, trace: { tally, changedKeys } }: Finis
 export function aboveZero(figures: Readonly<Record<string, number>>, suffix = ''): Record<string, number> {
   const rounded = Object.entries(figures).map(([name, figure]) => [name + suffix, Math.round(figure)] as const);
   return Object.fromEntries(rounded.filter(([, figure]) => figure > 0));
-}
-
-function keysOf(request: Request): Keys {
-  const { op, body } = request;
-  if (isProbe(request)) return undefined;
-  if (op === 'lock.unlock') return body;
-  if (op === 'election.proclaim' || op === 'election.resign') return body.leader;
-  return op === 'election.leader' || op === 'election.observe' ? { key: body.name } : rangeOf(request);
 }
 
 /** [safety] A text that is not fixed may quote the request, so only its code is logged. */

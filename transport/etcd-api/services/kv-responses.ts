@@ -9,7 +9,8 @@ import type {
 } from '../../../common/api/store-types.js';
 import type { Fields } from '../../../common/decoding/msgpack-decode.js';
 import { type MessageSize, FEW_PAIRS } from '../../wire/held-messages.js';
-import { areMany, ROWS_AT_ONCE, weightOfAll } from '../../ports/message-size.js';
+import { estimatedBytes, ROWS_AT_ONCE } from '../../../common/api/sizes.js';
+import { areMany } from '../../ports/message-size.js';
 import { LongList } from '../../wire/long-lists.js';
 import { fromId } from '../int64.js';
 import { isLargePair } from '../long-responses.js';
@@ -33,7 +34,7 @@ const isLongList = (kvs: readonly KeyValue[]): boolean => areMany(kvs) || kvs.so
 /** The bytes of a few pairs do not count: concurrent reads of the same keys share them. */
 function sizeOf(lists: readonly (readonly KeyValue[])[]): MessageSize {
   const pairs = lists.reduce((sum, { length }) => sum + length, 0);
-  return { pairs, bytes: pairs > FEW_PAIRS ? lists.reduce((sum, kvs) => sum + weightOfAll(kvs), 0) : 0 };
+  return { pairs, bytes: pairs > FEW_PAIRS ? lists.reduce((sum, kvs) => sum + estimatedBytes(kvs), 0) : 0 };
 }
 
 /** A long list is converted only while it is being encoded (transport/etcd-api/long-responses.ts). */

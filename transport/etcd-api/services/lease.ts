@@ -2,7 +2,7 @@
 import { errorOf } from '../../../common/api/errors.js';
 import type { Value } from '../../../common/decoding/msgpack-decode.js';
 import { writeLater } from '../../wire/long-lists.js';
-import { ROWS_AT_ONCE } from '../../ports/message-size.js';
+import { ROWS_AT_ONCE } from '../../../common/api/sizes.js';
 import { limits } from '../../../common/limits.js';
 import { grantedSeconds } from '../../../common/fields/lease-fields.js';
 import { type Service, type Streaming, type StreamListener, noopListener } from '../service-types.js';
