@@ -11,7 +11,7 @@ const SLOW_SYNC_MS = 300;
 
 /** Returns the function to call at each tick. */
 export function logStorageProblems(
-  ports: Pick<NodePorts, 'kv' | 'clientApi' | 'clock' | 'limits' | 'logger' | 'vitals'>,
+  ports: Pick<NodePorts, 'kv' | 'requestQueue' | 'clock' | 'limits' | 'logger' | 'vitals'>,
   { quota_bytes, election_ticks, tick_ms }: NodeSettings,
 ): (now_ms: number) => void {
   const { logger } = ports;
@@ -45,7 +45,7 @@ export function logStorageProblems(
     checked_ms = now_ms;
     const vitals = ports.vitals.read();
     const { log_sync_p50_ms, log_sync_under_way_ms, store_write_p50_ms, store_write_under_way_ms } = vitals;
-    const { wasBusy } = ports.clientApi.queue.status;
+    const { wasBusy } = ports.requestQueue.status;
     const isSlow = diskTrouble(vitals, election_ticks * tick_ms, wasBusy) !== null;
     disk(now_ms, isSlow, { log_sync_p50_ms, log_sync_under_way_ms, store_write_p50_ms, store_write_under_way_ms });
     if (sync_ms > SLOW_SYNC_MS && !isSlow) slowSyncs.note('sync', Math.round(sync_ms));

@@ -9,7 +9,7 @@ import { EMPTY } from '../../common/base/bytes.js';
 import { isBug, unreachable } from '../../common/base/invariant.js';
 import { leave, proclaim } from '../../common/operations/lock-queue.js';
 import type { CoordinationRequest } from '../../common/operations/lock-types.js';
-import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
+import { type Answer, type PendingRequest, respond } from '../../transport/ports/client-api.js';
 import { type Actor, fromClass } from '../shared/actor.js';
 import { markOrigin } from '../shared/errors.js';
 import type { CoordinationMessage } from '../shared/messages/addresses.js';
@@ -92,13 +92,13 @@ export const coordinationActor = fromClass(Coordination);
 /** Always responds, with a result or an error. */
 async function serve(context: LockContext, caller: Caller): Promise<void> {
   try {
-    caller.answer(await responseTo(context, caller, caller.request));
+    respond(caller, await responseTo(context, caller, caller.request));
   } catch (error) {
     const { op } = caller.request;
     if (isBug(error))
       context.services.logs.failed.note(op, markOrigin(error, { actor: 'coordination', message_type: op }));
     const known = error instanceof QuorateError ? error : new QuorateError('Internal', `quorate: ${String(error)}`);
-    caller.answer({ ok: false, error: known });
+    respond(caller, { ok: false, error: known });
   }
 }
 

@@ -23,7 +23,7 @@ import type { Intent, MemberOperation, View } from '../../machines/members/types
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration, applyChange } from '../../machines/raft/membership.js';
 import type { Progress } from '../../machines/raft/progress.js';
-import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
+import { onFinished, type PendingRequest, respond, type Result } from '../../transport/ports/client-api.js';
 import { CHANGE_PROPOSAL, post } from '../shared/messages/dispatch.js';
 import { headerOf } from '../shared/responses/header.js';
 import { advertisedUrls, listMembers } from '../shared/responses/member-list.js';
@@ -117,11 +117,10 @@ export class Changes {
     const key = id === null ? null : `${toHex(id.client)}-${id.number}`;
     // The id for the member, if the command adds one.
     const fresh = memberId(BigInt(`0x${toHex(random.bytes(8))}`) || 1n);
-    const answer: PendingRequest['answer'] = (response) => {
-      if (!response.ok && request.op === 'cluster.promote') countFailedPromotion(vitals.counts, response.error);
-      pending.answer(response);
-    };
-    const caller = { pending: { ...pending, answer }, deadline_ms: endOf(pending, clock.now_ms()) };
+    onFinished(pending, (answer) => {
+      if (!answer.ok && request.op === 'cluster.promote') countFailedPromotion(vitals.counts, answer.error);
+    });
+    const caller = { pending, deadline_ms: endOf(pending, clock.now_ms()) };
     this.add(key, { type: 'command', request, key, fresh }, [caller]);
   }
 
@@ -240,11 +239,11 @@ export class Changes {
     const member = members.find(({ id }) => id === changed);
     for (const { pending } of callers) {
       const { op } = pending.request;
-      const respond = (result: Result): void => pending.answer({ ok: true, header, result });
-      if (op !== 'cluster.add' && op !== 'cluster.replace') respond({ op, body: { members } });
-      else if (member !== undefined) respond({ op, body: { member, members } });
+      const succeed = (result: Result): void => respond(pending, { ok: true, header, result });
+      if (op !== 'cluster.add' && op !== 'cluster.replace') succeed({ op, body: { members } });
+      else if (member !== undefined) succeed({ op, body: { member, members } });
       // A retry, and the member that it added has been removed since.
-      else pending.answer({ ok: true, header, truncated: true });
+      else respond(pending, { ok: true, header, truncated: true });
     }
   }
 }
@@ -259,7 +258,7 @@ function withoutExpired(callers: readonly Caller[], now_ms: number): readonly Ca
 }
 
 function fail(callers: readonly Caller[], error: QuorateError): void {
-  for (const { pending } of callers) pending.answer({ ok: false, error });
+  for (const { pending } of callers) respond(pending, { ok: false, error });
 }
 
 /* ---- the view of the cluster, on which machines/members/policy.ts decides whether a change is safe ---- */

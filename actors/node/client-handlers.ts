@@ -4,7 +4,7 @@ import type { Drill } from '../../common/api/inspection.js';
 import type { Principal } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
 import { denial } from '../../machines/permission-checks.js';
-import type { ClientApiHandlers, PendingRequest } from '../../transport/ports/client-api.js';
+import { type ClientApiHandlers, onFinished, type PendingRequest, respond } from '../../transport/ports/client-api.js';
 import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import { linkChanged } from './peer-handlers.js';
 import type { NodePorts } from '../shared/ports.js';
@@ -32,11 +32,15 @@ export function clientHandlers(
     const denied = denial(kv, principal, { op, body: null });
     if (denied !== null) throw denied;
   };
+  const explain: PendingRequest['explain'] = (error, pending) => statusNow(system)?.explain(error, pending) ?? error;
   return {
-    received: (incoming) => {
-      const requests = incoming.map((each) => withUserAndAccounting(system, clock, services, each));
+    received: (requests) => {
+      for (const pending of requests) {
+        beginRequest(pending, clock, services);
+        pending.explain = explain;
+      }
       if (system.get('requests') === undefined) {
-        for (const pending of requests) pending.answer({ ok: false, error: errorOf('NoLeader') });
+        for (const pending of requests) respond(pending, { ok: false, error: errorOf('NoLeader') });
         return;
       }
       const [first] = requests;
@@ -83,30 +87,23 @@ export function clientHandlers(
 const isFollow = (pending: PendingRequest): pending is PendingRequest<'watch.follow'> =>
   pending.request.op === 'watch.follow';
 
-/** Identifies the request's user. When it is answered, counts and logs it, and explains its error. */
-function withUserAndAccounting(
-  system: System,
+/** Identifies the request's user, and has the request counted and logged when it ends. */
+function beginRequest(
+  pending: PendingRequest,
   clock: NodePorts['clock'],
   { tokens, traffic, requestLog }: Pick<NodeServices, 'tokens' | 'traffic' | 'requestLog'>,
-  original: PendingRequest,
-): PendingRequest {
-  const { request, origin } = original;
-  const principal = tokens.identify(original.principal, request.op);
-  const trace = original.trace ?? new RequestTrace(clock, original.arrived_ms);
-  const pending: PendingRequest = {
-    ...original,
-    principal,
-    trace,
-    tally: trace.tally,
-    answer: (answer) => {
-      countRequest(traffic, pending, answer);
-      if (original.trace === undefined) requestLog.note({ op: request.op, request, principal, origin, trace, answer });
-      if (answer.ok) return original.answer(answer);
-      const error = statusNow(system)?.explain(answer.error, original) ?? answer.error;
-      original.answer({ ok: false, error });
-    },
-  };
-  return pending;
+): void {
+  const { request, origin } = pending;
+  const isLoggedHere = pending.trace === undefined;
+  const principal = tokens.identify(pending.principal, request.op);
+  const trace = pending.trace ?? new RequestTrace(clock, pending.arrived_ms);
+  pending.principal = principal;
+  pending.trace = trace;
+  pending.tally = trace.tally;
+  onFinished(pending, (answer) => {
+    countRequest(traffic, pending, answer);
+    if (isLoggedHere) requestLog.note({ op: request.op, request, principal, origin, trace, answer });
+  });
 }
 
 /** What `$SRV.STATS` shows; nothing while the node is in no cluster. */

@@ -9,7 +9,13 @@ import { asQuorateError, errorOf, isError } from '../../common/api/errors.js';
 import type { Header } from '../../common/api/store-types.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { Position } from '../../common/operations/timeline.js';
-import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
+import {
+  type Answer,
+  type PendingRequest,
+  type Request,
+  respond,
+  subrequest,
+} from '../../transport/ports/client-api.js';
 import { post, type System } from '../shared/messages/dispatch.js';
 import { statusNow } from '../shared/views/status.js';
 import { isBug } from '../../common/base/invariant.js';
@@ -70,10 +76,10 @@ export function followAtMember(
     deadline_ms: deadline_ms === undefined ? undefined : deadline_ms + request.body.wait_ms,
   };
   follow(new MemberSteps(system, patient), clock, request.body).then(
-    (followed) => pending.answer(followed),
+    (followed) => respond(pending, followed),
     (error: unknown) => {
       if (isBug(error)) failureLog.note(request.op, error);
-      pending.answer({ ok: false, error: asQuorateError(error, 'Internal') });
+      respond(pending, { ok: false, error: asQuorateError(error, 'Internal') });
     },
   );
 }
@@ -123,7 +129,7 @@ class MemberSteps implements FollowSteps {
       if (this.system.get('requests') === undefined) throw errorOf('NoLeader');
       if (statusNow(this.system)?.isBehind() === true) throw errorOf('MemberBehind');
       const answer = (given: Answer): void => (given.ok ? resolve(given) : reject(given.error));
-      post(this.system, 'requests', { type, requests: [{ ...this.pending, request, answer }] });
+      post(this.system, 'requests', { type, requests: [subrequest(this.pending, request, answer)] });
     });
   }
 }

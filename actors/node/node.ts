@@ -5,7 +5,7 @@ import { invariant, LostDataError } from '../../common/base/invariant.js';
 import { lifecycleMachine, type Ending } from '../../machines/node-lifecycle.machine.js';
 import { withDirectSteps } from '../../machines/direct-steps.js';
 import { CLOSE_MS_MAX, StuckDiskError } from '../../store/errors.js';
-import { type ClientApiHandlers, kindOf, type PendingRequest } from '../../transport/ports/client-api.js';
+import { type ClientApiHandlers, kindOf, onFinished, type PendingRequest } from '../../transport/ports/client-api.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { type NodeStats, statusNow } from '../shared/views/status.js';
 import { clientHandlers } from './client-handlers.js';
@@ -124,18 +124,17 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
 
 /** Passes the calls and watch streams of the node's etcd API to its actors, and counts them like those over NATS. */
 function ownNodeOf(system: System, parts: NodeParts, handlers: ClientApiHandlers): Omit<OwnNode, 'onStepDown'> {
-  const { clientApi, clock } = parts.ports;
+  const { clientApi, clock, requestQueue } = parts.ports;
   const { tokens } = parts.services;
   return {
     status: () => statusNow(system)?.routing() ?? null,
-    queue: () => clientApi.queue,
+    queue: () => requestQueue,
     request: (pending) => {
       const began_ms = clock.now_ms();
-      const answer: typeof pending.answer = (given) => {
-        clientApi.counter.answered(kindOf(pending.request), clock.now_ms() - began_ms, given.ok);
-        pending.answer(given);
-      };
-      handlers.received([{ ...pending, answer }]);
+      onFinished(pending, ({ ok }) =>
+        clientApi.counter.answered(kindOf(pending.request), clock.now_ms() - began_ms, ok),
+      );
+      handlers.received([pending]);
     },
     watch: (...opening) => {
       clientApi.counter.streamOpened();

@@ -77,7 +77,7 @@ export function createParts({ applied, ...input }: RequestsInput, system: System
     rounds,
     handover,
     drain: new Drain(context),
-    logOverload: overloadWarning(ports.logger, ports.clientApi.queue),
+    logOverload: overloadWarning(ports.logger, ports.requestQueue),
     isHeartbeatTick: onceIn(settings.heartbeat_ticks),
   };
 }

@@ -65,7 +65,7 @@ class Requests implements Actor<RequestsMessage> {
         rounds.writesApplied(message.index);
         writes.applied(message.entries, message.committed_ms);
         reads.advanceTo(message.index);
-        parts.context.ports.clientApi.queue.resume();
+        parts.context.ports.requestQueue.resume();
         return rounds.schedule();
       case 'answerRead':
         rounds.readIndexReceived(message.id);
@@ -114,7 +114,7 @@ class Requests implements Actor<RequestsMessage> {
 
   summary(): BriefSummary {
     const { context, status, writes, reads, admission } = this.#parts;
-    const { isOverloaded, waiting, shed } = context.ports.clientApi.queue.status;
+    const { isOverloaded, waiting, shed } = context.ports.requestQueue.status;
     const serving = status.serving === null ? 'serving reads' : 'serving';
     const state = isOverloaded ? 'overloaded' : serving;
     return {
@@ -199,5 +199,5 @@ function tick(parts: Parts, now_ms: number): void {
   parts.reader.running.reportProgress();
   parts.transfers.tick(now_ms);
   parts.profiles.tick(now_ms);
-  if (status.draining) parts.drain.tick(parts.admission.waiting + ports.clientApi.queue.size);
+  if (status.draining) parts.drain.tick(parts.admission.waiting + ports.requestQueue.size);
 }

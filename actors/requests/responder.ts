@@ -2,7 +2,7 @@
 import { QuorateError } from '../../common/api/errors.js';
 import { isWrite } from '../../common/operations/registry.js';
 import { DamagedError, DiskError } from '../../store/errors.js';
-import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
+import { type Answer, type PendingRequest, respond } from '../../transport/ports/client-api.js';
 import { markOrigin } from '../shared/errors.js';
 import type { LogThrottle } from '../shared/logging/log-throttle.js';
 import type { AuthLog } from './auth/auth-log.js';
@@ -14,11 +14,11 @@ export class Responder {
     private readonly endNode: (error: unknown, op: string) => void,
   ) {}
 
-  /** Like `pending.answer`, but it logs denials and never throws. */
+  /** Like `respond`, but it logs denials and never throws. */
   respond(pending: PendingRequest, answer: Answer): void {
     try {
       if (!answer.ok) this.authLog.denied(pending, answer.error);
-      pending.answer(answer);
+      respond(pending, answer);
     } catch (thrown) {
       const error = this.#unexpected(pending, thrown, answer.ok && isWrite(pending.request));
       if (answer.ok) this.respond(pending, { ok: false, error });

@@ -4,7 +4,7 @@ import { errorOf, type ErrorName } from '../../common/api/errors.js';
 import type { Header } from '../../common/api/store-types.js';
 import { limits } from '../../common/limits.js';
 import type { MemberId } from '../../common/raft-types.js';
-import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
+import { type PendingRequest, respond, type Result } from '../../transport/ports/client-api.js';
 import type { Context } from './context.js';
 import type { Handover } from './handover.js';
 
@@ -74,11 +74,11 @@ export class LeadershipTransfers {
   #succeed(transfer: Transfer): void {
     this.#waiting.delete(transfer);
     const result: Result = { op: 'maintenance.moveleader', body: {} };
-    transfer.pending.answer({ ok: true, header: this.headerFor(result), result });
+    respond(transfer.pending, { ok: true, header: this.headerFor(result), result });
   }
 
   #fail(transfer: Transfer, error: ErrorName): void {
     this.#waiting.delete(transfer);
-    transfer.pending.answer({ ok: false, error: errorOf(error) });
+    respond(transfer.pending, { ok: false, error: errorOf(error) });
   }
 }

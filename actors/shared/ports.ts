@@ -11,6 +11,7 @@ import type { PeerTransport } from '../../transport/ports/peers.js';
 import type { Sign } from '../../common/auth/tokens.js';
 import type { LimitsSource } from '../../common/api/limit-rules.js';
 import type { ClusterId } from '../../common/raft-types.js';
+import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { Disk } from '../../store/engine/ports.js';
 
 export interface NodePorts {
@@ -21,6 +22,8 @@ export interface NodePorts {
   readonly copyFiles: CopyFiles;
   readonly peers: PeerTransport;
   readonly clientApi: ClientApi;
+  /** Where requests wait under load, whichever way they have come. The client API has the same queue. */
+  readonly requestQueue: RequestQueue;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

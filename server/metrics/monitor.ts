@@ -56,7 +56,7 @@ function look(
     counts: vitals.counts,
     signs: vitals.read(),
     clientApi,
-    queue: ports.clientApi.queue.status,
+    queue: ports.requestQueue.status,
     grpc,
     peers,
     links: linksOf(ports),

@@ -5,6 +5,7 @@
  */
 import 'reflect-metadata';
 import { container, instanceCachingFactory } from 'tsyringe';
+import { RequestQueue } from '../../common/overload/request-queue.js';
 import type { NodeParts } from '../../actors/node/node-actors.js';
 import type { ArchiveDisk, Faults, Jwt, Logger, NodePorts, NodeSettings } from '../../actors/shared/ports.js';
 import { createServices } from '../../actors/shared/services/services.js';
@@ -97,7 +98,8 @@ function factoriesFor(setup: NodeSetup): Factories {
 
     natsSettings: (resolve) => natsSettings(access, peerKey, resolve('settings')),
     peers: (resolve) => new NatsPeers(resolve('natsSettings'), resolve('clock')),
-    clientApi: (resolve) => new NatsClientApi(resolve('natsSettings'), resolve('clock')),
+    requestQueue: (resolve) => new RequestQueue(resolve('clock'), resolve('natsSettings').request_memory_bytes_max),
+    clientApi: (resolve) => new NatsClientApi(resolve('natsSettings'), resolve('clock'), resolve('requestQueue')),
     drill: (resolve) => (setup.drill === true ? faultsOf(resolve('peers')) : null),
 
     ports: portsOf,
@@ -113,6 +115,7 @@ const portsOf = (resolve: Resolve): NodePorts => ({
   copyFiles: resolve('copyFiles'),
   peers: resolve('peers'),
   clientApi: resolve('clientApi'),
+  requestQueue: resolve('requestQueue'),
   clock: resolve('clock'),
   random: resolve('random'),
   logger: resolve('logger'),

@@ -8,6 +8,7 @@ import type { Sign } from '../../common/auth/tokens.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import type { MemberId } from '../../common/raft-types.js';
+import { RequestQueue } from '../../common/overload/request-queue.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
 import { resolveOptions } from '../../server/config/config.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
@@ -178,6 +179,7 @@ export class Member extends Host {
     const clock = memberClock(this.newClock(), this.incarnation, scheduler, ticks);
     const random = scheduler.world.chance.fork();
     const disk = this.#disk.mount(this.incarnation);
+    const requestQueue = new RequestQueue(clock);
     return {
       identity: new FileIdentity(disk, NO_LOCK, () => Buffer.from(random.bytes(8)).readBigUInt64BE() as MemberId),
       log: new RaftLog(disk, LOG_FILES),
@@ -185,7 +187,8 @@ export class Member extends Host {
       snapshots: new StateDirectories(disk, this.#engines),
       copyFiles: new MemoryCopyFiles(),
       peers: new MemoryPeers(network, clock),
-      clientApi: new MemoryClientApi(network, clock),
+      clientApi: new MemoryClientApi(network, clock, requestQueue),
+      requestQueue,
       clock,
       random,
       logger,

@@ -8,6 +8,7 @@ import { defaultSettings } from '../../test-kit/testing/member.js';
 import { MemoryCopyFiles } from '../../test-kit/testing/simulated/memory-copy-files.js';
 import { stillVitals } from '../../test-kit/testing/simulated/still-vitals.js';
 import { type ClusterId, type Effect, type Epoch, index, memberId, revision, term } from '../../common/raft-types.js';
+import { RequestQueue } from '../../common/overload/request-queue.js';
 import type { RaftInput } from '../../machines/raft/context.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { FileIdentity } from '../../store/identity.js';
@@ -42,6 +43,7 @@ export function testPorts(
 ): NodePorts {
   const { clock = manualClock() } = changes;
   const network = new MemoryNetwork({ clock });
+  const requestQueue = new RequestQueue(clock);
   const lock = { acquire: () => Promise.resolve(), release: () => Promise.resolve() };
   const port = <Name extends Replaceable>(name: Name, real: NodePorts[Name]): NodePorts[Name] =>
     name in changes ? replace(real, changes[name] as Partial<NodePorts[Name]>) : real;
@@ -53,7 +55,8 @@ export function testPorts(
     snapshots: port('snapshots', new StateDirectories(disk, engines)),
     copyFiles: port('copyFiles', new MemoryCopyFiles()),
     peers: port('peers', new MemoryPeers(network, clock)),
-    clientApi: port('clientApi', new MemoryClientApi(network, clock)),
+    clientApi: port('clientApi', new MemoryClientApi(network, clock, requestQueue)),
+    requestQueue,
     random: port('random', sameChance),
     logger: port('logger', silentLogger),
     vitals: port('vitals', stillVitals(clock)),

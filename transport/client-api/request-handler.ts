@@ -260,10 +260,11 @@ export class RequestHandler {
         continue;
       }
       operations.set(number, item.request.op);
+      const received = { request: item.request, principal: principals[at] ?? shared, origin: originAt(at) };
       const pending: PendingRequest = {
-        request: item.request,
-        principal: principals[at] ?? shared,
-        origin: originAt(at),
+        request: received.request,
+        principal: received.principal,
+        origin: received.origin,
         sender: senders[at],
         isPublisher: message.isPublished,
         id: client !== null && isWrite(item.request) ? { client, number, since: item.since } : null,
@@ -273,7 +274,7 @@ export class RequestHandler {
         timeout_ms,
         term: message.term,
         answer: this.#answerOnce(message, kind, arrived_ms, release, (given) => {
-          const releasing = releasingUnclaimed(this.options, this.sessions, message, pending, given);
+          const releasing = releasingUnclaimed(this.options, this.sessions, message, received, given);
           if (releasing === null) answers.add({ number, answer: given });
           else answers.addAlone({ number, answer: given }, releasing);
         }),

@@ -21,7 +21,6 @@ interface Opened extends OpenedApi {
 }
 
 export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi {
-  readonly queue: RequestQueue;
   private sessions = 0;
   private readonly sessionSubscriptions = new Map<string, () => void>();
   private readonly plans = new Map<string, readonly (() => void)[]>();
@@ -29,9 +28,9 @@ export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi 
   constructor(
     private readonly network: MemoryNetwork,
     private readonly clock: Clock,
+    private readonly queue = new RequestQueue(clock),
   ) {
     super();
-    this.queue = new RequestQueue(clock);
   }
 
   async open(self: Self, handlers: ClientApiHandlers): Promise<void> {

@@ -55,14 +55,13 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
   private cluster: ClusterId | null = null;
   private silent = false;
   private hasTicked = false;
-  readonly queue: RequestQueue;
 
   constructor(
     private readonly settings: NatsSettings,
     private readonly clock: Clock,
+    private readonly queue = new RequestQueue(clock),
   ) {
     super();
-    this.queue = new RequestQueue(clock, settings.request_memory_bytes_max);
   }
 
   async open(self: Self, handlers: ClientApiHandlers, waiting?: Waiting): Promise<void> {

@@ -12,7 +12,6 @@ import type { Principal } from '../../common/api/principal.js';
 import type { LinkMeters, Refused, Self, Waiting } from './peers.js';
 import type { Origin, Sender } from '../../common/api/origin.js';
 import type { Job, Place } from '../../common/overload/job.js';
-import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { Tally } from '../../common/api/cost.js';
 import type { RequestTrace } from '../../common/api/trace.js';
 
@@ -42,16 +41,22 @@ export type Stage =
   | { readonly name: 'preparing'; readonly place: Place; readonly earlier: EarlierWrites | null }
   | { readonly name: 'prepared'; readonly place: Place };
 
-/** A request that waits for its answer. `answer` is called exactly once. */
+/**
+ * A request from its arrival to its response. A node keeps this one object throughout, and ends it with `respond`.
+ * So its sender must not use it a second time.
+ */
 export interface PendingRequest<Op extends Operation = Operation> extends TimeLimit {
-  readonly request: Request<Op>;
-  readonly principal: Principal;
+  /** Only a new password changes it, when it is replaced by its hash. */
+  request: Request<Op>;
+  deadline_ms?: number | undefined;
+  /** The node replaces a token by its user, when the request arrives. */
+  principal: Principal;
   readonly origin?: Origin | undefined;
   readonly id: RequestId | null;
   /** Absent if its order among other writes does not matter. */
   readonly sender?: Sender | undefined;
   /** Absent for a request that has just arrived, or that has no position among writes. */
-  readonly stage?: Stage | undefined;
+  stage?: Stage | undefined;
   /** It has no reply subject. */
   readonly isPublisher?: boolean | undefined;
   /** The term of the leader endpoint that received it; null for an endpoint that every member has. */
@@ -59,11 +64,11 @@ export interface PendingRequest<Op extends Operation = Operation> extends TimeLi
   /** The client has seen the state at this log index, so it must not be answered from an older state. */
   readonly after_index?: number;
   /** What the store has examined for it. */
-  readonly tally?: Tally | undefined;
+  tally?: Tally | undefined;
   /** When its message was read, if it may have waited since. */
   readonly arrived_ms?: number | undefined;
   /** A request that reaches the node with a trace is logged by the etcd API, and not by the node. */
-  readonly trace?: RequestTrace | undefined;
+  trace?: RequestTrace | undefined;
   /** The batch that it came in. */
   readonly batch?: {
     /** The id of a client that expects its requests to run in order. */
@@ -73,8 +78,50 @@ export interface PendingRequest<Op extends Operation = Operation> extends TimeLi
     /** Tells the client that a large read goes on. Absent if the client may expect its answer in the first message. */
     readonly progressed?: ((request: Request) => void) | undefined;
   };
+  /** Only `respond` calls the next four. */
+  hooks?: Hook[] | undefined;
+  explain?: ((error: QuorateError, pending: PendingRequest) => QuorateError) | undefined;
+  /** Sends the response. It is called exactly once. */
   answer(answer: Answer): void;
+  afterResponse?: Hook | undefined;
 }
+
+type Hook = (answer: Answer) => void;
+
+export function onFinished(pending: PendingRequest, hook: Hook): void {
+  pending.hooks ??= [];
+  pending.hooks.push(hook);
+}
+
+/**
+ * Ends a request, in this order:
+ *
+ * 1. The hooks of `onFinished` run, each once, and the latest first:
+ *    - `members` counts a failed promotion;
+ *    - the lease ticker may again expire the leases of a renewal or a revocation (admission.ts);
+ *    - the write leaves the line, so that the requests that wait for it go on (write-line.ts);
+ *    - the request is counted for `top`, and logged if it was slow (client-handlers.ts);
+ *    - a call of the etcd API is counted in the metrics (node.ts).
+ * 2. An error gets its detail. The hooks have seen it without.
+ * 3. The transport sends the response, and frees the request's memory.
+ * 4. The rate gate replaces its estimate by the real cost, which may admit the next request.
+ */
+export function respond(pending: PendingRequest, answer: Answer): void {
+  const { hooks = [], explain } = pending;
+  while (hooks.length > 0) hooks.pop()?.(answer);
+  pending.answer(answer.ok || explain === undefined ? answer : { ok: false, error: explain(answer.error, pending) });
+  pending.afterResponse?.(answer);
+}
+
+/** A read that the node makes for another request. It has that request's caller and time limit, but no hooks. */
+export const subrequest = (of: PendingRequest, request: Request, answer: Hook): PendingRequest => ({
+  ...of,
+  request,
+  answer,
+  hooks: undefined,
+  explain: undefined,
+  afterResponse: undefined,
+});
 
 /** What the request log is told. A request that was rejected early has only some of the fields. */
 export interface FinishedRequest {
@@ -241,8 +288,6 @@ export interface ServingMember {
 
 /** The API that a node offers its clients: NATS services and their endpoints. */
 export interface ClientApi {
-  /** Where the node's requests wait under load, whichever way they have come. */
-  readonly queue: RequestQueue;
   /** Usable after open(). */
   readonly feed: EventFeed;
   open(self: Self, handlers: ClientApiHandlers, waiting?: Waiting): Promise<void>;

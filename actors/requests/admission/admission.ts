@@ -3,7 +3,7 @@ import { errorOf, type QuorateError, stacklessError } from '../../../common/api/
 import { unreachable } from '../../../common/base/invariant.js';
 import { isWrite, validate } from '../../../common/operations/registry.js';
 import type { Meter } from '../../../machines/limits/meter.js';
-import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';
+import { type Answer, type PendingRequest, respond } from '../../../transport/ports/client-api.js';
 import { postIfOpen } from '../../shared/messages/dispatch.js';
 import type { Batch } from '../../shared/messages/requests.js';
 import type { Context } from '../context.js';
@@ -62,9 +62,8 @@ export class Admission {
   /** Like `admit`, but any request may have to wait in the request queue, and be rejected there. */
   admitInOrder(requests: readonly PendingRequest[], batch = newBatch()): void {
     const now_ms = this.context.ports.clock.now_ms();
-    for (const given of requests) {
-      const pending = this.parts.writeLine.pass(given, batch);
-      if (pending !== null) this.#admitOne(pending, batch, now_ms);
+    for (const pending of requests) {
+      if (this.parts.writeLine.pass(pending, batch)) this.#admitOne(pending, batch, now_ms);
     }
   }
 
@@ -80,8 +79,7 @@ export class Admission {
     const passed: PendingRequest[] = [];
     for (const pending of requests) {
       try {
-        const charged = this.#isFreeOfRates(pending) ? pending : this.#rateGate.pass(pending, exits, now_ms);
-        if (charged !== null) passed.push(charged);
+        if (this.#isFreeOfRates(pending) || this.#rateGate.pass(pending, exits, now_ms)) passed.push(pending);
       } catch (error) {
         this.parts.responder.fail(pending, error);
       }
@@ -103,12 +101,12 @@ export class Admission {
     this.#rateGate.clear();
   }
 
-  #admitOne(given: PendingRequest, batch: Batch, now_ms: number): void {
+  #admitOne(pending: PendingRequest, batch: Batch, now_ms: number): void {
     const { checks, permissions, responder } = this.parts;
     // A renewal or a revocation keeps its leases from expiring from now on, unless its caller may not make it.
-    const denial = permissions.leaseDenial(given);
-    const pending = denial === null ? holdLeases(this.context.system, given) : given;
-    if (denial !== null) reportDenial(this.context.system, given, denial);
+    const denial = permissions.leaseDenial(pending);
+    if (denial === null) holdLeases(this.context.system, pending);
+    else reportDenial(this.context.system, pending, denial);
     pending.trace?.enter('raft', now_ms);
     try {
       this.#carryOut(checks.decide(pending), pending, batch, now_ms);
@@ -133,7 +131,7 @@ export class Admission {
         return handleAtLeader({ system: this.context.system, transfers }, pending, now_ms);
       case 'invalid':
         // This bypasses the responder, which could log the error as a denial.
-        return pending.answer({ ok: false, error: decision.error });
+        return respond(pending, { ok: false, error: decision.error });
       case 'reject':
         return responder.fail(pending, decision.error);
       case 'awaitPermissions':
@@ -157,7 +155,7 @@ export class Admission {
     const barrier = barrierFor(pending, (read) => {
       release();
       if (read.ok) this.#admitAgain(pending);
-      else pending.answer(read);
+      else respond(pending, read);
     });
     reads.addLocal({ ...barrier, after_index: permissions.currentFrom(pending) }, now_ms);
   }
@@ -165,7 +163,11 @@ export class Admission {
   /** On a busy machine hashing can outlast the deadline, so the write then gets its whole timeout. */
   #hashPassword(pending: PendingRequest, withPassword: WithPassword): void {
     withHash(this.context.ports.secrets, withPassword).then(
-      (request) => this.#admitAgain({ ...pending, request, deadline_ms: undefined }),
+      (request) => {
+        pending.request = request;
+        pending.deadline_ms = undefined;
+        this.#admitAgain(pending);
+      },
       (error: unknown) => this.parts.responder.fail(pending, error),
     );
   }
@@ -177,7 +179,7 @@ export class Admission {
     const afterRead = (read: Answer): void => {
       // If this member was the leader throughout, its log had every committed entry when the request arrived.
       const isExpired = read.ok && term !== null && status.serving === term;
-      pending.answer({ ok: false, error: errorOf(isExpired ? 'RequestExpired' : 'NotLeader') });
+      respond(pending, { ok: false, error: errorOf(isExpired ? 'RequestExpired' : 'NotLeader') });
     };
     this.parts.reads.addLinearizable(barrierFor(pending, afterRead), now_ms, null);
   }

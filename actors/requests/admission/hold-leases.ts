@@ -1,6 +1,6 @@
 /** Holds back the expiry of leases while a request about them is under way. */
 import { type ErrorName, errors } from '../../../common/api/errors.js';
-import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';
+import { onFinished, type PendingRequest } from '../../../transport/ports/client-api.js';
 import { post, postIfOpen, type System } from '../../shared/messages/dispatch.js';
 
 /** Lets the lease ticker log the true cause, if the leases of this renewal or revocation expire. */
@@ -13,23 +13,18 @@ export function reportDenial(system: System, { request, principal }: PendingRequ
 }
 
 /**
- * Wraps a renewal or a revocation, so that the lease ticker proposes nothing for its leases until it is settled. Other
- * requests pass unchanged.
+ * Keeps the lease ticker from proposing anything for the leases of a renewal or a revocation, until that has ended.
  *
  * [safety] An expiry or a checkpoint names only the id. Logged behind a revocation, it could meet a lease that was
  * granted under the same id in between.
  */
-export function holdLeases(system: System, pending: PendingRequest): PendingRequest {
+export function holdLeases(system: System, pending: PendingRequest): void {
   const { op, body } = pending.request;
-  if (op !== 'lease.keepalive' && op !== 'lease.revoke') return pending;
+  if (op !== 'lease.keepalive' && op !== 'lease.revoke') return;
   const ids = op === 'lease.revoke' ? [body.id] : body.ids;
   post(system, 'leaseTicker', { type: 'awaited', ids, origin: op === 'lease.keepalive' ? pending.origin : undefined });
-  let isHeld = true;
-  const answer = (given: Answer): void => {
-    const mayBeLogged = !given.ok && given.error.maybe_applied;
-    if (isHeld) postIfOpen(system, 'leaseTicker', { type: 'answered', ids, mayBeLogged });
-    isHeld = false;
-    pending.answer(given);
-  };
-  return { ...pending, answer };
+  onFinished(pending, (answer) => {
+    const mayBeLogged = !answer.ok && answer.error.maybe_applied;
+    postIfOpen(system, 'leaseTicker', { type: 'answered', ids, mayBeLogged });
+  });
 }

@@ -12,7 +12,7 @@ interface Receivers {
   readonly transfers: LeadershipTransfers;
 }
 
-/** A handler must ensure that `pending.answer` is called exactly once, within the request's time limit. */
+/** A handler must ensure that `respond` is called exactly once, within the request's time limit. */
 type LeaderHandler<Op extends Operation> = (to: Receivers, pending: PendingRequest<Op>, now_ms: number) => void;
 
 const toCoordination: LeaderHandler<CoordinationRequest['op']> = ({ system }, pending) =>

@@ -29,7 +29,13 @@ import { ANY_SENDER, type Sender } from '../../../common/api/origin.js';
 import { declarationOf, routeOf } from '../../../common/operations/registry.js';
 import { type Caller, type Job, type Lane, type Place, QUEUE_FULL, URGENT } from '../../../common/overload/job.js';
 import type { WriteWindow } from '../../../common/overload/write-window.js';
-import type { PendingRequest, Request, UndecodedWrite } from '../../../transport/ports/client-api.js';
+import {
+  onFinished,
+  type PendingRequest,
+  type Request,
+  respond,
+  type UndecodedWrite,
+} from '../../../transport/ports/client-api.js';
 import { requestBytes } from '../../../transport/ports/message-size.js';
 import { post } from '../../shared/messages/dispatch.js';
 import type { Batch } from '../../shared/messages/requests.js';
@@ -67,34 +73,37 @@ export class WriteLine {
     return this.#queue.oldestIn(this.#lane);
   }
 
-  /** Returns the request if it may be admitted now. Otherwise it is admitted later, or rejected. */
-  pass(pending: PendingRequest, batch: Batch): PendingRequest | null {
+  /** Whether the request may be admitted now. Otherwise it is admitted later, or rejected. */
+  pass(pending: PendingRequest, batch: Batch): boolean {
     const { stage } = pending;
     switch (stage?.name) {
       case undefined:
         return this.#arrive(pending, batch);
       case 'hadTurn':
-        return this.#admitDecoded(pending);
+        this.#noteDecoded(pending);
+        return true;
       case 'prepared':
-        return this.#fill(stage.place, { ...pending, stage: undefined }, batch);
+        pending.stage = undefined;
+        return this.#fill(stage.place, pending, batch);
       case 'preparing':
         assertionFailed('a request takes one position', { op: pending.request.op });
-        return pending;
+        return true;
     }
   }
 
-  #arrive(pending: PendingRequest, batch: Batch): PendingRequest | null {
+  #arrive(pending: PendingRequest, batch: Batch): boolean {
     const { request } = pending;
     if (declarationOf(request.op).urgent === 'prepares') return this.#prepare(pending, batch);
     if (request.op === 'lease.keepalive') return this.#renew(pending, batch);
     const followsWaiter = batch.hasWaiter && Boolean(pending.batch?.orderedBy);
-    if (!mayChangeKeys(request)) return followsWaiter ? this.#enqueue(pending, batch) : pending;
+    if (!mayChangeKeys(request)) return followsWaiter ? this.#enqueue(pending, batch) : true;
 
-    const write = whenAnswered(pending, this.#unfinished.begin(pending));
-    if (followsWaiter || !this.#queue.mayStart(this.#lane)) return this.#enqueue(write, batch);
+    const finish = this.#unfinished.begin(pending);
+    if (finish !== null) onFinished(pending, finish);
+    if (followsWaiter || !this.#queue.mayStart(this.#lane)) return this.#enqueue(pending, batch);
     // Another actor proposes its write, once this message has been handled.
     if (routeOf(request) === 'delegate') batch.hasWaiter = true;
-    return write;
+    return true;
   }
 
   /** A write that has to wait does so undecoded, if its sender allows it. Any other is decoded, and arrives again. */
@@ -134,7 +143,7 @@ export class WriteLine {
   }
 
   get #queue() {
-    return this.context.ports.clientApi.queue;
+    return this.context.ports.requestQueue;
   }
 
   /** A member that takes no writes rejects them at once. */
@@ -145,43 +154,44 @@ export class WriteLine {
     return window.admitsMore(writes.unapplied + this.#aside.writes, writes.unapplied_bytes + this.#aside.bytes);
   }
 
-  #enqueue(pending: PendingRequest, batch: Batch): null {
+  #enqueue(pending: PendingRequest, batch: Batch): false {
     batch.hasWaiter = true;
     this.#queue.add(this.#lane, this.#jobFor(pending, batch));
-    return null;
+    return false;
   }
 
   /** A request that waits for the undecoded writes of its sender waits until they are answered. */
-  #admitDecoded(pending: PendingRequest): PendingRequest {
+  #noteDecoded(pending: PendingRequest): void {
     const { request, sender = ANY_SENDER } = pending;
     check(routeOf(request) !== 'delegate', 'only a plain write waits undecoded');
-    if (!mayChangeKeys(request)) return pending;
-    const write = whenAnswered(pending, this.#unfinished.begin(pending));
+    if (!mayChangeKeys(request)) return;
+    const finish = this.#unfinished.begin(pending);
+    if (finish !== null) onFinished(pending, finish);
     this.#undecoded.prolong(sender);
-    return whenAnswered(write, () => this.#undecoded.end(sender));
+    onFinished(pending, () => this.#undecoded.end(sender));
   }
 
-  #fill(place: Place, write: PendingRequest, batch: Batch): PendingRequest | null {
+  #fill(place: Place, write: PendingRequest, batch: Batch): boolean {
     const isFilled = place.fill(this.#jobFor(write, batch));
-    if (isFilled) return null;
+    if (isFilled) return false;
     // [safety] A second write goes to the end of the lane, so nothing that is ahead of it there may wait for it.
     place.leave();
     return this.#arrive(write, batch);
   }
 
-  #renew(pending: PendingRequest, batch: Batch): PendingRequest | null {
+  #renew(pending: PendingRequest, batch: Batch): boolean {
     const earlier = this.#unfinished.before(pending);
-    if (earlier === null) return pending;
+    if (earlier === null) return true;
     const job = { ...this.#jobFor(pending, batch), sender: undefined };
     void earlier.finished.then(() => this.#queue.add(URGENT, job));
-    return null;
+    return false;
   }
 
-  #prepare(pending: PendingRequest, batch: Batch): PendingRequest | null {
+  #prepare(pending: PendingRequest, batch: Batch): boolean {
     const reserved = this.#queue.reserve(this.#lane, callerOf(pending));
     if (reserved === null) {
       this.parts.responder.fail(pending, QUEUE_FULL);
-      return null;
+      return false;
     }
     batch.hasWaiter = true;
     const known = this.#unfinished.before(pending);
@@ -194,12 +204,14 @@ export class WriteLine {
     };
     const place = { ...reserved, leave };
     this.#places.add(place);
-    return { ...whenAnswered(pending, leave), stage: { name: 'preparing', place, earlier } };
+    onFinished(pending, leave);
+    pending.stage = { name: 'preparing', place, earlier };
+    return true;
   }
 
   /** After a repair, the actor that would get the message is not the one that has queued the request. */
   #admit(pending: PendingRequest, batch: Batch): void {
-    if (this.#isClosed) return pending.answer({ ok: false, error: errorOf('NoLeader') });
+    if (this.#isClosed) return respond(pending, { ok: false, error: errorOf('NoLeader') });
     post(this.context.system, 'requests', { type: 'dequeued', pending, batch });
   }
 
@@ -234,12 +246,3 @@ const endingFirst =
     undecoded.end(sender);
     reject(error);
   };
-
-function whenAnswered(pending: PendingRequest, then: (() => void) | null): PendingRequest {
-  if (then === null) return pending;
-  const answer: PendingRequest['answer'] = (given) => {
-    then();
-    pending.answer(given);
-  };
-  return { ...pending, answer };
-}

@@ -74,18 +74,21 @@ export class RateGate {
     return !this.rates.meters.isEmpty || this.#waiters.length > 0;
   }
 
-  /** Returns the request if it may be admitted now. Otherwise it will take one of the exits. */
-  pass(pending: PendingRequest, exits: Exits, now_ms: number): PendingRequest | null {
+  /** Whether the request may be admitted now. Otherwise it will take one of the exits. */
+  pass(pending: PendingRequest, exits: Exits, now_ms: number): boolean {
     const { op, body } = pending.request;
     const operation = pending.principal.type === 'member' ? null : declarationOf(op).keys.chargedAs(body);
-    if (operation === null) return pending;
+    if (operation === null) return true;
     const costs = costsOf(this.rates.meters, this.ports.kv, pending.principal, operation, now_ms);
     const heldBy = this.#blockingMeter(costs, this.#lanes.size === 0 ? null : laneOf(pending), now_ms);
-    if (heldBy === undefined) return this.#charge(pending, costs, now_ms);
+    if (heldBy === undefined) {
+      this.#charge(pending, costs, now_ms);
+      return true;
+    }
     const bytes = txnBytes({ compare: [], success: [operation], failure: [] }, OVERHEAD_BYTES);
     if (heldBy.waiting_bytes >= WAITING_BYTES_MAX) {
       exits.reject(pending, heldBy);
-      return null;
+      return false;
     }
     heldBy.waiting_bytes += bytes;
     pending.trace?.enter('rate_limit', now_ms);
@@ -94,7 +97,7 @@ export class RateGate {
     pending.batch?.held(pending.request);
     // One team's limit must not hold up the writes of others.
     if (pending.stage?.name === 'prepared') pending.stage.place.leave();
-    return null;
+    return false;
   }
 
   /** Ends the waits that are over. `admitsAll`: the member is shutting down. */
@@ -111,9 +114,13 @@ export class RateGate {
       }
       waiter.heldBy.waiting_bytes -= waiter.bytes;
       pending.trace?.enter('queue', now_ms);
-      const rest = { ...pending, stage: undefined };
-      if (blocker === undefined) exits.admit([this.#charge(rest, costs, now_ms)]);
-      else exits.reject(rest, blocker);
+      pending.stage = undefined;
+      if (blocker !== undefined) {
+        exits.reject(pending, blocker);
+        continue;
+      }
+      this.#charge(pending, costs, now_ms);
+      exits.admit([pending]);
     }
   }
 
@@ -143,18 +150,17 @@ export class RateGate {
     return undefined;
   }
 
-  /** Takes the request's tokens. The returned request corrects the estimate of its bytes when it is answered. */
-  #charge(pending: PendingRequest, costs: Costs, now_ms: number): PendingRequest {
+  /** Takes the request's tokens. The estimate of its bytes is corrected after its response. */
+  #charge(pending: PendingRequest, costs: Costs, now_ms: number): void {
     const reservations = reserve(costs, now_ms);
-    if (reservations.size === 0) return pending;
+    if (reservations.size === 0) return;
     const { rules } = this.rates.meters;
     const tally = pending.tally ?? newTally();
-    const answer: PendingRequest['answer'] = (given) => {
-      pending.answer(given);
-      settle(rules, reservations, given, tally, this.ports.clock.now_ms());
+    pending.tally = tally;
+    pending.afterResponse = (answer) => {
+      settle(rules, reservations, answer, tally, this.ports.clock.now_ms());
       this.#checkIfFreed(reservations.keys());
     };
-    return { ...pending, tally, answer };
   }
 
   /** A read that has cost less than its estimate returns tokens, which may admit the next. */

@@ -14,7 +14,7 @@ import { declarationOf } from '../../../common/operations/registry.js';
 import type { Job } from '../../../common/overload/job.js';
 import { type ReadLane, readLanes } from '../../../common/overload/read-lanes.js';
 import { bootCount, index, type Index, type ReadId } from '../../../common/raft-types.js';
-import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';
+import { type Answer, type PendingRequest, respond, subrequest } from '../../../transport/ports/client-api.js';
 import { postIfOpen } from '../../shared/messages/dispatch.js';
 import type { PrecedingWrite } from '../../shared/messages/requests.js';
 import type { Context } from '../context.js';
@@ -49,7 +49,7 @@ export class PendingReads {
     // [safety] Ids from before a restart are not reused, because a response to one may still be in flight.
     this.#nextId = bootCount(context.self.epoch) * 2 ** 32 + 1;
     this.#applied = applied;
-    this.#laneOf = readLanes(context.ports.clock, context.ports.clientApi.queue);
+    this.#laneOf = readLanes(context.ports.clock, context.ports.requestQueue);
   }
 
   /** The last index that the apply actor has reported. The store may already be further. */
@@ -73,12 +73,12 @@ export class PendingReads {
   }
 
   addLinearizable(pending: PendingRequest, now_ms: number, after: PrecedingWrite): void {
-    if (this.#isFull) return pending.answer(TOO_MANY);
+    if (this.#isFull) return respond(pending, TOO_MANY);
     this.#gathered.push(newRead(pending, now_ms, after));
   }
 
   addLocal(pending: PendingRequest, now_ms: number): void {
-    if (this.#isFull) return pending.answer(TOO_MANY);
+    if (this.#isFull) return respond(pending, TOO_MANY);
     const read = newRead(pending, now_ms, null);
     // [safety] No read is older than what the client has seen, or what this member may have served before a restart.
     const oldest = Math.max(this.context.committed, pending.after_index ?? 0);
@@ -165,7 +165,7 @@ export class PendingReads {
 
   /** Every read passes through here. [safety] None is served before its index is applied. */
   #serveOrKeep(read: PendingRead): void {
-    const { queue } = this.context.ports.clientApi;
+    const queue = this.context.ports.requestQueue;
     const { pending } = read;
     if (read.index > this.#applied) {
       pending.trace?.enter('apply');
@@ -204,12 +204,10 @@ function skipsQueue({ origin, request: { op, body } }: PendingRequest): boolean 
 
 /** A read of nothing, by which a request waits for the state. It has the request's timeout, and its own `answer`. */
 export const barrierFor = (pending: PendingRequest, answer: PendingRequest['answer']): PendingRequest => ({
-  ...pending,
-  request: { op: 'kv.range', body: defaultRange(NUL) },
+  ...subrequest(pending, { op: 'kv.range', body: defaultRange(NUL) }, answer),
   principal: MEMBER,
   origin: undefined,
   id: null,
-  answer,
 });
 
 const newRead = (pending: PendingRequest, now_ms: number, after: PrecedingWrite): PendingRead => ({
@@ -228,4 +226,4 @@ function withoutExpired(reads: readonly PendingRead[], now_ms: number): PendingR
   });
 }
 
-const reject = (read: PendingRead, error: QuorateError): void => read.pending.answer({ ok: false, error });
+const reject = (read: PendingRead, error: QuorateError): void => respond(read.pending, { ok: false, error });

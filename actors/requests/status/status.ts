@@ -25,7 +25,7 @@ export function statusOf(node: Node, applied: Index): StatusResult {
   const vitals = ports.vitals.read();
   const db_size_in_use = quotaUsed(ports);
   const { memory } = kv;
-  const { isOverloaded, wasBusy, waiting, clients, delay_ms, shed } = ports.clientApi.queue.status;
+  const { isOverloaded, wasBusy, waiting, clients, delay_ms, shed } = ports.requestQueue.status;
   const hasNoSpace = fillsQuota(db_size_in_use, settings.quota_bytes) || fillsMemory(memory);
   return {
     name: settings.name,

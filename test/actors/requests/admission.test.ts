@@ -70,7 +70,7 @@ test('writes that wait for permissions count against the window, so the others s
   const request: Request = { op: 'kv.put', body: { ...putRequest('a'), value: new Uint8Array(2 ** 20) } };
   const pending = { request, principal: OWNER, id: null, timeout_ms: 60_000, term: null, answer: ignore };
   actor.send({ type: 'arrived', requests: Array<typeof pending>(20).fill(pending) });
-  assert.equal(ports.clientApi.queue.size, 12);
+  assert.equal(ports.requestQueue.size, 12);
 });
 
 test('a new password is proposed even if hashing it has outlasted the deadline', async (t) => {

@@ -5,7 +5,7 @@ import { defaultPut, defaultRange } from '../../../common/api/default-requests.j
 import { LIMIT_NAMES, LimitRules } from '../../../common/api/limit-rules.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import { PrefixCounts } from '../../../store/state/prefix-sizes.js';
-import type { Answer, PendingRequest, Request } from '../../../transport/ports/client-api.js';
+import { type Answer, type PendingRequest, type Request, respond } from '../../../transport/ports/client-api.js';
 import { testInput, testPorts } from '../../actors/test-ports.js';
 import { manualClock } from '../../client/manual-clock.js';
 import type { Plan } from '../cases.js';
@@ -39,7 +39,7 @@ export async function rulesCost(operation: 'put' | 'get', plan: Plan): Promise<n
   const [gate, exits] = [new RateGate(ports, services.rates, ignore), { admit: ignore, reject: ignore }];
   const [sizeLimits, counts] = [new SizeLimits(), new PrefixCounts(rules)];
   const rules_us = time_us(calls, (pending) => {
-    gate.pass(pending, exits, clock.now_ms())?.answer(answer);
+    if (gate.pass(pending, exits, clock.now_ms())) respond(pending, answer);
     if (pending.request.op !== 'kv.put') return;
     const size = sizeLimits.check(ports, pending);
     if (size?.error === null) size.release();

@@ -3,8 +3,7 @@
  */
 import type { ClientApi } from '../../../transport/ports/client-api.js';
 
-export const bothClientApis = (simulated: Omit<ClientApi, 'queue'>, own: ClientApi): ClientApi => ({
-  queue: own.queue,
+export const bothClientApis = (simulated: ClientApi, own: ClientApi): ClientApi => ({
   async open(self, handlers) {
     await simulated.open(self, handlers);
     // The simulated API alone reports the state of the connection.

@@ -38,7 +38,7 @@ export type Addressee = 'leader' | 'anyone' | { readonly member: string };
 export type OnAnswer = (answer: Answer, by: Answerer, answeredBefore: number) => void;
 
 export interface ClientNetwork {
-  clientApi(name: string, incarnation: Incarnation): Omit<ClientApi, 'queue'>;
+  clientApi(name: string, incarnation: Incarnation): ClientApi;
   /** False if no member listens: the request was not even sent. */
   pending(to: Addressee, question: Question, onAnswer: OnAnswer): boolean;
   /** Whether a member serves as leader. */
@@ -140,7 +140,7 @@ function pendingRequestOf(
   };
 }
 
-const clientApiOf = (endpoint: Endpoint): Omit<ClientApi, 'queue'> => ({
+const clientApiOf = (endpoint: Endpoint): ClientApi => ({
   feed: { send: () => true, beat: () => true, interruptions: 0 },
   open: async (_self, handlers) => void (endpoint.handlers = handlers),
   findServing: () => Promise.resolve(null),

@@ -4,6 +4,7 @@ import type { AnyActorRef, EventObject } from 'xstate';
 import type { RaftContext } from '../../../machines/raft/context.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import type { ConfigurationAt, Effect, MemberId, Role } from '../../../common/raft-types.js';
+import { RequestQueue } from '../../../common/overload/request-queue.js';
 import { dispatch, type System } from '../../../actors/shared/messages/dispatch.js';
 import { raftNow } from '../../../actors/shared/views/raft.js';
 import { startNode, type RunningNode } from '../../../actors/node/node.js';
@@ -411,7 +412,8 @@ function portsOf(
   kv.journal_bytes_before_fold = 2_000;
   const peers = new MemoryPeers(switchboard, incarnation.clock);
   member.peers = peers;
-  const clientApi = new MemoryClientApi(switchboard, incarnation.clock);
+  const requestQueue = new RequestQueue(incarnation.clock);
+  const clientApi = new MemoryClientApi(switchboard, incarnation.clock, requestQueue);
   member.clientApi = clientApi;
   const log = (level: string) => (what: string, facts?: Record<string, unknown>) => {
     trace?.(`${name} ${level} ${what} ${factsOf(facts)}`);
@@ -425,6 +427,7 @@ function portsOf(
     copyFiles: new MemoryCopyFiles(),
     peers,
     clientApi: bothClientApis(clientNetwork.clientApi(name, incarnation), clientApi),
+    requestQueue,
     clock: incarnation.clock,
     random: world.chance.fork(),
     logger: { info: log('info'), warn: log('warn'), error: log('error') },
