@@ -1,19 +1,31 @@
 /** Turns what clients send into messages for the actors. [safety] Every principal from outside is identified here. */
-import { errorOf } from '../../common/api/errors.js';
+import { errorOf, isAboutRights, isError, type QuorateError } from '../../common/api/errors.js';
 import type { Drill } from '../../common/api/inspection.js';
 import type { Principal } from '../../common/api/principal.js';
-import { limits } from '../../common/limits.js';
-import { denial } from '../../machines/permission-checks.js';
-import { type ClientApiHandlers, onFinished, type PendingRequest, respond } from '../../transport/ports/client-api.js';
-import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
-import { linkChanged } from './peer-handlers.js';
-import type { NodePorts } from '../shared/ports.js';
-import type { NodeServices } from '../shared/services/services.js';
-import { inspectionsNow } from '../shared/views/views.js';
-import { type NodeStats, statusNow } from '../shared/views/status.js';
-import { countRequest } from './count-request.js';
-import { followAtMember } from './follow.js';
 import { RequestTrace } from '../../common/api/trace.js';
+import { changesNothing } from '../../common/api/transactions.js';
+import { limits } from '../../common/limits.js';
+import { declarationOf, shownKeys } from '../../common/operations/registry.js';
+import { denial } from '../../machines/permission-checks.js';
+import {
+  type Answer,
+  type ClientApiHandlers,
+  onFinished,
+  type Operation,
+  type PendingRequest,
+  type Request,
+  respond,
+} from '../../transport/ports/client-api.js';
+import { answerCost, requestBytes, weightOf } from '../../transport/ports/message-size.js';
+import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
+import type { NodePorts } from '../shared/ports.js';
+import { isHousekeeping } from '../shared/services/housekeeping.js';
+import type { NodeServices } from '../shared/services/services.js';
+import { sourceOf, type TrafficCounter } from '../shared/services/traffic-counter.js';
+import { type NodeStats, statusNow } from '../shared/views/status.js';
+import { inspectionsNow } from '../shared/views/views.js';
+import { followAtMember } from './follow.js';
+import { linkChanged } from './peer-handlers.js';
 
 /** The most characters to log of a subject that a client chose. */
 const SHOWN_MAX = 128;
@@ -122,3 +134,49 @@ function serviceStatsOf(stats: NodeStats | null): Record<string, unknown> {
     draining,
   };
 }
+
+/** After these errors the request goes to another member, which counts it. */
+const PASSED_ON = [
+  'NotLeader',
+  'NoLeader',
+  'LeaderChanged',
+  'CatchingUp',
+  'MemberBehind',
+  'NotSupportedForLearner',
+] as const;
+
+/** The log shows their keys, but the statistics count them under no prefix. */
+const WITHOUT_PREFIX: ReadonlySet<Operation> = new Set([
+  'lock.unlock',
+  'election.proclaim',
+  'election.resign',
+  'election.leader',
+  'election.observe',
+]);
+
+/** Adds an answered request to its client's traffic statistics, which `quoratectl top` shows. */
+function countRequest(traffic: TrafficCounter, pending: PendingRequest, answer: Answer): void {
+  const { request } = pending;
+  const bytes_in = requestBytes(request);
+  const bytes_out = weightOf(answer);
+  const { examined_bytes = 0, skipped_bytes = 0 } = pending.tally ?? {};
+  // What the store has read for the request, beyond what was sent.
+  const bytes_scanned = skipped_bytes + Math.max(examined_bytes, answerCost(answer)) - bytes_out;
+  // Under load only a sample is counted, in which this request stands for `weight` requests.
+  const weight = traffic.sample(bytes_in + bytes_out + bytes_scanned);
+  if (weight === 0 || isHousekeeping(pending)) return;
+  if (!answer.ok && isPassedOn(answer.error)) return;
+  const load = traffic.loadOf(sourceOf(pending, WITHOUT_PREFIX.has(request.op) ? undefined : shownKeys(request)));
+  load[isRead(request) ? 'reads' : 'writes'] += weight;
+  load.bytes_in += weight * bytes_in;
+  load.bytes_out += weight * bytes_out;
+  load.bytes_scanned += weight * bytes_scanned;
+  if (!answer.ok && isRejection(answer.error)) load.refusals += weight;
+}
+
+const isPassedOn = (error: QuorateError): boolean => PASSED_ON.some((name) => isError(error, name));
+
+const isRead = ({ op, body }: Request): boolean =>
+  op === 'kv.txn' ? changesNothing(body) : declarationOf(op).effect !== 'write';
+
+const isRejection = (error: QuorateError): boolean => error.code === 'ResourceExhausted' || isAboutRights(error);

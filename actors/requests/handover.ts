@@ -1,7 +1,7 @@
 /** Has Raft transfer the leadership, once the writes that this member has received are in its log. */
 import { limits } from '../../common/limits.js';
 import type { MemberId } from '../../common/raft-types.js';
-import { postIfOpen } from '../shared/messages/dispatch.js';
+import { failIn, postIfOpen } from '../shared/messages/dispatch.js';
 import type { WriteLine } from './admission/write-line.js';
 import type { Context } from './context.js';
 import type { Rounds } from './rounds/rounds.js';
@@ -45,5 +45,39 @@ export class Handover {
     this.#wanted = null;
     this.rounds.startAll();
     postIfOpen(system, 'raft', { type: 'transferLeadership', target });
+  }
+}
+
+/** A graceful shutdown: once leadership is handed over and every response is out, the client API is drained. */
+export class Drain {
+  /** The ticks for which this member has still served as leader since the shutdown began. */
+  #leading_ticks = 0;
+  #isRequested = false;
+  #isDone = false;
+
+  constructor(private readonly context: Pick<Context, 'ports' | 'system' | 'status'>) {}
+
+  get isRequested(): boolean {
+    return this.#isRequested;
+  }
+
+  request(): void {
+    this.#isRequested = true;
+  }
+
+  /** Called only during a shutdown. `waiting` is the number of requests without a response. */
+  tick(waiting: number): void {
+    if (this.#isDone) return;
+    const { ports, system, status } = this.context;
+    const isLeading = status.serving !== null;
+    if (isLeading) this.#leading_ticks++;
+    const mayStillHandOver = isLeading && this.#leading_ticks <= limits.transfer_ticks_max;
+    if (mayStillHandOver || waiting > 0) return;
+    this.#isDone = true;
+    // Nobody has taken over, so nothing else ends the waits for locks and elections.
+    if (status.serving !== null) postIfOpen(system, 'coordination', { type: 'stopServing', term: status.serving });
+    ports.clientApi
+      .drain()
+      .then(() => postIfOpen(system, 'node', { type: 'drained' }), failIn(system, 'requests', 'drain'));
   }
 }

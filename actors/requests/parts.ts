@@ -1,16 +1,15 @@
 /** Builds the parts of the requests actor. Each keeps its own state, and is given only the parts that it calls. */
-import { failIn, type System } from '../shared/messages/dispatch.js';
 import { limits } from '../../common/limits.js';
 import { WriteWindow } from '../../common/overload/write-window.js';
 import { overloadWarning } from '../shared/logging/overload-warning.js';
+import { failIn, type System } from '../shared/messages/dispatch.js';
 import { Admission } from './admission/admission.js';
-import { WriteLine } from './admission/write-line.js';
 import { Checks } from './admission/checks.js';
-import { Permissions } from './auth/permissions.js';
+import { WriteLine } from './admission/write-line.js';
 import { openAuthLog } from './auth/auth-log.js';
+import { Permissions } from './auth/permissions.js';
 import type { Context, RequestsInput } from './context.js';
-import { Drain } from './drain.js';
-import { Handover } from './handover.js';
+import { Drain, Handover } from './handover.js';
 import { WriteLimits } from './limits/write-limits.js';
 import { MemberStatus } from './member-status.js';
 import { PendingReads } from './reads/pending-reads.js';

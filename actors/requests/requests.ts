@@ -8,6 +8,7 @@
  *
  * auth/ and limits/ have what admission checks, and status/ has the member's reports about itself.
  */
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { errorOf } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import type { EffectOf, Term } from '../../common/raft-types.js';
@@ -17,9 +18,8 @@ import type { RequestsMessage } from '../shared/messages/requests.js';
 import type { StatusView } from '../shared/views/status.js';
 import type { RequestsInput } from './context.js';
 import { createParts, type Parts } from './parts.js';
-import { errorOfRejection } from './responses.js';
 import { statusViewOf } from './view.js';
-import type { BriefSummary } from '../../common/api/actor-summaries.js';
+import { errorOfRejection } from './writes/proposer.js';
 
 class Requests implements Actor<RequestsMessage> {
   readonly view: StatusView;

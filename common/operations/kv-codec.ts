@@ -12,7 +12,6 @@ import type {
   TxnRequest,
 } from '../api/store-types.js';
 import { invariant } from '../base/invariant.js';
-import { limits } from '../limits.js';
 import {
   bytes,
   count,
@@ -20,12 +19,13 @@ import {
   integer,
   list,
   refuse,
-  type Tuple,
-  tuple,
   signed64,
+  tuple,
+  type Tuple,
   word,
 } from '../decoding/decode-checks.js';
-import type { TupleCodec } from './command.js';
+import { limits } from '../limits.js';
+import type { Digest, TupleCodec } from './command.js';
 
 const sortOrders: readonly SortOrder[] = ['none', 'ascend', 'descend'];
 const sortTargets: readonly SortTarget[] = ['key', 'version', 'create', 'mod', 'value'];
@@ -36,7 +36,7 @@ export const kind = { put: 0, delete: 1, txn: 2, compact: 3, range: 4 } as const
 const bit = (set: boolean, mask: number): number => (set ? mask : 0);
 
 /** What is left of a request after its fields were taken out. A field that was forgotten is then a type error. */
-export type NoMoreFields = Record<string, never>;
+type NoMoreFields = Record<string, never>;
 
 export const putTuple: TupleCodec<{ readonly put: PutRequest }> = {
   code: [kind.put],
@@ -188,4 +188,48 @@ function flagsOf(value: unknown, mask: number, what: string): number {
   const bits = count(value, what);
   if ((bits & ~mask) !== 0 || bits > mask) throw new DecodeError(`${what}: ${bits} has unknown flag bits`);
   return bits;
+}
+
+/* The fields of a put, delete or transaction that count in its digest. [safety] Their order is replicated state. */
+
+export function digestOperation(operation: TxnOperation, digest: Digest): Digest {
+  if ('put' in operation) {
+    const { key, value, lease, ttl_ms, prev_kv, ignore_value, ignore_lease, ...rest } = operation.put;
+    rest satisfies NoMoreFields;
+    digest.number(1 + 8 * (Number(prev_kv) + 2 * Number(ignore_value) + 4 * Number(ignore_lease)));
+    digest.bytes(key).bytes(value);
+    return ttl_ms === 0 ? digest.bigint(lease) : digest.number(ttl_ms);
+  }
+  if ('delete' in operation) {
+    const { prev_kv, key, range_end, ...rest } = operation.delete;
+    rest satisfies NoMoreFields;
+    digest.number(2 + 8 * Number(prev_kv));
+    return digest.bytes(key).bytes(range_end);
+  }
+  if ('range' in operation) return digestRange(operation.range, digest.number(5));
+  const { compare, success, failure, ...rest } = operation.txn;
+  rest satisfies NoMoreFields;
+  digest.number(3).number(compare.length).number(success.length).number(failure.length);
+  for (const each of compare) digestCompare(each, digest);
+  for (const each of success) digestOperation(each, digest);
+  for (const each of failure) digestOperation(each, digest);
+  return digest;
+}
+
+function digestRange({ key, range_end, limit, revision, ...options }: RangeRequest, digest: Digest): Digest {
+  const { sort_order, sort_target, serializable, keys_only, count_only, ...filters } = options;
+  const { min_mod_revision, max_mod_revision, min_create_revision, max_create_revision, ...rest } = filters;
+  rest satisfies NoMoreFields;
+  digest.bytes(key).bytes(range_end).number(limit).number(revision);
+  digest.number(min_mod_revision).number(max_mod_revision);
+  digest.number(min_create_revision).number(max_create_revision);
+  digest.text(`${sort_order} ${sort_target}`);
+  return digest.number(Number(keys_only) + 2 * Number(count_only) + 4 * Number(serializable));
+}
+
+function digestCompare(compare: Compare, digest: Digest): void {
+  const { result, target, key, range_end, value, version, create_revision, mod_revision, lease, ...rest } = compare;
+  rest satisfies NoMoreFields;
+  digest.text(`${result} ${target}`).bytes(key).bytes(range_end).bytes(value);
+  digest.number(version).number(create_revision).number(mod_revision).bigint(lease);
 }

@@ -1,20 +1,21 @@
 /** The key-value operations and commands. */
-import { integer } from '../decoding/decode-checks.js';
-import { deleteTuple, kind, putTuple, txnTuple } from './kv-codec.js';
-import { digestOperation } from './kv-digest.js';
-import { deleteResult, putResult, txnResult } from './kv-results.js';
-import { withNewLease, withNewLeases } from './new-leases.js';
 import { defaultRange, isHeaderProbe } from '../api/default-requests.js';
-import type { DeleteResult, OperationResult, RangeResult, TxnRequest, TxnResult } from '../api/store-types.js';
-import type { KeyRange } from '../api/watch-types.js';
 import { estimatedBytes, pairBytes, putCost, rangeBytes, txnBytes, txnCost } from '../api/sizes.js';
+import type { DeleteResult, OperationResult, RangeResult, TxnRequest, TxnResult } from '../api/store-types.js';
 import { forEachOperation, isReadOnly, isSerializable, makesLease } from '../api/transactions.js';
 import { validateKey, validatePut, validateTxn } from '../api/validation.js';
+import type { KeyRange } from '../api/watch-types.js';
+import { mayDelete, mayPut, mayRead, mayTransact, single } from '../auth/key-rules.js';
 import { EMPTY } from '../base/bytes.js';
-import { command, tupleOf } from './command.js';
+import { integer } from '../decoding/decode-checks.js';
 import { field } from '../fields/field.js';
 import { deleteRequest, putRequest, rangeRequest, txnRequest } from '../fields/kv-request-codec.js';
 import { deleteResponse, putResponse, rangeResponse, txnResponse } from '../fields/kv-response-codec.js';
+import { keyChange } from '../fields/watch-fields.js';
+import { command, tupleOf } from './command.js';
+import { deleteTuple, digestOperation, kind, putTuple, txnTuple } from './kv-codec.js';
+import { deleteResult, putResult, txnResult } from './kv-results.js';
+import { withNewLease, withNewLeases } from './new-leases.js';
 import {
   linearizableRead,
   listOfEvents,
@@ -25,8 +26,6 @@ import {
   type PairLists,
   small,
 } from './operation.js';
-import { keyChange } from '../fields/watch-fields.js';
-import { mayDelete, mayPut, mayRead, mayTransact, single } from '../auth/key-rules.js';
 
 export const kvOperations = [
   operation('kv.range', {

@@ -7,16 +7,17 @@
  *
  * A connected replica whose copy does not get there in time leaves the read to the cluster.
  */
+import type { Tally } from '../../common/api/cost.js';
 import { isHeaderProbe } from '../../common/api/default-requests.js';
 import { detailedError, isError, QuorateError } from '../../common/api/errors.js';
 import type { Origin } from '../../common/api/origin.js';
 import type { Header } from '../../common/api/store-types.js';
+import type { RequestTrace } from '../../common/api/trace.js';
 import { isSerializable } from '../../common/api/transactions.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
 import type { Clock } from '../../common/base/clock.js';
-import { inTurn } from '../../common/overload/in-turn.js';
 import type { ReadLane } from '../../common/overload/read-lanes.js';
-import type { RequestQueue } from '../../common/overload/request-queue.js';
+import { inTurn, type RequestQueue } from '../../common/overload/request-queue.js';
 import type { KvStore } from '../../store/ports.js';
 import type { ReplicaStore } from '../../store/replica/replica-store.js';
 import type { Answered } from '../../transport/etcd-api/cluster-port.js';
@@ -24,8 +25,6 @@ import type { Request, Result } from '../../transport/ports/client-api.js';
 import { sizeOfResult } from '../../transport/ports/message-size.js';
 import type { Tracker } from './tracker.js';
 import type { Waiters, WaitLimit } from './waiters.js';
-import type { RequestTrace } from '../../common/api/trace.js';
-import type { Tally } from '../../common/api/cost.js';
 
 export type Read = Request<'kv.range'> | Request<'kv.txn'>;
 export type LocalAnswer = Answered & { readonly result: Result; readonly age_ms: number | null };

@@ -3,21 +3,21 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
 import { spaceInLog } from '../../actors/node/peer-handlers.js';
-import type { NodePorts, NodeSettings } from '../../actors/shared/ports.js';
+import { RunningReads } from '../../actors/requests/reads/reader.js';
 import { requestsActor } from '../../actors/requests/requests.js';
-import { RunningReads } from '../../actors/requests/reads/running-reads.js';
+import type { NodePorts, NodeSettings } from '../../actors/shared/ports.js';
 import { newTally } from '../../common/api/cost.js';
+import { defaultPut } from '../../common/api/default-requests.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
+import type { RangeRequest, RangeResult } from '../../common/api/store-types.js';
 import { fromText } from '../../common/base/bytes.js';
 import { encodeCommand } from '../../common/formats/codec.js';
-import type { RangeRequest, RangeResult } from '../../common/api/store-types.js';
 import { limits } from '../../common/limits.js';
-import { defaultPut } from '../../common/api/default-requests.js';
 import { index, type LogPosition, memberId, revision, type Term } from '../../common/raft-types.js';
-import { ANONYMOUS } from '../../common/api/principal.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
+import { manualClock } from '../client/manual-clock.js';
 import { rangeRequest } from '../store/kv-steps.js';
 import { storeAt, testInput, testPorts, testSettings } from './test-ports.js';
-import { manualClock } from '../client/manual-clock.js';
 
 const nothing = (): undefined => undefined;
 

@@ -2,27 +2,27 @@
  * A node without Raft, in this process: the real client, wire format, client API and revision store, with each request
  * applied at once. What the cases show of it holds whatever replication does.
  */
+import { readHistory } from '../../actors/requests/reads/handlers.js';
+import { toAnswer } from '../../actors/requests/writes/proposer.js';
 import { headerOf } from '../../actors/shared/responses/header.js';
-import { toAnswer } from '../../actors/requests/responses.js';
-import { clientOver } from '../client/client-of.js';
 import type { Client } from '../../client/types.js';
-import { realClock, realRandom } from '../../server/process/clock.js';
-import { encodeCommand } from '../../common/formats/codec.js';
 import { QuorateError } from '../../common/api/errors.js';
+import { encodeCommand } from '../../common/formats/codec.js';
 import { limits } from '../../common/limits.js';
-import { type ClusterId, type Entry, index, memberId, term, type Epoch } from '../../common/raft-types.js';
-import { routeOf, validate } from '../../common/operations/registry.js';
 import { toCommand } from '../../common/operations/commands.js';
+import { routeOf, validate } from '../../common/operations/registry.js';
+import { type ClusterId, type Entry, type Epoch, index, memberId, term } from '../../common/raft-types.js';
+import { realClock, realRandom } from '../../server/process/clock.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { MemoryClientApi } from '../../transport/memory/client-api.js';
 import { MemoryLink } from '../../transport/memory/link.js';
 import { MemoryNetwork } from '../../transport/memory/network.js';
 import type { Answer, PendingRequest, Request, Result } from '../../transport/ports/client-api.js';
+import { clientOver } from '../client/client-of.js';
+import { uninspected } from '../model/uninspected.js';
 import type { Driver } from './driver.js';
 import { quorateDriver } from './quorate-driver.js';
-import { uninspected } from '../model/uninspected.js';
-import { readHistory } from '../../actors/requests/reads/handlers.js';
 
 const CLUSTER = 0xc0ffeen as ClusterId;
 /** etcd's own: one and a half election timeouts of a second, in whole seconds. */

@@ -1,21 +1,22 @@
 /** Sends large answers: encoded in slices, sent in pieces, and no faster than they are read. */
 import { errorOf, errors, QuorateError } from '../../common/api/errors.js';
 import { concatBytes } from '../../common/base/bytes.js';
-import { limits } from '../../common/limits.js';
-import type { RequestQueue } from '../../common/overload/request-queue.js';
+import type { Clock } from '../../common/base/clock.js';
 import { makeSlices, makeTurns, runInTurns, type TakeTurn } from '../../common/base/time-slices.js';
-import type { RequestHandlerOptions, RequestMessage } from './types.js';
-import { EncodingTurns } from './encoding-turns.js';
-import { failure } from './failure.js';
-import { acknowledges, takesPieces, timeout } from './headers.js';
-import { openSession, type Sessions } from './sessions.js';
-import { BULK_BYTES_MIN, partsOf, pieceHeaders } from '../wire/piece-headers.js';
+import { limits } from '../../common/limits.js';
+import type { Lane } from '../../common/overload/job.js';
+import { inTurn, type RequestQueue } from '../../common/overload/request-queue.js';
+import { type Encoding, headerNames, MESSAGE_BYTES_MAX, messageBytes, NO_HEADERS } from '../wire/codec.js';
 import type { HeldMessages, MessageSize } from '../wire/held-messages.js';
-import { Readers, SendWindow } from './flow-control.js';
+import { BULK_BYTES_MIN, partsOf, pieceHeaders } from '../wire/piece-headers.js';
 import { type Encoded, encodeInSlices, type LateFields } from '../wire/sliced-encoding.js';
 import { decodeWatchRequest } from '../wire/watch-requests.js';
-import { type Encoding, headerNames, MESSAGE_BYTES_MAX, messageBytes, NO_HEADERS } from '../wire/codec.js';
+import { failure } from './failure.js';
+import { Readers, SendWindow } from './flow-control.js';
+import { acknowledges, clientOf, takesPieces, timeLimitOf, timeout } from './headers.js';
 import type { OpenRequests } from './open-requests.js';
+import { openSession, type Sessions } from './sessions.js';
+import type { RequestHandlerOptions, RequestMessage } from './types.js';
 
 /** Space for the headers beside a body: an error's text, a piece's number. */
 const HEADER_BYTES = 2048;
@@ -194,5 +195,31 @@ function acknowledgedNumber(body: Uint8Array): number {
   } catch (error) {
     if (error instanceof QuorateError) return 0;
     throw error;
+  }
+}
+
+/** Encodes only a few large answers at a time. If thousands took turns, all of them would be late. */
+class EncodingTurns {
+  #running = 0;
+  readonly #lane: Lane = { kind: 'read', hasCapacity: () => this.#running < limits.large_answers_encoding_max };
+
+  constructor(
+    private readonly queue: RequestQueue,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Rejects without calling `encode` if the answer is shed. */
+  run<Encoded>(message: RequestMessage, encode: () => Promise<Encoded>): Promise<Encoded> {
+    const { deadline_ms } = timeLimitOf(message, this.clock.now_ms());
+    const job = { client: clientOf(message), deadline_ms, bytes: 0 };
+    return inTurn(this.queue, this.#lane, job, async () => {
+      this.#running++;
+      try {
+        return await encode();
+      } finally {
+        this.#running--;
+        this.queue.resume();
+      }
+    });
   }
 }

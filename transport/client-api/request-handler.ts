@@ -3,27 +3,15 @@
  * adapters only carry the bytes.
  */
 import { endOf } from '../../common/api/deadline.js';
-import { errorOf, type QuorateError, badRequest } from '../../common/api/errors.js';
+import { badRequest, errorOf, type QuorateError } from '../../common/api/errors.js';
+import { txnSize } from '../../common/api/sizes.js';
+import { changesNothing } from '../../common/api/transactions.js';
 import { EMPTY, fromText } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';
-import type { ClusterId } from '../../common/raft-types.js';
+import { limits } from '../../common/limits.js';
+import { declarationOf } from '../../common/operations/registry.js';
 import { RequestQueue } from '../../common/overload/request-queue.js';
-import { BatchResponses } from './batch-responses.js';
-import { createRequestMemory, type RequestMemory } from './request-memory.js';
-import { type Outbound, replyError, replyOne } from './responses.js';
-import {
-  acknowledges,
-  checkCluster,
-  claimedClientOf,
-  mayBeOurClient,
-  originsIn,
-  principalIn,
-  requestId,
-} from './headers.js';
-import { type Arrival, arrivalOf, Intake, type ReplyTarget } from './intake.js';
-import { createClientApiCounter, type EndpointTally, newTally } from './metrics.js';
-import { ProgressNotices } from './progress-notices.js';
-import { OpenRequests } from './open-requests.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import {
   type Answer,
   isWrite,
@@ -34,26 +22,39 @@ import {
   type ServedKind,
   type Stage,
 } from '../ports/client-api.js';
-import { LargeResponses, wholeBytes } from './large-responses.js';
-import { openInspection, runDrill } from './inspection.js';
-import { Outlets } from './watch/lanes.js';
-import { Senders } from './senders.js';
-import type { Sessions } from './sessions.js';
-import { failure, type RejectedRequest, reportRejected } from './failure.js';
-import { createLargeRequests, type LargeRequests } from './large-requests.js';
-import { LeaderWaiters } from './leader-waiters.js';
-import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
-import { releasingUnclaimed } from './unclaimed-locks.js';
-import { openWatch } from './watch/open.js';
+import { tooLarge } from '../ports/message-size.js';
 import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { decodeBatch } from '../wire/batch.js';
-import { acknowledgingStream } from '../wire/jetstream-ack.js';
 import { decodeRequest, type Encoding, encodingOf, headerNames } from '../wire/codec.js';
-import { createMessageBudgets } from '../wire/held-messages.js';
+import { createMessageBudgets, type HeldMessages } from '../wire/held-messages.js';
+import { acknowledgingStream } from '../wire/jetstream-ack.js';
 import { PROBE_HEADERS, PROBE_REPEATS } from '../wire/probe.js';
-import { tooLarge } from '../ports/message-size.js';
-import { declarationOf } from '../../common/operations/registry.js';
-import { changesNothing } from '../../common/api/transactions.js';
+import { BatchResponses } from './batch-responses.js';
+import { failure, type RejectedRequest, reportRejected } from './failure.js';
+import {
+  acknowledges,
+  checkCluster,
+  claimedClientOf,
+  mayBeOurClient,
+  originsIn,
+  principalIn,
+  requestId,
+} from './headers.js';
+import { openInspection, runDrill } from './inspection.js';
+import { type Arrival, arrivalOf, Intake, type ReplyTarget } from './intake.js';
+import { createLargeRequests, type LargeRequests } from './large-requests.js';
+import { LargeResponses, wholeBytes } from './large-responses.js';
+import { LeaderWaiters } from './leader-waiters.js';
+import { createClientApiCounter, type EndpointTally, newTally } from './metrics.js';
+import { OpenRequests } from './open-requests.js';
+import { ProgressNotices } from './progress-notices.js';
+import { type Outbound, replyError, replyOne } from './responses.js';
+import { Senders } from './senders.js';
+import type { Sessions } from './sessions.js';
+import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
+import { releasingUnclaimed } from './unclaimed-locks.js';
+import { Outlets } from './watch/lanes.js';
+import { openWatch } from './watch/open.js';
 
 export class RequestHandler {
   readonly sessions: Sessions = new Map();
@@ -346,4 +347,45 @@ function refusalOf(endpoint: Endpoint, request: Request, bytes_max: number): Quo
     return badRequest(`batch.read: ${request.op} given; only reads are allowed`);
   }
   return tooLarge(request, bytes_max);
+}
+
+/** Such messages are exempt, so that large values cannot keep renewals out. The request queue limits their number. */
+const SMALL_BYTES = 256;
+
+interface RequestMemory {
+  /** Throws if `bytes` more would exceed the bound. The message was not processed, so it is safe to retry. */
+  check(bytes: number): void;
+  /**
+   * Reserves `bytes`, and what the decoded requests take, until the returned function has been called once for each.
+   * Its last call returns true. Throws as `check` does. Null stands for a request that could not be read.
+   */
+  hold(bytes: number, requests: readonly (Request | null)[]): () => boolean;
+}
+
+/** Bounds the memory held by messages whose requests are not answered yet. */
+function createRequestMemory(transactions: HeldMessages): RequestMemory {
+  let held = 0;
+  return {
+    check: (bytes) => {
+      if (held > 0 && bytes > SMALL_BYTES && held + bytes > limits.requests_waiting_bytes_max)
+        throw errorOf('RequestTooManyRequests');
+    },
+    hold: (bytes, requests) => {
+      const size = {
+        pairs: requests.reduce((sum, each) => sum + (each?.op === 'kv.txn' ? txnSize(each.body) : 0), 0),
+        bytes: 0,
+      };
+      if (!transactions.fits(size)) throw errorOf('RequestTooManyRequests');
+      const release = transactions.hold(size);
+      let left = requests.length;
+      if (left > 0) held += bytes;
+      return () => {
+        left--;
+        if (left > 0) return false;
+        held -= bytes;
+        release();
+        return true;
+      };
+    },
+  };
 }

@@ -1,11 +1,12 @@
 /** Takes each request through the rate limits, write-line.ts and checks.ts, and carries out the decision. */
-import { errorOf, type QuorateError, stacklessError } from '../../../common/api/errors.js';
+import { type ErrorName, errorOf, errors, type QuorateError, stacklessError } from '../../../common/api/errors.js';
 import { unreachable } from '../../../common/base/invariant.js';
 import { isWrite, validate } from '../../../common/operations/registry.js';
 import type { Meter } from '../../../machines/limits/meter.js';
-import { type Answer, type PendingRequest, respond } from '../../../transport/ports/client-api.js';
-import { postIfOpen } from '../../shared/messages/dispatch.js';
+import { type Answer, onFinished, type PendingRequest, respond } from '../../../transport/ports/client-api.js';
+import { post, postIfOpen, type System } from '../../shared/messages/dispatch.js';
 import type { Batch } from '../../shared/messages/requests.js';
+import { type Permissions, withHash, type WithPassword } from '../auth/permissions.js';
 import type { Context } from '../context.js';
 import { type Exits, RateGate } from '../limits/rate-gate.js';
 import { barrierFor, type PendingReads } from '../reads/pending-reads.js';
@@ -14,11 +15,8 @@ import type { LeadershipTransfers } from '../transfers.js';
 import type { PendingWrites } from '../writes/pending-writes.js';
 import type { Proposer } from '../writes/proposer.js';
 import type { Checks, Decision } from './checks.js';
-import { holdLeases, reportDenial } from './hold-leases.js';
 import { handleAtLeader } from './leader-handlers.js';
 import type { WriteLine } from './write-line.js';
-import { withHash, type WithPassword } from '../auth/new-passwords.js';
-import type { Permissions } from '../auth/permissions.js';
 
 interface AdmissionParts {
   readonly writeLine: WriteLine;
@@ -211,4 +209,32 @@ export class Admission {
     };
     this.parts.reads.addLinearizable(barrierFor(pending, afterRead), ports.clock.now_ms(), null);
   }
+}
+
+/* Holds back the expiry of leases while a request about them is under way. */
+
+/** Lets the lease ticker log the true cause, if the leases of this renewal or revocation expire. */
+function reportDenial(system: System, { request, principal }: PendingRequest, error: ErrorName): void {
+  const { op, body } = request;
+  if (op !== 'lease.keepalive' && op !== 'lease.revoke') return;
+  const why = `its ${op === 'lease.revoke' ? 'revocation' : 'renewal'} was denied: ${errors[error].message}`;
+  const denial = { why, user: principal.type === 'user' ? principal.name : undefined };
+  post(system, 'leaseTicker', { type: 'denied', ids: op === 'lease.revoke' ? [body.id] : body.ids, denial });
+}
+
+/**
+ * Keeps the lease ticker from proposing anything for the leases of a renewal or a revocation, until that has ended.
+ *
+ * [safety] An expiry or a checkpoint names only the id. Logged behind a revocation, it could meet a lease that was
+ * granted under the same id in between.
+ */
+function holdLeases(system: System, pending: PendingRequest): void {
+  const { op, body } = pending.request;
+  if (op !== 'lease.keepalive' && op !== 'lease.revoke') return;
+  const ids = op === 'lease.revoke' ? [body.id] : body.ids;
+  post(system, 'leaseTicker', { type: 'awaited', ids, origin: op === 'lease.keepalive' ? pending.origin : undefined });
+  onFinished(pending, (answer) => {
+    const mayBeLogged = !answer.ok && answer.error.maybe_applied;
+    postIfOpen(system, 'leaseTicker', { type: 'answered', ids, mayBeLogged });
+  });
 }

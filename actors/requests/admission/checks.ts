@@ -44,13 +44,12 @@ import { errorInState, overQuota } from '../../../machines/admission.js';
 import { denial, takesOverLease } from '../../../machines/permission-checks.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import { quotaUsed } from '../../shared/limits/quota.js';
+import { type Permissions, setsPassword, type WithPassword } from '../auth/permissions.js';
 import type { Context } from '../context.js';
 import type { WriteLimits } from '../limits/write-limits.js';
 import type { PendingReads } from '../reads/pending-reads.js';
 import type { LogFormat } from '../writes/log-format.js';
-import type { AdmittedWrite } from '../writes/logged-write.js';
-import { setsPassword, type WithPassword } from '../auth/new-passwords.js';
-import type { Permissions } from '../auth/permissions.js';
+import type { AdmittedWrite } from '../writes/proposer.js';
 
 export type Decision =
   /** `invalid` is a rejection too, but never one that the auth log reports as a denial. */

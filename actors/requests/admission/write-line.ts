@@ -7,7 +7,7 @@
  *   *turn* it is, by each request's *sender* (origin.ts). A *place* is a position that waits for its write.
  * - A request has one `stage`:
  *     none       It has just arrived. A write is admitted at once, or after its turn, with the message `dequeued`.
- *     hadTurn    It has waited undecoded (undecoded-writes.ts), and must not wait again.
+ *     hadTurn    It has waited undecoded (`UndecodedWrites`), and must not wait again.
  *     preparing  A registration, a request to hold a lock, or an unlock. It first reads the state, and often finds
  *                nothing to write. So it runs at once, which keeps its lease under any load, and only keeps a place.
  *     prepared   The write of such a request, which fills that place.
@@ -23,13 +23,14 @@
  *   fills its place with a write anyway. Until then the delete waits, even if its turn has come. In the same way, a
  *   renewal waits for the grant or the revocation of its lease.
  */
-import { assertionFailed, check } from '../../../common/base/assertions.js';
 import { errorOf } from '../../../common/api/errors.js';
 import { ANY_SENDER, type Sender } from '../../../common/api/origin.js';
+import { assertionFailed, check } from '../../../common/base/assertions.js';
 import { declarationOf, routeOf } from '../../../common/operations/registry.js';
 import { type Caller, type Job, type Lane, type Place, QUEUE_FULL, URGENT } from '../../../common/overload/job.js';
 import type { WriteWindow } from '../../../common/overload/write-window.js';
 import {
+  type EarlierWrites,
   onFinished,
   type PendingRequest,
   type Request,
@@ -42,7 +43,6 @@ import type { Batch } from '../../shared/messages/requests.js';
 import type { Context } from '../context.js';
 import type { Responder } from '../responder.js';
 import type { PendingWrites } from '../writes/pending-writes.js';
-import { UndecodedWrites } from './undecoded-writes.js';
 import { UnfinishedWrites } from './unfinished-writes.js';
 
 interface WriteLineParts {
@@ -246,3 +246,59 @@ const endingFirst =
     undecoded.end(sender);
     reject(error);
   };
+
+/** With more, all are forgotten, and noted again at their next renewal. */
+const RENEWERS_MAX = 65_536;
+
+interface Count {
+  writes: number;
+  /** Called when none is left. */
+  readonly waiters: (() => void)[];
+}
+
+/**
+ * Counts each sender's writes that wait without having been decoded. That makes a flood cheap, but hides their keys
+ * from unfinished-writes.ts. So it is only for senders that have not been seen to renew a registration or a lock.
+ */
+class UndecodedWrites {
+  readonly #bySender = new Map<Sender, Count>();
+  readonly #renewers = new Set<Sender>();
+
+  allows(sender: Sender): boolean {
+    const isAwaited = (this.#bySender.get(sender)?.waiters.length ?? 0) > 0;
+    return sender !== ANY_SENDER && !isAwaited && !this.#renewers.has(sender);
+  }
+
+  begin(sender: Sender): void {
+    const count = this.#bySender.get(sender) ?? { writes: 0, waiters: [] };
+    count.writes++;
+    this.#bySender.set(sender, count);
+  }
+
+  /** Counts a write that was just decoded once more, so that its waiters wait until it has a response. */
+  prolong(sender: Sender): void {
+    check(this.#bySender.has(sender), 'a write is decoded within its turn, and keeps its sender');
+    this.begin(sender);
+  }
+
+  end(sender: Sender): void {
+    const count = this.#bySender.get(sender);
+    check(count !== undefined, 'an undecoded write ends once');
+    if (count === undefined) return;
+    count.writes--;
+    if (count.writes > 0) return;
+    this.#bySender.delete(sender);
+    for (const resolve of count.waiters) resolve();
+  }
+
+  /** For a request that reads ahead. Adds the sender's undecoded writes to the `known` ones that it would miss. */
+  before(sender: Sender, known: EarlierWrites | null): EarlierWrites | null {
+    if (this.#renewers.size >= RENEWERS_MAX) this.#renewers.clear();
+    this.#renewers.add(sender);
+    // [safety] A request of an unknown sender must not wait for the count of another, which later writes raise.
+    const count = this.#bySender.get(sender);
+    if (sender === ANY_SENDER ? this.#bySender.size === 0 : count === undefined) return known;
+    const counted = count && new Promise<void>((resolve) => count.waiters.push(resolve));
+    return { finished: Promise.all([known?.finished, counted]), revokeLease: known?.revokeLease ?? false };
+  }
+}

@@ -2,10 +2,12 @@
 import { type ErrorName, errorOf, type QuorateError } from '../../../common/api/errors.js';
 import { indexOf } from '../../../common/api/principal.js';
 import { mayWriteLeases } from '../../../common/auth/key-rules.js';
+import { checkPassword } from '../../../common/auth/passwords.js';
 import { deny } from '../../../common/auth/rights.js';
 import type { Index } from '../../../common/raft-types.js';
 import { hasTokenEnded } from '../../../machines/permission-checks.js';
-import type { PendingRequest } from '../../../transport/ports/client-api.js';
+import type { PendingRequest, Request } from '../../../transport/ports/client-api.js';
+import type { Secrets } from '../../shared/ports.js';
 import { withoutPeerKey } from '../../shared/services/tokens.js';
 import type { Context } from '../context.js';
 
@@ -47,4 +49,20 @@ export class Permissions {
     const ids = request.op === 'lease.revoke' ? [request.body.id] : request.body.ids;
     return deny(kv, principal, mayWriteLeases, { ids });
   }
+}
+
+/* Replaces the password of a request by its hash, before the request is proposed. [safety] No password is logged. */
+
+export type WithPassword = Request<'auth.useradd' | 'auth.userchangepassword'>;
+
+/** Whether the request still lacks its hash. A new user with an empty password gets none, and cannot log in. */
+export function setsPassword(request: Request): request is WithPassword {
+  if (request.op === 'auth.useradd') return request.body.password !== '' && request.body.options?.no_password !== true;
+  if (request.op !== 'auth.userchangepassword') return false;
+  return request.body.password !== '' || request.body.hashed_password === '';
+}
+
+export async function withHash(secrets: Secrets, { op, body }: WithPassword): Promise<Request> {
+  checkPassword(body.password);
+  return { op, body: { ...body, password: '', hashed_password: btoa(await secrets.hash(body.password)) } } as Request;
 }

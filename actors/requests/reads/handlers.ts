@@ -1,33 +1,133 @@
 /** The handler of each operation that is answered from a member's state. pending-reads.ts decides when it runs. */
+import type { Tally } from '../../../common/api/cost.js';
+import { badRequest, errorOf, noArchive, QuorateError } from '../../../common/api/errors.js';
+import { membersOf } from '../../../common/api/members.js';
+import type { Principal } from '../../../common/api/principal.js';
+import { normalize } from '../../../common/api/ranges.js';
+import type { WatchEvent } from '../../../common/api/watch-types.js';
+import { type Accounts, ROOT } from '../../../common/auth/accounts.js';
+import { isUsableHash } from '../../../common/auth/passwords.js';
+import { deny } from '../../../common/auth/rights.js';
+import { EMPTY, NUL } from '../../../common/base/bytes.js';
 import { invariant } from '../../../common/base/invariant.js';
+import { stampFields } from '../../../common/fields/watch-fields.js';
 import { limits } from '../../../common/limits.js';
 import type { RequestBody, ResultBody, RoutedTo } from '../../../common/operations/registry.js';
 import { type Configuration, type Index, revision } from '../../../common/raft-types.js';
-import type { WatchEvent } from '../../../common/api/watch-types.js';
-import { normalize } from '../../../common/api/ranges.js';
+import { momentText } from '../../../common/text/moments.js';
 import type { KvStore } from '../../../store/ports.js';
-import type { Operation, Result, PendingRequest } from '../../../transport/ports/client-api.js';
+import type { Operation, PendingRequest, Result } from '../../../transport/ports/client-api.js';
 import { callBackup, stoppingError } from '../../shared/calls/backup.js';
 import { flushNow } from '../../shared/calls/flush-now.js';
 import { post, type System } from '../../shared/messages/dispatch.js';
-import { archiveNow } from '../../shared/views/backup-schedule.js';
-import { membersNow } from '../../shared/views/views.js';
-import { committedConfiguration, raftNow } from '../../shared/views/raft.js';
-import type { WriteLimits } from '../limits/write-limits.js';
 import { listMembers } from '../../shared/responses/member-list.js';
+import { withoutPeerKey } from '../../shared/services/tokens.js';
+import type { WatcherSample } from '../../shared/services/traffic-counter.js';
+import { archiveNow, type ArchiveReader } from '../../shared/views/backup-schedule.js';
+import { committedConfiguration, raftNow } from '../../shared/views/raft.js';
+import { membersNow } from '../../shared/views/views.js';
+import type { Context } from '../context.js';
+import type { WriteLimits } from '../limits/write-limits.js';
+import { listLocks } from '../status/list-locks.js';
 import type { Profiles } from '../status/profiles.js';
 import { reportOf } from '../status/report.js';
-import type { Context } from '../context.js';
 import { statusOf } from '../status/status.js';
-import type { Principal } from '../../../common/api/principal.js';
-import { authenticate, permissionsOf, renew, rolesOf } from './auth-reads.js';
-import { listLocks } from '../status/list-locks.js';
-import { deny } from '../../../common/auth/rights.js';
 import { usageOf } from '../status/usage.js';
-import { findRevision, withStamps } from './time-reads.js';
-import type { WatcherSample } from '../../shared/services/traffic-counter.js';
-import type { Tally } from '../../../common/api/cost.js';
 import { type FollowedStore, readFollowed } from './follow-page.js';
+
+/* Logins, and the reads of users and roles. */
+
+type Node = Pick<Context, 'ports' | 'services' | 'status'>;
+
+/** In a rolling upgrade some members would reject a JWT. Until all verify them, etcd's clients get our own token. */
+function allVerifyJwts({ status: { configuration, reports } }: Node): boolean {
+  if (configuration === null) return false;
+  return membersOf(configuration).every(({ id }) => reports.some(({ member, jwt }) => member === id && jwt));
+}
+
+/** `index` is one at which the state has the user. */
+async function authenticate(
+  { name, password }: RequestBody<'auth.authenticate'>,
+  node: Node,
+  index: number,
+): Promise<ResultBody<'auth.authenticate'>> {
+  const { ports } = node;
+  const { tokens } = node.services;
+  const { enabled, users, revision } = ports.kv.auth;
+  if (!enabled) throw errorOf('AuthNotEnabled');
+  if (!tokens.canSign) throw withoutPeerKey();
+  const user = users.get(name);
+  if (user?.no_password)
+    throw new QuorateError('Unknown', 'auth: authentication failed, password was given for no password user');
+  // [safety] etcd hashes an empty password too, and a restore brings that hash.
+  if (password === '') throw errorOf('AuthFailed');
+  const isPossible = user !== undefined && isUsableHash(user.hash) && password.length <= limits.auth_name_bytes_max;
+  if (!isPossible || !(await ports.secrets.compare(password, user.hash))) throw errorOf('AuthFailed');
+  // If the password has changed meanwhile, the token is void from the start.
+  const { password_revision } = user;
+  const principal = { type: 'user', name, proof: 'password', password_revision, index } as const;
+  return tokens.logIn(principal, revision, allVerifyJwts(node));
+}
+
+/** [safety] A NATS user gets no token, with which it could leave its subject. */
+function renew({ ports, services: { tokens } }: Node, principal: Principal): ResultBody<'auth.renew'> {
+  const hasToken = ports.kv.auth.enabled && principal.type === 'user' && principal.proof !== 'nats';
+  return { token: hasToken && tokens.canExtend ? tokens.issue(principal) : '', ttl_ms: tokens.ttl_ms };
+}
+
+function rolesOf({ users }: Accounts, name: string): ResultBody<'auth.userget'> {
+  const user = users.get(name);
+  if (user === undefined) throw errorOf('UserNotFound');
+  return { roles: user.roles };
+}
+
+/** As in etcd, the role root shows all keys. */
+function permissionsOf({ roles }: Accounts, name: string): ResultBody<'auth.roleget'> {
+  const role = roles.get(name);
+  if (role === undefined) throw errorOf('RoleNotFound');
+  return { perm: name === ROOT ? [{ type: 'readwrite', key: EMPTY, range_end: NUL }] : role.permissions };
+}
+
+/* The reads that need the archive: a key's changes with their times and users, and the revision at a time. */
+
+type Page = ResultBody<'kv.history'>;
+
+/** Adds to each event when it happened, and which user caused it. */
+async function withStamps(archive: ArchiveReader | undefined, page: Page): Promise<Page> {
+  if (archive === undefined) return page;
+  const stamps = await archive.stamps(page.events.map(({ kv }) => kv.mod_revision));
+  const events = page.events.map((event) => {
+    const { time_ms, late, user } = stamps.get(event.kv.mod_revision) ?? {};
+    return { ...event, ...stampFields(time_ms, late, user) };
+  });
+  return { ...page, events, archived: true };
+}
+
+/** This member's archive cannot tell. After this error, a client asks the other members. */
+const cannotTell = (why: string): QuorateError => new QuorateError('FailedPrecondition', `quorate: ${why}`);
+
+/** The store's revision at a time. `latest` is its revision now. */
+async function findRevision(
+  archive: ArchiveReader | undefined,
+  time_ms: number,
+  latest: number,
+): Promise<ResultBody<'kv.revision'>> {
+  if (time_ms < 0 || Number.isNaN(new Date(time_ms).getTime())) {
+    throw badRequest(`time_ms is ${time_ms}; it must be a time in milliseconds since 1970`);
+  }
+  if (archive === undefined) throw noArchive();
+  // [safety] An error of the archive's disk must not pass for one of the store, which ends the node.
+  const found = await archive
+    .revisionAt(time_ms, latest)
+    .catch((error: Error) => Promise.reject(cannotTell(error.message)));
+  // The revision is certain only if the next change is known to be after that time. A late stamp is an upper bound.
+  const isNextExact = found.next?.late === false;
+  if (found.revision < latest && !isNextExact) {
+    const known = `at ${momentText(time_ms)} the store was at revision ${found.revision} or later`;
+    throw cannotTell(`${known}, but the archive has no exact time for the next change; give a revision`);
+  }
+  return { revision: revision(latest), revision_then: Math.min(found.revision, latest) };
+}
 
 export interface ReadContext extends Context {
   readonly writeLimits: WriteLimits;

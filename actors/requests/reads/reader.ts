@@ -2,6 +2,7 @@
 import { newTally, type Tally } from '../../../common/api/cost.js';
 import { isHeaderProbe } from '../../../common/api/default-requests.js';
 import type { Header } from '../../../common/api/store-types.js';
+import { TransientMap } from '../../../common/base/transient-map.js';
 import type { ReadLane } from '../../../common/overload/read-lanes.js';
 import { index, type Index } from '../../../common/raft-types.js';
 import { denial } from '../../../machines/permission-checks.js';
@@ -11,7 +12,6 @@ import { headerOf } from '../../shared/responses/header.js';
 import { countRead } from '../../shared/services/metric-counters.js';
 import type { Responder } from '../responder.js';
 import { handleRead, type ReadContext, withoutState } from './handlers.js';
-import { RunningReads } from './running-reads.js';
 
 export class Reader {
   readonly running = new RunningReads();
@@ -78,5 +78,34 @@ export class Reader {
     if (denied === null) return handleRead(pending, this.context, applied, tally);
     if (request.op !== 'kv.range' || !isHeaderProbe(request.body)) throw denied;
     return { op: request.op, body: { revision: kv.status.revision, kvs: [], more: false, count: 0 } };
+  }
+}
+
+/** A client gets a notice each time its read has examined this much more. */
+const NOTICE_BYTES = 1024 * 1024;
+
+/**
+ * The reads whose handlers are running. A client repeats a read that takes a second, and each copy of a large one takes
+ * its memory again. So while a large read makes progress, its client is told to wait.
+ */
+export class RunningReads {
+  readonly #reads = new TransientMap<Tally, { readonly pending: PendingRequest; noticed_bytes: number }>();
+
+  get size(): number {
+    return this.#reads.size;
+  }
+
+  /** The read's handler counts the bytes that it examines in `tally`. */
+  track<Result>(pending: PendingRequest, tally: Tally, result: Promise<Result>): Promise<Result> {
+    this.#reads.set(tally, { pending, noticed_bytes: 0 });
+    return result.finally(() => this.#reads.delete(tally));
+  }
+
+  reportProgress(): void {
+    for (const [{ examined_bytes }, read] of this.#reads) {
+      if (examined_bytes - read.noticed_bytes < NOTICE_BYTES) continue;
+      read.noticed_bytes = examined_bytes;
+      read.pending.batch?.progressed?.(read.pending.request);
+    }
   }
 }

@@ -2,6 +2,8 @@
  * Hands the gathered requests to Raft in rounds. The writes of a round share one append and one sync, and its reads
  * share one read index.
  */
+import type { Clock } from '../../../common/base/clock.js';
+import { RoundTrip } from '../../../common/network/round-trip.js';
 import type { WriteWindow } from '../../../common/overload/write-window.js';
 import type { Index, ReadId } from '../../../common/raft-types.js';
 import { post, postIfOpen } from '../../shared/messages/dispatch.js';
@@ -9,8 +11,6 @@ import type { Context } from '../context.js';
 import type { PendingReads } from '../reads/pending-reads.js';
 import type { PendingWrites } from '../writes/pending-writes.js';
 import type { Timeline } from '../writes/timeline.js';
-import { RoundDelay } from './round-delay.js';
-import { RoundOverlap } from './round-overlap.js';
 
 export class Rounds {
   readonly #writeOverlap: RoundOverlap;
@@ -101,5 +101,139 @@ export class Rounds {
     if (id === null) return;
     this.#readOverlap.started(id);
     post(this.context.system, 'raft', { type: 'clientRead', id });
+  }
+}
+
+const WAIT_MS_MAX = 3;
+/** After a wait in which no further write arrived, this many rounds start without waiting. */
+const SKIPPED_WAITS = 16;
+
+/** The next round's wait for more writes. */
+interface Wait {
+  readonly timer: unknown;
+  readonly gatheredAtStart: number;
+  hasTimedOut: boolean;
+}
+
+/**
+ * Decides when gathered writes are proposed. A round (one append and one sync at every member) costs as much as dozens
+ * of the writes in it, so concurrent writers should share rounds. A single writer never waits.
+ */
+export class RoundDelay {
+  #roundStarted_ms = 0;
+  /** The next round waits for this many writes, and at most this long. */
+  #target = { writes: 0, wait_ms: 0 };
+  #wait: Wait | null = null;
+  #waitsToSkip = 0;
+
+  /** `onTimeout` should call `isDue` again. */
+  constructor(
+    private readonly clock: Clock,
+    private readonly overlap: RoundOverlap,
+    private readonly onTimeout: () => void,
+  ) {}
+
+  /** Whether to propose the gathered writes now. */
+  isDue({ gathered, inFlight, continuesTerm }: PendingWrites): boolean {
+    // Between distant members, rounds overlap.
+    if (gathered > 0 && inFlight > 0 && this.overlap.isDue()) return true;
+    // A round waits until it is as large as those in flight, so rounds grow with the load.
+    if (gathered < inFlight && continuesTerm) return false;
+    return !this.waitsForMore(gathered);
+  }
+
+  /**
+   * Writers that were answered together send their next writes one by one, and the first would get a round to itself.
+   * So it waits briefly for the others. Starts the timer if that wait begins now.
+   */
+  waitsForMore(gathered: number): boolean {
+    const { writes, wait_ms } = this.#target;
+    if (gathered === 0 || gathered >= writes) return false;
+    if (wait_ms > 0 && this.#waitsToSkip === 0) this.#wait ??= this.#startWait(gathered, wait_ms);
+    return this.#wait !== null && !this.#wait.hasTimedOut;
+  }
+
+  roundStarted(writes: number): void {
+    const waitedInVain = this.#wait?.hasTimedOut === true && this.#wait.gatheredAtStart === writes;
+    if (waitedInVain) this.#waitsToSkip = SKIPPED_WAITS;
+    else if (this.#waitsToSkip > 0) this.#waitsToSkip--;
+    this.#roundStarted_ms = this.clock.now_ms();
+    this.cancel();
+  }
+
+  /** `pending` counts this round's writes and the queued ones. The next round waits no longer than this one took. */
+  roundEnded(pending: number): void {
+    const took_ms = Math.round(this.clock.now_ms() - this.#roundStarted_ms);
+    this.#target = { writes: pending, wait_ms: Math.min(took_ms, WAIT_MS_MAX) };
+  }
+
+  cancel(): void {
+    if (this.#wait !== null) this.clock.clearTimeout(this.#wait.timer);
+    this.#wait = null;
+  }
+
+  #startWait(gatheredAtStart: number, wait_ms: number): Wait {
+    const timer = this.clock.setTimeout(() => {
+      wait.hasTimedOut = true;
+      this.onTimeout();
+    }, wait_ms);
+    const wait = { timer, gatheredAtStart, hasTimedOut: false };
+    return wait;
+  }
+}
+
+/**
+ * Lets a round (one batch of writes or reads: rounds.ts) start while earlier ones are in flight. Normally it waits for
+ * them, so that batches grow with the load. If the members are far apart, that wait only adds a round trip. So this
+ * class times the rounds, and common/network/round-trip.ts derives the gap after which the next may start.
+ */
+export class RoundOverlap {
+  readonly #roundTrip: RoundTrip;
+  /** When the latest round started. */
+  #started_ms = -Infinity;
+  /** One round at a time is timed. */
+  #timed: { readonly number: number; readonly started_ms: number } | null = null;
+  #timer: unknown = null;
+
+  /** `onDue` should call `isDue` again. */
+  constructor(
+    private readonly clock: Clock,
+    private readonly onDue: () => void,
+  ) {
+    this.#roundTrip = new RoundTrip(clock);
+  }
+
+  /** Whether the next round may start although others are in flight. Starts the timer if it may do so later. */
+  isDue(): boolean {
+    const gap_ms = this.#roundTrip.batch_gap_ms;
+    if (gap_ms === Infinity) return false;
+    const left_ms = this.#started_ms + gap_ms - this.clock.now_ms();
+    if (left_ms <= 0) return true;
+    this.#timer ??= this.clock.setTimeout(() => {
+      this.#timer = null;
+      this.onDue();
+    }, Math.ceil(left_ms));
+    return false;
+  }
+
+  /** `number` identifies the round, and rises: the first log index of its writes, or its read id. */
+  started(number: number): void {
+    this.#started_ms = this.clock.now_ms();
+    this.#timed ??= { number, started_ms: this.#started_ms };
+    this.cancel();
+  }
+
+  /** All rounds up to this number have ended. Returns how long the timed one took, if it is among them. */
+  ended(number: number): number | null {
+    if (this.#timed === null || number < this.#timed.number) return null;
+    const took_ms = this.clock.now_ms() - this.#timed.started_ms;
+    this.#roundTrip.add(took_ms);
+    this.#timed = null;
+    return took_ms;
+  }
+
+  cancel(): void {
+    if (this.#timer !== null) this.clock.clearTimeout(this.#timer);
+    this.#timer = null;
   }
 }

@@ -1,20 +1,24 @@
 /** Turns admitted writes and the node's own commands into pending writes, and responds once they have an outcome. */
-import { errorOf, isError } from '../../../common/api/errors.js';
+import { type ErrorName, errorOf, isError, type QuorateError } from '../../../common/api/errors.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
+import { deny } from '../../../common/auth/rights.js';
+import { after, type Eventually } from '../../../common/base/eventually.js';
 import { invariant } from '../../../common/base/invariant.js';
+import { encodeCommand } from '../../../common/formats/codec.js';
 import { limits } from '../../../common/limits.js';
-import type { CommandBody } from '../../../common/operations/commands.js';
-import type { AppliedEntry } from '../../../store/ports.js';
-import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';
+import { type Command, type CommandBody, commandOf } from '../../../common/operations/commands.js';
+import type { ClusterId, MemberId, RejectionReason } from '../../../common/raft-types.js';
+import type { AppliedEntry, KvStore } from '../../../store/ports.js';
+import type { Answer, Operation, PendingRequest, Result } from '../../../transport/ports/client-api.js';
 import { flushNow } from '../../shared/calls/flush-now.js';
 import { failIn, postIfOpen } from '../../shared/messages/dispatch.js';
 import type { InternalProposal, ProposalResult } from '../../shared/messages/proposals.js';
-import type { Permissions } from '../auth/permissions.js';
+import { headerOf } from '../../shared/responses/header.js';
 import type { AuthLog } from '../auth/auth-log.js';
+import type { Permissions } from '../auth/permissions.js';
 import type { Context } from '../context.js';
 import type { Responder } from '../responder.js';
-import { toAnswer } from '../responses.js';
 import type { LogFormat } from './log-format.js';
-import { type AdmittedWrite, isSmall, largeWrite, smallWrite } from './logged-write.js';
 import type { PendingWrite, PendingWrites } from './pending-writes.js';
 
 interface ProposerParts {
@@ -101,5 +105,102 @@ export class Proposer {
     flushNow(system, ports.kv)
       .then(() => ports.kv.compacted(revision))
       .then(() => this.parts.responder.respond(pending, answer), failIn(system, 'requests', 'kv.compact'));
+  }
+}
+
+/*
+ * What the leader logs for a client's write. A *refused* write is logged too, with its error (admission/checks.ts says
+ * why). If it is large, an empty transaction, the *stand-in*, replaces its operation, so that no follower gets the
+ * bytes of a write that will fail.
+ */
+
+/** A refused write of more bytes than this is logged as the stand-in. */
+const SMALL_BYTES = 1024;
+
+/** Every released member applies it as it does any refused command. */
+const STAND_IN: CommandBody = { type: 'txn', txn: { compare: [], success: [], failure: [] } };
+
+/** A write that admission has decided to log. */
+export interface AdmittedWrite {
+  /** The command without any refusal, and its encoding. */
+  readonly command: Command;
+  readonly data: Uint8Array;
+  /** The error to log as its outcome, or null. [safety] Every released member knows the names that are used. */
+  readonly refused: ErrorName | null;
+  /** That error with details, for the client. */
+  readonly detailed: QuorateError | undefined;
+  /** Frees what the limits have reserved for the write. */
+  readonly release: (() => void) | undefined;
+}
+
+interface LoggedWrite {
+  readonly data: Uint8Array;
+  /** The applied entry with the result to send to the client. */
+  readonly outcomeOf: (entry: AppliedEntry) => Eventually<AppliedEntry>;
+}
+
+const isSmall = ({ data }: AdmittedWrite): boolean => data.length <= SMALL_BYTES;
+
+function smallWrite({ command, data, refused }: AdmittedWrite): LoggedWrite {
+  return { data: refused === null ? data : encodeCommand({ ...command, refused }), outcomeOf: unchanged };
+}
+
+/** `hasCurrentPermissions`: this member's users and roles are those that the write will meet when it is applied. */
+function largeWrite(kv: KvStore, write: AdmittedWrite, hasCurrentPermissions: boolean): LoggedWrite {
+  const { command, data, refused } = write;
+  const { operation, principal = ANONYMOUS } = command;
+  // Permissions are normally checked when a write is applied. The stand-in has no keys to check, so it is done here.
+  const denied = hasCurrentPermissions ? deny(kv, principal, commandOf(operation.type).needs, operation) : null;
+  const standIn = { ...command, refused: denied ?? refused, operation: STAND_IN };
+  if (standIn.refused === null) return { data, outcomeOf: (entry) => withEarlierResult(kv, entry, standIn) };
+  return { data: encodeCommand(standIn), outcomeOf: (entry) => withEarlierResult(kv, entry, command) };
+}
+
+/**
+ * [safety] A client may send a write twice, with one attempt logged whole and the other as the stand-in. The store
+ * then sees two commands under one request id, and fails the second. The client must get the result of the first.
+ */
+function withEarlierResult(kv: KvStore, entry: AppliedEntry, otherForm: Command): Eventually<AppliedEntry> {
+  const isIdReused = entry.result?.type === 'error' && entry.result.error === 'RequestIdReused';
+  if (!isIdReused) return entry;
+  const recorded = kv.recordedResult(otherForm);
+  return recorded === null ? entry : after(recorded, (result) => ({ ...entry, result }));
+}
+
+const unchanged = (entry: AppliedEntry): AppliedEntry => entry;
+
+/**
+ * Converts applied entries and Raft's rejections to responses.
+ * `op` is the operation that proposed the entry.
+ */
+export function toAnswer(
+  cluster: ClusterId,
+  member: MemberId,
+  op: Operation,
+  entry: AppliedEntry,
+  kv: Pick<KvStore, 'timelineOf'>,
+): Answer {
+  const { result, term, index } = entry;
+  invariant(result !== null, 'a command has a result', { index });
+  if (result.type === 'error') return { ok: false, error: errorOf(result.error) };
+  if (result.type === 'truncated') {
+    return { ok: true, header: headerOf(cluster, member, result.revision, term, index, kv), truncated: true };
+  }
+  const { body } = result;
+  const header = headerOf(cluster, member, body.revision, term, index, kv);
+  return { ok: true, header, result: { op, body } as Result };
+}
+
+/** The error for a proposal that Raft rejected. It had no effect, so it can be retried later or at another member. */
+export function errorOfRejection(reason: RejectionReason): QuorateError {
+  switch (reason) {
+    case 'notLeader':
+    case 'staleTerm':
+    case 'transferringLeadership':
+      return errorOf('NotLeader');
+    case 'tooManyUncommitted':
+      return errorOf('RequestTooManyRequests');
+    case 'changeInProgress':
+      return errorOf('Unhealthy');
   }
 }

@@ -1,7 +1,7 @@
 /** After which errors a node opens its stores again, and for how long it tries. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Reopening } from '../../../actors/node/reopening.js';
+import { Reopening } from '../../../actors/node/node.js';
 import { BackgroundError, DiskError } from '../../../store/errors.js';
 import { manualClock } from '../../client/manual-clock.js';
 import { silentLogger } from '../test-ports.js';

@@ -1,8 +1,7 @@
 /** When a round of writes waits for more of them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RoundDelay } from '../../../actors/requests/rounds/round-delay.js';
-import { RoundOverlap } from '../../../actors/requests/rounds/round-overlap.js';
+import { RoundDelay, RoundOverlap } from '../../../actors/requests/rounds/rounds.js';
 import { manualClock } from '../../client/manual-clock.js';
 
 async function afterRound(writes: number, took_ms: number) {

@@ -1,15 +1,14 @@
 /** Which writes share a round of raft, and which reads wait with them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { RoundDelay, RoundOverlap } from '../../../actors/requests/rounds/rounds.js';
 import { PendingWrites } from '../../../actors/requests/writes/pending-writes.js';
-import { index, revision, type Term, term } from '../../../common/raft-types.js';
-import { ANONYMOUS } from '../../../common/api/principal.js';
-import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import { newCounts } from '../../../actors/shared/services/metric-counters.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
+import { index, revision, term, type Term } from '../../../common/raft-types.js';
+import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import { eagerClock, rangeRequest } from '../../store/kv-steps.js';
 import { testParts, testPorts } from '../test-ports.js';
-import { RoundDelay } from '../../../actors/requests/rounds/round-delay.js';
-import { RoundOverlap } from '../../../actors/requests/rounds/round-overlap.js';
 
 const overlap = new RoundOverlap(eagerClock, () => undefined);
 const isRoundDue = (writes: PendingWrites): boolean =>

@@ -4,9 +4,8 @@ import { test } from 'node:test';
 import { defaultRange } from '../../../common/api/default-requests.js';
 import { fromText } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
-import { inTurn } from '../../../common/overload/in-turn.js';
 import { readLanes } from '../../../common/overload/read-lanes.js';
-import { RequestQueue } from '../../../common/overload/request-queue.js';
+import { inTurn, RequestQueue } from '../../../common/overload/request-queue.js';
 import { EventLoop } from './event-loop.js';
 
 const GET = { op: 'kv.range', body: defaultRange(fromText('a')) } as const;

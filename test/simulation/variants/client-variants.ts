@@ -1,20 +1,20 @@
 /** Broken variants of the client: the product's own, over a real store, with one of its ports replaced. */
-import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
-import { MvccStore } from '../../../store/mvcc.js';
+import { toAnswer } from '../../../actors/requests/writes/proposer.js';
 import { clientRandom } from '../../../client/clock.js';
 import type { Random } from '../../../common/base/clock.js';
 import { encodeCommand } from '../../../common/formats/codec.js';
-import { index, memberId, revision, term, type ClusterId } from '../../../common/raft-types.js';
 import { toCommand } from '../../../common/operations/commands.js';
+import { type ClusterId, index, memberId, revision, term } from '../../../common/raft-types.js';
+import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
+import { MvccStore } from '../../../store/mvcc.js';
 import type { Answer } from '../../../transport/ports/client-api.js';
-import { toAnswer } from '../../../actors/requests/responses.js';
 import { clientOver, follow } from '../../client/client-of.js';
 import { manualClock, sameChance } from '../../client/manual-clock.js';
 import { scriptedLink, type Sent } from '../../client/scripted-link.js';
-import { must, SimulationFailure } from '../checks/failure.js';
-import { playCutResponse } from './scripted-watches.js';
 import { noChoices } from '../../store/kv-steps.js';
+import { must, SimulationFailure } from '../checks/failure.js';
 import type { BrokenVariant } from './broken-variant.js';
+import { playCutResponse } from './scripted-watches.js';
 
 export interface ClientVariant extends BrokenVariant {
   readonly level: 'client';

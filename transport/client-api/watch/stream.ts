@@ -4,10 +4,10 @@
  * - Any other client gets each message at once.
  * - A revision that is too large for one delivery is a *long response*. It leaves at a fixed rate, for every client.
  */
-import { concatBytes } from '../../../common/base/bytes.js';
-import { sleep } from '../../../common/base/clock.js';
 import type { QuorateError } from '../../../common/api/errors.js';
 import type { WatchMessage, WatchRequest } from '../../../common/api/watch-types.js';
+import { concatBytes } from '../../../common/base/bytes.js';
+import { sleep } from '../../../common/base/clock.js';
 import { limits } from '../../../common/limits.js';
 import type { LongResponse, WatchStream } from '../../ports/client-api.js';
 import { type Encoding, headerNames } from '../../wire/codec.js';
@@ -20,7 +20,6 @@ import { replyError, sendBody } from '../responses.js';
 import type { OpenSession } from '../sessions.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from '../types.js';
 import type { Outlets } from './lanes.js';
-import { Liveness } from './liveness.js';
 import { WatchOutlet } from './outlet.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
@@ -140,5 +139,43 @@ export class NatsWatchStream implements WatchStream {
       await sleep(options.clock, (1_000 * piece.length) / limits.watch_bytes_per_second);
     }
     return bytes;
+  }
+}
+
+/**
+ * Finds the watch streams of dead clients by their silence. NATS reports that an inbox has no subscriber only while no
+ * wildcard subscription covers it.
+ * Counts heartbeats rather than time, so a pause of this member does not make clients look dead.
+ */
+class Liveness {
+  /** Only a client that is known to answer every heartbeat can time out. Others may stay silent indefinitely. */
+  private answers: boolean;
+  /** Earlier versions of our client answer without announcing it. They show it by acknowledging a number again. */
+  private readonly mayBeOurs: boolean;
+  private acknowledged = -1;
+  private unanswered = 0;
+
+  constructor(opening: RequestMessage) {
+    this.answers = opening.header(headerNames.answersHeartbeats) === 'yes';
+    this.mayBeOurs = mayBeOurClient(opening);
+  }
+
+  noteAlive(): void {
+    this.unanswered = 0;
+  }
+
+  received(request: WatchRequest): void {
+    this.noteAlive();
+    if (request.type !== 'acknowledge') return;
+    this.answers ||= this.mayBeOurs && request.number === this.acknowledged;
+    this.acknowledged = request.number;
+  }
+
+  /** Counts a heartbeat that is due. Returns why the stream ends instead, or null. */
+  heartbeat(): string | null {
+    if (!this.answers) return null;
+    this.unanswered++;
+    const most = limits.watch_heartbeats_unanswered_max;
+    return this.unanswered > most ? `the client has not answered ${most} heartbeats` : null;
   }
 }
