@@ -16,7 +16,7 @@ import {
   type Request,
   respond,
 } from '../../transport/ports/client-api.js';
-import { answerCost, requestBytes, weightOf } from '../../transport/ports/message-size.js';
+import { answerCost, requestBytes, resultBytes } from '../../transport/ports/message-size.js';
 import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { NodePorts } from '../shared/ports.js';
 import { isHousekeeping } from '../shared/services/housekeeping.js';
@@ -158,7 +158,7 @@ const WITHOUT_PREFIX: ReadonlySet<Operation> = new Set([
 function countRequest(traffic: TrafficCounter, pending: PendingRequest, answer: Answer): void {
   const { request } = pending;
   const bytes_in = requestBytes(request);
-  const bytes_out = weightOf(answer);
+  const bytes_out = resultBytes(answer);
   const { examined_bytes = 0, skipped_bytes = 0 } = pending.tally ?? {};
   // What the store has read for the request, beyond what was sent.
   const bytes_scanned = skipped_bytes + Math.max(examined_bytes, answerCost(answer)) - bytes_out;

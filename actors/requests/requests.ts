@@ -52,7 +52,7 @@ class Requests implements Actor<RequestsMessage> {
       case 'propose':
         parts.proposer.proposeInternal(message.proposals);
         return rounds.schedule();
-      case 'flush':
+      case 'startRounds':
         return rounds.startDue();
       case 'confirmAppended':
         status.appended(message.first + message.ids.length - 1);

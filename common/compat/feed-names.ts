@@ -59,6 +59,7 @@ const jobTypes = new Set(['persist', 'trimLog', 'install', 'apply', 'switch']);
 const releasedOwnTypes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   log: { groupDone: 'written' },
   apply: { groupDone: 'written' },
+  requests: { startRounds: 'flush' },
   watchHub: { pauseEnded: 'rested', continueDelivery: 'continue', previousValuesRead: 'previous' },
 };
 

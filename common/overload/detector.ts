@@ -56,7 +56,7 @@ export class OverloadDetector {
     return now_ms < this.#overloaded_until_ms;
   }
 
-  isCrowded(now_ms: number): boolean {
+  isBacklogged(now_ms: number): boolean {
     return this.#longSeconds >= LONG_SECONDS_MAX || this.isOverloaded(now_ms);
   }
 

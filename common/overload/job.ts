@@ -26,7 +26,7 @@ export interface Caller {
 }
 
 /** For how long the caller waits from then on. */
-export const patienceOf = ({ deadline_ms }: Pick<Caller, 'deadline_ms'>, from_ms: number): number | undefined =>
+export const timeLeft = ({ deadline_ms }: Pick<Caller, 'deadline_ms'>, from_ms: number): number | undefined =>
   deadline_ms === undefined ? undefined : deadline_ms - from_ms;
 
 /** The next step of one request. Exactly one of `run` and `reject` is called. */

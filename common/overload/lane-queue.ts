@@ -15,7 +15,7 @@ import { ANY_SENDER, isUnnamed, type Origin } from '../api/origin.js';
 import { check } from '../base/assertions.js';
 import { Chain, type ChainLink } from '../base/chain.js';
 import { limits } from '../limits.js';
-import { type Caller, EXPIRED, type Job, OVERLOADED, patienceOf } from './job.js';
+import { type Caller, EXPIRED, type Job, OVERLOADED, timeLeft } from './job.js';
 
 type Shed = (job: Job, queued_ms: number, error: QuorateError) => void;
 
@@ -121,14 +121,14 @@ export class LaneQueue {
     for (const queue of this.#byClient.values()) this.#shedFrom(queue, inLane);
   }
 
-  #choose({ isCrowded }: Situation): Entry | undefined {
+  #choose({ isBacklogged }: Situation): Entry | undefined {
     this.#prefersOldest = !this.#prefersOldest;
     const { oldest } = this;
     const readyOldest = oldest?.job ? oldest : undefined;
     if (this.#prefersOldest && readyOldest !== undefined) return readyOldest;
     for (let left = this.#turns.size; left > 0; left--) {
       const entry = this.#nextTurn();
-      const staysInLine = !isCrowded && isUnnamed(entry.caller.sender) && readyOldest !== undefined;
+      const staysInLine = !isBacklogged && isUnnamed(entry.caller.sender) && readyOldest !== undefined;
       if (!staysInLine && this.#mayStart(entry)) return entry;
       if (readyOldest !== undefined) return readyOldest;
     }
@@ -217,7 +217,7 @@ export function backlogOf(lanes: Iterable<LaneQueue>, now_ms: number): Backlog {
     const { caller, queued_ms } = lane.oldest;
     const waited_ms = now_ms - queued_ms;
     delay_ms = Math.max(delay_ms, waited_ms);
-    isLate ||= waited_ms >= (patienceOf(caller, queued_ms) ?? USUAL_TIMEOUT_MS) / 2;
+    isLate ||= waited_ms >= (timeLeft(caller, queued_ms) ?? USUAL_TIMEOUT_MS) / 2;
     for (const { size, oldest } of lane.clients()) {
       const client = oldest?.caller.client ?? '';
       const sum = (jobsByClient.get(client) ?? 0) + size;
@@ -240,13 +240,13 @@ const SHORT_WAIT_MS = 100;
 const TOLERANCE = 3;
 
 const wantedWaitOf = (caller: Caller, queued_ms: number): number =>
-  Math.max(SHORT_WAIT_MS, SHARE_OF_TIMEOUT * (patienceOf(caller, queued_ms) ?? 0));
+  Math.max(SHORT_WAIT_MS, SHARE_OF_TIMEOUT * (timeLeft(caller, queued_ms) ?? 0));
 
 /** The moment of a decision. */
 export interface Situation {
   readonly now_ms: number;
   /** The queue has been long for some seconds, or is overloaded. */
-  readonly isCrowded: boolean;
+  readonly isBacklogged: boolean;
   readonly isOverloaded: boolean;
   /** When the last overload began. */
   readonly overloaded_ms: number;

@@ -23,7 +23,7 @@ import {
   type Lane,
   type LaneKind,
   OVERLOADED,
-  patienceOf,
+  timeLeft,
   type Place,
   QUEUE_FULL,
 } from './job.js';
@@ -66,7 +66,7 @@ export class RequestQueue {
   /** Since the last slice of jobs. */
   #read_bytes = 0;
   /** The client whose job is running. */
-  #hasTurn: Origin | undefined;
+  #runningClient: Origin | undefined;
   #backlog = NO_BACKLOG;
   /** The counts of the current second. Null while nothing waits. */
   #second: { readonly began_ms: number; started: number; lost: number } | null = null;
@@ -108,9 +108,9 @@ export class RequestQueue {
   mayStart(lane: Lane, client?: Origin): boolean {
     if (lane.hasCapacity?.() === false) return false;
     const queues = this.#lanes.get(lane);
-    if (client === undefined || client !== this.#hasTurn) return queues === undefined && this.#slice.hasTime();
+    if (client === undefined || client !== this.#runningClient) return queues === undefined && this.#slice.hasTime();
     // The next step of a job that has just had its turn does not wait for another.
-    this.#hasTurn = undefined;
+    this.#runningClient = undefined;
     return queues?.of({ client, deadline_ms: undefined }) === undefined;
   }
 
@@ -129,7 +129,7 @@ export class RequestQueue {
   }
 
   /** Whether a lane of this kind would reject the caller's next job. Its request then need not be decoded. */
-  turnsAway(kind: LaneKind, caller: Caller): boolean {
+  wouldShed(kind: LaneKind, caller: Caller): boolean {
     const situation = this.#situation();
     if (!situation.isOverloaded) return false;
     for (const [lane, queues] of this.#lanes) {
@@ -138,8 +138,8 @@ export class RequestQueue {
     return false;
   }
 
-  /** Sheds a request that `turnsAway` has told of. */
-  turnAway(request: Rejected): void {
+  /** Sheds a request that `wouldShed` has told of. */
+  shedAtOnce(request: Rejected): void {
     this.#reject(request, this.clock.now_ms(), OVERLOADED);
   }
 
@@ -232,9 +232,9 @@ export class RequestQueue {
     const { job } = entry;
     this.#count(-1, -job.bytes);
     if (this.#second !== null) this.#second.started++;
-    this.#hasTurn = job.client;
+    this.#runningClient = job.client;
     job.run();
-    this.#hasTurn = undefined;
+    this.#runningClient = undefined;
   }
 
   /* ---- shedding -------------------------------------------------------------------------------------------------- */
@@ -244,7 +244,7 @@ export class RequestQueue {
     const detector = this.#detector;
     return {
       now_ms,
-      isCrowded: detector.isCrowded(now_ms),
+      isBacklogged: detector.isBacklogged(now_ms),
       isOverloaded: detector.isOverloaded(now_ms),
       overloaded_ms: detector.overloaded_ms,
     };
@@ -333,7 +333,7 @@ class Rejections {
 
   add(job: Rejected, queued_ms: number, error: QuorateError): void {
     this.#spread = (this.#spread + SPREAD_STEP) % 1;
-    const share_ms = between(SHARE_OF_TIMEOUT, this.#spread) * (patienceOf(job, queued_ms) ?? Infinity);
+    const share_ms = between(SHARE_OF_TIMEOUT, this.#spread) * (timeLeft(job, queued_ms) ?? Infinity);
     const due_ms = queued_ms + Math.min(between(DELAY_MS, this.#spread), share_ms);
     const bytes = OVERHEAD_BYTES + job.bytes;
     const rejection = { reject: job.reject, error, bytes };

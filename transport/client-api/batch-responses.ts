@@ -3,7 +3,7 @@
  * last message is marked `done`.
  */
 import type { QuorateError } from '../../common/api/errors.js';
-import { isLarge, rowsOf, weightOf } from '../ports/message-size.js';
+import { isLarge, rowsOf, resultBytes } from '../ports/message-size.js';
 import { type Outbound, SMALL_BYTES, whyHeldBack, withoutResult } from './responses.js';
 import type { RequestMessage } from './types.js';
 import { answerTooLarge, type LargeAnswer, wholeBytes } from './large-responses.js';
@@ -27,10 +27,10 @@ const PACED_BYTES = 512 * 1024;
 /** An answer with fewer bytes of keys and values never waits for the link. */
 const LIGHT_BYTES = 512;
 
-const isLight = ({ answer }: BatchAnswer): boolean => weightOf(answer) < LIGHT_BYTES;
+const isLight = ({ answer }: BatchAnswer): boolean => resultBytes(answer) < LIGHT_BYTES;
 
-const weightOfAll = (answers: readonly BatchAnswer[]): number =>
-  answers.reduce((sum, { answer }) => sum + weightOf(answer), 0);
+const totalBytes = (answers: readonly BatchAnswer[]): number =>
+  answers.reduce((sum, { answer }) => sum + resultBytes(answer), 0);
 
 export class BatchResponses {
   private ready: BatchAnswer[] = [];
@@ -59,7 +59,7 @@ export class BatchResponses {
 
   add(answer: BatchAnswer): void {
     this.left -= 1;
-    const bytes = weightOf(answer.answer);
+    const bytes = resultBytes(answer.answer);
     if (isLarge(answer.answer, bytes) || 'truncated' in answer.answer) this.addLarge(answer, bytes);
     else {
       const bytes_max = Math.min(BYTES_PER_MESSAGE, FILLED * this.outbound.maxPayload());
@@ -125,12 +125,12 @@ export class BatchResponses {
   /** Queues the heavier of the ready answers if they have to wait for the link. */
   private paceReady(): void {
     const heavy = this.ready.filter((each) => !isLight(each));
-    const goAtOnce = this.outbound.large.admitUnpaced(this.message, { bytes: weightOfAll(heavy), pairs: 0 });
+    const goAtOnce = this.outbound.large.admitUnpaced(this.message, { bytes: totalBytes(heavy), pairs: 0 });
     if (goAtOnce) return;
     this.ready = this.ready.filter(isLight);
     if (this.paced.length === 0) this.outbound.clock.soon(() => this.sendPaced());
     this.paced.push(...heavy);
-    if (weightOfAll(this.paced) >= PACED_BYTES) this.sendPaced();
+    if (totalBytes(this.paced) >= PACED_BYTES) this.sendPaced();
   }
 
   private sendPaced(): void {
@@ -186,7 +186,7 @@ export class BatchResponses {
     const whole = this.encode(answers, done);
     const reason = whyHeldBack(whole, this.outbound);
     if (reason === null) return whole;
-    const small = answers.map((each) => (weightOf(each.answer) > SMALL_BYTES ? this.shorten(each, reason) : each));
+    const small = answers.map((each) => (resultBytes(each.answer) > SMALL_BYTES ? this.shorten(each, reason) : each));
     return this.encode(small, done);
   }
 

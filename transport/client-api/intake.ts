@@ -68,7 +68,7 @@ export class Intake {
     const lane = isUrgent(message) ? URGENT : READS;
     if (!queue.isOverloaded && queue.mayStart(lane)) return decode(arrival);
     const caller = { client: clientOf(message), deadline_ms };
-    if (queue.turnsAway(lane.kind, caller)) return this.#turnAway(arrival, caller);
+    if (queue.wouldShed(lane.kind, caller)) return this.#shedAtOnce(arrival, caller);
     this.#enqueue(lane, arrival, caller);
   }
 
@@ -84,7 +84,7 @@ export class Intake {
     if (isUrgent(message)) {
       return queue.mayStart(URGENT_WRITES) ? decode(arrival) : this.#enqueue(URGENT_WRITES, arrival, caller);
     }
-    if (queue.turnsAway('write', caller)) return this.#turnAway(arrival, caller);
+    if (queue.wouldShed('write', caller)) return this.#shedAtOnce(arrival, caller);
     const isPlain = KEY_WRITES.has(endpoint) && body.length <= URGENT_BYTES_MAX;
     // The sender of a forwarded write is known only once it is decoded.
     const mayWait = isPlain && message.header(headerNames.origins) === '';
@@ -93,9 +93,9 @@ export class Intake {
   }
 
   /** The queue would shed the request anyway, after it has cost more. */
-  #turnAway(arrival: Arrival, { client, deadline_ms }: Caller): void {
+  #shedAtOnce(arrival: Arrival, { client, deadline_ms }: Caller): void {
     this.parts.open.begin();
-    this.parts.queue.turnAway({ deadline_ms, bytes: 0, reject: this.#rejecter(arrival, client) });
+    this.parts.queue.shedAtOnce({ deadline_ms, bytes: 0, reject: this.#rejecter(arrival, client) });
   }
 
   #enqueue(lane: Lane, arrival: Arrival, caller: Caller): void {

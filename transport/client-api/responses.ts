@@ -3,7 +3,7 @@ import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import { OVERLOADED } from '../../common/overload/job.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
-import { isLarge, rowsOf, weightOf } from '../ports/message-size.js';
+import { isLarge, rowsOf, resultBytes } from '../ports/message-size.js';
 import { answerTooLarge, type LargeResponses, pieceBytes, wholeBytes } from './large-responses.js';
 import { claimedClientOf, takesPieces } from './headers.js';
 import type { ProgressNotices } from './progress-notices.js';
@@ -28,7 +28,7 @@ export function replyOne(
   encoding: Encoding,
   outbound: Outbound,
 ): void {
-  const bytes = weightOf(answer);
+  const bytes = resultBytes(answer);
   const goesAtOnce = !isLarge(answer, bytes) && outbound.large.admitUnpaced(message, { bytes, pairs: rowsOf(answer) });
   if (!goesAtOnce) return replyLarge(message, op, answer, encoding, outbound);
   const max_payload = outbound.maxPayload();
@@ -53,7 +53,7 @@ function replyLarge(
     message,
     encoding,
     body: writeAnswer(answer, null, writeLater),
-    weight: weightOf(answer),
+    weight: resultBytes(answer),
     pairs: rowsOf(answer),
     refuse: (reason) => {
       reportRejected(outbound, op, reason, { origin: claimedClientOf(message) });

@@ -16,7 +16,7 @@ export const tooLarge = (request: Request, bytes_max: number): QuorateError | nu
   requestBytes(request) > bytes_max ? errorOf('RequestTooLarge') : null;
 
 /** An estimate of the bytes of keys and values in an answer. */
-export const weightOf = (answer: Answer): number =>
+export const resultBytes = (answer: Answer): number =>
   'result' in answer ? sizes[answer.result.op].resultBytes(answer.result.body) : 0;
 
 /** The rows of an answer that count for limits. */
@@ -30,7 +30,7 @@ export const sizeOfResult = (result: Result): ResultSize => ({
 });
 
 /** What sending the answer costs, in the measure of cost.ts. */
-export const answerCost = (answer: Answer): number => weightOf(answer) + KEY_COST_BYTES * rowsOf(answer);
+export const answerCost = (answer: Answer): number => resultBytes(answer) + KEY_COST_BYTES * rowsOf(answer);
 
 /** Too many or too large to encode in one turn of the event loop. */
 export const areMany = (kvs: readonly KeyValue[]): boolean =>

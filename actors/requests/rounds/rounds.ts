@@ -16,7 +16,7 @@ export class Rounds {
   readonly #writeOverlap: RoundOverlap;
   readonly #readOverlap: RoundOverlap;
   readonly #writeDelay: RoundDelay;
-  /** A `flush` message is on its way. */
+  /** A `startRounds` message is on its way. */
   #isScheduled = false;
 
   constructor(
@@ -38,7 +38,7 @@ export class Rounds {
     if (this.#isScheduled || !this.#hasGathered()) return;
     this.#isScheduled = true;
     const { ports, system } = this.context;
-    ports.clock.soon(() => postIfOpen(system, 'requests', { type: 'flush' }));
+    ports.clock.soon(() => postIfOpen(system, 'requests', { type: 'startRounds' }));
   }
 
   startDue(): void {

@@ -29,7 +29,7 @@ export type RequestsMessage =
   | { readonly type: 'checkRates' }
   | { readonly type: 'propose'; readonly proposals: readonly InternalProposal[] }
   /** The gathered writes and reads go to Raft, if their round is due. */
-  | { readonly type: 'flush' }
+  | { readonly type: 'startRounds' }
   /** The state has reached `index`. There are no entries if a snapshot replaced it. */
   | {
       readonly type: 'applied';

@@ -7,7 +7,7 @@ import { fromText } from '../../../common/base/bytes.js';
 import { printable, shownBytes } from '../../../common/text/escaping.js';
 import { clientOf } from '../../../common/traffic/top.js';
 import type { FinishedRequest, Request } from '../../../transport/ports/client-api.js';
-import { answerCost, requestBytes, weightOf } from '../../../transport/ports/message-size.js';
+import { answerCost, requestBytes, resultBytes } from '../../../transport/ports/message-size.js';
 import { shownKeys, sizes } from '../../../common/operations/registry.js';
 import { isHeaderProbe } from '../../../common/api/default-requests.js';
 
@@ -34,7 +34,7 @@ export function requestFields(finished: FinishedRequest, spent_ms: Readonly<Reco
     ...aboveZero(spent_ms, '_ms'),
     ...aboveZero({
       request_bytes: request ? requestBytes(request) : 0,
-      response_bytes: answer ? weightOf(answer) : 0,
+      response_bytes: answer ? resultBytes(answer) : 0,
       response_count: result ? sizes[result.op].rows(result.body) : 0,
       examined_bytes: trace.tally.examined_bytes + trace.tally.skipped_bytes,
       changed_keys: trace.changedKeys,

@@ -271,7 +271,7 @@ test('messages to the requests actor appear in the feed under their released typ
   const inspection = inspect(root);
   post(root.system, 'requests', { type: 'arrived', requests: [] });
   post(root.system, 'requests', { type: 'received', requests: [] });
-  post(root.system, 'requests', { type: 'flush' });
+  post(root.system, 'requests', { type: 'startRounds' });
   const { events } = inspection.frame();
   const types = ofType(events, '@xstate.event').map(({ event }) => event.type);
   const counted = ofType(events, 'quorate.mailboxes').flatMap(({ boxes }) => boxes.map(({ letter }) => letter));

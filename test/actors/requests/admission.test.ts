@@ -88,7 +88,7 @@ test('a new password is proposed even if hashing it has outlasted the deadline',
   const pending = { request, principal: ANONYMOUS, id: null, term: null, ...limit };
   actor.send({ type: 'received', requests: [{ ...pending, answer: (given) => void answers.push(given) }] });
   await new Promise(setImmediate);
-  actor.send({ type: 'flush' });
+  actor.send({ type: 'startRounds' });
   assert.equal(await proposed, 'propose');
   assert.deepEqual(answers, []);
 });
