@@ -1,4 +1,4 @@
-/** Has Raft transfer the leadership, once the writes that this member has received are in its log. */
+/** How a member stops leading or serving without losing a request that it has received. */
 import { limits } from '../../common/limits.js';
 import type { MemberId } from '../../common/raft-types.js';
 import { failIn, postIfOpen } from '../shared/messages/dispatch.js';
@@ -6,6 +6,7 @@ import type { WriteLine } from './admission/write-line.js';
 import type { Context } from './context.js';
 import type { Rounds } from './rounds/rounds.js';
 
+/** Asks Raft to transfer the leadership, once the writes that this member has received are in its log. */
 export class Handover {
   #wanted: { readonly target: MemberId | null; readonly since_ms: number } | null = null;
   /** The term and the reason of the last log line. A handover that is retried is logged once. */
@@ -17,7 +18,7 @@ export class Handover {
     private readonly rounds: Pick<Rounds, 'startAll'>,
   ) {}
 
-  /** It still waits for the writes. */
+  /** A handover was requested, and still waits for the writes. */
   get isWanted(): boolean {
     return this.#wanted !== null;
   }

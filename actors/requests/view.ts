@@ -49,7 +49,7 @@ const circumstancesOf = ({ settings, ports, status: { configuration, leader } }:
   leaderName: () => (configuration === null ? undefined : findMember(configuration, leader ?? undefined)?.name),
 });
 
-/** What the member knows when it answers. */
+/** The facts with which an error is explained. */
 interface Circumstances {
   readonly cluster_name: string;
   readonly name: string;

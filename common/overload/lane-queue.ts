@@ -206,7 +206,7 @@ export interface Backlog {
 
 export const NO_BACKLOG: Backlog = { waiting: 0, delay_ms: 0, isLate: false, clients: 0, busiest: null };
 
-/** Few NATS clients wait longer unless they are told to. */
+/** The default timeout of most NATS clients is at most this long. */
 const USUAL_TIMEOUT_MS = 5_000;
 
 export function backlogOf(lanes: Iterable<LaneQueue>, now_ms: number): Backlog {
@@ -242,7 +242,7 @@ const TOLERANCE = 3;
 const wantedWaitOf = (caller: Caller, queued_ms: number): number =>
   Math.max(SHORT_WAIT_MS, SHARE_OF_TIMEOUT * (timeLeft(caller, queued_ms) ?? 0));
 
-/** The moment of a decision. */
+/** The state of the queue at the moment of a decision. */
 export interface Situation {
   readonly now_ms: number;
   /** The queue has been long for some seconds, or is overloaded. */
@@ -269,12 +269,11 @@ export interface Entry {
 }
 
 /**
- * One client's jobs in one lane, and which of them are shed. They always start in their order.
+ * One client's jobs in one lane, and which of them are shed. They start in order. An empty queue is deleted.
  *
  * Normally only a job whose timeout has passed is shed. Under overload, the queue is also kept short, so that it serves
  * callers that still wait: it takes no job that would wait too long, and sheds those that have. Serving the newest job
  * first would do that too, but could apply an old write after a newer one.
- * It exists only while it has entries.
  */
 class ClientQueue {
   readonly #entries = new Chain<Entry>();

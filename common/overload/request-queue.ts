@@ -34,9 +34,9 @@ const SWEEP_MS = 100;
 const SAMPLE_MS = 1_000;
 /** About the memory that a job takes beside its bytes. */
 const JOB_BYTES = 2_048;
-/** Only their number limits such jobs, so that large values cannot keep renewals out. */
+/** Jobs up to this size do not count against the limit of bytes, so that large values cannot keep renewals out. */
 const SMALL_BYTES = 256;
-/** Also a small heap takes a burst of this size. */
+/** The queue holds at least this many jobs, however small the heap. */
 const JOBS_MIN = 49_152;
 
 export interface QueueStatus extends Backlog {
@@ -87,15 +87,15 @@ export class RequestQueue {
     return this.#size + this.#rejections.size;
   }
 
-  /** Its backlog is up to a second old. */
+  /** The figures of the backlog are up to a second old. */
   get status(): QueueStatus {
     const { now_ms, isOverloaded } = this.#situation();
     return { ...this.#backlog, isOverloaded, wasBusy: this.#detector.wasBusy(now_ms), shed: this.#shed };
   }
 
   /**
-   * Whether more messages may be read in this turn. If reading falls behind, the jobs get less time. An unread message
-   * cannot be told from others, so a renewal would wait behind all that have arrived before it.
+   * Whether more messages may be read in this turn. If reading falls behind, the jobs get less time, because a renewal
+   * that is still in the socket cannot go before the messages that arrived earlier.
    */
   mayRead(last_bytes: number): boolean {
     const hasTime = this.#reading.hasTime();
@@ -138,7 +138,7 @@ export class RequestQueue {
     return false;
   }
 
-  /** Sheds a request that `wouldShed` has told of. */
+  /** Sheds a request for which `wouldShed` was true. */
   shedAtOnce(request: Rejected): void {
     this.#reject(request, this.clock.now_ms(), OVERLOADED);
   }
@@ -370,8 +370,6 @@ class Rejections {
     return this.#due.size > 0;
   }
 }
-
-/* The request queue for code that works with promises. */
 
 /** Calls `start` at once, or when its turn has come. Rejects without calling it if it is shed. */
 export function inTurn<Result>(

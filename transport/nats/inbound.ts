@@ -166,7 +166,7 @@ function serve(receiver: NatsResponder, { plan, endpoints }: Served, message: Ms
     const error = badRequest(`${text} a NATS protocol line would exceed ${line.bytes_max} bytes (max_control_line)`);
     return replyError(request, error, encodingOf(request.body));
   }
-  // A stream outlasts a move, and goes on over the new login.
+  // A stream stays open when the node moves to another NATS server, so it must reply on the current connection.
   const replying = isStream ? replyingTo(receiver, reply, root) : request.reply;
   handler.receive({ endpoint, term: plan.term, tally, sender, ...request, reply: replying });
 }

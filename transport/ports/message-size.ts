@@ -36,6 +36,6 @@ export const answerCost = (answer: Answer): number => resultBytes(answer) + KEY_
 export const areMany = (kvs: readonly KeyValue[]): boolean =>
   kvs.length > ROWS_AT_ONCE || estimatedBytes(kvs) > BYTES_AT_ONCE;
 
-/** Like `areMany`, for an answer of the given weight. */
-export const isLarge = (answer: Answer, weight: number): boolean =>
-  weight > BYTES_AT_ONCE || rowsOf(answer) > ROWS_AT_ONCE;
+/** Like `areMany`, for an answer whose `resultBytes` are known. */
+export const isLarge = (answer: Answer, bytes: number): boolean =>
+  bytes > BYTES_AT_ONCE || rowsOf(answer) > ROWS_AT_ONCE;

@@ -211,8 +211,6 @@ export class Admission {
   }
 }
 
-/* Holds back the expiry of leases while a request about them is under way. */
-
 /** Lets the lease ticker log the true cause, if the leases of this renewal or revocation expire. */
 function reportDenial(system: System, { request, principal }: PendingRequest, error: ErrorName): void {
   const { op, body } = request;

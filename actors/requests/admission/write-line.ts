@@ -125,7 +125,7 @@ export class WriteLine {
     });
   }
 
-  /** Counts the request against the window until the result is called. Otherwise any number could return at once. */
+  /** Counts a waiting request against the window, until the returned function is called. That bounds their number. */
   setAside({ request }: PendingRequest): () => void {
     const bytes = requestBytes(request);
     this.#aside.writes++;
@@ -160,7 +160,7 @@ export class WriteLine {
     return false;
   }
 
-  /** A request that waits for the undecoded writes of its sender waits until they are answered. */
+  /** The write counts as undecoded until its response, so that a renewal which waits for it sees its effect. */
   #noteDecoded(pending: PendingRequest): void {
     const { request, sender = ANY_SENDER } = pending;
     check(routeOf(request) !== 'delegate', 'only a plain write waits undecoded');
@@ -239,7 +239,7 @@ const callerOf = ({ origin = '', sender, deadline_ms, isPublisher }: PendingRequ
   isPublisher,
 });
 
-/** A function of its own, so that the result does not keep the job's message in memory. */
+/** Not a closure in `passUndecoded`, which would keep the message in memory while its rejection is delayed. */
 const endingFirst =
   (undecoded: UndecodedWrites, sender: Sender, reject: Job['reject']): Job['reject'] =>
   (error) => {

@@ -1,4 +1,4 @@
-/** The leader's checks of users that cannot wait until a command is applied. */
+/** What the leader must do about users and passwords before it proposes a command. */
 import { type ErrorName, errorOf, type QuorateError } from '../../../common/api/errors.js';
 import { indexOf } from '../../../common/api/principal.js';
 import { mayWriteLeases } from '../../../common/auth/key-rules.js';

@@ -103,7 +103,7 @@ async function withStamps(archive: ArchiveReader | undefined, page: Page): Promi
   return { ...page, events, archived: true };
 }
 
-/** This member's archive cannot tell. After this error, a client asks the other members. */
+/** This member's archive lacks that time. After this error, a client asks the other members. */
 const cannotTell = (why: string): QuorateError => new QuorateError('FailedPrecondition', `quorate: ${why}`);
 
 /** The store's revision at a time. `latest` is its revision now. */

@@ -33,7 +33,7 @@ export class Rounds {
     this.#writeDelay = new RoundDelay(clock, this.#writeOverlap, schedule);
   }
 
-  /** Has `startDue` called after this turn of the event loop, so that the turn's requests share a round. */
+  /** Schedules `startDue` for the end of this turn of the event loop, so that the turn's requests share a round. */
   schedule(): void {
     if (this.#isScheduled || !this.#hasGathered()) return;
     this.#isScheduled = true;
@@ -183,7 +183,7 @@ export class RoundDelay {
 }
 
 /**
- * Lets a round (one batch of writes or reads: rounds.ts) start while earlier ones are in flight. Normally it waits for
+ * Lets a round start while earlier ones are in flight. Normally it waits for
  * them, so that batches grow with the load. If the members are far apart, that wait only adds a round trip. So this
  * class times the rounds, and common/network/round-trip.ts derives the gap after which the next may start.
  */

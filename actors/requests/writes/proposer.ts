@@ -169,10 +169,7 @@ function withEarlierResult(kv: KvStore, entry: AppliedEntry, otherForm: Command)
 
 const unchanged = (entry: AppliedEntry): AppliedEntry => entry;
 
-/**
- * Converts applied entries and Raft's rejections to responses.
- * `op` is the operation that proposed the entry.
- */
+/** The response for an applied entry. `op` is the operation that proposed it. */
 export function toAnswer(
   cluster: ClusterId,
   member: MemberId,
