@@ -20,7 +20,7 @@ import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import { logStorageProblems } from './storage-problems.js';
 
 export interface CompactorInput {
-  readonly ports: Pick<NodePorts, 'kv' | 'clientApi' | 'clock' | 'logger' | 'vitals' | 'limits'>;
+  readonly ports: Pick<NodePorts, 'kv' | 'requestQueue' | 'clock' | 'logger' | 'vitals' | 'limits'>;
   readonly settings: NodeSettings;
 }
 

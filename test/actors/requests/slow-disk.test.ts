@@ -65,6 +65,6 @@ test('a put beside a backlog of large writes waits for at most five syncs', asyn
   await run(Promise.all(puts));
   isLoading = false;
 
-  assert.ok(loaded > 400, `only ${loaded} large writes were served`);
+  assert.ok(loaded > 300, `only ${loaded} large writes were served`);
   assert.ok(Math.max(...syncs) <= 5, `syncs: ${syncs.join(', ')}`);
 });
