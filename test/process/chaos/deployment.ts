@@ -7,6 +7,7 @@ import { appendFileSync, cpSync, mkdirSync, readdirSync, rmSync, writeFileSync }
 import { basename, join } from 'node:path';
 import { runtimeFlags } from '../../../cli/up/node-process.js';
 import { type Client, connect } from '../../../client/index.js';
+import { findNatsServer } from '../../../server/nats-server/program.js';
 import { pause, within } from '../../../server/process/clock.js';
 import { describeEnd } from '../../../server/process/exit-codes.js';
 import { doctorOf } from '../../cli/doctor/doctor.js';
@@ -31,6 +32,14 @@ export const MEMBER_NAMES = [...FOUNDERS, 'n4', 'n5'];
 export const SMALL_MEMBER = 'n3';
 export const DISK_SIZE = 'size=2g';
 export const PASSWORD = 'secret';
+/** The NATS login of another account. Whoever gives none is in Quorate's. */
+export const NEIGHBOUR = { user: 'shop', pass: PASSWORD };
+const ACCOUNTS = `accounts {
+  quorate { users: [{ user: quorate, password: ${PASSWORD} }] }
+  shop { users: [{ user: ${NEIGHBOUR.user}, password: ${NEIGHBOUR.pass} }] }
+}
+no_auth_user: quorate
+`;
 
 /** Each user but root has a role of its own name. */
 const RIGHTS = {
@@ -123,12 +132,14 @@ export class Deployment {
   static async layOut(natsServers: number, round_trip_ms: number): Promise<Deployment> {
     // Nothing listens at the advertised port, so each leaf node stays with its own link.
     const [leafPort = 0, advertisedPort = 0] = await freePorts(2);
-    const config = (index: number): string => (index === 0 ? hubConfig(leafPort, advertisedPort) : '');
+    const config = (index: number): string => ACCOUNTS + (index === 0 ? hubConfig(leafPort, advertisedPort) : '');
+    // NATS 2.9 cannot give an account a route of its own.
+    const clusterConfig = findNatsServer().version.startsWith('2.9.') ? '' : 'accounts: [quorate]';
     const links = new Links();
     const routeProxy = async (hubPort: number): Promise<number> =>
       round_trip_ms === 0 ? hubPort : ((await links.add({ hubPort, round_trip_ms })).ports[0] ?? 0);
     // A member that learned the servers' own addresses would go around its link too.
-    const nats = await startNatsCluster(natsServers, { config, routeProxy, isUnadvertised: true });
+    const nats = await startNatsCluster(natsServers, { config, clusterConfig, routeProxy, isUnadvertised: true });
     const cluster = await startTestCluster({
       nodes: 0,
       servers: nats.urls,

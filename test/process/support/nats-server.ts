@@ -95,6 +95,8 @@ export interface TestNatsCluster {
 export interface NatsClusterOptions {
   /** More lines of a server's configuration. */
   readonly config?: (index: number) => string;
+  /** More lines of each server's `cluster` block. */
+  readonly clusterConfig?: string;
   /** The servers do not name each other to their clients. */
   readonly isUnadvertised?: boolean;
   /** Puts a proxy before a server's port for routes, and returns the proxy's port. */
@@ -115,6 +117,7 @@ export async function startNatsCluster(count: number, options: NatsClusterOption
       `http: "${address(count + index)}"`,
       `cluster { name: test, listen: "${address(index)}", no_advertise: ${options.isUnadvertised === true}`,
       `  advertise: "${routeAddresses[index]}"`,
+      options.clusterConfig ?? '',
       `  authorization { user: route, password: ${password} }`,
       `  routes: [${others.map((other) => `"nats-route://route:${password}@${routeAddresses[other]}"`).join()}] }`,
       options.config?.(index) ?? '',

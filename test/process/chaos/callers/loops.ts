@@ -67,6 +67,8 @@ class PlainCaller {
     if (this.#token !== '') options.headers.set('Quorate-Token', this.#token);
     const message = await this.nats.request(`${this.root}.${operation}`, JSON.stringify(body), options).catch(String);
     if (typeof message === 'string') throw new QuorateError('Unavailable', message);
+    // A subscriber to all subjects has responded before the member.
+    if (message.data.length === 0) throw new QuorateError('Unavailable', 'the response is empty');
     const response = message.json<Response>();
     const { code = '', message: text = '' } = response.error ?? {};
     if (code === '') return response;

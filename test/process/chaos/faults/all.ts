@@ -6,11 +6,13 @@ import { returnAtOnce } from './fleet.js';
 import { compactEverything, undoDocuments } from './history.js';
 import { breakLink, memberLink, narrowLink, siteLink, slowLink } from './links.js';
 import { addMember, removeMember, replaceMember } from './members.js';
+import { sendBursts, subscribeAndHang, subscribeToAll } from './neighbours.js';
 import * as processes from './processes.js';
 
 export interface Fault {
   /** Two faults can run at once if they strike different parts. */
-  readonly strikes: 'members' | 'NATS' | 'member links' | 'replicas' | 'site links' | 'backups' | 'history';
+  readonly strikes:
+    'members' | 'NATS' | 'subjects' | 'member links' | 'replicas' | 'site links' | 'backups' | 'history';
   readonly run: (round: Round) => Promise<void>;
   /** It ends a member or a replica, whose use of memory then begins anew. */
   readonly restarts?: true;
@@ -45,6 +47,11 @@ export const faults = {
   'kill NATS': { strikes: 'NATS', run: processes.killNats },
   'pause NATS': { strikes: 'NATS', run: processes.pauseNats },
   "cut a NATS server's routes": { strikes: 'NATS', run: cutRoutes },
+  'a neighbour sends bursts': { strikes: 'NATS', run: sendBursts },
+
+  'a wildcard subscriber listens': { strikes: 'subjects', run: (round) => subscribeToAll(round, 'silent') },
+  'a wildcard subscriber responds': { strikes: 'subjects', run: (round) => subscribeToAll(round, 'responding') },
+  'a wildcard subscriber hangs': { strikes: 'subjects', run: subscribeAndHang },
 
   "cut a member's link": {
     strikes: 'member links',
