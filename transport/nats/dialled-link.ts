@@ -167,7 +167,7 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
     }
   }
 
-  /** Silence counts only after a pong, because the probe may wait behind an upload, or its response behind a download. */
+  /** Silence counts only after a pong: the probe may wait behind an upload, or its response behind a download. */
   async #isUnserved(subject: string, isSilent?: () => boolean): Promise<boolean> {
     if (isSilent?.() === false) return false;
     const outcome = await probeService(this, subject);

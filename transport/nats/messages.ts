@@ -29,8 +29,9 @@ export const guarded =
   };
 
 /**
- * The options for a subject to which other processes subscribe too. A server announces only the first plain subscription
- * to a subject, so none of them could renew it. A queue group of one member gets every message, and is always announced.
+ * The options for a subject to which other processes subscribe too. A server announces only the first plain
+ * subscription to a subject, so none of them could renew it. A queue group of one member gets every message, and is
+ * always announced.
  */
 export const sharedSubject = (): { readonly queue: string } => ({
   queue: toHex(crypto.getRandomValues(new Uint8Array(8))),

@@ -26,8 +26,8 @@ export const probeService = (
   );
 
 /**
- * Whether a request to a cluster has failed because no member listens. A timeout counts if another subscriber keeps NATS
- * from reporting "no responders", which shows on a subject that no member has. Never rejects.
+ * Whether a request to a cluster has failed because no member listens. A timeout counts if another subscriber keeps
+ * NATS from reporting "no responders", which shows on a subject that no member has. Never rejects.
  */
 export async function showsAbsence(
   error: unknown,

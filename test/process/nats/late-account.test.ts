@@ -25,7 +25,7 @@ async function withLateServer(t: TestContext, isUnadvertised: boolean) {
   return { first, late, addAccount };
 }
 
-test('a healthy member names the server that lacks its account, and is reached from there once it has it', async (t) => {
+test('a healthy member names the server that lacks its account, and is later reached from there', async (t) => {
   const { first, late, addAccount } = await withLateServer(t, false);
   const cluster = await withCluster({ nodes: 1, servers: [first], flags: LOGIN, steadyLeader: true }, t);
   await cluster.logged(cluster.names[0] ?? '', new RegExp(`nats-account-missing.*${new URL(late).port}`));
