@@ -141,7 +141,8 @@ class Inspector implements Actor<InspectorMessage> {
       timer = clock.setTimeout(next, limits.inspection_frame_ms);
     };
     this.#open.set(stream, { inspection, end });
-    next();
+    // Requests are served between describing the actors and writing the first frame.
+    timer = clock.setTimeout(next, 0);
   }
 
   #sendFrame(stream: InspectionStream, content: FrameContent, ended: string): void {
