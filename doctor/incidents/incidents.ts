@@ -231,6 +231,7 @@ function plainText(event: PastEvent): string {
   if (code === 'lease-expired' && /a lock/.test(text)) return `${theLock} was lost when its lease expired: ${why}`;
   if (code === 'lease-expired') return `${key ? `The lease of the key ${key}` : 'A lease'} expired: ${why}`;
   if (code === 'event-loop-stalled') return `${member} ${stallText(event, ` for ${length}`)}`;
+  if (code === 'leader-elected') return `${member} began to follow ${fields['leader']} in term ${fields['term']}`;
   if (code === 'slow-sync') return `The disk of ${member} took ${length} for one sync`;
   if (code === 'leader-lost' && former_leader) return `${member} lost contact with the leader ${former_leader}: ${why}`;
   if (code !== 'slow-request') return asLogged;

@@ -31,7 +31,6 @@ async function playFailover(page: Page, shoot: (seconds: number) => Promise<void
   await shoot(3.5);
   await page.locator('[data-verdict="warning"]').waitFor();
   await page.locator('.card [data-drill="start"]').waitFor();
-  await shoot(2.5);
   const showEvents = page.getByRole('button', { name: 'Events ↓' });
   await showEvents.click();
   await page.locator('.happenings summary', { hasText: /took over from.*still unreachable/ }).click();
@@ -50,7 +49,7 @@ async function clipOf(page: Page) {
 function encode(directory: string, seconds: readonly number[]): void {
   const list = join(directory, 'scenes.txt');
   writeFileSync(list, seconds.map((each, i) => `file ${i}.png\nduration ${each}\n`).join(''));
-  const palette = 'split[a][b];[a]palettegen=max_colors=64[p];[b][p]paletteuse=dither=none';
+  const palette = 'split[a][b];[a]palettegen=max_colors=48[p];[b][p]paletteuse=dither=none';
   const lastDelay = String((seconds.at(-1) ?? 0) * 100);
   const flags = ['-vf', palette, '-fps_mode', 'passthrough', '-final_delay', lastDelay];
   execFileSync('ffmpeg', ['-v', 'error', '-y', '-f', 'concat', '-i', list, ...flags, output], { stdio: 'inherit' });
@@ -63,7 +62,7 @@ const browser = await startBrowser();
 try {
   const page = await browser.newPage({
     viewport,
-    deviceScaleFactor: 1.5,
+    deviceScaleFactor: 1.25,
     colorScheme: 'light',
     reducedMotion: 'reduce',
   });

@@ -10,8 +10,8 @@ export interface LoggedEvent {
   readonly at_ms: number;
   readonly member: string;
   readonly text: string;
-  /** `state`: how the page found the member. `order`: somebody asked for it. Otherwise a change of role or contact. */
-  readonly kind?: 'state' | 'order' | undefined;
+  /** `state`: how the page found the member. `membership`: a change of that, which is part of no incident. */
+  readonly kind?: 'state' | 'membership' | undefined;
 }
 /** The member's role from `at_ms` on. The role is '' while the member is silent. */
 export interface RoleSpan {
@@ -38,7 +38,6 @@ export interface EventLog {
   suspend(): void;
   /** Leaves such a gap for one member, from its last report on. */
   gap(member: string): void;
-  /** Logs a drill or a change of the membership. */
   note(member: string, text: string, at_ms: number): void;
   /** Drops older entries. */
   forget(before_ms: number): void;
@@ -96,7 +95,7 @@ export function createEventLog(): EventLog {
   const memberships: Membership[] = [];
   const failover = createFailoverTimer();
   let entries: LoggedEvent[] = [];
-  const log = (member: string, text: string | undefined, at_ms: number, given?: 'order'): void => {
+  const log = (member: string, text: string | undefined, at_ms: number, given?: 'membership'): void => {
     if (text === undefined) return;
     const kind = Object.values(was).includes(text) ? 'state' : given;
     // Members' frames arrive interleaved, so entries are ordered by time.
@@ -104,7 +103,7 @@ export function createEventLog(): EventLog {
     entries.splice(index, 0, { at_ms, member, text, kind });
     if (entries.length > entries_max) entries = entries.slice(-entries_max / 2);
   };
-  const note: EventLog['note'] = (member, text, at_ms) => log(member, text, at_ms, 'order');
+  const logMembership: EventLog['note'] = (member, text, at_ms) => log(member, text, at_ms, 'membership');
   const historyOf = (member: string): TrackedHistory => {
     const history = members.get(member) ?? unheard();
     members.set(member, history);
@@ -123,7 +122,7 @@ export function createEventLog(): EventLog {
         const logOwn = (text: string | undefined): void => log(frame.member, text, at_ms);
         if (event.type === 'quorate.standing') {
           addSummary(history, event, at_ms, logOwn);
-          addMembership(memberships, event, note);
+          addMembership(memberships, event, logMembership);
         }
         logOwn(failover.step(event));
         logOwn(addRole(history, role, at_ms, failover));
@@ -145,7 +144,7 @@ export function createEventLog(): EventLog {
     },
     suspend: () => members.forEach(suspend),
     gap: (member) => beginGap(historyOf(member)),
-    note,
+    note: log,
     forget(before_ms) {
       entries = entries.filter(({ at_ms }) => at_ms >= before_ms);
       while ((memberships[1]?.at_ms ?? Infinity) <= before_ms) memberships.shift();

@@ -20,7 +20,11 @@ export function rowsOf(incidents: readonly Incident[], seen: readonly LoggedEven
   const rows = incidents.map((incident) => ({ ...incident, lines: [...incident.events] as Line[] }));
   const disruptions = rows.filter(({ isDisruption }) => isDisruption);
   const alone: Omit<Row, 'id'>[] = [];
-  for (const entry of seen) {
+  const offsets = new Map(incidents.flatMap(({ events }) => events.map((each) => [each.member, each.clock_offset_ms])));
+  for (const own of seen) {
+    // The page records each member by that member's clock.
+    const clock_offset_ms = offsets.get(own.member) ?? 0;
+    const entry = { ...own, at_ms: own.at_ms - clock_offset_ms, clock_offset_ms };
     const isNear = ({ at_ms }: { readonly at_ms: number }): boolean => Math.abs(at_ms - entry.at_ms) < near_ms;
     const row = disruptions.findLast((each) => isNear(each) || each.events.some(isNear));
     const text = `${entry.member} ${entry.text}.`;

@@ -21,7 +21,10 @@ export function EventList({ store, view }: { readonly store: PageStore; readonly
   const seen = store.eventLog.entries.filter(({ at_ms }) => at_ms <= until_ms).slice(-seen_max);
   const rows = rowsOf(incidents, seen).filter(({ at_ms }) => at_ms <= until_ms);
   const shown = rows.filter((row) => (row.isWarning || !onlyWarnings) && (search === '' || matches(row, search)));
-  const goTo = ({ at_ms }: Line) => (at_ms >= view.span.from_ms ? () => store.goTo(at_ms) : undefined);
+  const goTo = ({ at_ms, clock_offset_ms = 0 }: Line) => {
+    const recorded_ms = at_ms + clock_offset_ms;
+    return recorded_ms >= view.span.from_ms ? () => store.goTo(recorded_ms) : undefined;
+  };
   return (
     <section id="happened" className="panel" aria-label="Events" tabIndex={-1}>
       <div className="happenings-head">
