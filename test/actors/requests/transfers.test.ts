@@ -16,7 +16,8 @@ const configuration = { voters: [own, other, third].map(named), learners: [named
 function leading() {
   const posted: unknown[] = [];
   const answers: string[] = [];
-  const system: System = { get: () => ({ send: (message) => void posted.push(message) }) };
+  const raft = { send: (message: unknown) => void posted.push(message) };
+  const system: System = { get: (address) => (address === 'raft' ? raft : { send: () => undefined }) };
   const { transfers, status } = testParts(testPorts({ kv: storeAt(7) }), system);
   const announce = (role: Role, leader: MemberId | null): void =>
     void status.update(statusReport({ role, term: term(2), leader, configuration }));
