@@ -2,19 +2,22 @@
  * Runs the checks of `quoratectl doctor` every few seconds while a page is open, and sends each diagnosis to the feed.
  * The feed needs no login, so these diagnoses name no key, client or user.
  */
+import type { ReplicaStatus } from '../common/api/replica-status.js';
 import { EMPTY, fromText } from '../common/base/bytes.js';
+import type { Clock } from '../common/base/clock.js';
+import type { ListedLock } from '../common/fields/lock-fields.js';
 import { fieldsText } from '../common/fields/report.js';
 import type { Usage } from '../common/fields/usage.js';
 import type { LoggedWarning } from '../common/operations/status.js';
+import { sizeText } from '../common/text/amounts.js';
+import { durationText } from '../common/text/durations.js';
 import type { Top } from '../common/traffic/top.js';
-import type { Clock } from '../common/base/clock.js';
-import type { ListedLock } from '../common/fields/lock-fields.js';
 import { diagnose } from '../doctor/rules/diagnose.js';
 import type { Examination, Finding, PastEvent } from '../doctor/rules/examination.js';
+import { serviceText, stateText } from '../doctor/rules/replica-rules.js';
+import { replicaMachine } from '../machines/replica/replica.machine.js';
 import { errorText } from '../server/process/error-text.js';
-import type { DiagnosisMessage } from './feed.js';
-import { KnownEvents } from './known-events.js';
-import { KnownReplicas } from './known-replicas.js';
+import type { DiagnosisMessage, ReplicaShown, ReplicasShown } from './feed.js';
 
 /** Between the end of one examination and the start of the next. */
 const PAUSE_MS = 2_000;
@@ -160,3 +163,74 @@ const failureOf = (error: unknown): Outcome => ({
   findings: [],
   events: [],
 });
+
+/** Of the events that no member reports any more. */
+const KEPT_MAX = 1_000;
+/** The times of an old version's events vary from one report to the next. No member restarts this fast. */
+const JITTER_MS = 200;
+
+const ownTimeOf = ({ at_ms, clock_offset_ms = 0 }: PastEvent): number => at_ms + clock_offset_ms;
+
+/** Remembers the members' events, which a member loses when it exits. */
+export class KnownEvents {
+  #events: readonly PastEvent[] = [];
+  #cluster: Examination['answers'][number]['cluster_id'] | undefined;
+
+  /** Returns the `reported` events, and the earlier ones that are missing among them. Oldest first. */
+  update({ answers }: Examination, reported: readonly PastEvent[], wall_ms: number): readonly PastEvent[] {
+    const cluster = answers[0]?.cluster_id ?? this.#cluster;
+    // The terms of another cluster would be mistaken for this one's.
+    if (cluster !== this.#cluster) this.#events = [];
+    this.#cluster = cluster;
+    const oldest = new Map(reported.toReversed().map((event) => [event.member, ownTimeOf(event)]));
+    const kept = this.#events
+      .filter((event) => ownTimeOf(event) < (oldest.get(event.member) ?? Infinity) - JITTER_MS)
+      .slice(-KEPT_MAX)
+      .map((event) => ({ ...event, age_ms: wall_ms - event.at_ms }));
+    this.#events = [...kept, ...reported].sort((a, b) => a.at_ms - b.at_ms);
+    return this.#events;
+  }
+}
+
+const KNOWN_MAX = 1_000;
+const definition = JSON.stringify(replicaMachine.config);
+
+/** The replicas that have responded while a page was open. A silent one stays listed, so that its loss is visible. */
+class KnownReplicas {
+  private readonly known = new Map<string, { readonly status: ReplicaStatus; readonly at_ms: number }>();
+
+  /** Records the responses of one examination. Returns undefined while no replica is known. */
+  update(answers: readonly ReplicaStatus[], now_ms: number): ReplicasShown | undefined {
+    for (const status of answers) {
+      if (this.known.has(status.name) || this.known.size < KNOWN_MAX)
+        this.known.set(status.name, { status, at_ms: now_ms });
+    }
+    const all = [...this.known.values()].map(({ status, at_ms }) => shown(status, now_ms - at_ms));
+    all.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+    return all.length === 0 ? undefined : { definition, all };
+  }
+
+  forget(): void {
+    this.known.clear();
+  }
+}
+
+/** [safety] The feed has no login, so it gets neither the prefixes nor the reason, which may name them. */
+function shown(status: ReplicaStatus, silent_ms: number): ReplicaShown {
+  const { name, state, age_ms } = status;
+  const isSilent = silent_ms > 0;
+  return {
+    name,
+    state,
+    isSilent,
+    label: stateText(state),
+    note: isSilent ? `Last seen ${durationText(silent_ms)} ago` : `It ${serviceText(status)}.`,
+    facts: {
+      revision: String(status.revision),
+      age: age_ms === null || isSilent ? 'unknown' : durationText(age_ms),
+      keys: String(status.keys),
+      'db size': sizeText(status.db_size),
+      watchers: String(status.watchers),
+    },
+  };
+}

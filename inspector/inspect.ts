@@ -1,35 +1,45 @@
 /** `quorate inspect`: the inspector of a running cluster, as a web page on this machine, until Ctrl-C. */
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createClient, openConnection } from '../client/client.js';
+import { Readable } from '../client/listing/readable.js';
 import { isError } from '../common/api/errors.js';
-import { connectLink } from '../transport/nats/link.js';
-import { isContent } from '../transport/nats/given-content.js';
-import { secretsIn } from '../transport/nats/server-urls.js';
-import { shownServers, loginOf } from '../server/config/client-settings.js';
-import { realClock } from '../server/process/clock.js';
-import { examine, withLocalNode } from '../doctor/examine.js';
-import { ConfigError, type Given, type Options, resolveOptions, type Values } from '../server/config/config.js';
 import { isLoopback } from '../common/base/hosts.js';
-import { exitCodes } from '../server/process/exit-codes.js';
+import { examine, withLocalNode } from '../doctor/examine.js';
+import { loginOf, notOverridden, shownServers } from '../server/config/client-settings.js';
+import {
+  collectTexts,
+  ConfigError,
+  type Given,
+  type Options,
+  resolveOptions,
+  type Values,
+} from '../server/config/config.js';
+import { anyText, oneOf, pageUrl, path, secretText, shownAs, wholeNumber } from '../server/config/flag-types.js';
+import { bare, readPath } from '../server/config/spellings.js';
 import { natsAccess } from '../server/options/nats-options.js';
-import { hasCredentials } from '../transport/nats/credentials.js';
 import { clusterOptions, inboxOptions, natsOptions, serveOptions } from '../server/options/node-options.js';
+import { warnOfVariables } from '../server/options/startup-warnings.js';
+import { readOwnServer } from '../server/own-nats/client-access.js';
+import { filesIn } from '../server/own-nats/files.js';
+import { realClock } from '../server/process/clock.js';
 import { reportCrashes } from '../server/process/crash-report.js';
+import { exitCodes } from '../server/process/exit-codes.js';
 import { openLogger } from '../server/process/logger.js';
 import { onStop } from '../server/process/process-control.js';
-import { anyText, oneOf, pageUrl, path, secretText, shownAs, wholeNumber } from '../server/config/flag-types.js';
-import { warnOfVariables } from '../server/options/startup-warnings.js';
+import { hasCredentials } from '../transport/nats/credentials.js';
+import { isContent } from '../transport/nats/given-content.js';
+import { connectLink } from '../transport/nats/link.js';
+import { secretsIn } from '../transport/nats/server-urls.js';
+import { ClientAliases } from './client-aliases.js';
 import { Examiner } from './examiner.js';
 import type { FeedMessage } from './feed.js';
 import { KEY_MODES, keyAccess } from './keys/access.js';
-import { Readable } from '../client/listing/readable.js';
 import { keyRoutes } from './keys/routes.js';
 import { userLink } from './login.js';
-import { withOwnServer } from './own-server.js';
 import { openRelay } from './relay.js';
 import { servePage } from './server.js';
-import { ClientAliases } from './client-aliases.js';
 
 export const inspectOptions = {
   'cluster-name': clusterOptions['cluster-name'],
@@ -139,4 +149,21 @@ function credentialsIn({ user = '', password = '' }: Values<typeof inspectOption
   const login = loginOf({ user, password });
   if (login.name !== '' && login.password) return { username: login.name, userPassword: login.password };
   throw new ConfigError('--user: missing name or password. Use NAME:PASSWORD, or set QUORATE_PASSWORD or --password');
+}
+
+/**
+ * `quorate inspect --data-dir`: finds the flags that connect to a node's own NATS server.
+ * Adds the connection settings from the data directory, except those that the user has given.
+ */
+function withOwnServer(options: Options, given: Given): Given {
+  const texts = [...collectTexts(options, given)].map(([flag, { text }]) => [flag, text] as const);
+  const settings = new Map(texts.filter(([, text]) => bare(text) !== ''));
+  const text = settings.get('data-dir');
+  if (text === undefined) return given;
+  const directory = readPath(text);
+  // A node's environment or configuration file sets --data-dir even if the node uses external NATS servers.
+  const isInherited = given.flags['data-dir'] === undefined;
+  if (isInherited && (settings.has('servers') || !existsSync(filesIn(directory).client))) return given;
+  const saved = readOwnServer(directory, settings, (message) => new ConfigError(message));
+  return { ...given, flags: { ...given.flags, ...Object.fromEntries(notOverridden(saved, settings)) } };
 }

@@ -2,17 +2,16 @@
  * Merges all members' inspections into one stream: it finds the members, starts an inspection at each, restarts those
  * that end, and reports how long a member has been silent.
  */
-import type { Drill, InspectionFrame } from '../common/api/inspection.js';
+import type { ActorReport, Drill, InspectionFrame, MemberSummaryReport } from '../common/api/inspection.js';
 import { fromText, toText } from '../common/base/bytes.js';
 import type { Clock } from '../common/base/clock.js';
-import { LinkError } from '../transport/ports/link.js';
-import { discoverMembers, DISCOVERY_SUBJECT, type MemberInfo } from '../transport/wire/member-info.js';
-import { memberSubject } from '../transport/subjects.js';
 import { errorText } from '../server/process/error-text.js';
+import { LinkError } from '../transport/ports/link.js';
+import { memberSubject } from '../transport/subjects.js';
+import { discoverMembers, DISCOVERY_SUBJECT, type MemberInfo } from '../transport/wire/member-info.js';
 import type { ClientAliases } from './client-aliases.js';
 import type { Examiner } from './examiner.js';
 import type { FeedMessage, PutAnswer, Trouble } from './feed.js';
-import { frameOf, type Known, remember } from './known-actors.js';
 import type { UserLink } from './login.js';
 import { putHello, requestDrill, requestStart } from './orders.js';
 
@@ -231,4 +230,35 @@ function receiveFrame(watch: Watch, tracked: TrackedMember, body: Uint8Array): v
   if (changed) watch.broadcast(membersOf(watch));
   watch.broadcast({ kind: 'frame', frame: shown });
   if (frame.ended !== '') tracked.stop?.();
+}
+
+/* ---- a member's current actors, summed up from its frames for a page that connects later ---- */
+
+/** The current actors of one run of a member. */
+interface Known {
+  readonly life: string;
+  at_ms: number;
+  readonly actors: Map<string, ActorReport>;
+  summary: MemberSummaryReport | null;
+}
+
+function remember(before: Known | null, { life: runId, at_ms, events }: InspectionFrame): Known {
+  const known =
+    before?.life === runId ? before : { life: runId, at_ms, actors: new Map<string, ActorReport>(), summary: null };
+  known.at_ms = at_ms;
+  for (const event of events) {
+    if (event.type === '@xstate.actor') known.actors.set(event.sessionId, event);
+    else if (event.type === 'quorate.standing') known.summary = event;
+    else if (event.type === '@xstate.snapshot') {
+      const actor = known.actors.get(event.sessionId);
+      if (actor !== undefined) known.actors.set(event.sessionId, { ...actor, snapshot: event.snapshot });
+    }
+  }
+  return known;
+}
+
+/** Packs the known state into one frame. Its number 0 puts it before all real frames. */
+function frameOf({ life: runId, at_ms, actors, summary }: Known, member: string, drill: boolean): InspectionFrame {
+  const events = [...actors.values(), ...(summary === null ? [] : [summary])];
+  return { number: 0, member, life: runId, at_ms, events, untold: 0, drill, ended: '' };
 }

@@ -6,6 +6,7 @@ import type {
   Inspected,
   InspectionKind,
   InspectionRequest,
+  MailboxesReport,
   MemberSummaryReport,
   PeerMessageReport,
   SnapshotOf,
@@ -15,7 +16,6 @@ import type { MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { Outgoing } from '../../transport/ports/peers.js';
 import { isHousekeeping } from '../shared/services/housekeeping.js';
-import { EventBudget } from './event-budget.js';
 import {
   describeTransition,
   feedNameOf,
@@ -25,7 +25,6 @@ import {
   isMachine,
   nearestLasting,
 } from './inspected-actor.js';
-import { Mailboxes } from './mailboxes.js';
 import { redact } from './redact.js';
 import { actorReport, eventReport, snapshotReport } from './stately-reports.js';
 
@@ -253,4 +252,97 @@ function peerMessagesOf(
   if (receiver !== 'raft' || !('from' in event) || event.from === self) return [];
   const message = event as PeerMessage;
   return [{ way: 'heard', peer: message.from, message }];
+}
+
+/** The part of a frame that one kind may fill while others could still come. */
+const SHARE = 0.2;
+
+/**
+ * Limits the rate of the events that are reported. What a frame leaves unused is saved for up to a second, so a burst
+ * on a quiet member is reported whole. Each kind gets a share of a frame, so a flood of one does not hide the others.
+ */
+class EventBudget {
+  readonly #taken = new Map<string, number>();
+  #sum = 0;
+  #refused = 0;
+  /** For this frame. */
+  #events_max: number;
+
+  constructor(
+    private readonly per_second: number,
+    private readonly frames_per_second: number,
+  ) {
+    this.#events_max = per_second;
+  }
+
+  /** Returns how many events the frame has refused. */
+  endFrame(): number {
+    const refused = this.#refused;
+    const saved = Math.max(0, this.#events_max - this.#sum);
+    this.#events_max = Math.min(this.per_second, saved + this.per_second / this.frames_per_second);
+    this.#taken.clear();
+    this.#sum = 0;
+    this.#refused = 0;
+    return refused;
+  }
+
+  /** Returns false if the frame has no space for another event of this kind. */
+  take(kind: string): boolean {
+    const share = Math.max(2, Math.floor(this.#events_max * SHARE));
+    const before = this.#taken.get(kind) ?? 0;
+    if ((this.#sum >= this.#events_max || before >= share) && before > 0) {
+      this.#refused++;
+      return false;
+    }
+    this.#taken.set(kind, before + 1);
+    this.#sum++;
+    return true;
+  }
+}
+
+interface Box {
+  readonly sessionId: string;
+  readonly sourceId: string | null;
+  readonly letter: string;
+  count: number;
+  waiting_max: number;
+}
+
+/**
+ * Counts the messages between actors and how many are queued. A message does not name its sender, but actors run
+ * synchronously, so the sender is the actor that is running when it arrives.
+ * The counts of one frame.
+ */
+class Mailboxes {
+  /** The actors that are handling a message, the innermost last. */
+  readonly #working: InspectedActor[] = [];
+  readonly #waiting = new Map<InspectedActor, number>();
+  readonly #boxes = new Map<string, Box>();
+
+  get boxes(): MailboxesReport['boxes'] {
+    return [...this.#boxes.values()];
+  }
+
+  /** Counts a message and returns its sender, or null if it came from outside the actor system. */
+  arrives(target: InspectedActor, given: InspectedActor | undefined, letter: string): InspectedActor | null {
+    const source = given ?? this.#working.at(-1) ?? null;
+    const isBusy = this.#working.includes(target);
+    if (isBusy) this.#waiting.set(target, (this.#waiting.get(target) ?? 0) + 1);
+    else this.#working.push(target);
+    const { sessionId } = target;
+    const sourceId = source?.sessionId ?? null;
+    const name = `${sessionId} ${sourceId} ${letter}`;
+    const box = this.#boxes.get(name) ?? { sessionId, sourceId, letter, count: 0, waiting_max: 0 };
+    this.#boxes.set(name, box);
+    box.count++;
+    box.waiting_max = Math.max(box.waiting_max, this.#waiting.get(target) ?? 0);
+    return source;
+  }
+
+  /** The actor has finished its current message. */
+  handled(target: InspectedActor): void {
+    const left = this.#waiting.get(target) ?? 0;
+    if (left > 0) this.#waiting.set(target, left - 1);
+    else if (this.#working.at(-1) === target) this.#working.pop();
+  }
 }

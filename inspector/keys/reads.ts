@@ -1,14 +1,31 @@
 /** The key browser's reads. None keeps any state, so a page carries on with a restarted inspector. */
 import { pairAt } from '../../client/history/reads.js';
 import type { Client, GetOptions, KeyChange, KeyValue } from '../../client/index.js';
-import { EMPTY, hex16, hexPairs, NUL, toText } from '../../common/base/bytes.js';
+import {
+  type Child,
+  countInside,
+  countKeys,
+  type Range,
+  rangeOfPrefix,
+  scanChildren,
+} from '../../client/listing/children.js';
+import type { GetRange, Readable } from '../../client/listing/readable.js';
+import { compareBytes, EMPTY, hex16, hexPairs, NUL, toText } from '../../common/base/bytes.js';
+import { momentText } from '../../common/text/moments.js';
 import type { JsonBody } from '../json-http.js';
 import { shownDifference } from './diff-lines.js';
 import { keyIn, revisionIn, textIn } from './fields.js';
-import { listFolder } from './listing.js';
-import type { Change, LeaseFacts, ResultOf, StoredValue, StoreStatus } from './protocol.js';
-import type { GetRange, Readable } from '../../client/listing/readable.js';
-import { momentText } from '../../common/text/moments.js';
+import { keyBytes, keyText } from './key-text.js';
+import type {
+  Change,
+  Entry,
+  LeaseFacts,
+  Listing,
+  ListRequest,
+  ResultOf,
+  StoredValue,
+  StoreStatus,
+} from './protocol.js';
 
 const LEADER_WITHIN_MS = 2_000;
 const HISTORY_PAGE_CHANGES = 20;
@@ -85,4 +102,52 @@ export async function readDifference(client: Client, body: JsonBody): Promise<Re
 export async function readOldValue(client: Client, body: JsonBody): Promise<StoredValue> {
   const revision = revisionIn(body, 'revision', 1);
   return storedValue((await pairAt(client.kv, keyIn(body), revision, {})).pair);
+}
+
+const PAGE_ENTRIES = 50;
+/** A page of very long keys has fewer entries. */
+const PAGE_BYTES = 256 * 1024;
+
+/** Lists one page of a folder. */
+export async function listFolder(get: GetRange, request: ListRequest): Promise<Listing> {
+  const prefix = keyBytes(request.prefix);
+  const whole = rangeOfPrefix(prefix);
+  const backwards = 'before' in request;
+  const cursor = keyBytes(backwards ? request.before : request.from);
+  const isInside = cursor.length > prefix.length && compareBytes(cursor.subarray(0, prefix.length), prefix) === 0;
+  const part = isInside ? { ...whole, [backwards ? 'end' : 'start']: cursor } : whole;
+  let children = await readPage(get, prefix, part, backwards);
+  // The keys beyond the cursor were deleted: show the nearest page.
+  if (children.length === 0 && isInside) children = await readPage(get, prefix, whole, !backwards);
+  const first = children[0];
+  const last = children.at(-1);
+  if (first === undefined || last === undefined) return { entries: [], earlier: 0, later: 0, next: '' };
+
+  const entryOf = async (child: Child): Promise<Entry> => {
+    const path = keyText(child.start);
+    if (child.kv === null) return { kind: 'folder', path, count: await countInside(get, child, whole) };
+    return { kind: 'key', path, modRevision: child.kv.modRevision, leased: child.kv.lease !== 0n };
+  };
+  const [earlier, later, entries] = await Promise.all([
+    countKeys(get, whole.start, first.start),
+    countKeys(get, last.end, whole.end),
+    Promise.all(children.map(entryOf)),
+  ]);
+  return { entries, earlier, later, next: keyText(last.end) };
+}
+
+/** The first or last children in a part of the folder, in key order. */
+async function readPage(get: GetRange, prefix: Uint8Array, part: Range, backwards: boolean): Promise<Child[]> {
+  const children: Child[] = [];
+  let bytes = 0;
+  const isFull = (): boolean => children.length >= PAGE_ENTRIES || bytes >= PAGE_BYTES;
+  for await (const found of scanChildren(get, prefix, { keys_max: PAGE_ENTRIES, part, backwards })) {
+    for (const child of found) {
+      if (isFull()) break;
+      children.push(child);
+      bytes += child.start.length;
+    }
+    if (isFull()) break;
+  }
+  return backwards ? children.reverse() : children;
 }

@@ -1,8 +1,7 @@
 /** A node's flags, with etcd's names where the meaning is etcd's, and the settings derived from them. */
 import type { NodeSettings } from '../../actors/shared/ports.js';
 import { limits } from '../../common/limits.js';
-import { ConfigError, invalidValue, required } from '../config/config.js';
-import type { Options, Values } from '../config/config.js';
+import { ConfigError, invalidValue, type Options, required, type Values } from '../config/config.js';
 import {
   anyText,
   duration,
@@ -15,8 +14,8 @@ import {
   path,
   pathOrContent,
   secretText,
-  shownAs,
   serverUrls,
+  shownAs,
   size,
   textSuchAs,
   token,
@@ -24,16 +23,38 @@ import {
   yesOrNo,
 } from '../config/flag-types.js';
 import { readDurationMs, readTruth, readWhole } from '../config/spellings.js';
-import { advertisedUrls } from './listeners.js';
-import { etcdApiOptions } from './etcd-api-options.js';
-import { ownNatsOptions } from './own-nats-options.js';
 import { memoryShareBytes } from '../process/heap.js';
 import { version } from '../process/version.js';
 import { backupOptions, backupSchedule } from './backup-options.js';
 import { defaultDirectory } from './data-directory.js';
+import { etcdApiOptions } from './etcd-api-options.js';
+import { advertisedUrls } from './listeners.js';
 import { firstMembers, memberOptions, ownPeerUrls } from './member-options.js';
-import { authOptions } from './auth-options.js';
+import { ownNatsOptions } from './own-nats-options.js';
 import { slowRequestOptions, slowThresholds } from './slow-request-options.js';
+
+const DAY_S = 86_400;
+
+/** The flags for users and roles. */
+const authOptions = {
+  'auth-token-ttl': {
+    help: 'Idle time before a login token expires',
+    kind: wholeNumber(1, 365 * DAY_S, 'seconds'),
+    preset: DAY_S,
+  },
+  'bcrypt-cost': {
+    help: 'Cost factor for new password hashes',
+    kind: wholeNumber(limits.bcrypt_cost_min, limits.bcrypt_cost_max),
+    preset: 10,
+  },
+  'auth-token': {
+    help: 'Type of login tokens: simple, or jwt with its options (default: simple)',
+    kind: {
+      ...textSuchAs('type', 'simple, or jwt,sign-method=METHOD,priv-key=FILE,pub-key=FILE,ttl=5m'),
+      secret: () => true,
+    },
+  },
+} satisfies Options;
 
 const MiB = 1024 * 1024;
 

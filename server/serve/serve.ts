@@ -2,48 +2,48 @@
 import type { NodeParts } from '../../actors/node/node-actors.js';
 import { type RunningNode, startNode } from '../../actors/node/node.js';
 import { originOfFailure } from '../../actors/shared/errors.js';
-import type { HostFacts, Logger, NodePorts } from '../../actors/shared/ports.js';
+import type { HostFacts, Logger, NodePorts, NodeSettings } from '../../actors/shared/ports.js';
+import { MEMBER } from '../../common/api/principal.js';
+import { RemovedError, StuckDiskError } from '../../store/errors.js';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
-import { collectTexts, resolveOptions } from '../config/config.js';
-import type { Given } from '../config/config.js';
-import { pause, within } from '../process/clock.js';
-import { composeNode, type NodeSetup } from './container.js';
-import { defaultDirectory, prepareDirectory, refuseEtcdDirectory } from '../options/data-directory.js';
-import { explainOwner } from '../options/file-owners.js';
+import type { Answer } from '../../transport/ports/client-api.js';
+import { openJwt } from '../auth/jwt.js';
+import { collectTexts, type Given, resolveOptions } from '../config/config.js';
 import { openNodeEtcdApi } from '../etcd-api/node-server.js';
-import { etcdApiListeners, httpSettings, listenUrls, metricsTls } from '../options/listeners.js';
-import { errorText } from '../process/error-text.js';
-import { adviceAfter, exitCodeOf, exitCodes } from '../process/exit-codes.js';
 import type { Checks } from '../metrics/health.js';
 import { listen } from '../metrics/listener.js';
 import { followedNatsAccess, loginCheck } from '../options/current-credentials.js';
+import { defaultDirectory, prepareDirectory, refuseEtcdDirectory } from '../options/data-directory.js';
+import { explainOwner } from '../options/file-owners.js';
+import { LimitsFile } from '../options/limits-file.js';
+import { etcdApiListeners, httpSettings, listenUrls, metricsTls } from '../options/listeners.js';
 import { isOpenToOthers } from '../options/nats-options.js';
 import { nodeSettings, serveOptions, type ServeValues } from '../options/node-options.js';
-import { limitGarbage } from '../process/memory-pressure.js';
-import { reportCrashes } from '../process/crash-report.js';
-import { openLogger } from '../process/logger.js';
-import { readPeerKey } from '../options/peer-key.js';
 import { planOwnNats } from '../options/own-nats-options.js';
-import { type OwnNats, startOwnNats } from '../own-nats/own-nats.js';
-import { onStop, surviveHangup } from '../process/process-control.js';
-import { exitWithoutWaiting, killAtExitIfDiskHangs } from '../process/stuck-disk.js';
-import { withAutoTls } from './auto-tls.js';
-import { hostFacts } from './host-facts.js';
-import { untilCaughtUp } from './readiness.js';
-import { configFileOf, recordEnd, recordStart } from './run-record.js';
-import { loadRocksdb } from './rocksdb-package.js';
-import { notifyReady } from '../process/systemd.js';
-import { etcdVersion } from '../process/version.js';
+import { readPeerKey } from '../options/peer-key.js';
 import {
   warnOfEmptyConfig,
-  warnOfUnprotectedAccess,
   warnOfSetting,
+  warnOfUnprotectedAccess,
   warnOfVariables,
 } from '../options/startup-warnings.js';
-import { RemovedError, StuckDiskError } from '../../store/errors.js';
-import { openJwt } from '../auth/jwt.js';
+import { type OwnNats, startOwnNats } from '../own-nats/own-nats.js';
+import { pause, within } from '../process/clock.js';
+import { reportCrashes } from '../process/crash-report.js';
+import { errorText } from '../process/error-text.js';
+import { adviceAfter, exitCodeOf, exitCodes } from '../process/exit-codes.js';
+import { openLogger } from '../process/logger.js';
+import { limitGarbage } from '../process/memory-pressure.js';
+import { onStop, surviveHangup } from '../process/process-control.js';
+import { exitWithoutWaiting, killAtExitIfDiskHangs } from '../process/stuck-disk.js';
+import { notifyReady } from '../process/systemd.js';
+import { etcdVersion } from '../process/version.js';
 import { ExpiryWatch } from '../tls/expiry-watch.js';
-import { LimitsFile } from '../options/limits-file.js';
+import { withAutoTls } from './auto-tls.js';
+import { composeNode, type NodeSetup } from './container.js';
+import { hostFacts } from './host-facts.js';
+import { loadRocksdb } from './rocksdb-package.js';
+import { configFileOf, recordEnd, recordStart } from './run-record.js';
 
 /** Settings that only `quorate up` takes, but whose variables its nodes inherit. */
 const upOnly = ['nodes', 'nats-port', 'nats-nodes', 'restart'];
@@ -234,3 +234,43 @@ function endedBy(error: unknown, logger: Logger): number {
 const failure = (error: Error) => ({ ok: false, error }) as const;
 
 const recordError = (error: unknown): number => recordEnd(exitCodeOf(error), errorText(error));
+
+type Node = Pick<RunningNode, 'serving' | 'request' | 'isLearner' | 'stats'>;
+
+const BETWEEN_MS = 20;
+
+/**
+ * Waits until a node has caught up with its cluster, so that the next one may be stopped.
+ * Resolves when the node has caught up and all its connections to NATS work. Never, if the node ends first.
+ */
+async function untilCaughtUp(node: Node, ports: NodePorts, { election_ticks, tick_ms }: NodeSettings): Promise<void> {
+  await node.serving;
+  const isConnected = () =>
+    [...ports.peers.meters.links, ...ports.clientApi.meters.links].every((link) => link.connected);
+  // A read that takes longer shows only that the node has reached what was committed long ago.
+  const isReady = async (): Promise<boolean> =>
+    isConnected() &&
+    node.stats()?.behind !== true &&
+    !(await ports.host?.etcdApiTrouble?.()) &&
+    hasCaughtUp(node, 2 * election_ticks * tick_ms);
+  while (!(await isReady())) await pause(BETWEEN_MS);
+}
+
+/**
+ * A voter has applied what its leader had committed when it asked, and that includes its promotion. A learner may not
+ * read that way: it compares itself with the leader's last report.
+ */
+async function hasCaughtUp(node: Node, timeout_ms: number): Promise<boolean> {
+  const isLearner = node.isLearner();
+  const request = { op: 'cluster.list', body: { linearizable: !isLearner } } as const;
+  const answer = await within(
+    2 * timeout_ms,
+    new Promise<Answer>((answer) =>
+      node.request([{ request, principal: MEMBER, id: null, timeout_ms, term: null, answer }]),
+    ),
+  );
+  if (answer?.ok !== true || 'truncated' in answer || answer.result.op !== 'cluster.list') return false;
+  const { member_id, raft_index } = answer.header;
+  const own = answer.result.body.members.find(({ id }) => id === member_id);
+  return isLearner ? raft_index >= (own?.progress?.commit_index ?? Infinity) : own?.state === 'voter';
+}

@@ -1,7 +1,7 @@
 /** What the log shows of a request, what it is charged, and the order in which it ends. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { requestFields } from '../../actors/shared/services/request-fields.js';
+import { requestFields } from '../../actors/shared/services/request-log.js';
 import { errorOf } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { RequestTrace } from '../../common/api/trace.js';

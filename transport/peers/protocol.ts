@@ -1,10 +1,10 @@
 /** The peer protocol, shared by NATS and memory: seals outgoing messages into frames, and dispatches incoming ones. */
 import type { MembershipMessage } from '../../common/api/members.js';
-import type { BackupReport, StateHash } from '../../common/operations/status.js';
 import type { Clock } from '../../common/base/clock.js';
-import { encodePeerMessages } from '../../common/formats/peer-codec.js';
 import type { Value } from '../../common/decoding/msgpack-decode.js';
+import { encodePeerMessages } from '../../common/formats/peer-codec.js';
 import { limits } from '../../common/limits.js';
+import type { BackupReport, StateHash } from '../../common/operations/status.js';
 import type {
   AppendEntries,
   ClusterId,
@@ -30,23 +30,22 @@ import type {
 } from '../ports/peers.js';
 import { checkName, type JoinRoute } from '../subjects.js';
 import { pack } from '../wire/encoders/msgpack-encode.js';
-import { createFrameAssembler, createFramePacker, frameIn, type FramePacker } from './pieces.js';
+import type { BulkFrame, BulkPath } from './bulk-sender.js';
+import { type BulkChannel, FollowerFlow, isSnapshotMarker, markerOf, withoutMarkerRound } from './follower-flow.js';
 import {
+  claimedSender,
   createFrameAuth,
   type FrameAuth,
   type FrameKind,
   type Opened,
   openFrame,
+  seal,
   setMembership,
   UNKNOWN,
-  seal,
-  claimedSender,
 } from './frame-auth.js';
-import type { BulkFrame, BulkPath } from './bulk-sender.js';
-import { type BulkChannel, FollowerFlow, isSnapshotMarker, markerOf, withoutMarkerRound } from './follower-flow.js';
 import { createPeerCounter, type PeerCounter } from './metrics.js';
-import { addressesBody, type PullRequest } from './payloads.js';
-import { createPendingPulls } from './pulls.js';
+import { addressesBody, type PullRequest, type PullResponse } from './payloads.js';
+import { createFrameAssembler, createFramePacker, frameIn, type FramePacker } from './pieces.js';
 import { frameSubject, groupControlMessages, joinRouteOf, type Route } from './routes.js';
 
 interface Running {
@@ -339,4 +338,52 @@ export abstract class PeerProtocol implements PeerTransport {
     if (this.running === null) throw new LinkError('closed', 'the peer transport is not open');
     return this.running;
   }
+}
+
+/** Counted from the last progress, because a piece may wait behind many others. */
+const PULL_TIMEOUT_MS = 5_000;
+
+interface PendingPull {
+  readonly to: MemberId;
+  readonly late: string;
+  resolve(bytes: Uint8Array | null): void;
+  reject(error: Error): void;
+}
+
+/** Matches snapshot pieces to their requests. */
+function createPendingPulls(clock: Clock) {
+  const open = new Map<number, PendingPull>();
+  let last_number = 0;
+  let timer: unknown = null;
+  /** In order, because the leader takes a repeated request to replace those for later pieces. */
+  const rejectAll = (errorOf: (pull: PendingPull) => LinkError): void => {
+    clock.clearTimeout(timer);
+    for (const pull of open.values()) pull.reject(errorOf(pull));
+    open.clear();
+  };
+  const timeOut = (): void => rejectAll(({ late }) => new LinkError('timeout', late));
+  const restartTimer = (): void => {
+    clock.clearTimeout(timer);
+    timer = open.size === 0 ? null : clock.setTimeout(timeOut, PULL_TIMEOUT_MS);
+  };
+  return {
+    /** Rejects with `late` when no answer comes in time. */
+    request: (to: MemberId, late: string, send: (question: number) => void) =>
+      new Promise<Uint8Array | null>((resolve, reject) => {
+        last_number++;
+        open.set(last_number, { to, late, resolve, reject });
+        restartTimer();
+        send(last_number);
+      }),
+    /** A part of a piece has arrived. */
+    progressed: restartTimer,
+    answer: (from: MemberId, { question, bytes }: PullResponse): void => {
+      const pull = open.get(question);
+      if (pull?.to !== from) return;
+      open.delete(question);
+      restartTimer();
+      pull.resolve(bytes);
+    },
+    close: (): void => rejectAll(() => new LinkError('closed', 'the transport is closed')),
+  };
 }

@@ -5,16 +5,23 @@
  * and each group logs only its worst one per period. Expensive requests have groups of their own, and are ranked by
  * cost. Lines are written at a tick, because a stall of the event loop is measured only after it has ended.
  */
+import { KEY_COST_BYTES } from '../../../common/api/cost.js';
+import { isHeaderProbe } from '../../../common/api/default-requests.js';
+import { errors, isOverload, type QuorateError, withoutDetail } from '../../../common/api/errors.js';
 import { readOrigin } from '../../../common/api/origin.js';
 import type { Principal } from '../../../common/api/principal.js';
 import type { Phase } from '../../../common/api/trace.js';
+import { fromText } from '../../../common/base/bytes.js';
 import type { Clock } from '../../../common/base/clock.js';
 import type { DelayHistory, Delays } from '../../../common/base/delay-history.js';
-import type { FinishedRequest } from '../../../transport/ports/client-api.js';
+import { shownKeys, sizes } from '../../../common/operations/registry.js';
+import { printable, shownBytes } from '../../../common/text/escaping.js';
+import { clientOf } from '../../../common/traffic/top.js';
+import type { FinishedRequest, Request } from '../../../transport/ports/client-api.js';
+import { answerCost, requestBytes, resultBytes } from '../../../transport/ports/message-size.js';
 import { createLogThrottle, type LogThrottle } from '../logging/log-throttle.js';
 import type { Logger, SlowThresholds } from '../ports.js';
 import { isHousekeeping } from './housekeeping.js';
-import { aboveZero, costOf, operationOf, requestFields } from './request-fields.js';
 
 /** The same as etcd's. */
 export const DEFAULT_THRESHOLDS: SlowThresholds = { apply_ms: 100, request_ms: 300 };
@@ -148,4 +155,56 @@ function causeOf({ phase, isExpensive, from_ms, to_ms }: SlowRequest, during: De
   if (during.log_sync > took_ms / 3 && (phase === 'raft' || phase === 'apply'))
     return 'the disk was slow to sync the Raft log';
   return CAUSES[phase];
+}
+
+/* ---- a line's fields. [safety] None may hold a value, a password or a token ---- */
+
+const FIXED_TEXTS: ReadonlySet<string> = new Set(Object.values(errors).map(({ message }) => message));
+
+const isProbe = (request?: Request): boolean => request?.op === 'kv.range' && isHeaderProbe(request.body);
+
+const operationOf = ({ op, request }: FinishedRequest): string => (isProbe(request) ? 'probe' : op);
+
+/** Sizes and phases of 0 are left out. */
+export function requestFields(finished: FinishedRequest, spent_ms: Readonly<Record<Phase, number>>) {
+  const { request, principal, origin, answer, trace } = finished;
+  const { key, range_end } = (request && !isProbe(request) ? shownKeys(request) : finished.keys) ?? {};
+  const result = answer && 'result' in answer ? answer.result : undefined;
+  return {
+    op: operationOf(finished),
+    ...(key && { key: shownBytes(key) }),
+    ...(range_end && range_end.length > 0 && { range_end: shownBytes(range_end) }),
+    ...(request?.op === 'lease.revoke' && { lease: request.body.id }),
+    client: printable(clientOf(readOrigin(origin ?? ''))),
+    ...(principal?.type === 'user' && { user: shownBytes(fromText(principal.name)) }),
+    outcome: answer?.ok === false ? outcomeOf(answer.error) : 'ok',
+    took_ms: Math.round(Object.values(spent_ms).reduce((sum, each) => sum + each)),
+    ...aboveZero(spent_ms, '_ms'),
+    ...aboveZero({
+      request_bytes: request ? requestBytes(request) : 0,
+      response_bytes: answer ? resultBytes(answer) : 0,
+      response_count: result ? sizes[result.op].rows(result.body) : 0,
+      examined_bytes: trace.tally.examined_bytes + trace.tally.skipped_bytes,
+      changed_keys: trace.changedKeys,
+    }),
+  };
+}
+
+/** The work that the request has caused, in the bytes of cost.ts. */
+function costOf({ request, answer, trace: { tally, changedKeys } }: FinishedRequest): number {
+  const read_bytes = tally.skipped_bytes + Math.max(tally.examined_bytes, answer ? answerCost(answer) : 0);
+  const written_bytes = request && answer?.ok ? requestBytes(request) + KEY_COST_BYTES * changedKeys : 0;
+  return read_bytes + written_bytes;
+}
+
+function aboveZero(figures: Readonly<Record<string, number>>, suffix = ''): Record<string, number> {
+  const rounded = Object.entries(figures).map(([name, figure]) => [name + suffix, Math.round(figure)] as const);
+  return Object.fromEntries(rounded.filter(([, figure]) => figure > 0));
+}
+
+/** [safety] A text that is not fixed may quote the request, so only its code is logged. */
+function outcomeOf(error: QuorateError): string {
+  if (isOverload(error)) return error.message;
+  const { message, code } = withoutDetail(error);
+  return FIXED_TEXTS.has(message) ? message : code;
 }

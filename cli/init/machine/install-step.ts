@@ -1,10 +1,15 @@
 /** What `install.sh` asks of Quorate, because a shell can neither read YAML nor log in to NATS. */
-import { ConfigError } from '../../../server/config/config.js';
+import { isRefusal, type LoginTrial } from '../../../common/operations/status.js';
+import { listed } from '../../../common/text/amounts.js';
+import { ConfigError, environmentName, resolveOptions } from '../../../server/config/config.js';
+import { readLimitsFile } from '../../../server/options/limits-file.js';
+import { natsAccess } from '../../../server/options/nats-options.js';
+import { natsOptions, serveOptions } from '../../../server/options/node-options.js';
 import { errorText } from '../../../server/process/error-text.js';
+import { isAccepted, tryLogin } from '../../../transport/nats/dial/trial.js';
 import { directories } from '../options.js';
-import { differences } from './differences.js';
+import type { Flags } from '../plan.js';
 import { Installation } from './installation.js';
-import { checkNewLogin } from './new-login.js';
 
 /** Yields the lines to print. Scripts outlive their version, so the steps keep their names and their output. */
 export async function* runInstallStep(step: string, configPath: string, skipsCheck: boolean): AsyncGenerator<string> {
@@ -39,4 +44,104 @@ async function* check(installation: Installation, isSkipped: boolean): AsyncGene
         'To install the files anyway, set QUORATE_SKIP_CHECK=true',
     );
   }
+}
+
+/**
+ * Names the edits that `install.sh` will not apply, and those that it will replace. It shows no secret.
+ * Throws if the node would refuse the new limits.
+ */
+export function differences(installation: Installation): readonly string[] {
+  const { machine, name, newSettings, variables, changedElsewhere } = installation;
+  const notes = [...keptSettings(installation), ...changedLimits(installation)];
+  for (const flag of Object.keys(newSettings).filter((each) => each in variables)) {
+    notes.push(`Warning: ${environmentName(flag)} in ${machine.shown(`${name}.env`)} overrides the new ${flag}.`);
+  }
+  if (changedElsewhere.length > 0) {
+    notes.push(`Warning: this folder is outdated. Another copy has changed ${listed(changedElsewhere)} here.`);
+  }
+  return notes;
+}
+
+function keptSettings(installation: Installation): readonly string[] {
+  const { machine, folder, configFile, newSettings } = installation;
+  const wanted = installation.flagsIn(folder);
+  const kept = { ...installation.flagsIn(machine), ...newSettings };
+  // The scripts set initial-cluster-state in each place, at different times.
+  const flags = Object.keys({ ...wanted, ...kept }).filter(
+    (flag) => flag !== 'initial-cluster-state' && (wanted[flag] ?? '') !== (kept[flag] ?? ''),
+  );
+  if (flags.length === 0) return [];
+  return [
+    `Keeping ${machine.shown(configFile)}, although the file in this folder differs in ${listed(flags)}. ` +
+      'To apply an edit of the folder, make it here too, and restart the node.',
+  ];
+}
+
+function changedLimits({ flagsBefore, flagsAfter }: Installation): readonly string[] {
+  const { 'limits-file': installed } = flagsBefore;
+  const { 'limits-file': next } = flagsAfter;
+  if (!next || next === installed) return [];
+  const after = limitsIn(next);
+  try {
+    const before = installed === undefined ? [] : [...limitsIn(installed)];
+    return before
+      .filter(([limit, value]) => after.get(limit) !== value)
+      .map(([limit, value]) => `Changing ${limit} from ${value} to ${after.get(limit) ?? 'unset'}.`);
+  } catch {
+    return []; // a broken file may be replaced
+  }
+}
+
+function limitsIn(file: string): ReadonlyMap<string, number | undefined> {
+  const { prefixes, users } = readLimitsFile(file);
+  const limits = [...prefixes, ...users.values()].flatMap(({ pattern, values }) =>
+    Object.entries(values).map(([limit, value]) => [`${limit} of ${pattern}`, value] as const),
+  );
+  return new Map(limits);
+}
+
+const loginOptions = { ...natsOptions, servers: serveOptions.servers };
+const DIAL_TIMEOUT_MS = 5_000;
+
+/**
+ * Tries a node's new NATS login before it replaces the installed one. It stops only a login that does worse, so an
+ * outage or an expired certificate blocks no repair.
+ * Returns notes for the operator, or throws.
+ */
+export async function checkNewLogin(installation: Installation): Promise<readonly string[]> {
+  const { flagsBefore, flagsAfter, changedElsewhere, name } = installation;
+  const differs = (flag: string): boolean => flagsBefore[flag] !== flagsAfter[flag];
+  if (!flagsAfter['servers'] || !Object.keys(loginOptions).some(differs)) return [];
+  const [after, before] = await Promise.all([trialsOf(flagsAfter), trialsOf(flagsBefore)]);
+  // The nodes get a new password before NATS does.
+  const awaitsReload = differs('nats-password') && !changedElsewhere.includes('nats-password');
+  const isEarly = ({ outcome }: LoginTrial): boolean => awaitsReload && outcome === 'wrong login';
+  const failures = after.filter((trial) => !isAccepted(trial) && !isEarly(trial));
+  const isLockedOut = after.every(({ outcome }) => outcome === 'unreachable') && before.some(isAccepted);
+  const worse = failures.find((trial) => isWorse(trial, before)) ?? (isLockedOut ? failures[0] : undefined);
+  const textOf = ({ server, reason }: LoginTrial) =>
+    `${name} cannot log in ${server && `at ${server} `}with the new files: ${reason}`;
+  if (worse !== undefined) throw new ConfigError(textOf(worse));
+  const notes = failures.map((trial) => `Warning: ${textOf(trial)}`);
+  if (after.some(isEarly)) {
+    notes.push(`NATS does not accept the new password yet. Update all nodes and reload NATS before ${name} restarts.`);
+  }
+  return notes;
+}
+
+async function trialsOf(flags: Flags): Promise<readonly LoginTrial[]> {
+  try {
+    const values = resolveOptions(loginOptions, { flags: { ...flags, 'config-file': undefined }, environment: {} });
+    return await tryLogin({ ...natsAccess(values, values.servers), dial_timeout_ms: DIAL_TIMEOUT_MS });
+  } catch (error) {
+    return [{ server: '', outcome: 'wrong files', reason: errorText(error) }];
+  }
+}
+
+/** A new server is compared with all earlier ones. A server that refuses a password has accepted the TLS files. */
+function isWorse(trial: LoginTrial, before: readonly LoginTrial[]): boolean {
+  const same = before.filter(({ server }) => server === trial.server);
+  const gotFurther = (earlier: LoginTrial): boolean =>
+    isAccepted(earlier) || (earlier.outcome === 'wrong login' && trial.outcome === 'wrong files');
+  return isRefusal(trial) && (same.length > 0 ? same : before).some(gotFurther);
 }

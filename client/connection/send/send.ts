@@ -8,9 +8,12 @@
  */
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import { limits } from '../../../common/limits.js';
-import { declarationOf } from '../../../common/operations/registry.js';
+import { CHUNK_BYTES_MIN } from '../../../common/network/flow-window.js';
+import { declarationOf, type Request } from '../../../common/operations/registry.js';
 import { type BatchRequest, encodeBatch } from '../../../transport/wire/batch.js';
 import { encodeRequest, MESSAGE_BYTES_MAX } from '../../../transport/wire/codec.js';
+import { losesSender } from '../../../transport/wire/origins.js';
+import { BULK_BYTES_MIN } from '../../../transport/wire/piece-headers.js';
 import { Attempt } from '../attempt.js';
 import { bounds, type Call } from '../call.js';
 import { type Destination, subjectOf, subjectPrefixOf } from '../destination.js';
@@ -21,13 +24,9 @@ import { endAttempt } from '../resend.js';
 import type { ConnectionState } from '../state.js';
 import { wholeBytes } from './large-request.js';
 import { refreshIndex } from './log-index.js';
-import { PassingRenewals } from './passing-renewals.js';
 import type { SendQueue } from './send-queue.js';
 import { transmit } from './transmit.js';
 import { type Uplink, Upload } from './uplink.js';
-import { CHUNK_BYTES_MIN } from '../../../common/network/flow-window.js';
-import { BULK_BYTES_MIN } from '../../../transport/wire/piece-headers.js';
-import { losesSender } from '../../../transport/wire/origins.js';
 
 /** How long a call's first attempt may go without a response. See `attemptTimeout`. */
 const ATTEMPT_MS = 1_000;
@@ -256,4 +255,22 @@ function attemptTimeout(call: Call): number {
   const first_ms = hasOtherMembers ? ANY_MEMBER_ATTEMPT_MS : ATTEMPT_MS;
   const for_size_ms = Math.floor(call.bytes / MESSAGE_BYTES_MAX) * ATTEMPT_MS_PER_MESSAGE;
   return Math.min((first_ms + for_size_ms) * 2 ** call.attempts, call.budget_ms / 3);
+}
+
+/**
+ * A renewal may pass its client's earlier requests that wait, unless one of them grants or revokes its lease.
+ * It is given the requests in the order issued.
+ */
+class PassingRenewals {
+  #waitingLeases: Set<bigint> | undefined;
+
+  noteWaiting({ op, body }: Request): void {
+    if (op !== 'lease.grant' && op !== 'lease.revoke') return;
+    this.#waitingLeases ??= new Set();
+    this.#waitingLeases.add(body.id);
+  }
+
+  mayPass({ op, body }: Request): boolean {
+    return op === 'lease.keepalive' && !body.ids.some((id) => this.#waitingLeases?.has(id));
+  }
 }

@@ -8,6 +8,7 @@ import {
   needsLogin,
   NO_MEMORY_FOR_WATCHER,
   QuorateError,
+  revisionTooLarge,
 } from '../../../common/api/errors.js';
 import type { Header } from '../../../common/api/store-types.js';
 import { assignId, NO_WATCH_ID, type WatchCreate, type WatchEvent } from '../../../common/api/watch-types.js';
@@ -22,12 +23,13 @@ import { resultOf, type ServiceContext } from '../service-context.js';
 import type { Service, Streaming, StreamListener } from '../service-types.js';
 import { asQuorateError } from '../status-codes.js';
 import { Turn } from './ordered-responses.js';
-import { addFragment, dropFragments, release, sendEvents } from './watch-events.js';
-import { WatchMemory } from './watch-memory.js';
+import { type Hold, WatchMemory } from './watch-memory.js';
+import { responsesOf, writeChunks } from './watch-responses.js';
 import {
   endIfDone,
   NO_WATCH,
   type Progress,
+  resume,
   sendLatest,
   sendResponse,
   Stream,
@@ -320,4 +322,64 @@ function noteProgress(stream: Stream, watcher: WatcherRecord, header: Header, re
   if (progress.revision < stream.sent_revision) return requestProgress(stream);
   stream.progress = null;
   sendResponse(stream, header, progress.revision, { watch_id: NO_WATCH_ID });
+}
+
+/* ---- a watcher's events. It pauses while its client is behind, or the server lacks memory ---- */
+
+/** The buffer for a client that does not read. Beyond it, watchers pause and later resume where they were. */
+const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Throws if the revision is too large. */
+function addFragment(stream: Stream, watcher: WatcherRecord, revision: number, events: readonly WatchEvent[]): void {
+  const { memory, sender, holds } = stream;
+  if (watcher.arriving === null && sender.unsent_bytes > UNSENT_BYTES_MAX) return pause(stream, watcher);
+  watcher.arriving ??= memory.hold(events);
+  const hold = watcher.arriving;
+  holds.add(hold);
+  memory.add(hold, events);
+  const most = limits.etcd_api_revision_bytes_max;
+  if (hold.revision.bytes > most) throw revisionTooLarge(revision, most, 'watch fewer keys, or without prev_kv');
+  if (!memory.lacksMemoryFor(hold)) return;
+  watcher.watch.pause();
+  memory.waiting.set(watcher, () => watcher.watch.resume());
+}
+
+function dropFragments(stream: Stream, watcher: WatcherRecord): void {
+  if (watcher.arriving !== null) release(stream, watcher.arriving);
+  watcher.arriving = null;
+}
+
+function release({ holds, memory }: Stream, hold: Hold): void {
+  if (!holds.has(hold)) return;
+  holds.delete(hold);
+  memory.release(hold);
+}
+
+function sendEvents(
+  stream: Stream,
+  watcher: WatcherRecord,
+  header: Header,
+  revision: number,
+  events: readonly WatchEvent[],
+): void {
+  const { context, memory, sender } = stream;
+  const { arriving, fragment, id, turn } = watcher;
+  if (arriving !== null) memory.add(arriving, events);
+  const chunks = arriving?.revision.chunks ?? writeChunks(events, context.message_bytes_max);
+  const head = { header: context.header(header, revision), watch_id: id };
+  const responses = responsesOf(head, chunks, fragment ? context.message_bytes_max : Infinity);
+  watcher.arriving = null;
+  stream.sent_revision = Math.max(stream.sent_revision, revision);
+  turn.run(() => {
+    if (arriving !== null) sender.sendLarge(responses, () => release(stream, arriving));
+    else for (const response of responses) sender.sendEvents(response);
+  });
+  if (sender.unsent_bytes > UNSENT_BYTES_MAX || !turn.isOver) pause(stream, watcher);
+}
+
+function pause(stream: Stream, watcher: WatcherRecord): void {
+  if (stream.paused.has(watcher)) return;
+  stream.paused.add(watcher);
+  watcher.watch.pause('unread');
+  if (!watcher.turn.isOver) watcher.turn.run(() => resume(stream, watcher));
 }
