@@ -55,6 +55,9 @@ const LOG_CODES = {
   'nats-refused': 'passing',
   'nats-account-missing': 'lasting',
   'nats-slow-consumer': 'passing',
+  'nats-route-congested': 'passing',
+  'nats-foreign-subscriber': 'passing',
+  'nats-version-old': 'event',
   'certificate-expiring': 'lasting',
   'certificate-expired': 'lasting',
 

@@ -69,8 +69,7 @@ async function examineOnce(link: ClientLink, options: ExamineOptions, clock: Clo
     return unconnected(options, { is_refused: link.trouble?.reason === 'refused', reason });
   }
   const streams = [...(link.streams ?? [])].sort();
-  // NATS reports "no responders" on no subject of a stream.
-  if (found.answers.length === 0 && survey.isNatsSilent && streams.length === 0) {
+  if (found.answers.length === 0 && survey.isNatsSilent) {
     link.suspect?.();
     return unconnected(options, { is_refused: false, reason: 'connected, but no answer from the server' });
   }
@@ -85,9 +84,12 @@ async function examineOnce(link: ClientLink, options: ExamineOptions, clock: Clo
   };
   const server_without_routes = link.hasNoRoutes ? link.server : undefined;
   const logins = options.probes && found.has_read ? await survey.tryLogins() : [];
-  const ofNats = { nats, logins, server_without_routes, streams, probes, one_response_subjects };
+  const nats_versions = [versionAt(link)];
+  const ofNats = { nats, nats_versions, logins, server_without_routes, streams, probes, one_response_subjects };
   return { ...unconnected(options, null), ...ofNats, replicas, ...found };
 }
+
+export const versionAt = ({ server = '', serverVersion = '' }: ClientLink) => ({ server, version: serverVersion });
 
 /** Those of the needed subjects on which NATS passes on only the first response. */
 async function oneResponseSubjects(

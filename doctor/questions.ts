@@ -7,6 +7,7 @@ import { DISCOVERY_SUBJECT, type MemberInfo, readMemberInfo } from '../transport
 import type { Operation, Request } from '../transport/ports/client-api.js';
 import { type ClientLink, LinkError } from '../transport/ports/link.js';
 import { decodeAnswer, encodeRequest, headerNames } from '../transport/wire/codec.js';
+import { nextTurn } from '../server/process/clock.js';
 
 export type Reply<Op extends Operation> =
   | { readonly header: Header; readonly body: ResultBody<Op>; readonly error?: undefined }
@@ -33,7 +34,7 @@ export class Questions {
   private readonly open = new Set<(error: LinkError) => void>();
   private ended: LinkError | undefined;
 
-  constructor(private readonly link: Pick<ClientLink, 'stream'>) {}
+  constructor(private readonly link: Pick<ClientLink, 'stream' | 'check'>) {}
 
   get hasEnded(): boolean {
     return this.ended !== undefined;
@@ -60,9 +61,20 @@ export class Questions {
     });
   }
 
-  /** Sends an empty message, which nobody answers. Resolves with what NATS says, or at the end. */
-  knock(subject: string): Promise<LinkError> {
-    return this.send<never>(subject, EMPTY, new Map(), () => undefined);
+  /**
+   * Sends an empty message, which no node answers. Without a subscriber, the server reports "no responders" before its
+   * next pong. `unknown`: no pong has come. A denial counts as `none`, and is not recorded.
+   */
+  async findSubscriber(subject: string): Promise<'subscribed' | 'none' | 'unknown'> {
+    let failure: LinkError | undefined;
+    const sending = this.send<never>(subject, EMPTY, new Map(), () => undefined).then((error) => (failure = error));
+    const pong = this.link.check?.().then(() => true);
+    const hasPong = await Promise.race([sending.then(() => false), ...(pong ? [pong.catch(() => false)] : [])]);
+    // A denial takes a longer way through nats.js than a pong.
+    if (hasPong) await nextTurn();
+    this.denied.delete(subject);
+    if (failure !== undefined && !failedFor(failure, 'timeout')) return 'none';
+    return hasPong ? 'subscribed' : 'unknown';
   }
 
   /** Tries whether NATS lets this client publish there. A member answers a probe without reading it. */

@@ -3,7 +3,7 @@ import { isMemberName } from '../common/api/members.js';
 import type { Clock } from '../common/base/clock.js';
 import { mergeTraffic } from '../common/traffic/top.js';
 import type { ClientLink } from '../transport/ports/link.js';
-import { clusterSubject, joinSubject, leaderlessSubject, memberSubject } from '../transport/subjects.js';
+import { clusterSubject, joinSubject, leaderlessSubject, memberSubject, nobodySubject } from '../transport/subjects.js';
 import { formatClusterId } from '../transport/wire/codec.js';
 import { DISCOVERY_SUBJECT } from '../transport/wire/member-info.js';
 import { pause, within } from '../server/process/clock.js';
@@ -19,14 +19,11 @@ export interface SurveyOptions extends Credentials {
   readonly root?: string | undefined;
 }
 
-/** No member has this name, so a NATS server that works reports "no responders" at once. */
-const NOBODY = '.nobody';
-
 /** Longer than a member waits for a NATS server. */
 const LOGINS_MS = 2_500;
 
 export class Survey {
-  isNatsSilent = false;
+  isNatsSilent = true;
   private readonly questions: Questions;
   private readonly check: ReadCheck;
   private readonly root: string;
@@ -39,6 +36,7 @@ export class Survey {
   private readonly otherClusters = new Set<string>();
   private hasWaitingNodes = false;
   private hasSilentSubscribers = false;
+  private hasForeignSubscriber = false;
 
   constructor(
     private readonly link: ClientLink,
@@ -53,7 +51,8 @@ export class Survey {
   /** Resolves when all members have answered, or soon after `end`. */
   async run(discovery_ms: number): Promise<void> {
     const discovery = within(discovery_ms, this.discoverMembers(), this.clock);
-    const search = Promise.all([discovery, this.checkNats(), this.findAnyMember()]);
+    const natsChecked = this.checkNats();
+    const search = Promise.all([discovery, natsChecked, this.findAnyMember()]);
     void this.check.start((op) => ({ subject: clusterSubject(this.root, op) }));
 
     await Promise.race([this.firstMemberFound.promise, search]);
@@ -63,8 +62,9 @@ export class Survey {
     await this.check.decided.promise;
     await this.finishVisits();
 
-    const isNobodyThere = this.started.size === 0 && !this.hasSilentSubscribers && this.questions.denied.size === 0;
-    if (isNobodyThere) await this.findWaitingNodes();
+    await natsChecked;
+    const isAnybodyThere = this.started.size > 0 || this.hasSilentSubscribers || this.hasForeignSubscriber;
+    if (!isAnybodyThere && this.questions.denied.size === 0) await this.findWaitingNodes();
   }
 
   end(): void {
@@ -95,7 +95,8 @@ export class Survey {
       answers: answers.sort((a, b) => a.status.name.localeCompare(b.status.name)),
       unresponsive: unresponsive.map(([name, error]) => ({ name, reason: error.message })),
       disconnected: failures.filter(([, error]) => failedFor(error, 'noResponders')).map(([name]) => name),
-      has_silent_subscribers: this.hasSilentSubscribers,
+      has_silent_subscribers: this.hasSilentSubscribers && !this.hasForeignSubscriber,
+      has_foreign_subscriber: this.hasForeignSubscriber,
       has_waiting_nodes: this.hasWaitingNodes,
       has_read: check.hasRead,
       has_commits: finished.some(({ hasCommits }) => hasCommits),
@@ -188,31 +189,16 @@ export class Survey {
     for (const visit of this.started.values()) await visit;
   }
 
+  /** Resolves when the server has responded, or at the end. */
   private async checkNats(): Promise<void> {
-    this.isNatsSilent = !(await this.isNatsAnswering());
+    const outcome = await this.questions.findSubscriber(nobodySubject(this.root));
+    this.isNatsSilent = outcome === 'unknown';
+    this.hasForeignSubscriber = outcome === 'subscribed';
   }
 
-  private async isNatsAnswering(): Promise<boolean> {
-    const subject = memberSubject(this.root, NOBODY, 'maintenance.status');
-    const { error } = await this.questions.request('maintenance.status', {}, { subject });
-    this.questions.denied.delete(subject);
-    return !failedFor(error, 'timeout');
-  }
-
-  /**
-   * A node that is in no cluster answers no client, but subscribes to the join subject. Without a subscriber, NATS
-   * reports "no responders" before it answers the next request.
-   */
+  /** A node that is in no cluster answers no client, but subscribes to the join subject. */
   private async findWaitingNodes(): Promise<void> {
     const subject = joinSubject(this.options.cluster, 'join.request');
-    let hasSubscriber = true;
-    void this.questions.knock(subject).then((error) => {
-      hasSubscriber = failedFor(error, 'timeout');
-    });
-    const isAnswering = await this.isNatsAnswering();
-    // A denial takes a longer way through nats.js than an answer.
-    await new Promise<void>((resolve) => this.clock.soon(resolve));
-    this.questions.denied.delete(subject);
-    this.hasWaitingNodes = hasSubscriber && isAnswering;
+    this.hasWaitingNodes = (await this.questions.findSubscriber(subject)) === 'subscribed';
   }
 }

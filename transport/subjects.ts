@@ -77,6 +77,9 @@ export const memberPrefix = (cluster: string, member: string): string => `${clus
 export const memberSubject = (cluster: string, member: string, endpoint: Endpoint): string =>
   `${memberPrefix(cluster, member)}${endpoint}`;
 
+/** No member has this name, so only a foreign wildcard subscription matches. */
+export const nobodySubject = (cluster: string): string => memberSubject(cluster, '.nobody', 'maintenance.status');
+
 /** A session: takes further messages for a stream, a large answer or a request in pieces, at the member that has it. */
 export const watchSubject = (cluster: string, member: string, session: string): string =>
   `${memberPrefix(cluster, member)}watch.${session}`;

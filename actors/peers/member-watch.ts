@@ -26,6 +26,8 @@ interface Watched {
   /** The heartbeat whose round trip is being measured; `due`: the next one will be. */
   timed: { readonly round: Round; readonly sent_ms: number } | 'due' | null;
   round_trips_ms: number[];
+  /** The shortest round trip ever. */
+  least_ms: number;
   /** Its boot epoch, or 0 if unknown. Each change is a restart. */
   epoch: number;
   restarts_ms: number[];
@@ -103,6 +105,19 @@ export class MemberWatch {
     return this.#awake_ms - (this.#watched.get(id)?.received_ms ?? this.#awake_ms);
   }
 
+  /**
+   * A member has just fallen silent, or its heartbeats take much longer than they did. One that stays silent does not
+   * count, because it may be down for days.
+   */
+  isAnyLate(): boolean {
+    const late_ms = this.election_ms / 2;
+    return [...this.#watched.values()].some(({ received_ms, round_trips_ms, least_ms }) => {
+      const silent_ms = this.#awake_ms - received_ms;
+      if (silent_ms > SILENT_TIMEOUTS * this.election_ms) return false;
+      return silent_ms > late_ms || (round_trips_ms.at(-1) ?? 0) - least_ms > late_ms;
+    });
+  }
+
   report(leading: RaftContext | undefined): MemberReport['members'] {
     if (this.#status === null) return [];
     const { configuration } = this.#status;
@@ -130,7 +145,9 @@ export class MemberWatch {
     watched.timed = null;
     // The response to the timed heartbeat was lost.
     if (round > timed.round) return;
-    watched.round_trips_ms.push(this.ports.clock.now_ms() - timed.sent_ms);
+    const round_trip_ms = this.ports.clock.now_ms() - timed.sent_ms;
+    watched.round_trips_ms.push(round_trip_ms);
+    watched.least_ms = Math.min(watched.least_ms, round_trip_ms);
     if (watched.round_trips_ms.length > ROUND_TRIPS_KEPT) watched.round_trips_ms.shift();
   }
 
@@ -206,6 +223,7 @@ const newWatched = (member: Member, received_ms: number): Watched => ({
   awaitedCommit: null,
   timed: null,
   round_trips_ms: [],
+  least_ms: Infinity,
   epoch: 0,
   restarts_ms: [],
 });

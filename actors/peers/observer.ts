@@ -12,6 +12,7 @@ import { CatchUpLog } from './catch-up-log.js';
 import { Departures } from './departures.js';
 import { MemberWatch } from './member-watch.js';
 import { Resignations } from './resignations.js';
+import { NeighbourLog } from './neighbour-log.js';
 import { RoleLog } from './role-log.js';
 import { StallLog } from './stall-log.js';
 
@@ -31,6 +32,7 @@ export class Observer {
   readonly #departures: Departures;
   readonly #roles: RoleLog;
   readonly #renewals: SubscriptionRenewals;
+  readonly #neighbours: NeighbourLog | undefined;
   readonly #stalls: StallLog;
   readonly #catchUp: CatchUpLog;
   /** When each name was last claimed by a frame with a bad signature. */
@@ -48,6 +50,8 @@ export class Observer {
     this.#members = new MemberWatch(ports, self.member.id, election_ms);
     this.#departures = new Departures(ports, self.member.id, election_ms, (id) => this.#members.silent_ms(id));
     this.#roles = new RoleLog(ports, election_ms);
+    const { neighbours } = ports.peers;
+    if (neighbours !== undefined && !settings.own_nats) this.#neighbours = new NeighbourLog(ports, neighbours);
     this.#stalls = new StallLog(ports, election_ms);
     this.#catchUp = new CatchUpLog(ports);
     this.resignations = new Resignations(ports, self.member);
@@ -104,6 +108,7 @@ export class Observer {
     const { election_ticks, tick_ms } = this.node.settings;
     const response_ms = this.#status?.role === 'leader' ? (election_ticks * tick_ms) / 2 : Infinity;
     this.#renewals.noteMissing(this.#members.silentCount, response_ms);
+    this.#neighbours?.tick(this.#members.isAnyLate(), this.#leading()?.hardState.commitIndex);
   }
 
   report(): MemberObservations {

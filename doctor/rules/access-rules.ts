@@ -48,13 +48,13 @@ const muteCluster: Rule = ({ unresponsive, cluster_name }) =>
     ],
   });
 
-const noCluster: Rule = ({ has_waiting_nodes, cluster_name, servers, other_clusters }) => {
+const noCluster: Rule = ({ has_waiting_nodes, has_foreign_subscriber, cluster_name, servers, other_clusters }) => {
   if (has_waiting_nodes) {
     const remedy = [
       'Start every node in --initial-members, each with the same list and the same peer key.',
       DIAGNOSE_NODE,
       'If they were members before, check that each has its old --data-dir, and that its volume is mounted.',
-      'Check that NATS allows their subscriptions (docs/access.md).',
+      'Check that every NATS server has their account, and allows their subscriptions (docs/access.md).',
     ];
     const evidence = ['They are waiting for each other, and none responds as a member.'];
     return down('not-formed', 'Nodes are running, but have not formed a cluster.', { evidence, remedy });
@@ -62,8 +62,9 @@ const noCluster: Rule = ({ has_waiting_nodes, cluster_name, servers, other_clust
   const [other] = other_clusters ?? [];
   const seen = `Other clusters found there: ${other_clusters?.join(', ') || 'none'}.`;
   const unseen = 'Other clusters cannot be listed: this client may not publish to $SRV.INFO.quorate.';
+  const hidden = 'NATS does not report "no responders" here, so the nodes may be stopped, paused or still waiting.';
   return down('no-such-cluster', `No member of "${cluster_name}" responds at ${servers}.`, {
-    evidence: [other_clusters === null ? unseen : seen],
+    evidence: [other_clusters === null ? unseen : seen, ...(has_foreign_subscriber ? [hidden] : [])],
     remedy: [
       ...(other === undefined ? [] : [`If you meant another one, run \`quoratectl doctor --cluster-name ${other}\`.`]),
       'Start the nodes.',

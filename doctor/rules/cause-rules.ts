@@ -37,6 +37,7 @@ export const refusedByNats: Rule = (view) => {
   const remedy = [
     `Fix the ${cause} of the NATS user of ${listed(members)} (docs/access.md).`,
     'Reload NATS. The nodes retry automatically.',
+    ...(isLogin ? [] : ['If a leaf node lies between you and the nodes, check its deny lists.']),
   ];
   return warning('missing-permission', what, { members, evidence, remedy });
 };

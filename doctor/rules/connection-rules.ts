@@ -5,6 +5,7 @@ export const LONGER_TIMEOUTS = 'On a slow network or a busy machine, raise --dia
 export const OVERLOADED = 'Run `quoratectl top --command-timeout 30s` to see whether a client overloads the cluster.';
 export const DIAGNOSE_NODE = 'If a node exits or hangs, run `quoratectl doctor --data-dir DIR` on its machine.';
 
+const CHECK_CALLOUT = 'If NATS uses an auth callout, check that its service responds.';
 const CHECK_CLOCK = "If its dates are right, correct this machine's clock.";
 
 /** The first row that fits counts. The texts are those of transport/nats/errors.ts, of OpenSSL and of NATS. */
@@ -29,7 +30,7 @@ const REFUSALS: readonly (readonly [reason: RegExp, what: string, ...remedy: str
   [
     /maximum .*exceeded|too many connections/i,
     'has reached one of its limits',
-    'Raise that limit (such as max_connections) and reload NATS, or stop the clients that use it up.',
+    'Raise that limit (such as max_connections) and reload NATS, or find out which clients use it up.',
   ],
 ];
 
@@ -59,7 +60,7 @@ export const noConnection: Rule = ({ no_connection, servers, local }) => {
       : 'Start a NATS server there, or correct --servers. `quorate up` starts a local cluster.',
     ...(local === undefined ? ['If the node runs its own NATS server, start the node and pass --data-dir.'] : []),
     ...(/no answer/.test(reason)
-      ? ['If the server is running, check that it is not paused or behind a firewall.', LONGER_TIMEOUTS]
+      ? ['If the server is running, check that it is not paused or behind a firewall.', CHECK_CALLOUT, LONGER_TIMEOUTS]
       : []),
   ];
   return down('nats-unreachable', `No NATS server responds at ${servers}.`, { evidence, remedy });

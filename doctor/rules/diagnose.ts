@@ -14,6 +14,7 @@ import { busiestClient } from './load-rules.js';
 import { memberRules } from './member-rules.js';
 import { loggedLines, pastEvents } from './logged.js';
 import { natsRules } from './nats-rules.js';
+import { neighbourRules } from './neighbour-rules.js';
 import { largestPrefixes } from './quota-rules.js';
 import { isAtSite, replicaFacts, replicaRules, siteFacts, siteVerdict } from './replica-rules.js';
 import { resourceRules } from './resource-rules.js';
@@ -34,7 +35,9 @@ export function diagnose(examination: Examination): Diagnosis {
   const view = viewOf(examination);
   const hasAnswers = view.answers.length > 0;
   const withoutAnswers = isAtSite(view) ? [] : [unreached];
-  const all = [...(hasAnswers ? rules : withoutAnswers), ...replicaRules, ...natsRules].flatMap((rule) => rule(view));
+  const all = [...(hasAnswers ? rules : withoutAnswers), ...replicaRules, ...natsRules, ...neighbourRules].flatMap(
+    (rule) => rule(view),
+  );
   const ranked = all.map(printableFinding).sort((a, b) => rankOf(b) - rankOf(a));
   const findings = ranked.filter(isProblem);
   const notes = ranked.filter((finding) => !isProblem(finding));
@@ -57,7 +60,7 @@ const isBusyClient = ({ kind }: Finding): boolean => kind === 'busy-client' || k
 /** A cause comes before what it causes: stalled disks before a missing leader, a flood before a slow member. */
 function rankOf(finding: Finding): number {
   if (finding.severity === 'down') return finding.kind === 'slow-disk' ? 3 : 2;
-  return isBusyClient(finding) ? 1 : 0;
+  return isBusyClient(finding) || finding.kind === 'congested-route' ? 1 : 0;
 }
 
 const isDangerous = (step: string): boolean => step.startsWith(DANGER);

@@ -3,6 +3,7 @@ import type { StatusResult } from '../../common/operations/status.js';
 import { durationText, roundTripText } from '../../common/text/durations.js';
 import { natsServerText } from '../../common/text/nats-server.js';
 import { type ClusterView, type Rule, warning } from './cluster-view.js';
+import { isCongested } from './neighbour-rules.js';
 
 /** Zones of one region are nearer than this. */
 const FAR_SERVER_MS = 10;
@@ -34,9 +35,10 @@ export const farServer: Rule = ({ own }) =>
   });
 
 /** Judges only the part of a round trip that neither event loops nor far servers explain. */
-export const slowLink: Rule = ({ members, own, leader, absent, election_timeout_ms }) =>
-  members.flatMap((member) => {
-    if (leader === undefined || absent.includes(member)) return [];
+export const slowLink: Rule = (view) =>
+  view.members.flatMap((member) => {
+    const { own, leader, absent, election_timeout_ms } = view;
+    if (leader === undefined || absent.includes(member) || isCongested(view)) return [];
     const { id, name, round_trip_ms = 0 } = member;
     const status = own.find((answer) => answer.id === id)?.status;
     const explained_ms = lateMs(status) + detourMs(status) + lateMs(leader.status) + detourMs(leader.status);

@@ -49,6 +49,13 @@ export interface MemberAnswer {
   readonly clock_offset_ms: number;
 }
 
+/** Requests for the member wait between two NATS servers. It is connected to `to`. */
+export interface CongestedRoute {
+  readonly member: string;
+  readonly from: string;
+  readonly to: string;
+}
+
 export interface Examination {
   readonly cluster_name: string;
   /** The NATS addresses that were dialled, without secrets. */
@@ -61,6 +68,12 @@ export interface Examination {
   readonly server_without_routes?: string | undefined;
   /** The NATS servers at which nobody serves the cluster's subjects, while a member does at another. */
   readonly cut_off_servers?: readonly string[];
+  readonly congested_routes?: readonly CongestedRoute[];
+  /** The NATS servers that reject the caller's login, which another has accepted. */
+  readonly rejecting_servers?: readonly string[];
+  readonly nats_versions?: readonly { readonly server: string; readonly version: string }[];
+  /** Something else subscribes to the cluster's subjects, so silence there does not show that a node runs. */
+  readonly has_foreign_subscriber?: boolean;
   /** Those of `servers` whose port is closed, or whose name does not resolve. */
   readonly dead_servers?: readonly string[];
   /** The members' new logins at the NATS servers that they list, if they were tried. */

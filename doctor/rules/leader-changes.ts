@@ -16,7 +16,7 @@ const remedies: Readonly<Record<Departure['why'], string>> = {
   'disk stood still': 'Move the data directory to a dedicated or faster disk.',
   'event loop late': 'Give the process more CPU or memory, and check that it is not paused or swapping.',
   'lost NATS': "Check the NATS servers, and the member's connection to them.",
-  'lost its quorum': 'Check the network between the members, and between their NATS servers.',
+  'lost its quorum': 'Check the network between the members, and whether a NATS route was congested.',
   'fell silent': 'The leader froze, or lost its network or power. Check its machine.',
 };
 

@@ -8,6 +8,7 @@ import { durationText } from '../../common/text/durations.js';
 import { type ClusterView, highest, type Reported, type Rule, warning } from './cluster-view.js';
 import { OVERLOADED } from './connection-rules.js';
 import type { MemberAnswer } from './examination.js';
+import { hasHeavyTraffic, isCongested } from './neighbour-rules.js';
 
 /** A lighter load does not explain a slow cluster. Loads are in the unit of `costOf`. */
 const HEAVY_LOAD = 500;
@@ -114,7 +115,7 @@ export const busyClient =
   (symptoms: readonly Rule[]): Rule =>
   (view) => {
     const { top } = view;
-    if (hasOverload(view)) return [];
+    if (hasOverload(view) || (isCongested(view) && !hasHeavyTraffic(view))) return [];
     if (view.is_serving && (view.is_unfinished || !view.has_read)) return tooBusy;
     if (top === undefined || (costOf(top.total) < HEAVY_LOAD && top.total.watchers < MANY_WATCHERS)) return [];
     const delays = delaysOf(view);

@@ -58,10 +58,12 @@ export function lineOf({ name, age_ms, text, details }: Logged): string {
   return details === '' ? line : `${line} (${details})`;
 }
 
+export const sentenceOf = (advice: string): string => `${advice.charAt(0).toUpperCase()}${advice.slice(1)}.`;
+
 /** The `do` fields of these lines, as sentences. */
 export function adviceIn(warnings: readonly LoggedWarning[]): string[] {
   const all = warnings.map(({ advice }) => advice).filter((advice) => advice !== '');
-  return [...new Set(all)].map((advice) => `${advice.charAt(0).toUpperCase()}${advice.slice(1)}.`);
+  return [...new Set(all)].map(sentenceOf);
 }
 
 /** From the members' reports, and from the caller's data directory if its node runs and gave no report. */

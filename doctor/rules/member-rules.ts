@@ -14,6 +14,8 @@ const RESTARTS_MIN = 3;
 function wayBack(view: ClusterView, name: string): readonly string[] {
   const causes = causesOf(view).filter(({ members }) => members.includes(name));
   if (causes.length > 0) return causes.map(({ kind }) => `Follow the steps under [${kind}].`);
+  if (view.congested_routes?.some(({ member }) => member === name))
+    return ['Follow the steps under [congested-route].'];
   const isBeingReplaced = namesOf(view.members).filter((each) => each === name).length > 1;
   if (isBeingReplaced) return [`Wait: this member is removed once the new ${name} has caught up.`];
   const isOutside = waitingNode(view).some(({ kind, members }) => kind === 'not-formed' && members.includes(name));

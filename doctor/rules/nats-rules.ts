@@ -3,12 +3,12 @@ import { isRefusal } from '../../common/operations/status.js';
 import { DANGER, note, type Rule, warning } from './cluster-view.js';
 import type { Examination } from './examination.js';
 
-const CHECK_ROUTES = ["Read that server's log.", 'Check its routes, its route password and the network.'];
+const CHECK_ROUTES = ["Read that server's log.", 'Check its routes, its route password, its accounts and the network.'];
 
 const cutOffServers: Rule = ({ cut_off_servers = [] }) =>
   cut_off_servers.flatMap((server) =>
     warning('cut-off-server', `The NATS server ${server} is cut off from the cluster.`, {
-      evidence: ['It reports "no responders" for requests that succeed through another server.'],
+      evidence: ['Requests that succeed through another server reach no member through this one.'],
       remedy: CHECK_ROUTES,
     }),
   );

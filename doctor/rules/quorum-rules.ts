@@ -14,6 +14,7 @@ import {
 } from './cluster-view.js';
 import { DIAGNOSE_NODE, OVERLOADED } from './connection-rules.js';
 import type { Finding } from './examination.js';
+import { isCongested } from './neighbour-rules.js';
 import { peerPorts } from './node-rules.js';
 import { disksThatStopWrites } from './resource-rules.js';
 
@@ -38,7 +39,8 @@ export function whyAbsent(view: ClusterView, name: string): string {
   const hasAnswered = view.own.some(({ status }) => status.name === name);
   if (hasAnswered) return `${name} responds to this client, but its messages do not reach the leader.`;
   if (view.disconnected.includes(name)) return `${name} is not connected to NATS as a member, as seen from here.`;
-  return `${name} did not return its status. It may be paused or overloaded.`;
+  const stopped = view.has_foreign_subscriber ? 'stopped, ' : '';
+  return `${name} did not return its status. It may be ${stopped}paused or overloaded.`;
 }
 
 /**
@@ -64,6 +66,7 @@ const rolesOf = ({ own }: ClusterView): string[] =>
 /** The first step of each cause that was seen. The causes are findings too, and have the rest. */
 function curesOf(view: ClusterView): string[] {
   const firstSteps = [...causesOf(view), ...refusedPeer(view)].flatMap(({ remedy }) => remedy.slice(0, 1));
+  if (isCongested(view)) firstSteps.push('Follow the steps under [congested-route].');
   const disks = disksThatStopWrites(view);
   if (disks.length > 0) firstSteps.push(`Check the disk of ${listed(disks)}: votes and writes both wait for it.`);
   return [...new Set(firstSteps)];

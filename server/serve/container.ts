@@ -26,6 +26,7 @@ import { NatsClientApi } from '../../transport/nats/client-api.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { NatsPeers, type NatsSettings } from '../../transport/nats/peers.js';
 import type { PeerTransport } from '../../transport/ports/peers.js';
+import { hasCredentials } from '../options/nats-options.js';
 import { openSecrets } from '../auth/secrets.js';
 import { openRuntimeStats } from '../metrics/runtime.js';
 import { blockThread, realClock, realRandom } from '../process/clock.js';
@@ -163,6 +164,7 @@ const natsSettings = (
   budgets: messageBudgets,
   isMemoryScarce,
   version: settings.version,
+  may_send_requests: !hasCredentials(connection),
 });
 
 /** Blocks the thread instead of stopping the process, which could not resume itself. */

@@ -15,6 +15,7 @@ import {
   JOIN_ROUTES,
   type JoinRoute,
   joinSubject,
+  nobodySubject,
   peerSubject,
   probeSubject,
 } from '../subjects.js';
@@ -24,6 +25,7 @@ import { NodeConnection } from './connection/node-connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { poolOf } from './dial/server-pool.js';
 import { guarded, isNoResponders, sharedSubject } from './messages.js';
+import { NatsNeighbours } from './neighbours.js';
 
 /** What a node's NATS adapters are given. */
 export interface NatsSettings {
@@ -40,12 +42,15 @@ export interface NatsSettings {
   readonly isMemoryScarce?: () => boolean;
   /** Quorate's version, as service discovery shows it. */
   readonly version: string;
+  /** The node's NATS login is known to allow requests to the cluster. */
+  readonly may_send_requests?: boolean;
 }
 
 /** A server that has just started reports "no responders" until its routes are up. */
 const ROUTES_UP_MS = 250;
 
 export class NatsPeers extends PeerProtocol {
+  neighbours: NatsNeighbours | undefined;
   private connections: Record<Channel, NodeConnection> | null = null;
   /** The reply subjects of `probeMember` are this one, followed by the probe's number. */
   private replyPrefix = '';
@@ -65,6 +70,12 @@ export class NatsPeers extends PeerProtocol {
       bulk: this.connectionFor('bulk', self, handlers, waiting),
       snapshot: this.connectionFor('snapshot', self, handlers, waiting),
     };
+    const subjects = {
+      own: `${this.replyPrefix}route`,
+      unused: probeSubject(self.cluster_name, self.member.id, 'control', nuid.next()),
+      unused_request: this.settings.may_send_requests ? nobodySubject(self.cluster_name) : undefined,
+    };
+    this.neighbours = new NatsNeighbours(this.connections.control.connection, subjects, this.clock);
     try {
       await Promise.all(Object.values(this.connections).map((connection) => connection.open()));
     } catch (error) {

@@ -36,6 +36,7 @@ export interface ClientLink {
   readonly hasNoRoutes?: boolean;
   /** The server as `host:port`, if the link has dialled it. */
   readonly server?: string | undefined;
+  readonly serverVersion?: string;
   /** It has dialled a server that is none of the given ones, which may be part of another system. */
   readonly isAtAnnouncedServer?: boolean;
   /** The JetStream streams that have stored a request of this link. */

@@ -5,6 +5,7 @@ export interface NatsConnectionLike {
   readonly info?:
     | {
         readonly max_payload: number;
+        readonly version?: string | undefined;
         readonly auth_required?: boolean | undefined;
         readonly tls_verify?: boolean | undefined;
         readonly client_ip?: string | undefined;

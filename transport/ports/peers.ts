@@ -134,6 +134,24 @@ export interface PeerMeters {
   readonly links: readonly LinkMeters[];
 }
 
+/** It receives messages on a `subject` that Quorate does not use. */
+export interface ForeignSubscriber {
+  readonly subject: string;
+  /** The name of a JetStream stream. */
+  readonly stream?: string | undefined;
+}
+
+/** Tests for what other users of NATS do to this node. None rejects. */
+export interface Neighbours {
+  /** Empty without a connection. */
+  readonly serverVersion: string;
+  /** Sent and received by this process's present connections. */
+  readonly transferred_bytes: number;
+  findSubscriber(): Promise<ForeignSubscriber | undefined>;
+  /** The other servers whose route to this node's server holds messages back. It logs in at each. */
+  findCongestedRoutes(): Promise<readonly string[]>;
+}
+
 /**
  * Messages between members. Delivery is at most once, in any order. [safety] A receiver drops a frame that is of
  * another cluster, is for or from another identity, has an epoch lower than the highest seen, answers an earlier epoch
@@ -182,6 +200,8 @@ export interface PeerTransport {
   readonly meters: PeerMeters;
   /** The XState actors of all the node's connections to NATS, for the inspector. */
   readonly charts?: readonly object[];
+  /** Set once it is open, if it runs on NATS. */
+  readonly neighbours?: Neighbours | undefined;
   /** The server that carries the heartbeats; null while there is none. */
   readonly natsServer: NatsServerStatus | null;
   close(): Promise<void>;

@@ -3,6 +3,7 @@
  * then the announced ones. All its connections share one pool, so they use one server: the failure of another then does
  * not touch it.
  */
+import type { NatsConnection } from 'nats';
 import { randomInt } from 'node:crypto';
 import { isIP } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -47,6 +48,7 @@ export interface Dial {
 /** A connection, as its pool and the pool's other connections see it. */
 export interface PoolUser {
   readonly chart: object;
+  readonly nats: Pick<NatsConnection, 'stats'> | undefined;
   readonly server: Server | undefined;
   /** It can test a nearer server. */
   readonly mayMove: boolean;

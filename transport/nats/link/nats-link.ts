@@ -142,6 +142,10 @@ export class NatsLink extends BaseLink {
     return this.nats?.info?.max_payload ?? 0;
   }
 
+  get serverVersion(): string {
+    return this.nats?.info?.version ?? '';
+  }
+
   get isOpenToAll(): boolean {
     const info = this.nats?.info;
     return info !== undefined && info.auth_required !== true && info.tls_verify !== true;
