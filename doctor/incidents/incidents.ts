@@ -20,7 +20,8 @@ const SYMPTOMS = [
   /^(slow-request (?!.*a lot of data)|slow-sync|event-loop-stalled)/,
   /^(role-|leader-|waiting-|nats-slow-consumer|recovered NATS|other drill requested)/,
 ];
-const ROUTINE = /^(role-changed|leader-elected|recovered|peer-unreachable|waiting-.*|first-inspection)$/;
+const ROUTINE =
+  /^(nats-version-old|role-changed|leader-elected|recovered|peer-unreachable|waiting-.*|first-inspection)$/;
 
 /** What is left out last has the highest weight. */
 export const WEIGHT = { routine: 0, slow: 1, other: 2, disruption: 3, loss: 4 } as const;

@@ -1,0 +1,32 @@
+/** What other users of NATS do is a warning only while the cluster suffers from it. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { diagnose } from '../../doctor/rules/diagnose.js';
+import { type Changes, examined } from './examined.js';
+
+function kindsOf(changes: Changes) {
+  const { findings, notes = [] } = diagnose(examined(changes));
+  return { findings: findings.map(({ kind }) => kind), notes: notes.map(({ kind }) => kind) };
+}
+
+test('a NATS server before 2.10.26 is a note', () => {
+  const at = (version: string) => kindsOf({ top: { nats_versions: [{ server: 'a:4222', version }] } });
+  for (const old of ['2.9.10', '2.10.9', '2.10.25']) {
+    assert.deepEqual(at(old), { findings: [], notes: ['old-nats-server'] }, old);
+  }
+  for (const recent of ['2.10.26', '2.11.0-RC.1', '3.0.0', '']) assert.deepEqual(at(recent).notes, [], recent);
+});
+
+test('a server that rejects the login is a note', () => {
+  assert.deepEqual(kindsOf({ top: { rejecting_servers: ['c:4222'] } }), { findings: [], notes: ['missing-account'] });
+});
+
+test('a logged congestion explains a slow leader only while it is fresh', () => {
+  const logged = (age_ms: number) => ({
+    n1: { warnings: [{ age_ms, code: 'nats-route-congested', member: '', text: '', details: '', advice: '' }] },
+  });
+  const top = { is_unfinished: true };
+  assert.deepEqual(kindsOf({ reports: logged(2_000) }), { findings: [], notes: ['congested-route'] });
+  assert.deepEqual(kindsOf({ reports: logged(2_000), top }), { findings: ['congested-route'], notes: [] });
+  assert.deepEqual(kindsOf({ reports: logged(60_000), top }).findings, ['busy-client']);
+});
