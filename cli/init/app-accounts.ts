@@ -9,12 +9,10 @@ import { natsString } from '../../server/nats-server/config.js';
 import { beatSubject, eventSubject, OPERATIONS, replicasSubject, leaderlessSubject } from '../../transport/subjects.js';
 import type { File } from './folder/writing.js';
 import { FIND_MEMBERS, USERS_FILE } from './nats-users.js';
+import type { AppAccounts } from './options.js';
 import type { Cluster } from './plan.js';
 import { inFolder, type Step } from './steps.js';
 import { warn } from './warnings.js';
-
-/** The NATS account of each application. */
-export type AppAccounts = ReadonlyMap<string, string>;
 
 export const importsPath = (app: string): string => `quorate-imports-${app}.conf`;
 

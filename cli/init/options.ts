@@ -60,7 +60,10 @@ export const perNodeOptions = {
   'peer-trusted-ca-file': serveOptions['peer-trusted-ca-file'],
 } satisfies Options;
 
-const appAccounts: Kind<ReadonlyMap<string, string>> = {
+/** The NATS account of each application. */
+export type AppAccounts = ReadonlyMap<string, string>;
+
+const appAccounts: Kind<AppAccounts> = {
   placeholder: 'app=account',
   takes: 'applications with their NATS accounts, such as orders=shop,billing=finance',
   read: (text) => {

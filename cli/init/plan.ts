@@ -6,10 +6,9 @@ import { collectTexts, ConfigError, type Given, resolveOptions, type Values } fr
 import { hostAndPort, isRoutable } from '../../server/options/own-nats-options.js';
 import { listenAddressOf } from '../../server/process/listen.js';
 import { secretsIn } from '../../transport/nats/server-urls.js';
-import type { AppAccounts } from './app-accounts.js';
 import { defaultSpace } from './limits.js';
 import { checkAppNames, type ClientLogin, type Login, newClient, newLogin, newPeerKey, NODE } from './logins.js';
-import { appOptions, LOCAL_ETCD_URL, perNodeOptions, planOptions, ports } from './options.js';
+import { type AppAccounts, appOptions, LOCAL_ETCD_URL, perNodeOptions, planOptions, ports } from './options.js';
 
 /** Texts by flag. */
 export type Flags = Readonly<Record<string, string>>;

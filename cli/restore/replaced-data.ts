@@ -44,8 +44,8 @@ export async function warnOfLowerRevision(
   const bump = (Math.round((highest.revision - file_revision) / REVISION_JUMP) + 1) * REVISION_JUMP;
   warn(
     `fencing tokens may go down: the restored revision is ${revision}, but the earlier data in ${highest.path} ` +
-      `may reach revision ${highest.revision}.\nIf your clients have seen those revisions, restore every member again ` +
-      `with --bump-revision ${bump} (or QUORATE_BUMP_REVISION, or the Helm chart's restore.bumpRevision), ` +
+      `may reach revision ${highest.revision}.\nIf your clients have seen those revisions, restore every member ` +
+      `again with --bump-revision ${bump} (or QUORATE_BUMP_REVISION, or the Helm chart's restore.bumpRevision), ` +
       'or with the highest number that a member names.',
   );
 }

@@ -1,7 +1,6 @@
 /** Lets applications use the cluster from their own NATS accounts, and ends that again. */
 import {
   accountsIn,
-  type AppAccounts,
   checkAccounts,
   importsFile,
   importsPath,
@@ -12,7 +11,7 @@ import {
 } from '../app-accounts.js';
 import type { ExistingCluster } from '../existing.js';
 import { USERS_FILE } from '../nats-users.js';
-import type { ChangeValues } from '../options.js';
+import type { AppAccounts, ChangeValues } from '../options.js';
 import type { Step } from '../steps.js';
 import { natsSteps, type Outcome } from './outcome.js';
 

@@ -38,7 +38,10 @@ async function* check(installation: Installation, isSkipped: boolean): AsyncGene
     yield* differences(installation);
     if (!isSkipped) yield* await checkNewLogin(installation);
   } catch (error) {
-    if (isSkipped) return yield `Warning: ${errorText(error)}`;
+    if (isSkipped) {
+      yield `Warning: ${errorText(error)}`;
+      return;
+    }
     throw new ConfigError(
       `${errorText(error)}\nNothing was changed. Correct this, and run the script again. ` +
         'To install the files anyway, set QUORATE_SKIP_CHECK=true',
