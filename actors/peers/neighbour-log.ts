@@ -1,4 +1,4 @@
-/** Logs what other users of NATS do to this node. It tests NATS only on a sign of trouble or of use, never when idle. */
+/** Logs what other users of NATS do to this node. It tests NATS only on a sign of trouble or of use. */
 import { ADVICE, isOldNats, LIGHT_BYTES_PER_S } from '../../common/network/neighbours.js';
 import type { Neighbours } from '../../transport/ports/peers.js';
 import type { NodePorts } from '../shared/ports.js';
