@@ -22,7 +22,7 @@ export function isCongested(view: ClusterView): boolean {
 /** The cluster's own clients may be the cause. */
 export const hasHeavyTraffic = (view: ClusterView): boolean => trafficOf(view) >= LIGHT_BYTES_PER_S;
 
-export const congestedRoutes: Rule = (view) => {
+const congestedRoutes: Rule = (view) => {
   const { congested_routes: routes = [] } = view;
   const logged = loggedCongestion(view);
   if (routes.length + logged.length === 0) return [];
