@@ -184,7 +184,8 @@ function endText(trouble: Trouble, was: string): string {
   if (isPlanned(trouble)) return `${was} stopped on request`;
   if (restart?.text.endsWith('killed')) return `${was} killed or lost power`;
   const error = fieldOf(restart, 'error');
-  return `crashed with exit code ${fieldOf(restart, 'exit_code') || 'unknown'}${error && ` (${error})`}`;
+  const code = fieldOf(restart, 'exit_code');
+  return `crashed ${code ? `with exit code ${code}` : 'in the previous run'}${error && ` (${error})`}`;
 }
 
 export function stallText(stall: PastEvent | undefined, time: string): string {
