@@ -2,7 +2,7 @@
 import type { PeerMessage } from '../../common/raft-types.js';
 import type { NodePorts } from '../shared/ports.js';
 
-/** A member that lacks fewer committed entries has only missed what was under way. */
+/** A member that lacks fewer committed entries is not worth a line in the log. */
 const ENTRIES_MIN = 100;
 
 export class CatchUpLog {
@@ -10,7 +10,7 @@ export class CatchUpLog {
 
   constructor(private readonly ports: Pick<NodePorts, 'kv' | 'log' | 'clock' | 'logger'>) {}
 
-  /** Takes only the first entries or snapshot from a leader, because a follower under load is often a little behind. */
+  /** Call it only for a leader's first entries or snapshot. Later, a follower under load is often a little behind. */
   begin(message: Extract<PeerMessage, { readonly type: 'appendEntries' | 'installSnapshot' }>): void {
     const { log, clock, logger } = this.ports;
     const index = message.type === 'appendEntries' ? message.leaderCommit : message.snapshot.index;

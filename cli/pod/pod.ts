@@ -46,9 +46,9 @@ export async function runPod(given: Given): Promise<number> {
     const code = await restoreBackup(pod, { ...given, flags: { ...flags, ...target } }, backup);
     if (code !== exitCodes.stopped) return code;
   }
-  const founds = isNew && (await untilDone(logger, WAITING, () => claimFounding(pod)));
+  const isFounder = isNew && (await untilDone(logger, WAITING, () => claimFounding(pod)));
   const cluster = clusterIn(directory);
-  if (!founds && cluster === undefined) {
+  if (!isFounder && cluster === undefined) {
     logger.warn('this pod has no data: it will join the existing cluster, and not create a second one', {
       cluster: recorded,
       do: `nothing, unless most members have lost their volumes: then see "Restore a backup" in the chart's README`,
@@ -58,10 +58,10 @@ export async function runPod(given: Given): Promise<number> {
   process.off('SIGTERM', exit);
   const entry = {
     join: 'true',
-    'initial-cluster-state': founds ? 'new' : 'existing',
+    'initial-cluster-state': isFounder ? 'new' : 'existing',
     ...(cluster !== undefined && cluster === ownerOf(pod).copy_of && { 'force-new-cluster': cluster }),
   };
-  const companion = companionOf(pod, values, credentialsOf(values, keyFile), founds ? names.length : 0);
+  const companion = companionOf(pod, values, credentialsOf(values, keyFile), isFounder ? names.length : 0);
   return serve({ ...given, flags: { ...flags, ...entry } }, composeNode, companion);
 }
 
@@ -94,7 +94,8 @@ const memberFlags = (names: readonly string[], domain: string | undefined): Give
 
 /**
  * The flags that choose a cluster among the backups in a directory.
- * [safety] Saved values carry the target of an earlier restore, which would bring back an older cluster in silence.
+ * [safety] Helm's saved values may still name the cluster of an earlier restore. An older cluster than the newest is
+ * therefore restored only if `restore.olderThan` confirms it.
  */
 async function targetFlags({ replaces }: Pod, values: PodValues, backup: string): Promise<Given['flags']> {
   if (!existsSync(backup)) {

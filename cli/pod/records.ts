@@ -1,17 +1,22 @@
-/** What Kubernetes records of the cluster. Members write it from their volumes, and empty pods go by it. */
+/**
+ * The cluster's id and credentials, as recorded in Kubernetes. Members copy them there from their volumes. A pod with
+ * an empty volume reads them to decide whether it founds a cluster or joins one.
+ */
 import type { Changes, Entries, Stored } from './kubernetes.js';
 import { UNKNOWN_CLUSTER } from './options.js';
 import { clusterIn, keepOwner, ownerOf } from './owner.js';
 import { type Credentials, NATS_PASSWORD, PEER_KEY } from './secrets.js';
 import { CLUSTER, FOUNDER, type Pod } from './stateful-set.js';
 
-/** The namespace of the volumes. It is recorded before a key is drawn. */
+/** The namespace of the volumes. It is recorded before a peer key is generated. */
 export const NAMESPACE = 'namespace';
-/** Helm has seen that no claims were left when it began this installation, so the kept record is void. */
+/** Helm sets it if an installation finds no volume claims. The `kept` record then describes data that are gone. */
 const NO_CLAIMS = 'installed-without-claims';
 
 export interface Records {
+  /** The record of this installation. */
   readonly state: Entries;
+  /** The record that outlives an installation, as the volumes do. */
   readonly kept: Entries;
   /** The cluster that an empty pod must not found again. */
   readonly cluster: string | undefined;
@@ -19,7 +24,7 @@ export interface Records {
 
 export async function readRecords(pod: Pod, usesKeySecret: boolean): Promise<Records> {
   const { kubernetes } = pod;
-  // [safety] The key is read first, so a key that another pod draws just now is never seen without its namespace.
+  // [safety] The key is read first, so a key that another pod has just generated is seen with its namespace.
   const hasKey = usesKeySecret && Boolean((await kubernetes.peerKey.read())[PEER_KEY]);
   const state = await kubernetes.state.read();
   if (state[NO_CLAIMS] !== undefined) return { state, kept: {}, cluster: state[CLUSTER] ?? ownerOf(pod).cluster };
@@ -30,7 +35,7 @@ export async function readRecords(pod: Pod, usesKeySecret: boolean): Promise<Rec
   return { state, kept, cluster: cluster ?? (isKeyLeftOver ? UNKNOWN_CLUSTER : undefined) };
 }
 
-/** Only a leader replaces what differs. It speaks for a majority of the volumes, and another member for one. */
+/** Any member may add a missing entry. Only the leader overwrites one, because a majority agrees with its volume. */
 const put = (stored: Stored, key: string, value: string, isLeader: boolean): Promise<Entries> =>
   stored.update((found): Changes => (found[key] && !isLeader ? {} : { [key]: value }));
 
@@ -38,8 +43,8 @@ const put = (stored: Stored, key: string, value: string, isLeader: boolean): Pro
 export async function recordCluster(pod: Pod, isLeader: boolean): Promise<void> {
   const cluster = clusterIn(pod.directory);
   if (cluster === undefined) return;
-  // Any member succeeds the cluster that it was told to replace. If that waited for the leader, uninstalling a moment
-  // after a restore would keep the replaced cluster on record, and the next installation would refuse every volume.
+  // Any member may overwrite the id of the cluster that a restore has replaced. If only the leader did, an uninstall
+  // right after the restore would leave the old id on record, and the next installation would refuse every volume.
   await pod.kubernetes.kept.update((found): Changes => {
     const isFree = !found[CLUSTER] || found[CLUSTER] === pod.replaces;
     return isLeader || isFree ? { [CLUSTER]: cluster } : {};
@@ -59,7 +64,7 @@ export async function recordCredentials({ kubernetes }: Pod, own: Credentials, i
   if (own.natsPassword !== undefined) await put(kubernetes.client, NATS_PASSWORD, own.natsPassword, isLeader);
 }
 
-/** For a pod that has the Secret's key, from which the password follows. */
+/** Always overwrites: the caller has derived the password from the peer key that all members share. */
 export async function recordPassword({ kubernetes }: Pod, natsPassword: string | undefined): Promise<void> {
   if (natsPassword !== undefined) await kubernetes.client.update(() => ({ [NATS_PASSWORD]: natsPassword }));
 }

@@ -23,15 +23,16 @@ export type Author = { readonly type: 'member' } | UserPrincipal;
 export interface Command {
   readonly request: RequestId | null;
   /**
-   * [safety] A refusal that the leader decided because it depends on its flags (the quota), or null. The operation is
-   * not carried out and this is its result, unless the request id is already known.
+   * [safety] An error that the leader has chosen, or null. Members may have different flags, such as the quota, so
+   * only the leader checks those. The error replaces the operation, unless the request is a retry of an applied one.
    */
   readonly refused: ErrorName | null;
   readonly operation: CommandBody;
-  /** Absent: anonymous, as in every command of a cluster that never had users. */
+  /** Absent for an anonymous caller. */
   readonly principal?: Author | undefined;
 }
 
+/** By a command's type: the response of the operation whose `toCommand` makes that command. */
 type Responses = {
   [Each in (typeof declarations)[number] as ReturnType<NonNullable<Each['toCommand']>>['type']]: ReturnType<
     Each['response']['readResponse']

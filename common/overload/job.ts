@@ -5,7 +5,7 @@ import type { Origin, Sender } from '../api/origin.js';
 /** Urgent jobs go before the others. */
 export type LaneKind = 'urgent' | 'write' | 'read';
 
-/** The jobs of one step of requests. */
+/** A queue for the requests that wait for the same step, such as decoding or proposing. */
 export interface Lane {
   readonly kind: LaneKind;
   /** While this is false, none of its jobs starts. Call the queue's `resume` when that may have changed. */
@@ -14,18 +14,18 @@ export interface Lane {
 
 export const URGENT: Lane = { kind: 'urgent' };
 
-/** Whose request a job is. */
+/** The client whose request a job belongs to. */
 export interface Caller {
   readonly client: Origin;
   /** Only for a write that came over NATS. */
   readonly sender?: Sender | undefined;
   /** When the caller gives up. Undefined if it has not said so. */
   readonly deadline_ms: number | undefined;
-  /** It gets no response, so it could not learn that its job was shed. Only a full queue rejects such a job. */
+  /** The request has no reply subject, so its client would not notice a rejection. Only a full queue rejects it. */
   readonly isPublisher?: boolean | undefined;
 }
 
-/** For how long the caller waits from then on. */
+/** The time from `from_ms` to the caller's deadline, if it has one. */
 export const timeLeft = ({ deadline_ms }: Pick<Caller, 'deadline_ms'>, from_ms: number): number | undefined =>
   deadline_ms === undefined ? undefined : deadline_ms - from_ms;
 
@@ -33,11 +33,11 @@ export const timeLeft = ({ deadline_ms }: Pick<Caller, 'deadline_ms'>, from_ms: 
 export interface Job extends Caller {
   readonly bytes: number;
   readonly run: () => void;
-  /** Nothing of the step was done. */
+  /** Called instead of `run`, so the step has had no effect. */
   readonly reject: (error: QuorateError) => void;
 }
 
-/** A position in a lane, kept for a job that may come. Meanwhile, the later jobs of its client wait. */
+/** A reserved position in a lane. Until it is filled or left, the later jobs of its client wait. */
 export interface Place {
   /** False if the place is no longer open. */
   fill(job: Job): boolean;

@@ -45,7 +45,7 @@ export interface MemberAnswer {
   readonly usage?: Usage | null | undefined;
   /** Its version does not know the request for a report. */
   readonly predates_reports: boolean;
-  /** By how much its clock is ahead of the caller's at least, or behind if below 0. The round trip is taken off. */
+  /** How far its clock is ahead of the caller's, or behind if negative. The round trip is subtracted. */
   readonly clock_offset_ms: number;
 }
 
@@ -64,9 +64,9 @@ export interface Examination {
   readonly no_connection: { readonly is_refused: boolean; readonly reason: string } | null;
   /** Whether NATS is a cluster; whether all are on loopback; whether the caller needed no credentials. */
   readonly nats: { readonly is_clustered: boolean; readonly is_local: boolean; readonly is_open: boolean };
-  /** The server that was asked, if it is set up as one of several and names no other. */
+  /** The NATS server that was asked, if it is configured for a cluster but has no route to another server. */
   readonly server_without_routes?: string | undefined;
-  /** The NATS servers at which nobody serves the cluster's subjects, while a member does at another. */
+  /** The NATS servers through which no member can be reached, although one can through another server. */
   readonly cut_off_servers?: readonly string[];
   readonly congested_routes?: readonly CongestedRoute[];
   /** The NATS servers that reject the caller's login, which another has accepted. */
@@ -76,7 +76,7 @@ export interface Examination {
   readonly has_foreign_subscriber?: boolean;
   /** Those of `servers` whose port is closed, or whose name does not resolve. */
   readonly dead_servers?: readonly string[];
-  /** The members' new logins at the NATS servers that they list, if they were tried. */
+  /** Whether each member could log in again at each of its NATS servers. Absent if that was not tried. */
   readonly logins?: readonly (LoginTrial & { readonly member: string })[];
   /** The JetStream streams that have stored the examination's requests. */
   readonly streams?: readonly string[];
@@ -95,13 +95,13 @@ export interface Examination {
   readonly has_silent_subscribers: boolean;
   /** No member answers, but nodes of this name listen for each other: they are in no cluster yet. */
   readonly has_waiting_nodes: boolean;
-  /** Whether a linearizable read was answered, which takes a leader and a quorum. A refusal for rights is an answer. */
+  /** Whether a linearizable read was answered, which takes a leader and a quorum. A denial counts too. */
   readonly has_read: boolean;
   /** How long that read took. */
   readonly read_ms?: number;
   /** While that read waited, a member applied entries that were new to it. So the cluster takes writes. */
   readonly has_commits?: boolean;
-  /** The time ran out while the leader's answers, or any answers, were awaited. A flood does that. */
+  /** The time ran out before the leader, or any member, had answered. This happens under overload. */
   readonly is_unfinished?: boolean;
   /** The load by client, user and prefix, if the caller may see all of it. */
   readonly top?: Top | undefined;
@@ -159,12 +159,12 @@ export interface Diagnosis {
   readonly findings: readonly Finding[];
   /** They count neither for `health` nor for the verdict. */
   readonly notes?: readonly Finding[];
-  /** What is worth knowing and calls for nothing: a line or two. */
+  /** A line or two of information that needs no action. */
   readonly facts: readonly string[];
   /** The members' recent warnings that no finding quotes. */
   readonly logged?: readonly string[];
   /** Oldest first. They do not count for `health`. Absent if no member gave its report. */
   readonly events?: readonly PastEvent[];
-  /** No member has answered, so whether the cluster serves others was not seen. */
+  /** No member has answered. The cluster may still serve other clients. */
   readonly is_unreached?: boolean;
 }

@@ -9,17 +9,18 @@ import { ownProcess, processFile } from './process-table.js';
 
 const WITNESS_WAIT_MS = 1_000;
 
-/** The launchers in deploy/bin/ set it to `ignored` or `default`. It is not true of our children. */
+/** The launchers in deploy/bin/ set it to `ignored` or `default`. It is deleted, so that no child inherits it. */
 const launcherSays = process.env['_QUORATE_SIGHUP'];
 delete process.env['_QUORATE_SIGHUP'];
 
-/** Without a launcher, as under `node FILE`, only the traces of `nohup` are left. */
+/** How SIGHUP was handled at the start. Without a launcher, as under `node FILE`, it looks for signs of `nohup`. */
 export function hangupAtStart(): 'ignored' | 'default' | 'unknown' {
   if (launcherSays === 'ignored' || launcherSays === 'default') return launcherSays;
-  // Only the `nohup` of Linux replaces standard input too.
+  // `nohup` redirects outputs that are terminals. On Linux, it redirects standard input too.
   if (isatty(1) || isatty(2) || (isatty(0) && process.platform === 'linux')) return 'default';
-  // It replaces a terminal with an input that is open for writing only.
+  // The standard input that it leaves is open for writing only.
   if (/^flags:.*1$/m.test(processFile(process.pid, 'fdinfo/0'))) return 'ignored';
+  // The lowest bit of the parent's mask of ignored signals is SIGHUP.
   if (/^SigIgn:.*[13579bdf]$/m.test(processFile(process.ppid, 'status'))) return 'ignored';
   // Bash and zsh name the program that they start in `_`. Other parents only pass it on.
   const isNamed = process.env['_']?.endsWith('/nohup') === true;
@@ -38,8 +39,9 @@ export function hasControllingTerminal(): boolean {
 }
 
 /**
- * Ctrl-C reaches the whole process group, while a program signals only us. So an idle child serves as a witness. The
- * result ends it, and tells whether a SIGINT was Ctrl-C. In doubt it was, because a script must not go on after that.
+ * Ctrl-C signals the whole process group, but `kill` signals only this process. So this starts an idle child, which
+ * only Ctrl-C kills. The returned function ends the child, and tells whether a SIGINT came from Ctrl-C. In doubt it
+ * says yes, because a script must not go on after Ctrl-C.
  */
 export function startCtrlCWitness(): () => Promise<boolean> {
   const isForeground = (): boolean => ownProcess()?.isForeground !== false;

@@ -132,10 +132,12 @@ export class ChangeList {
 
   /** Orders a span by the first byte in which its keys differ. Returns the parts that are left to sort. */
   #split(order: Uint32Array, spare: Uint32Array, [from, to, known]: Span): Span[] {
+    // Skip the prefix that all keys of the span share.
     let depth = NO_LIMIT;
     for (let at = from + 1; at < to && depth > known; at++) {
       depth = this.#mismatch(order[from] as number, order[at] as number, known, depth);
     }
+    // A counting sort. `places` first holds the count of each digit, and then the position for its next change.
     const places = new Array<number>(257).fill(0);
     for (let at = from; at < to; at++) (places[this.#digit(order[at] as number, depth)] as number)++;
     const parts: Span[] = [];

@@ -40,7 +40,7 @@ const DECIMAL = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d{1,4}))?$/;
 /** The digits of the largest number of 64 bits. */
 const DIGITS_MAX = 20;
 
-/** A whole number from its decimal text, with every digit; undefined: it is none, or has more than 64 bits. */
+/** Parses a whole number exactly, also from `1.5e3`. Undefined if the text is none, or has over 20 digits. */
 export function readWhole(text: string): bigint | undefined {
   const [, sign = '', whole = '', fraction = '', exponent = '0'] = DECIMAL.exec(text) ?? [];
   if (whole === '') return undefined;
@@ -52,7 +52,7 @@ export function readWhole(text: string): bigint | undefined {
   return BigInt(sign + digits.slice(0, size).padEnd(size, '0'));
 }
 
-/** A field of bytes as it was read; one that was not set is an empty list. */
+/** protobufjs reads a field of bytes that was not set as an empty list. */
 export type FieldBytes = Uint8Array | readonly [];
 
 export const toBytes = (value: FieldBytes): Uint8Array => (value.length === 0 ? EMPTY : (value as Uint8Array));

@@ -8,14 +8,14 @@ import type { ArchiveSurvey, FoundFile } from '../../../store/archive/types.js';
 import { nameInFile } from '../../../store/member-file-name.js';
 import type { ArchiveSetup } from './appender.js';
 
-/** All files are read again and again, to find damage that comes later. This is the average rate. */
+/** All files are reread periodically, to find new damage. This average rate of reading sets the period. */
 const RECHECK_BYTES_PER_MS = 256;
 
 export class Upkeep {
   survey: ArchiveSurvey | null = null;
   /** The size of this member's files. */
   bytes = 0;
-  /** The revision of a backup that is too new for the last survey, or 0. */
+  /** The revision of a backup that was made after the last survey began, or 0. */
   backedUp = 0;
   /** A revision that needs another backup to become or stay restorable. 0 if there is none. */
   #needsBackupOf = 0;
@@ -42,7 +42,7 @@ export class Upkeep {
     return this.#needsBackupOf > this.backedUp;
   }
 
-  /** `archived` is the last revision that this member has written or given up. */
+  /** `archived` is the last revision that this member has archived or skipped. */
   async run(archived: number): Promise<void> {
     const { member, disk, bytes_max, ports } = this.setup;
     if (!this.needsBackup) this.#needsBackupOf = 0;

@@ -38,16 +38,16 @@ const doctor: Run<unknown> = async (context, words) => {
   if (format !== 'simple' && format !== 'json') throw unsupportedFormat(format);
   const globalsWith = (added: Settings): Globals =>
     flagValues(context.program, new Map([...context.settings, ...added])) as Globals;
-  const ofNode: Settings =
+  const nodeSettings: Settings =
     context.globals.dataDir === ''
       ? new Map()
       : (await import('../cluster/node-login.js')).nodeLogin(context.settings, globalsWith);
-  const login = ofNode.has('auth-jwt-token') ? {} : await context.login();
-  const globals = { ...globalsWith(ofNode), ...login };
+  const login = nodeSettings.has('auth-jwt-token') ? {} : await context.login();
+  const globals = { ...globalsWith(nodeSettings), ...login };
   const { diagnoseCluster } = await import('../cluster/diagnose-cluster.js');
   const diagnosis = await diagnoseCluster(globals, context.settings);
   const sameFlags = [...context.settings.keys()].some(isAboutConnection) ? [SAME_FLAGS] : [];
-  await context.print(diagnosisOutput(ofNode.size > 0 ? [OWN_LOGIN] : sameFlags), diagnosis);
+  await context.print(diagnosisOutput(nodeSettings.size > 0 ? [OWN_LOGIN] : sameFlags), diagnosis);
   if (diagnosis.health !== 'healthy') throw new SilentFailure(exitCodeOf[diagnosis.health]);
 };
 
@@ -67,7 +67,7 @@ const diagnosisOutput = (howToRun: readonly string[]): Output<Diagnosis> => ({
     const shown = [...findings, ...notes];
     const hasCommand = shown.some(({ remedy }) => remedy.some((line) => line.includes('quoratectl ')));
     const details = [...logged, ...facts, ...(hasCommand ? howToRun : [])];
-    const gap = shown.length * details.length > 0 ? [''] : [];
+    const gap = shown.length > 0 && details.length > 0 ? [''] : [];
     return [verdict, ...shown.flatMap(findingLines), ...gap, ...details, ...recentEventLines(events, logged)];
   },
   json: ({ notes = [], events = [], ...diagnosis }) => ({

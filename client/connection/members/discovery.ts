@@ -18,7 +18,7 @@ const STALE_AFTER_MS = 30_000;
 const ABSENT_MS = 10_000;
 /** The probes in one measurement. A busy machine delays some, so the quickest counts. */
 const PROBES = 5;
-/** A program is busy while it starts, which can hide the distance between zones. So it measures again soon. */
+/** The first measurements are repeated soon, because a program is busy while it starts, which spoils them. */
 const EARLY_PAUSES_MS = [1_000, 4_000];
 
 interface DiscoveryParts extends Pick<ServerOptions, 'localMember' | 'sendsAtOnce'> {
@@ -46,8 +46,8 @@ export class MemberDiscovery {
   }
 
   /**
-   * Whether the client looks for the nearest member. It does not with a single NATS server, through which all are
-   * reached, nor with a replica or inside a server, where the member is chosen otherwise.
+   * Whether the client looks for the nearest member. With a single NATS server, all members are equally near. A client
+   * of a replica, or one inside a server, chooses its member in another way.
    */
   get seeksNearest(): boolean {
     const { link, localMember, replica, sendsAtOnce } = this.#parts;
@@ -59,14 +59,14 @@ export class MemberDiscovery {
     return this.#server !== this.#parts.link().server;
   }
 
-  /** Whether the call lists the members only to find the nearest. A NATS import may not pass that on. */
+  /** Whether the call lists the members only to find the nearest. A NATS import may lack the subject of that call. */
   isOptional(call: Call | undefined): boolean {
     return call !== undefined && call === this.#call && this.seeksNearest;
   }
 
   /**
-   * Refreshes the members periodically, after one fell silent, and at another NATS server. Until they are known, NATS
-   * chooses the member. Only users may list the members, so it asks as the `principal` that needs them.
+   * Lists the members again if the list is old, a member has fallen silent, or the client has moved to another NATS
+   * server. Listing needs a login, so it uses the `principal` of the call that needs the list.
    */
   refresh(now_ms: number, principal: Principal | undefined): void {
     const { members, lifecycle, replica, link, submit } = this.#parts;
@@ -102,7 +102,7 @@ export class MemberDiscovery {
     for (const name of members.names) void this.#measure(name);
   }
 
-  /** No call waits for the names: without them NATS chooses. */
+  /** A failure holds up no call: while the members are unknown, NATS chooses one. */
   #handleFailure(error: QuorateError): void {
     const backoff_ms = Math.min(STALE_AFTER_MS, RETRY_MS * 2 ** this.#failures);
     this.#call = undefined;
@@ -115,7 +115,7 @@ export class MemberDiscovery {
     members.markStaleFrom(clock.now_ms() + pause_ms);
   }
 
-  /** Probes the subject for the member's reads, so one that this client may not use gets no distance. */
+  /** The probes use the subject of the member's reads. So a member that this client may not read from is not chosen. */
   async #measure(member: string): Promise<void> {
     const { link, clock, cluster, members } = this.#parts;
     const { distances } = members;

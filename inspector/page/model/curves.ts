@@ -12,7 +12,7 @@ export interface Curve {
   /** Which of the page's colours the member has, the same in all graphs. */
   readonly colour: number;
   readonly path: string;
-  /** At the selected time. Null: it is not known then. */
+  /** The value at the selected time, or null if it is unknown. */
   readonly value: number | null;
 }
 export interface Graph {
@@ -42,7 +42,7 @@ export function graphsOf(
     members.map(({ history }) => history),
     stretch,
   );
-  // The leader has no lag, and a member without reports has nothing else.
+  // The position in this list gives the colour. A member that sends no reports appears only in the graph of lags.
   const names = [...new Set([...eventLog.members, ...lag.keys()])];
   const graph = (samples: ReadonlyMap<string, readonly Sample[]>, bottom: number): Graph =>
     drawGraph(samples, names, bottom, stretch, at_ms, size);
@@ -63,7 +63,7 @@ function lags(history: readonly MemberHistory[], stretch: Stretch): ReadonlyMap<
   const found = new Map<string, Sample[]>();
   for (const { summaries } of history) {
     for (const { at_ms, summary } of within(summaries, stretch)) {
-      // A replacement is listed after the member whose name it has, and takes over its curve.
+      // A replacement shares the name of the member that it replaces. It is listed later, so it wins in the map.
       for (const [name, match] of new Map(summary.peers.map((peer) => [peer.name, peer.match]))) {
         if (knownMatch(match) === null) continue;
         const samples = found.get(name) ?? [];
@@ -169,8 +169,8 @@ const holds_ms = 500;
 export function bandsOf({ roles, until_ms }: MemberHistory, stretch: Stretch): readonly Band[] {
   const last_ms = stretch.to_ms - until_ms < holds_ms ? stretch.to_ms : until_ms;
   return roles.flatMap((span, i) => {
-    const lasts = span.role === '' || span.role === 'removed';
-    const end_ms = roles[i + 1]?.at_ms ?? (lasts ? stretch.to_ms : Math.max(span.at_ms, last_ms));
+    const needsNoReports = span.role === '' || span.role === 'removed';
+    const end_ms = roles[i + 1]?.at_ms ?? (needsNoReports ? stretch.to_ms : Math.max(span.at_ms, last_ms));
     if (end_ms < stretch.from_ms || span.at_ms > stretch.to_ms) return [];
     return [{ ...span, from: positionOf(span.at_ms, stretch), to: positionOf(end_ms, stretch) }];
   });

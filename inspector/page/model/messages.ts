@@ -37,7 +37,7 @@ export interface Selection {
   readonly isCut: boolean;
 }
 
-/** The last messages up to a moment, the newest last. */
+/** The newest `window.most` messages in the window that pass the filter, oldest first. */
 export function selectMessages(
   newestFirst: Iterable<InspectionFrame>,
   nameOf: (member: string, sessionId: string) => string,
@@ -92,12 +92,12 @@ function inside(
 /** When actors are shown, the arrow goes from the sender's peers actor to the receiver's Raft. */
 function between(
   member: string,
-  { createdAt, message, peer, way: route }: PeerMessageReport,
+  { createdAt, message, peer, way }: PeerMessageReport,
   key: string,
   withActors: boolean,
 ): Message {
   const { type, ...fields } = inRaftWords(message);
-  const [from, to] = route === 'sent' ? [member, peer] : [peer, member];
+  const [from, to] = way === 'sent' ? [member, peer] : [peer, member];
   const at_ms = Number(createdAt);
   if (!withActors) return { key, at_ms, from, to, type, fields, isBetweenMembers: true };
   return { key, at_ms, from: `${from}/peers`, to: `${to}/raft`, type, fields, isBetweenMembers: true };
@@ -129,8 +129,8 @@ const isOfWrite = ({ from, to }: Message): boolean =>
 export function columnsOf(messages: readonly Message[], first = ''): readonly string[] {
   const seen = new Set(messages.flatMap(({ from, to }) => [from, to]));
   const memberOf = (column: string): string => column.split('/')[0] ?? column;
-  const index = (column: string): number => (memberOf(column) === first ? 0 : 1);
-  return [...seen].sort((a, b) => index(a) - index(b) || memberOf(a).localeCompare(memberOf(b)) || rank(a) - rank(b));
+  const group = (column: string): number => (memberOf(column) === first ? 0 : 1);
+  return [...seen].sort((a, b) => group(a) - group(b) || memberOf(a).localeCompare(memberOf(b)) || rank(a) - rank(b));
 }
 
 /** The order in which a request passes through a member's actors. */
