@@ -3,10 +3,10 @@
  * through an asynchronous generator, and gives each message two new ArrayBuffers and each write a promise.
  */
 import type { Socket } from 'node:net';
-import type { NatsConnection, Subscription } from 'nats';
+import type { NatsConnection, Subscription, SubscriptionOptions } from 'nats';
 import { plainBytes } from '../../../common/base/bytes.js';
 
-type Subscribed = Subscription & { readonly queue?: string };
+type Subscribed = Subscription & Pick<SubscriptionOptions, 'queue'> & Required<Pick<SubscriptionOptions, 'callback'>>;
 
 /** What we use of a connection's private `protocol`. */
 interface Protocol {
@@ -42,15 +42,30 @@ export function useSocketDirectly(nats: NatsConnection, socket: Socket): void {
 }
 
 /**
- * Ends each subscription and makes it again, so that the server announces it to the other servers. It keeps its id, and
- * with that the messages on their way to this process. A message that reaches the server in between is lost.
+ * Has the server announce each subscription to the other servers again.
+ *
+ * A queue group is announced whenever its size changes, so a second member joins it for a moment, and nothing is lost.
+ * Requests to the leader arrive there, and nobody would repeat a published one. A plain subscription must be ended and
+ * made again. It keeps its id, and with that the messages on their way to this process. But a message that reaches the
+ * server in between is lost.
  */
 export function resubscribe(nats: NatsConnection): void {
   const protocol = protocolOf(nats);
-  for (const subscription of protocol.subscriptions.all()) {
-    // [safety] The subscriptions of a former leader must not come back.
-    if (subscription.isDraining()) continue;
-    const id = subscription.getID();
-    protocol.sendCommand(`UNSUB ${id}\r\nSUB ${subscription.getSubject()} ${subscription.queue ?? ''} ${id}\r\n`);
+  // [safety] The subscriptions of a former leader must not come back.
+  const [first, ...others] = protocol.subscriptions.all().filter((each) => !each.isDraining());
+  if (first === undefined || nats.isDraining()) return;
+  const unsub = (each: Subscribed): string => `UNSUB ${each.getID()}\r\n`;
+  const sub = (each: Subscribed): string => `SUB ${each.getSubject()} ${each.queue ?? ''} ${each.getID()}\r\n`;
+  // The first, which is for echoes, makes room: the connection may be at its limit of subscriptions.
+  protocol.sendCommand(unsub(first));
+  for (const each of others) {
+    const { queue, callback } = each;
+    if (queue === undefined) {
+      protocol.sendCommand(unsub(each) + sub(each));
+      continue;
+    }
+    const second = nats.subscribe(each.getSubject(), { queue, callback });
+    second.drain().catch(() => undefined);
   }
+  protocol.sendCommand(sub(first));
 }

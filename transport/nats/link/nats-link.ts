@@ -21,7 +21,7 @@ export const uniqueToken = (): string => toHex(crypto.getRandomValues(new Uint8A
 /** A member limits what is under way to one connection, so the links that share one give the same name. */
 const names = new WeakMap<NatsConnectionLike, string>();
 
-/** The least time between two renewals of the inbox's subscription. */
+/** A renewal of the inbox's subscription can lose a response, so it waits until a subject has been silent this long. */
 const RENEWAL_MS = 5_000;
 
 export const DEFAULT_NAME = 'quorate client';
@@ -50,7 +50,8 @@ export class NatsLink extends BaseLink {
   private isInboxProven = false;
   /** Where a large answer was last acknowledged; null: the server refuses that. */
   private acknowledged: string | null = '';
-  private renewed_ms = -Infinity;
+  /** Since when each subject has been known to be silent. */
+  private readonly silences = new Map<string, number>();
   private readonly withdrawals = new Withdrawals(this.clock);
   private reportEnd: (error: LinkError) => void = () => undefined;
   readonly ended = new Promise<LinkError>((resolve) => (this.reportEnd = resolve));
@@ -110,11 +111,13 @@ export class NatsLink extends BaseLink {
   }
 
   /** Responses are lost if their member's server has dropped the inbox's subscription before it knew the account. */
-  unserved(_subject: string, _cluster_id: string, isSilent?: () => boolean): void {
+  unserved(subject: string, _cluster_id: string, isSilent?: () => boolean): void {
     const { nats, answers } = this;
     if (isSilent === undefined || nats?.info?.cluster === undefined || !this.connected) return;
-    if (answers?.drain === undefined || this.clock.now_ms() - this.renewed_ms < RENEWAL_MS) return;
-    this.renewed_ms = this.clock.now_ms();
+    const since_ms = this.silences.get(subject) ?? this.clock.now_ms();
+    this.silences.set(subject, since_ms);
+    if (answers?.drain === undefined || this.clock.now_ms() - since_ms < RENEWAL_MS) return;
+    this.silences.clear();
     this.answers = null;
     answers.drain().catch(() => answers.unsubscribe());
     this.listen(nats);
@@ -237,6 +240,7 @@ export class NatsLink extends BaseLink {
       if (isNoResponders(message)) throw new LinkError('noResponders', 'no responders');
       const isAwaited = this.receive(token, (subject) => {
         this.withdrawals.noteServed(subject);
+        this.silences.delete(subject);
         return toLinkMessage(message, subject);
       });
       // The member keeps a closed stream going until it receives this empty message.
