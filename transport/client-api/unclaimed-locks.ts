@@ -4,6 +4,8 @@
  */
 import { limits } from '../../common/limits.js';
 import type { Answer, PendingRequest } from '../ports/client-api.js';
+import { headerNames } from '../wire/codec.js';
+import { mayBeOurClient } from './headers.js';
 import { openSession, provesGone, type Sessions } from './sessions.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 
@@ -46,8 +48,11 @@ export function releasingUnclaimed(
       { request, principal, origin, id: null, timeout_ms, term: message.term, answer: () => undefined },
     ]);
   };
-  // [safety] The caller may hold the lock unless it is certainly gone. Without that proof, the lease must expire.
-  const gone = (notice?: SessionMessage): void => (notice !== undefined && provesGone(notice) ? release() : end());
+  // Up to 0.8.0, our client declines with a bare empty message. The session has then waited for an acknowledgement.
+  const isOldClient = mayBeOurClient(message) && message.header(headerNames.marksDeclines) === '';
+  // [safety] Any other caller may hold the lock unless it is certainly gone. Without that proof, the lease must expire.
+  const gone = (notice?: SessionMessage): void =>
+    isOldClient || (notice !== undefined && provesGone(notice)) ? release() : end();
   // [safety] A client that acknowledges the answer has the lock, also if it later turns down a repeated copy.
   session.begin({ receive: end, gone });
   return {

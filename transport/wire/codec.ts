@@ -56,6 +56,8 @@ export const headerNames = {
   probe: 'Quorate-Probe',
   /** `yes`, with an empty message to a session: the client no longer waits for the responses. */
   declined: 'Quorate-Declined',
+  /** `yes`, with a request for a lock or a leadership: the client never declines without that header. */
+  marksDeclines: 'Quorate-Marks-Declines',
   /** `yes`, with a probe: the answer comes when the member has a new leader, and then has this header too. */
   nextLeader: 'Quorate-Next-Leader',
   /** `yes`, with a probe: the member answers several times, and each answer has its number in this header. */

@@ -108,7 +108,7 @@ function sendLast(state: ConnectionState, attempt: Attempt, last: Outgoing, time
 
 function requestHeaders(
   { identity, unordered }: Pick<ConnectionState, 'identity' | 'unordered'>,
-  { requestsOneResponse }: Attempt,
+  { requestsOneResponse, queue: { destination } }: Attempt,
   token: string,
   origins: string,
   timeout_ms: number,
@@ -120,6 +120,8 @@ function requestHeaders(
     [requestsOneResponse ? headerNames.oneResponse : headerNames.acknowledges, 'yes'],
   ]);
   identity.addTo(fields);
+  const op = destination.type === 'single' ? destination.op : undefined;
+  if (op === 'lock.lock' || op === 'election.campaign') fields.set(headerNames.marksDeclines, 'yes');
   if (unordered) fields.set(headerNames.unordered, 'yes');
   if (token !== '') fields.set(headerNames.token, token);
   if (origins !== '') fields.set(headerNames.origins, origins);

@@ -53,7 +53,7 @@ test('a large value is written and read', async () => {
 });
 
 test('[safety] a confirmation releases no lock', async () => {
-  const headers = new Map([[headerNames.pieces, 'yes']]);
+  const headers = new Map([headerNames.pieces, headerNames.marksDeclines].map((name) => [name, 'yes']));
   await link.request(subjectOf('lock.lock'), pack({ name: 'held' }), headers, 20_000);
   await tap.flush();
   await client.kv.put('after the confirmations', '');

@@ -15,19 +15,20 @@ import { DECLINED, decodeAnswer, encodeRequest, headerNames, NO_HEADERS } from '
 import { pack } from '../../../transport/wire/encoders/msgpack-encode.js';
 import { createMessageBudgets } from '../../../transport/wire/held-messages.js';
 import { isServedBy, PROBE_BODY } from '../../../transport/wire/probe.js';
+import { manualClock } from '../../client/manual-clock.js';
 import { putRequest, rangeRequest } from '../../store/kv-steps.js';
 import { collectingInto, idleQueue } from './collecting-handlers.js';
 
 const MiB = 1024 * 1024;
 const header = { cluster_id: 1n as ClusterId, member_id: memberId(2n), revision: 3, raft_term: 4, raft_index: 5 };
 
-function openHandler(unsent = 0, budgets = createMessageBudgets(8 * MiB)) {
+function openHandler(unsent = 0, budgets = createMessageBudgets(8 * MiB), clock = realClock) {
   const pending: PendingRequest[] = [];
   const queue = idleQueue();
   const handler = new RequestHandler({
     queue,
     handlers: collectingInto(pending),
-    clock: realClock,
+    clock,
     sessionName: () => 'session',
     request_bytes_max: limits.request_bytes_max,
     budgets,
@@ -231,19 +232,26 @@ test('[safety] no endpoint takes the body of a probe for a request', async () =>
   assert.deepEqual(pending, []);
 });
 
-test('[safety] a lock whose answer our client turns down is released, unless it was acknowledged before', () => {
-  const operationsAfter = (headers: ReadonlyMap<string, string>, ...messages: Uint8Array[]) => {
-    const { pending, send, sendToSession } = openHandler();
-    send('lock.lock', pack({ name: 'job' }), { 'Quorate-Pieces': 'yes' });
+test('[safety] a lock whose answer our client turns down is released, unless it was acknowledged before', async () => {
+  const isReleased = async (sender: Record<string, string>, headers: typeof DECLINED, ...messages: Uint8Array[]) => {
+    const clock = manualClock();
+    const { pending, send, sendToSession } = openHandler(0, undefined, clock);
+    send('lock.lock', pack({ name: 'job' }), sender);
     const body = { revision: revision(3), key: Uint8Array.of(1), rev: 3, lease: 7n };
     pending[0]?.answer({ ok: true, header, result: { op: 'lock.lock', body } });
     for (const message of messages) sendToSession(message, headers);
-    return pending.map(({ request }) => request.op);
+    await clock.pass(limits.request_timeout_ms);
+    return pending.some(({ request }) => request.op === 'lease.revoke');
   };
-  assert.deepEqual(operationsAfter(DECLINED, EMPTY), ['lock.lock', 'lease.revoke']);
-  // Without the header, it may be another subscriber's confirmation.
-  assert.deepEqual(operationsAfter(NO_HEADERS, EMPTY), ['lock.lock']);
-  assert.deepEqual(operationsAfter(DECLINED, pack({}), EMPTY), ['lock.lock']);
+  const old = { [headerNames.pieces]: 'yes' };
+  const current = { ...old, [headerNames.marksDeclines]: 'yes' };
+  assert.equal(await isReleased(current, DECLINED, EMPTY), true);
+  assert.equal(await isReleased(current, DECLINED, pack({}), EMPTY), false);
+  // Without the header, it is another subscriber's confirmation, or comes from a client of 0.8.0.
+  assert.equal(await isReleased(current, NO_HEADERS, EMPTY), false);
+  assert.equal(await isReleased({}, NO_HEADERS, EMPTY), false);
+  assert.equal(await isReleased(old, NO_HEADERS, EMPTY), true);
+  assert.equal(await isReleased(old, NO_HEADERS, EMPTY, pack({})), false);
 });
 
 test('an answer that cannot be encoded fails its request alone, whether small, batched or large', async () => {
