@@ -79,6 +79,6 @@ export class NeighbourLog {
     this.#hasLoggedSubscriber = found !== undefined;
     if (!isNew) return;
     const fields = { code: 'nats-foreign-subscriber', ...found, do: ADVICE.subscriber } as const;
-    this.ports.logger.warn("a foreign subscriber or stream receives Quorate's messages, passwords included", fields);
+    this.ports.logger.warn('a foreign subscriber or stream may receive requests, passwords included', fields);
   }
 }

@@ -10,7 +10,7 @@ export const LIGHT_BYTES_PER_S = 128 * 1024;
 
 export const ADVICE = {
   ownRoute: "give Quorate's account a route of its own (docs/shared-nats.md)",
-  subscriber: "stop that subscriber, or deny it Quorate's subjects, and change the passwords (docs/shared-nats.md)",
+  subscriber: 'stop that subscriber, and change the passwords unless it is denied these subjects (docs/shared-nats.md)',
   upgrade: 'upgrade to NATS 2.10.26 or newer, or keep other subscribers out of the account (docs/shared-nats.md)',
 } as const;
 

@@ -59,12 +59,17 @@ const missingAccount: Rule = (view) => {
 /** A stream that acknowledges is named by another rule. */
 const foreignSubscriber: Rule = ({ has_foreign_subscriber, streams = [], nats_versions = [] }) => {
   if (has_foreign_subscriber !== true || streams.length > 0) return [];
-  const evidence = ['NATS delivers a request on a subject of the cluster that no member subscribes to.'];
+  const evidence = [
+    'NATS accepts a request on a subject of the cluster that no member subscribes to.',
+    'A subscriber at another server that is denied these subjects looks the same, but receives nothing.',
+  ];
   const mayBeImport = nats_versions.some(({ version }) => isOldNats(version));
   if (mayBeImport) evidence.push("With this NATS version, another account's import of the cluster looks the same.");
-  const what = `A foreign subscriber ${mayBeImport ? 'may receive' : 'receives'} requests, passwords included.`;
   const remedy = ["Find its wildcard subscription in each NATS server's /connz?subs=1.", sentenceOf(ADVICE.subscriber)];
-  return note('foreign-subscriber', what, { evidence, remedy });
+  return note('foreign-subscriber', 'A foreign subscriber may receive requests, passwords included.', {
+    evidence,
+    remedy,
+  });
 };
 
 const oldServers: Rule = ({ nats_versions = [], own }) => {

@@ -21,6 +21,11 @@ test('a server that rejects the login is a note', () => {
   assert.deepEqual(kindsOf({ top: { rejecting_servers: ['c:4222'] } }), { findings: [], notes: ['missing-account'] });
 });
 
+test('a foreign subscriber is not said to have the passwords, because NATS may deny it the subjects', () => {
+  const { notes = [] } = diagnose(examined({ top: { has_foreign_subscriber: true } }));
+  assert.match(JSON.stringify(notes), /may receive requests.*is denied these subjects/);
+});
+
 test('a logged congestion explains a slow leader only while it is fresh', () => {
   const logged = (age_ms: number) => ({
     n1: { warnings: [{ age_ms, code: 'nats-route-congested', member: '', text: '', details: '', advice: '' }] },
