@@ -8,7 +8,7 @@ import { ConfigError } from '../../server/config/config.js';
 import { natsString } from '../../server/nats-server/config.js';
 import { beatSubject, eventSubject, OPERATIONS, replicasSubject, leaderlessSubject } from '../../transport/subjects.js';
 import type { File } from './folder/writing.js';
-import { FIND_MEMBERS, USERS_FILE } from './nats-users.js';
+import { FIND_MEMBERS, IMPORTED_REPLIES, USERS_FILE } from './nats-users.js';
 import type { AppAccounts } from './options.js';
 import type { Cluster } from './plan.js';
 import { inFolder, type Step } from './steps.js';
@@ -21,8 +21,6 @@ const EXPORT_LINE = /^[ \t]*\{.*accounts: \["([^"]+)"\] \} # for ([\w-]+)\r?\n/g
 const EXPORTS_START = /^[ \t]*["']?exports["']?\s*[:=]?\s*\[(\r?\n)?/m;
 const USERS_START = /^(?=[ \t]*["']?users\b)/m;
 
-/** NATS gives this prefix to the reply subjects of imported requests. */
-const IMPORTED_REPLIES = natsString('_R_.>');
 const END_OF_NODES_LIST = `${natsString(FIND_MEMBERS)}, ${natsString('_INBOX.>')}`;
 
 export const accountsIn = (users: string): AppAccounts =>
@@ -34,7 +32,7 @@ export function checkAccounts(cluster: Cluster, apps: readonly string[], account
     const advice =
       cluster.nats === 'own'
         ? "the nodes' own NATS servers have no other accounts"
-        : 'in operator mode, add the exports of "Clients in another account" in docs/reference/access.md with nsc';
+        : 'with --operator, follow "Imports in operator mode" in docs/reference/access.md instead';
     throw invalid(advice);
   }
   const owners = new Map([[cluster.name, 'the cluster']]);
@@ -80,9 +78,10 @@ export function withExports(users: string, cluster: string, accounts: AppAccount
   if (!EXPORTS_START.test(text))
     throw new ConfigError(`${USERS_FILE} has no line that begins with "users": correct it`);
   text = text.replace(EXPORTS_START, (start) => `${start.trimEnd()}\n${lines.join('')}`);
-  if (text.includes(IMPORTED_REPLIES)) return text;
-  if (!text.includes(END_OF_NODES_LIST)) warn(`let the nodes publish to ${IMPORTED_REPLIES} in ${USERS_FILE}`);
-  return text.replaceAll(END_OF_NODES_LIST, (list) => `${list}, ${IMPORTED_REPLIES}`);
+  const replies = natsString(IMPORTED_REPLIES);
+  if (text.includes(replies)) return text;
+  if (!text.includes(END_OF_NODES_LIST)) warn(`let the nodes publish to ${replies} in ${USERS_FILE}`);
+  return text.replaceAll(END_OF_NODES_LIST, (list) => `${list}, ${replies}`);
 }
 
 export function importsFile(cluster: string, app: string): File {

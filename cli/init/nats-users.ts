@@ -27,6 +27,8 @@ export const credsOfClient = ({ name, natsUser }: Login): string =>
   `${name === ADMIN ? '' : 'apps/'}${name}${stampOf(natsUser)}.creds`;
 
 export const FIND_MEMBERS = '$SRV.INFO.quorate';
+/** NATS gives this prefix to the reply subjects of imported requests. */
+export const IMPORTED_REPLIES = '_R_.>';
 /** What `nats micro` sends. */
 const FIND_SERVICES = '$SRV.>';
 
@@ -83,7 +85,9 @@ export async function userEntry(cluster: string, { name, natsUser, natsPassword 
 export function nscAdd(cluster: Cluster, login: Login): readonly string[] {
   const user = `--account=${cluster.name} --name=${login.natsUser}`;
   const { publish, neverPublish, subscribe } = permissionsOf(cluster.name, login.name);
-  const lists = Object.entries({ 'allow-pub': publish, 'deny-pub': neverPublish, 'allow-sub': subscribe });
+  // A later import would otherwise need new credentials on every node.
+  const allowed = login.name === NODE ? [...publish, IMPORTED_REPLIES] : publish;
+  const lists = Object.entries({ 'allow-pub': allowed, 'deny-pub': neverPublish, 'allow-sub': subscribe });
   const flags = lists.flatMap(([flag, subjects]) => (subjects.length > 0 ? [`--${flag}`, subjects.join()] : []));
   const files = login.name === NODE ? cluster.members.map(credsOfNode) : [credsOfClient(login)];
   const paths = files.map((file) => quoted(join(cluster.folder, file)));

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect as connectRaw, type NatsConnection } from 'nats';
 import { connect, exclusively } from '../../../client/index.js';
+import { blocksOf } from '../../access/guide-shell.js';
 import { freePorts } from '../../process/support/ports.js';
 import { eventually } from '../../support/until.js';
 import { MEMBERS, OWN, workplace } from './workplace.js';
@@ -78,4 +79,20 @@ test('an account is given only to an application, and only to one', async (t) =>
     [`${OWN} --apps a --app-account a=shop`, /have no other accounts/],
   ] as const)
     await assert.rejects(shell(`quorate init prod ${flags}`), { code: 2, stderr });
+});
+
+test("the manual's steps for operator mode share the same subjects, and the nodes may respond", async (t) => {
+  const { shell, read } = workplace(t);
+  const { stdout: steps } = await shell(`quorate init prod ${MEMBERS} --apps orders --app-account orders=shop
+    quorate init jwt ${MEMBERS} --operator`);
+  assert.match(steps, /--name=quorate-node --allow-pub '[^']*,_R_\.>'/);
+  const script = blocksOf('docs/reference/access.md', {})('sh').find((block) => block.includes('nsc add export'));
+  const { stdout } = await shell(`nsc() { echo "$@"; touch token.jwt; }\n${script}`);
+  const exported = [...stdout.matchAll(/^add export .* --subject (\S+)( --service)?/gm)].map(
+    ([, subject, service]) => `${service ? 'service' : 'stream'} ${subject}`,
+  );
+  const imported = [...read('prod/quorate-imports-orders.conf').matchAll(/(service|stream): .* subject: "(.+)"/g)].map(
+    ([, kind, subject]) => `${kind} ${subject}`,
+  );
+  assert.deepEqual(exported.sort(), imported.sort());
 });
