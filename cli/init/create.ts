@@ -104,6 +104,7 @@ const routeStep = (account: string, note = ''): Step => [
   "Give the account a route of its own, so that other accounts' traffic cannot delay the cluster.\n" +
     'Skip this with one NATS server, with NATS 2.9, or if Quorate has no account of its own.\n' +
     `Once every server has the account, add this to the cluster block of each:  accounts: [${account}]${note}\n` +
+    'If the block has such a list already, add the account to it. A second list replaces the first.\n' +
     'Then reload all servers again, at the same time:',
   RELOAD_NATS,
 ];

@@ -21,6 +21,7 @@ test('applications use the cluster from their own accounts, and stay apart', asy
     --apps orders --app-account orders=shop
     quorate init prod --add-app billing --app-account billing=finance --skip-check`);
   const [route = ''] = /accounts: \["quorate"\]/.exec(stdout) ?? assert.fail('no step gives the account a route');
+  assert.match(stdout, /has such a list already, add the account to it/);
   const hasRoutes = !(await shell('nats-server --version')).stdout.includes('v2.9.');
   const account = (name: string, app: string) =>
     `${name} { users: [{ user: ${name}, password: secret }]\ninclude "prod/quorate-imports-${app}.conf" }`;
