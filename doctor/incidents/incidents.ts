@@ -13,6 +13,7 @@ import { reasonOf, type Span, spanOf, stallText, type Trouble, troublesIn, troub
 
 /** Troubles of several members that begin this close together are one. A member takes as long to find its leader. */
 const TOGETHER_MS = 3_000;
+const SAME_LENGTH_MS = 500;
 const QUEUEING_MS = 5_000;
 const REPEAT_MS = 10 * MINUTE_MS;
 /** The code and text of the lines that another problem causes. An expensive request is slow by its own fault. */
@@ -91,7 +92,10 @@ const troubled = ({ troubles }: Group, member: string, span: Span): boolean =>
 function belongsTo(group: Group, trouble: Trouble): boolean {
   const reason = reasonOf(trouble);
   if (reason === 'behind') return troubled(group, trouble.member, { ...trouble, to_ms: trouble.from_ms });
-  if (group.election !== undefined || ['restart', 'stall', 'disk'].includes(reason)) return false;
+  if (group.election !== undefined || reason === 'restart' || reason === 'disk') return false;
+  // Stalls share a sentence, and so a length.
+  const differs = (each: Trouble): boolean => Math.abs(lastedOf(each) - lastedOf(trouble)) > SAME_LENGTH_MS;
+  if (reason === 'stall' && group.troubles.some((each) => differs(each) || !overlap(each, trouble))) return false;
   const isAlike = (each: Trouble): boolean => reasonOf(each) === reason && each.member !== trouble.member;
   return group.troubles.every((each) => isAlike(each) && Math.abs(each.from_ms - trouble.from_ms) < TOGETHER_MS);
 }
@@ -103,11 +107,19 @@ function isSymptom(group: Group, event: PastEvent): boolean {
   if (event.text === 'snapshot offered') return troubles.some((each) => hasSnapshot(each) && overlap(each, span));
   if (event.code === 'peer-unreachable') return troubles.some((each) => troubled(group, each.member, span));
   if (!SYMPTOMS.some((line) => line.test(`${event.code} ${event.text}`))) return false;
+  if (election === undefined && missesLeader(group, event)) return true;
   // Only one member may be without a leader, if no winner is known.
   const hadNoLeader = election?.won !== undefined || election?.events.some(({ member }) => member === event.member);
   return (
     (election !== undefined && hadNoLeader === true && overlap(election, span)) || troubled(group, event.member, span)
   );
+}
+
+/** Whether the event is part of a follower's wait for a leader that was away, and that nobody replaced. */
+function missesLeader(group: Group, event: PastEvent): boolean {
+  if (!/^(role-|leader-)/.test(event.code)) return false;
+  const loss = [...group.symptoms, event].find((each) => each.member === event.member && each.code === 'leader-lost');
+  return troubled(group, fieldOf(loss, 'former_leader'), spanOf(event));
 }
 
 function incidentOf(group: Group): Incident {
@@ -135,11 +147,15 @@ function storyOf({ election, troubles, symptoms }: Group): readonly string[] {
   const isUnknown = told.some((each) => reasonOf(each) === 'silence' && each.member !== election?.former);
   const causes = sentencesOf(told, isUnknown && drills.length === 0);
   const elected = election ? [election.text] : [];
+  const losses = election ? [] : symptoms.filter(({ code }) => code === 'leader-lost');
+  const leaderless = new Set(losses.map(({ member }) => member));
+  for (const { member } of troubles) leaderless.delete(member);
   const slowest = longestOf(symptoms.filter(({ code }) => code === 'slow-request'));
   const busiest = troubles.flatMap(({ events }) => events.map((each) => fieldOf(each, 'busiest_client'))).find(Boolean);
   return [
     // The troubles of other members come first, because they led to the election.
     ...(told.some(({ member }) => member !== election?.former) ? [...causes, ...elected] : [...elected, ...causes]),
+    ...(leaderless.size > 0 ? [`${listed([...leaderless].sort())} had no leader meanwhile.`] : []),
     ...drills.map((each) => `A drill was requested: ${fieldOf(each, 'drill')} ${each.member}.`),
     ...lagging.filter(hasSnapshot).map(({ member }) => `${member} caught up from a snapshot.`),
     ...lagging.filter(({ isOpen }) => isOpen).map(({ member }) => `${member} is still behind the leader.`),

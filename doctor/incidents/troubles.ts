@@ -10,6 +10,8 @@ const LONG_MS = 1_500;
 /** A node logs the end of some problems only after they have been absent for so long. */
 const CALM_MS = 5_000;
 const THROTTLE_MS = 10_000;
+/** A member that restarts this soon after it was last missed has been down since. */
+const RESTART_MS = 30_000;
 
 /** `away`: the member is down, stands still, or is cut off. */
 type Kind = 'away' | 'disk' | 'behind' | 'overload' | 'quota' | 'memory';
@@ -86,6 +88,11 @@ function troubleOf(event: PastEvent): Trouble | undefined {
 function continues(trouble: Trouble, next: Trouble): boolean {
   if (trouble.kind !== next.kind || trouble.member !== next.member) return false;
   if (eventIn(next, 'previous-run') && eventIn(trouble, 'previous-run')) return false;
+  const isStillMissed = trouble.events.at(-1)?.code === 'member-silent';
+  if (isStillMissed && eventIn(next, 'previous-run') && next.to_ms - trouble.to_ms < RESTART_MS) {
+    // A run whose end was recorded may have outlasted the silence.
+    if (fieldOf(next.events[0], 'ended_at') === '') return true;
+  }
   return overlap(trouble.isOpen ? { ...trouble, to_ms: Infinity } : trouble, next);
 }
 

@@ -84,6 +84,12 @@ const expected: Record<string, readonly string[]> = {
     '! The lock nightly<b> was lost when its lease expired: its holder stopped renewing it, ' +
       'or could not reach the cluster.',
   ],
+  'leader paused and follower killed, then all paused': [
+    'n3 was elected leader in term 5.',
+    '! n3 stalled for 4.2 s (paused, starved of CPU or blocked in a system call). n2 had no leader meanwhile.',
+    '! n1 was killed or lost power, and was down for 5 s.',
+    '! n1, n2 and n3 stalled for 3 s (paused, starved of CPU or blocked in a system call).',
+  ],
   overload: ['! n3 is still overloaded, and may reject requests. Requests took up to 3.8 s.'],
 };
 
