@@ -29,6 +29,8 @@ const LOG_CODES = {
   'leader-lost': 'passing',
   /** The leader gives way, or was replaced, while it is in contact. */
   'leader-handover': 'event',
+  /** Logged by the leader. */
+  'membership-changed': 'event',
   'member-silent': 'passing',
   /** Logged by the member itself. */
   'member-behind': 'passing',

@@ -21,19 +21,21 @@ export class CommittedMembers {
   }
 
   /** Logs what has changed and notifies the removed members, unless this member is one of them. */
-  update(configuration: Configuration): void {
+  update(configuration: Configuration, isLeader: boolean): void {
     const { ports, self } = this.context;
     const before = this.#configuration;
     this.#configuration = configuration;
     this.#removed = new Set(removedIds(configuration, ports.log.firstMembers));
     const isFirst = before === null || before.voters.length === 0;
-    if (!isFirst && !this.#removed.has(self.member.id)) this.#announce(before, configuration);
+    if (!isFirst && !this.#removed.has(self.member.id)) this.#announce(before, configuration, isLeader);
   }
 
-  #announce(before: Configuration, after: Configuration): void {
+  #announce(before: Configuration, after: Configuration, isLeader: boolean): void {
     const { ports, cluster } = this.context;
+    // A follower may be catching up with changes that were made long ago.
+    const code = isLeader && ({ code: 'membership-changed' } as const);
     const log = ({ id, name }: Member, state: string): void =>
-      ports.logger.info('membership changed', { member: name, id: hex16(id), state });
+      ports.logger.info('membership changed', { ...code, member: name, id: hex16(id), state });
     for (const member of membersOf(before)) {
       if (!this.#removed.has(member.id)) continue;
       log(member, 'removed');

@@ -112,7 +112,7 @@ class Members implements Actor<MembersMessage> {
   #updateCommitted(raft: RaftContext): void {
     const configuration = committedConfiguration(raft);
     if (configuration === null || configuration === this.#committed.configuration) return;
-    this.#committed.update(configuration);
+    this.#committed.update(configuration, this.#isLeader);
     this.#learners.forgetRemoved();
     if (this.#committed.removed.has(this.#context.self.member.id)) this.#retire();
   }

@@ -121,6 +121,7 @@ function ownCause(why: string, away: Trouble | undefined, disk: Trouble | undefi
     return { clause: trouble ? troubleText(trouble, ['it']) : 'it was stopped on request', trouble, isPlanned: true };
   }
   if (/move-leader/.test(why)) return { clause: 'it was asked to hand over (move-leader)', isPlanned: true };
+  if (/is being removed/.test(why)) return { clause: 'it was being removed from the cluster', isPlanned: true };
   if (/connection to NATS/.test(why)) return { clause: 'it had lost its connection to NATS', isShared: true };
   if (/from a quorum/.test(why)) return { clause: 'it had lost its quorum', isShared: true };
   if (/followers stored/.test(why)) return { clause: 'its followers had slow disks or links', isShared: true };

@@ -200,7 +200,8 @@ function repeatsIn(events: readonly PastEvent[]): readonly (readonly PastEvent[]
   const latest = new Map<string, PastEvent[]>();
   for (const event of events) {
     const words = `${event.text} ${fieldOf(event, 'why')} ${fieldOf(event, 'drill')}`.replace(/\d+( \w+)?/g, '');
-    const kind = isLoss(event) ? `${event.at_ms} ${event.details}` : words;
+    const isSingle = isLoss(event) || event.code === 'membership-changed';
+    const kind = isSingle ? `${event.at_ms} ${event.details}` : words;
     const repeats = latest.get(kind) ?? [];
     if (event.at_ms - (repeats.at(-1)?.at_ms ?? -Infinity) < REPEAT_MS) {
       repeats.push(event);
@@ -249,6 +250,7 @@ function plainText(event: PastEvent): string {
   if (code === 'lease-expired') return `${key ? `The lease of the key ${key}` : 'A lease'} expired: ${why}`;
   if (code === 'event-loop-stalled') return `${member} ${stallText(event, ` for ${length}`)}`;
   if (code === 'leader-elected') return `${member} began to follow ${fields['leader']} in term ${fields['term']}`;
+  if (code === 'membership-changed') return membershipText(fields);
   if (code === 'slow-sync') return `The disk of ${member} took ${length} for one sync`;
   if (code === 'leader-lost' && former_leader) return `${member} lost contact with the leader ${former_leader}: ${why}`;
   if (code !== 'slow-request') return asLogged;
@@ -257,4 +259,11 @@ function plainText(event: PastEvent): string {
   const cause = text.replace(/^slow request: (?=waited)/, 'it ').replace(/^slow request: /, '');
   const request = `${op}${key ? ` of ${key}` : ''}${client ? ` from ${client}` : ''}`;
   return `A ${request} took up to ${took} on ${member}: ${cause}`;
+}
+
+function membershipText({ member, id, state }: Readonly<Record<string, string>>): string {
+  const name = member || `The member ${id}`;
+  if (state === 'removed') return `${name} was removed from the cluster`;
+  if (state === 'unstarted') return `${name} was added to the cluster`;
+  return state === 'joining' ? `${name} began to join the cluster` : `${name} became a ${state}`;
 }

@@ -137,3 +137,17 @@ test('a member that lost its leader, and follows it again after a restart, has c
     '! n2 was killed or lost power, and restarted.',
   ]);
 });
+
+test('each change of the members is told, and a leader that hands over to be removed is no warning', () => {
+  const changed = ['info', 'membership-changed', 'membership changed'] as const;
+  const report = { why: 'n3 is being removed', former_leader: 'n3', term: '6', reported_by: 'n3' };
+  const rows: Row[] = [
+    [0, 0, 'n1', 'info', 'leader-handover', 'the former leader reported why it stepped down', report],
+    [0, 0, 'n1', 'info', 'leader-elected', 'elected leader', { leader: 'n1', term: '6' }],
+    [50, 0, 'n1', ...changed, { member: 'n3', state: 'removed' }],
+    [9_000, 0, 'n1', ...changed, { member: 'n4', state: 'voter' }],
+  ];
+  const [handover = '', ...changes] = told(rows.map(eventOf));
+  assert.match(handover, /^n1 took over from n3, which was being removed from the cluster/);
+  assert.deepEqual(changes, ['n3 was removed from the cluster.', 'n4 became a voter.']);
+});
