@@ -7,8 +7,8 @@
  */
 import { listed } from '../../common/text/amounts.js';
 import type { PastEvent } from '../rules/examination.js';
-import { eventIn, fieldOf, isPlanned, lastedOf, lengthText, reasonOf, SLACK_MS } from './troubles.js';
-import { type Span, spanOf, type Trouble, troubleText } from './troubles.js';
+import { eventIn, fieldOf, isPlanned, lastedOf, lengthText, reasonOf, SLACK_MS } from './problems.js';
+import { type Span, spanOf, type Problem, problemText } from './problems.js';
 
 /** A member that finds the leader later than this took no part in its election. A fault takes as long to show. */
 const NEAR_MS = 3_000;
@@ -96,8 +96,8 @@ function electionOf(events: readonly PastEvent[], won: PastEvent | undefined): E
 interface Cause {
   /** Begins with "it" or "its", which is the former leader. Empty if the cause is unknown. */
   readonly clause: string;
-  /** The trouble that the clause tells. */
-  readonly trouble?: Trouble | undefined;
+  /** The problem that the clause tells. */
+  readonly problem?: Problem | undefined;
   /** It may lie with other members. */
   readonly isShared?: boolean;
   readonly isPlanned?: boolean;
@@ -106,19 +106,19 @@ interface Cause {
 }
 
 /** What the former leader said of itself. */
-function ownCause(why: string, away: Trouble | undefined, disk: Trouble | undefined): Cause | undefined {
+function ownCause(why: string, away: Problem | undefined, disk: Problem | undefined): Cause | undefined {
   if (/disk took/.test(why)) {
     const stood_ms = disk === undefined ? 0 : lastedOf(disk);
     const stood = stood_ms > 0 ? `stood for ${lengthText(stood_ms)}` : 'stood for at least an election timeout';
-    return { clause: `its disk ${disk?.isOpen ? 'has stood or been slow since' : stood}`, trouble: disk };
+    return { clause: `its disk ${disk?.isOpen ? 'has stood or been slow since' : stood}`, problem: disk };
   }
   if (/was paused/.test(why)) {
-    if (away && reasonOf(away) === 'stall') return { clause: troubleText(away, ['it']), trouble: away };
+    if (away && reasonOf(away) === 'stall') return { clause: problemText(away, ['it']), problem: away };
     return { clause: why.replace(/^.*? was paused or its event loop was/, 'it was paused or') };
   }
   if (/is stopping/.test(why)) {
-    const trouble = away && isPlanned(away) ? away : undefined;
-    return { clause: trouble ? troubleText(trouble, ['it']) : 'it was stopped on request', trouble, isPlanned: true };
+    const problem = away && isPlanned(away) ? away : undefined;
+    return { clause: problem ? problemText(problem, ['it']) : 'it was stopped on request', problem, isPlanned: true };
   }
   if (/move-leader/.test(why)) return { clause: 'it was asked to hand over (move-leader)', isPlanned: true };
   if (/is being removed/.test(why)) return { clause: 'it was being removed from the cluster', isPlanned: true };
@@ -128,8 +128,8 @@ function ownCause(why: string, away: Trouble | undefined, disk: Trouble | undefi
   return why === '' || /asked a successor|newer term/.test(why) ? undefined : { clause: `it gave way: ${why}` };
 }
 
-function causeOf({ former, events, from_ms }: Election, troubles: readonly Trouble[]): Cause {
-  const [away, disk] = ['away', 'disk'].map((kind) => troubles.find((t) => t.kind === kind && t.member === former));
+function causeOf({ former, events, from_ms }: Election, problems: readonly Problem[]): Cause {
+  const [away, disk] = ['away', 'disk'].map((kind) => problems.find((t) => t.kind === kind && t.member === former));
   const said = events.filter(
     (each) => each.code !== 'role-changed' && (fieldOf(each, 'reported_by') || each.member) === former,
   );
@@ -141,7 +141,7 @@ function causeOf({ former, events, from_ms }: Election, troubles: readonly Troub
     // A member may have been stopped or killed because it had failed in another way.
     const hasEndedThen = Math.abs(spanOf(restart).from_ms - from_ms) < 2 * SLACK_MS;
     const isCause = saw(/connection closed/) || (hasEndedThen && fieldOf(restart, 'ended_at') !== '');
-    if (isCause) return { clause: troubleText(away, ['it']), trouble: away, isPlanned: isPlanned(away) };
+    if (isCause) return { clause: problemText(away, ['it']), problem: away, isPlanned: isPlanned(away) };
   }
   if (saw(/connection closed/)) return { clause: 'its process or NATS server exited' };
   if (saw(/asked a successor/)) return { clause: 'it handed over', isUnknown: true };
@@ -165,10 +165,10 @@ function textOf({ former, won, events, from_ms, to_ms }: Election, { clause, isU
   return `${loss}${unknown}. ${listed(members)} ${members.length > 1 ? 'have' : 'has'} had no leader since.`;
 }
 
-/** Tells an election, and picks the troubles that are part of it. `untold` are those that its text leaves out. */
-export function explain(election: Election, troubles: readonly Trouble[]) {
+/** Tells an election, and picks the problems that are part of it. `untold` are those that its text leaves out. */
+export function explain(election: Election, problems: readonly Problem[]) {
   const { former, from_ms, to_ms } = election;
-  const near = troubles.filter((each) => {
+  const near = problems.filter((each) => {
     // Nothing shows when a member was killed, if it was back before it was missed.
     const began_ms = each.from_ms - (reasonOf(each) === 'restart' ? NEAR_MS : 0);
     const isDuring = began_ms <= to_ms + SLACK_MS && (each.isOpen || each.to_ms >= from_ms - SLACK_MS);
@@ -178,13 +178,13 @@ export function explain(election: Election, troubles: readonly Trouble[]) {
   });
   const cause = causeOf(election, near);
   const isShared = cause.isShared === true || to_ms - from_ms > NEAR_MS;
-  const isPart = (each: Trouble): boolean =>
+  const isPart = (each: Problem): boolean =>
     each.member === former ? each.kind === 'away' : isShared && each.from_ms <= to_ms;
-  const untold = near.filter((each) => each !== cause.trouble && isPart(each));
+  const untold = near.filter((each) => each !== cause.problem && isPart(each));
   return {
     text: textOf(election, cause),
     isPlanned: cause.isPlanned === true,
-    troubles: cause.trouble ? [cause.trouble, ...untold] : untold,
+    problems: cause.problem ? [cause.problem, ...untold] : untold,
     untold,
   };
 }

@@ -1,17 +1,17 @@
 /**
  * Groups the members' events into incidents, each told in a sentence or a few. `doctor` and the inspector show them.
  *
- * An incident is an election with the troubles that led to it, or a trouble without an election. It also takes the
+ * An incident is an election with the problems that led to it, or a problem without an election. It also takes the
  * symptoms that its members had meanwhile. Any other event is told by itself, together with its repeats.
  */
 import { listed } from '../../common/text/amounts.js';
 import { DAY_MS, MINUTE_MS } from '../../common/text/durations.js';
 import type { PastEvent } from '../rules/examination.js';
 import { type Election, electionsIn, explain } from './elections.js';
-import { fieldOf, hasSnapshot, isPlanned, lastedOf, lengthOf, lengthText, longestOf, overlap } from './troubles.js';
-import { reasonOf, type Span, spanOf, stallText, type Trouble, troublesIn, troubleText } from './troubles.js';
+import { fieldOf, hasSnapshot, isPlanned, lastedOf, lengthOf, lengthText, longestOf, overlap } from './problems.js';
+import { reasonOf, type Span, spanOf, stallText, type Problem, problemsIn, problemText } from './problems.js';
 
-/** Troubles of several members that begin this close together are one. A member takes as long to find its leader. */
+/** Problems of several members that begin this close together are one. A member takes as long to find its leader. */
 const TOGETHER_MS = 3_000;
 const SAME_LENGTH_MS = 500;
 const QUEUEING_MS = 5_000;
@@ -34,7 +34,7 @@ export interface Incident {
   readonly isWarning: boolean;
   /** It has not ended. */
   readonly isOpen: boolean;
-  /** It is an election or a trouble, as opposed to a line that stands by itself. */
+  /** It is an election or a problem, as opposed to a line that stands by itself. */
   readonly isDisruption: boolean;
   readonly weight: number;
   /** Oldest first. Each event is in exactly one incident. */
@@ -43,7 +43,7 @@ export interface Incident {
 
 interface Group {
   readonly election?: Election & ReturnType<typeof explain>;
-  readonly troubles: Trouble[];
+  readonly problems: Problem[];
   readonly symptoms: PastEvent[];
 }
 
@@ -52,17 +52,17 @@ const byTime = (a: { at_ms: number }, b: { at_ms: number }): number => a.at_ms -
 /** Oldest first. */
 export function incidentsIn(unordered: readonly PastEvent[]): readonly Incident[] {
   const events = unordered.toSorted(byTime);
-  const free = new Set(troublesIn(events));
+  const free = new Set(problemsIn(events));
   const groups: Group[] = [];
   for (const election of electionsIn(events)) {
     const explained = explain(election, [...free]);
-    for (const trouble of explained.troubles) free.delete(trouble);
-    groups.push({ election: { ...election, ...explained }, troubles: [...explained.troubles], symptoms: [] });
+    for (const problem of explained.problems) free.delete(problem);
+    groups.push({ election: { ...election, ...explained }, problems: [...explained.problems], symptoms: [] });
   }
-  for (const trouble of free) {
-    const group = groups.findLast((each) => belongsTo(each, trouble));
-    if (group === undefined) groups.push({ troubles: [trouble], symptoms: [] });
-    else group.troubles.push(trouble);
+  for (const problem of free) {
+    const group = groups.findLast((each) => belongsTo(each, problem));
+    if (group === undefined) groups.push({ problems: [problem], symptoms: [] });
+    else group.problems.push(problem);
   }
   const grouped = new Set(groups.flatMap(eventsOf));
   const others: PastEvent[] = [];
@@ -77,41 +77,41 @@ export const ageOf = ({ at_ms, events: [first] }: Incident): number => (first ? 
 
 export const isRecent = (incident: Incident): boolean => incident.isOpen || ageOf(incident) < DAY_MS;
 
-const eventsOf = ({ election, troubles, symptoms }: Group): PastEvent[] =>
-  [...(election?.events ?? []), ...troubles.flatMap(({ events }) => events), ...symptoms].sort(byTime);
+const eventsOf = ({ election, problems, symptoms }: Group): PastEvent[] =>
+  [...(election?.events ?? []), ...problems.flatMap(({ events }) => events), ...symptoms].sort(byTime);
 
-/** Whether a trouble of this member lasted during the span. */
-const troubled = ({ troubles }: Group, member: string, span: Span): boolean =>
-  troubles.some((each) => {
+/** Whether a problem of this member lasted during the span. */
+const hadProblem = ({ problems }: Group, member: string, span: Span): boolean =>
+  problems.some((each) => {
     const after_ms = each.isOpen ? Infinity : reasonOf(each) === 'restart' ? TOGETHER_MS : 0;
     // An overload is logged only once requests have waited so long that they are rejected.
     const before_ms = each.kind === 'overload' ? QUEUEING_MS : 0;
     return each.member === member && overlap({ from_ms: each.from_ms - before_ms, to_ms: each.to_ms + after_ms }, span);
   });
 
-function belongsTo(group: Group, trouble: Trouble): boolean {
-  const reason = reasonOf(trouble);
-  if (reason === 'behind') return troubled(group, trouble.member, { ...trouble, to_ms: trouble.from_ms });
+function belongsTo(group: Group, problem: Problem): boolean {
+  const reason = reasonOf(problem);
+  if (reason === 'behind') return hadProblem(group, problem.member, { ...problem, to_ms: problem.from_ms });
   if (group.election !== undefined || reason === 'restart' || reason === 'disk') return false;
   // Stalls share a sentence, and so a length.
-  const differs = (each: Trouble): boolean => Math.abs(lastedOf(each) - lastedOf(trouble)) > SAME_LENGTH_MS;
-  if (reason === 'stall' && group.troubles.some((each) => differs(each) || !overlap(each, trouble))) return false;
-  const isAlike = (each: Trouble): boolean => reasonOf(each) === reason && each.member !== trouble.member;
-  return group.troubles.every((each) => isAlike(each) && Math.abs(each.from_ms - trouble.from_ms) < TOGETHER_MS);
+  const differs = (each: Problem): boolean => Math.abs(lastedOf(each) - lastedOf(problem)) > SAME_LENGTH_MS;
+  if (reason === 'stall' && group.problems.some((each) => differs(each) || !overlap(each, problem))) return false;
+  const isAlike = (each: Problem): boolean => reasonOf(each) === reason && each.member !== problem.member;
+  return group.problems.every((each) => isAlike(each) && Math.abs(each.from_ms - problem.from_ms) < TOGETHER_MS);
 }
 
 function isSymptom(group: Group, event: PastEvent): boolean {
-  const { election, troubles } = group;
+  const { election, problems } = group;
   const span = spanOf(event);
-  if (/quota exceeded/.test(event.text)) return troubles[0]?.kind === 'quota' && troubled(group, event.member, span);
-  if (event.text === 'snapshot offered') return troubles.some((each) => hasSnapshot(each) && overlap(each, span));
-  if (event.code === 'peer-unreachable') return troubles.some((each) => troubled(group, each.member, span));
+  if (/quota exceeded/.test(event.text)) return problems[0]?.kind === 'quota' && hadProblem(group, event.member, span);
+  if (event.text === 'snapshot offered') return problems.some((each) => hasSnapshot(each) && overlap(each, span));
+  if (event.code === 'peer-unreachable') return problems.some((each) => hadProblem(group, each.member, span));
   if (!SYMPTOMS.some((line) => line.test(`${event.code} ${event.text}`))) return false;
   if (election === undefined && missesLeader(group, event)) return true;
   // Only one member may be without a leader, if no winner is known.
   const hadNoLeader = election?.won !== undefined || election?.events.some(({ member }) => member === event.member);
   return (
-    (election !== undefined && hadNoLeader === true && overlap(election, span)) || troubled(group, event.member, span)
+    (election !== undefined && hadNoLeader === true && overlap(election, span)) || hadProblem(group, event.member, span)
   );
 }
 
@@ -119,18 +119,18 @@ function isSymptom(group: Group, event: PastEvent): boolean {
 function missesLeader(group: Group, event: PastEvent): boolean {
   if (!/^(role-|leader-)/.test(event.code)) return false;
   const loss = [...group.symptoms, event].find((each) => each.member === event.member && each.code === 'leader-lost');
-  return troubled(group, fieldOf(loss, 'former_leader'), spanOf(event));
+  return hadProblem(group, fieldOf(loss, 'former_leader'), spanOf(event));
 }
 
 function incidentOf(group: Group): Incident {
-  const { election, troubles } = group;
-  const faults = troubles.filter((each) => !isPlanned(each) && each.kind !== 'behind');
-  const isFirst = election?.former === '' && troubles.length === 0;
+  const { election, problems } = group;
+  const faults = problems.filter((each) => !isPlanned(each) && each.kind !== 'behind');
+  const isFirst = election?.former === '' && problems.length === 0;
   const isCalm = election === undefined || election.isPlanned || election.former === '';
   const hasCrash = faults.some((each) => reasonOf(each) === 'restart');
-  const isOpen = election?.to_ms === Infinity || troubles.some((each) => each.isOpen);
+  const isOpen = election?.to_ms === Infinity || problems.some((each) => each.isOpen);
   return {
-    at_ms: Math.min(election?.from_ms ?? Infinity, ...troubles.map(({ from_ms }) => from_ms)),
+    at_ms: Math.min(election?.from_ms ?? Infinity, ...problems.map(({ from_ms }) => from_ms)),
     text: storyOf(group).join(' '),
     isWarning: !isCalm || faults.length > 0 || isOpen,
     isOpen,
@@ -140,20 +140,20 @@ function incidentOf(group: Group): Incident {
   };
 }
 
-function storyOf({ election, troubles, symptoms }: Group): readonly string[] {
-  const told = election?.untold ?? troubles.filter((each, index) => index === 0 || each.kind !== 'behind');
-  const lagging = troubles.filter((each) => each.kind === 'behind' && !told.includes(each));
+function storyOf({ election, problems, symptoms }: Group): readonly string[] {
+  const told = election?.untold ?? problems.filter((each, index) => index === 0 || each.kind !== 'behind');
+  const lagging = problems.filter((each) => each.kind === 'behind' && !told.includes(each));
   const drills = symptoms.filter((each) => fieldOf(each, 'drill') !== '');
   const isUnknown = told.some((each) => reasonOf(each) === 'silence' && each.member !== election?.former);
   const causes = sentencesOf(told, isUnknown && drills.length === 0);
   const elected = election ? [election.text] : [];
   const losses = election ? [] : symptoms.filter(({ code }) => code === 'leader-lost');
   const leaderless = new Set(losses.map(({ member }) => member));
-  for (const { member } of troubles) leaderless.delete(member);
+  for (const { member } of problems) leaderless.delete(member);
   const slowest = longestOf(symptoms.filter(({ code }) => code === 'slow-request'));
-  const busiest = troubles.flatMap(({ events }) => events.map((each) => fieldOf(each, 'busiest_client'))).find(Boolean);
+  const busiest = problems.flatMap(({ events }) => events.map((each) => fieldOf(each, 'busiest_client'))).find(Boolean);
   return [
-    // The troubles of other members come first, because they led to the election.
+    // The problems of other members come first, because they led to the election.
     ...(told.some(({ member }) => member !== election?.former) ? [...causes, ...elected] : [...elected, ...causes]),
     ...(leaderless.size > 0 ? [`${listed([...leaderless].sort())} had no leader meanwhile.`] : []),
     ...drills.map((each) => `A drill was requested: ${fieldOf(each, 'drill')} ${each.member}.`),
@@ -164,28 +164,28 @@ function storyOf({ election, troubles, symptoms }: Group): readonly string[] {
   ];
 }
 
-/** Members that had the same trouble share a sentence. */
-function sentencesOf(troubles: readonly Trouble[], isUnknown: boolean): readonly string[] {
+/** Members that had the same problem share a sentence. */
+function sentencesOf(problems: readonly Problem[], isUnknown: boolean): readonly string[] {
   const unknown = isUnknown ? ', cause unknown' : '';
-  const partition = partitionText(troubles);
+  const partition = partitionText(problems);
   if (partition !== undefined) return [`${partition}${unknown}.`];
-  const wordsOf = (trouble: Trouble): string => troubleText(trouble, [], 0);
-  return troubles.flatMap((trouble) => {
-    const alike = troubles.filter((each) => wordsOf(each) === wordsOf(trouble));
-    if (alike[0] !== trouble) return [];
+  const wordsOf = (problem: Problem): string => problemText(problem, [], 0);
+  return problems.flatMap((problem) => {
+    const alike = problems.filter((each) => wordsOf(each) === wordsOf(problem));
+    if (alike[0] !== problem) return [];
     const members = [...new Set(alike.map(({ member }) => member))].sort();
-    const text = troubleText(trouble, members, Math.max(...alike.map(lastedOf)));
-    return `${text}${reasonOf(trouble) === 'silence' ? unknown : ''}.`;
+    const text = problemText(problem, members, Math.max(...alike.map(lastedOf)));
+    return `${text}${reasonOf(problem) === 'silence' ? unknown : ''}.`;
   });
 }
 
 /** Undefined unless one member missed all the others that were missed, and was missed itself. */
-function partitionText(troubles: readonly Trouble[]): string | undefined {
-  if (troubles.length < 3 || troubles.some((each) => reasonOf(each) !== 'silence')) return undefined;
-  const isMissedOnlyBy = (name: string) => (each: Trouble) => each.events.every(({ member }) => member === name);
-  const alone = troubles.find((one) => troubles.filter((each) => each !== one).every(isMissedOnlyBy(one.member)));
+function partitionText(problems: readonly Problem[]): string | undefined {
+  if (problems.length < 3 || problems.some((each) => reasonOf(each) !== 'silence')) return undefined;
+  const isMissedOnlyBy = (name: string) => (each: Problem) => each.events.every(({ member }) => member === name);
+  const alone = problems.find((one) => problems.filter((each) => each !== one).every(isMissedOnlyBy(one.member)));
   if (alone === undefined) return undefined;
-  const others = listed(troubles.flatMap((each) => (each === alone ? [] : each.member)).sort());
+  const others = listed(problems.flatMap((each) => (each === alone ? [] : each.member)).sort());
   if (alone.isOpen) return `${alone.member} is still cut off from ${others}`;
   return `${alone.member} was cut off from ${others} for ${lengthText(lastedOf(alone))}`;
 }

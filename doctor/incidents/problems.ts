@@ -1,11 +1,11 @@
-/** Joins the events about one problem of one member into a trouble, which has a beginning and an end, and words it. */
+/** Joins the events about one problem of one member, finds its beginning and its end, and words it. */
 import { listed } from '../../common/text/amounts.js';
 import { durationText } from '../../common/text/durations.js';
 import type { PastEvent } from '../rules/examination.js';
 
 /** Things that are this close in time overlap. It allows for lines that wait for a tick, and for errors of clocks. */
 export const SLACK_MS = 1_000;
-/** A shorter stall or sync is common on a busy machine, and makes no trouble by itself. */
+/** A shorter stall or sync is common on a busy machine, and is no problem by itself. */
 const LONG_MS = 1_500;
 /** A node logs the end of some problems only after they have been absent for so long. */
 const CALM_MS = 5_000;
@@ -21,7 +21,7 @@ export interface Span {
   readonly to_ms: number;
 }
 
-export interface Trouble extends Span {
+export interface Problem extends Span {
   readonly kind: Kind;
   readonly member: string;
   /** It has not ended. `to_ms` is then the time of its last event. */
@@ -29,7 +29,7 @@ export interface Trouble extends Span {
   readonly events: readonly PastEvent[];
 }
 
-/** An event's code and text, the kind of trouble that it is about, and whether that trouble goes on after it. */
+/** An event's code and text, the kind of problem that it is about, and whether that problem goes on after it. */
 const SIGNS: readonly (readonly [line: RegExp, kind: Kind, isOpen: boolean])[] = [
   [/^(member-silent|nats-unreachable) /, 'away', true],
   [/^(previous-run |event-loop-stalled |recovered (member|NATS) is reachable|other NATS server exited)/, 'away', false],
@@ -73,11 +73,11 @@ export function spanOf(event: PastEvent): Span {
   return { from_ms: to_ms - lengthOf(event) - late_ms, to_ms };
 }
 
-export const eventIn = (trouble: Trouble | undefined, code: string): PastEvent | undefined =>
-  longestOf(trouble?.events.filter((event) => event.code === code) ?? []);
+export const eventIn = (problem: Problem | undefined, code: string): PastEvent | undefined =>
+  longestOf(problem?.events.filter((event) => event.code === code) ?? []);
 
-/** The trouble that this event shows by itself, if any. */
-function troubleOf(event: PastEvent): Trouble | undefined {
+/** The problem that this event shows by itself, if any. */
+function problemOf(event: PastEvent): Problem | undefined {
   const sign = SIGNS.find(([line]) => line.test(`${event.code} ${event.text}`));
   if (sign === undefined) return undefined;
   if (/^(event-loop-stalled|slow-sync)$/.test(event.code) && lengthOf(event) < LONG_MS) return undefined;
@@ -85,19 +85,19 @@ function troubleOf(event: PastEvent): Trouble | undefined {
   return { kind: sign[1], isOpen: sign[2], member, ...spanOf(event), events: [event] };
 }
 
-function continues(trouble: Trouble, next: Trouble): boolean {
-  if (trouble.kind !== next.kind || trouble.member !== next.member) return false;
-  if (eventIn(next, 'previous-run') && eventIn(trouble, 'previous-run')) return false;
-  const isStillMissed = trouble.events.at(-1)?.code === 'member-silent';
-  if (isStillMissed && eventIn(next, 'previous-run') && next.to_ms - trouble.to_ms < RESTART_MS) {
+function continues(problem: Problem, next: Problem): boolean {
+  if (problem.kind !== next.kind || problem.member !== next.member) return false;
+  if (eventIn(next, 'previous-run') && eventIn(problem, 'previous-run')) return false;
+  const isStillMissed = problem.events.at(-1)?.code === 'member-silent';
+  if (isStillMissed && eventIn(next, 'previous-run') && next.to_ms - problem.to_ms < RESTART_MS) {
     // A run whose end was recorded may have outlasted the silence.
     if (fieldOf(next.events[0], 'ended_at') === '') return true;
   }
-  return overlap(trouble.isOpen ? { ...trouble, to_ms: Infinity } : trouble, next);
+  return overlap(problem.isOpen ? { ...problem, to_ms: Infinity } : problem, next);
 }
 
-/** Whether the event ends an open trouble whose own last line will never come. */
-function cutsShort(event: PastEvent, { kind, member, events }: Trouble): boolean {
+/** Whether the event ends an open problem whose own last line will never come. */
+function cutsShort(event: PastEvent, { kind, member, events }: Problem): boolean {
   if (kind !== 'away') return event.code === 'previous-run' && event.member === member;
   // A member that follows a leader no longer watches the others.
   const last = events.at(-1);
@@ -106,89 +106,89 @@ function cutsShort(event: PastEvent, { kind, member, events }: Trouble): boolean
 }
 
 /** The events are in the order of their times. */
-export function troublesIn(events: readonly PastEvent[]): readonly Trouble[] {
-  const troubles: Trouble[] = [];
+export function problemsIn(events: readonly PastEvent[]): readonly Problem[] {
+  const problems: Problem[] = [];
   for (const event of events) {
-    for (const [index, each] of troubles.entries()) {
-      if (each.isOpen && cutsShort(event, each)) troubles[index] = { ...each, isOpen: false, to_ms: event.at_ms };
+    for (const [index, each] of problems.entries()) {
+      if (each.isOpen && cutsShort(event, each)) problems[index] = { ...each, isOpen: false, to_ms: event.at_ms };
     }
-    const next = troubleOf(event);
+    const next = problemOf(event);
     if (next === undefined) continue;
-    const before = troubles.findLast((each) => continues(each, next));
+    const before = problems.findLast((each) => continues(each, next));
     if (before === undefined) {
-      troubles.push(next);
+      problems.push(next);
       continue;
     }
-    troubles[troubles.indexOf(before)] = {
+    problems[problems.indexOf(before)] = {
       ...next,
       from_ms: Math.min(before.from_ms, next.from_ms),
       to_ms: Math.max(before.to_ms, next.to_ms),
       events: [...before.events, event],
     };
   }
-  return troubles;
+  return problems;
 }
 
 /** Why a member was away, as far as its own events say. `silence`: they say nothing. */
-export function reasonOf(trouble: Trouble): Kind | 'restart' | 'stall' | 'nats' | 'silence' {
-  if (trouble.kind !== 'away') return trouble.kind;
-  if (eventIn(trouble, 'previous-run')) return 'restart';
-  const stall = eventIn(trouble, 'event-loop-stalled');
+export function reasonOf(problem: Problem): Kind | 'restart' | 'stall' | 'nats' | 'silence' {
+  if (problem.kind !== 'away') return problem.kind;
+  if (eventIn(problem, 'previous-run')) return 'restart';
+  const stall = eventIn(problem, 'event-loop-stalled');
   // A short stall does not explain a long absence.
-  if (stall && lengthOf(stall) >= (trouble.to_ms - trouble.from_ms) / 2) return 'stall';
-  return trouble.events.some(({ text }) => text.startsWith('NATS ')) ? 'nats' : 'silence';
+  if (stall && lengthOf(stall) >= (problem.to_ms - problem.from_ms) / 2) return 'stall';
+  return problem.events.some(({ text }) => text.startsWith('NATS ')) ? 'nats' : 'silence';
 }
 
-export const isPlanned = (trouble: Trouble): boolean => eventIn(trouble, 'previous-run')?.level === 'info';
+export const isPlanned = (problem: Problem): boolean => eventIn(problem, 'previous-run')?.level === 'info';
 
-export const hasSnapshot = ({ events }: Trouble): boolean => events.some(({ text }) => text === 'snapshot received');
+export const hasSnapshot = ({ events }: Problem): boolean => events.some(({ text }) => text === 'snapshot received');
 
 /** 0 if that is unknown. */
-export function lastedOf(trouble: Trouble): number {
-  if (trouble.isOpen) return 0;
-  const reason = reasonOf(trouble);
-  if (reason === 'restart' || reason === 'silence') return trouble.to_ms - trouble.from_ms;
-  const measured = trouble.events.filter(({ code }) => reason !== 'stall' || code === 'event-loop-stalled');
+export function lastedOf(problem: Problem): number {
+  if (problem.isOpen) return 0;
+  const reason = reasonOf(problem);
+  if (reason === 'restart' || reason === 'silence') return problem.to_ms - problem.from_ms;
+  const measured = problem.events.filter(({ code }) => reason !== 'stall' || code === 'event-loop-stalled');
   return Math.max(...measured.map(lengthOf));
 }
 
-/** What happened to `who`, without a full stop. That may be several members which had this same trouble. */
-export function troubleText(trouble: Trouble, who: readonly string[], lasted_ms = lastedOf(trouble)): string {
+/** What happened to `who`, without a full stop. That may be several members which had this same problem. */
+export function problemText(problem: Problem, who: readonly string[], lasted_ms = lastedOf(problem)): string {
   const names = listed(who);
   const [is, was] = who.length > 1 ? ['are', 'were'] : ['is', 'was'];
-  const be = trouble.isOpen ? `${is} still` : was;
+  const be = problem.isOpen ? `${is} still` : was;
   const time = lasted_ms > 0 ? ` for ${lengthText(lasted_ms)}` : '';
-  const has = (pattern: RegExp): boolean => trouble.events.some(({ text }) => pattern.test(text));
-  switch (reasonOf(trouble)) {
+  const has = (pattern: RegExp): boolean => problem.events.some(({ text }) => pattern.test(text));
+  switch (reasonOf(problem)) {
     case 'restart':
-      return `${names} ${endText(trouble, was)}, and ${time ? `${was} down${time}` : 'restarted'}`;
+      return `${names} ${endText(problem, was)}, and ${time ? `${was} down${time}` : 'restarted'}`;
     case 'stall':
-      return `${names} ${stallText(eventIn(trouble, 'event-loop-stalled'), time)}`;
+      return `${names} ${stallText(eventIn(problem, 'event-loop-stalled'), time)}`;
     case 'nats':
       return `${names} ${be} cut off from NATS${time}${has(/server exited/) ? ': the local NATS server exited' : ''}`;
     case 'disk': {
-      const hasStood = longestOf(trouble.events)?.code === 'slow-sync' && !trouble.isOpen;
-      return `The disk of ${names} ${hasStood ? 'stood' : `${trouble.isOpen ? 'is still' : 'was'} slow`}${time}`;
+      const hasStood = longestOf(problem.events)?.code === 'slow-sync' && !problem.isOpen;
+      return `The disk of ${names} ${hasStood ? 'stood' : `${problem.isOpen ? 'is still' : 'was'} slow`}${time}`;
     }
     case 'behind':
-      return `${names} ${be} behind the leader${time}${hasSnapshot(trouble) ? ', and caught up from a snapshot' : ''}`;
+      return `${names} ${be} behind the leader${time}${hasSnapshot(problem) ? ', and caught up from a snapshot' : ''}`;
     case 'overload':
-      return `${names} ${be} overloaded${time}, and ${trouble.isOpen ? 'may reject' : 'rejected'} requests`;
+      return `${names} ${be} overloaded${time}, and ${problem.isOpen ? 'may reject' : 'rejected'} requests`;
     case 'quota':
-      return `The store ${trouble.isOpen ? 'is still' : 'was'} full${time}: ${names} reached the quota, so puts failed`;
+      return `The store ${problem.isOpen ? 'is still' : 'was'} full${time}: ${names} reached the quota, so puts failed`;
     case 'memory':
       return `${names} ${be} out of memory for keys${time}. A leader rejects puts in that state`;
     case 'away':
     case 'silence': {
-      const observers = new Set(trouble.events.map(({ member }) => member).filter((name) => name !== trouble.member));
+      const observers = new Set(problem.events.map(({ member }) => member).filter((name) => name !== problem.member));
       return `${names} ${be} unreachable from ${listed([...observers].sort())}${time}`;
     }
   }
 }
 
-function endText(trouble: Trouble, was: string): string {
-  const restart = eventIn(trouble, 'previous-run');
-  if (isPlanned(trouble)) return `${was} stopped on request`;
+function endText(problem: Problem, was: string): string {
+  const restart = eventIn(problem, 'previous-run');
+  if (isPlanned(problem)) return `${was} stopped on request`;
   if (restart?.text.endsWith('killed')) return `${was} killed or lost power`;
   const error = fieldOf(restart, 'error');
   const code = fieldOf(restart, 'exit_code');
