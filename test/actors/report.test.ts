@@ -220,7 +220,7 @@ test('a member logs once that it catches up, and that it has', async (t) => {
   follower.kill();
   for (let n = 0; n < 120; n++) await ask(leader.name, 'kv.put', putRequest('a', 'b'));
   assert.deepEqual(logged(/catching-up|caught-up/), []);
-  await follower.restart();
+  follower.restart();
   await cluster.advance(3_000);
   const lines = logged(/catching-up|caught-up/).map((line) => line.replace(/,"applied_index.*/, ''));
   assert.deepEqual(lines, [

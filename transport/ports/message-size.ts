@@ -20,12 +20,14 @@ export const resultBytes = (answer: Answer): number =>
   'result' in answer ? sizes[answer.result.op].resultBytes(answer.result.body) : 0;
 
 /** The rows of an answer that count for limits. */
-export const rowsOf = (answer: Answer): number => ('result' in answer ? countedRows(answer.result) : 0);
-
-const countedRows = ({ op, body }: Result): number => (sizes[op].hasFreeRows ? 0 : sizes[op].rows(body));
+export function rowsOf(answer: Answer | { readonly result: Result }): number {
+  if (!('result' in answer)) return 0;
+  const { op, body } = answer.result;
+  return sizes[op].hasFreeRows ? 0 : sizes[op].rows(body);
+}
 
 export const sizeOfResult = (result: Result): ResultSize => ({
-  pairs: countedRows(result),
+  pairs: rowsOf({ result }),
   bytes: sizes[result.op].resultBytes(result.body),
 });
 

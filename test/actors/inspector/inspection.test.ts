@@ -171,7 +171,7 @@ describe('an inspection', () => {
     stately.actor(catcher, { status: 'active', value: 'open', context: {} } as never);
     catcher.send({ type: 'turn' });
     stately.event(catcher, { type: 'turn' });
-    stately.snapshot(catcher, { value: 'closed', context: {} } as never, { event: { type: 'turn' } });
+    stately.snapshot(catcher, { value: 'closed', context: {} }, { event: { type: 'turn' } });
     const ours = inspection
       .frame()
       .events.filter(
