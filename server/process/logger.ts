@@ -97,9 +97,11 @@ export function plain(fields: Record<string, unknown> = {}): Record<string, unkn
   return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, plainField(key, value)]));
 }
 
-/** Only a stack keeps its line breaks. */
-const plainField = (name: string, value: unknown): unknown =>
-  name === 'stack' && typeof value === 'string' ? value.replace(/[^\n]+/g, printable) : plainValue(value);
+/** Only a stack keeps its line breaks. That of an uncaught exception is in `error` too. */
+function plainField(name: string, value: unknown): unknown {
+  const mayBeStack = (name === 'stack' || name === 'error') && typeof value === 'string';
+  return mayBeStack ? value.replace(/[^\n]+/g, printable) : plainValue(value);
+}
 
 function plainValue(value: unknown): unknown {
   if (typeof value === 'bigint') return hex16(value);

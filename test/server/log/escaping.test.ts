@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { openLogger } from '../../../server/process/logger.js';
+import { openLogger, plain } from '../../../server/process/logger.js';
 import { temporaryDirectory } from '../../support/directories.js';
 import { until } from '../../support/until.js';
 
@@ -17,4 +17,5 @@ test('[safety] the text, every field and an error are escaped, and only a stack 
   const escaped = 'a\\x9b\\u{202e}\\x0a';
   assert.deepEqual([user, nested, error, msg], [escaped, { roles: [escaped] }, escaped, escaped]);
   assert.equal(stack, 'a\\x9b\\u{202e}\nat');
+  assert.deepEqual(plain({ error: `${raw}at` }), { error: stack });
 });
