@@ -12,7 +12,7 @@ export const contextOptions = {
   context: { help: 'Saved context of quoratectl to use (QUORATE_CONTEXT is ignored)', kind: anyText },
 } satisfies Options;
 
-/** QUORATE_CONTEXT does not count: users set it for quoratectl, and expect the inspector to stay where it was. */
+/** Ignores QUORATE_CONTEXT: users set it for quoratectl, and do not expect it to redirect the inspector. */
 export function withContext(given: Given): Given {
   const { flags, environment } = given;
   const name = bare(flags['context'] ?? '');

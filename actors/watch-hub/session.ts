@@ -40,7 +40,7 @@ export interface WatcherRecord {
   readonly principal: Principal;
   readonly origin: Origin | undefined;
   readonly bundle: Bundle;
-  /** The store's revision when it was created. */
+  /** The store's revision when the watcher was created. */
   readonly created_revision: number;
   state: Watcher;
   /** The part of the initial state that is still to be sent. */
@@ -49,7 +49,7 @@ export interface WatcherRecord {
   reading: boolean;
   /** The position of its events in the last revision that was too large to deliver live. */
   span: Span | null;
-  /** When it was last sent a response. */
+  /** When the watcher was last sent a response. */
   responded_ms: number;
 }
 
@@ -67,7 +67,7 @@ export interface Group {
 export interface RevisionTransfer extends Group {
   /** The changes that are not read yet. */
   rest: Span;
-  /** `queued`: not begun. `idle`: between two parts. `reading`: a part. `sending`: the joined response, `whole`. */
+  /** `queued`: not begun. `idle`: between parts. `reading`: a part is being read. `sending`: `whole` is being sent. */
   phase: 'queued' | 'idle' | 'reading' | 'sending';
   /** Whether a part had events for the group. */
   hasEvents: boolean;
@@ -79,7 +79,7 @@ export interface RevisionTransfer extends Group {
 export interface WaitingRequest {
   readonly request: WatchRequest | { readonly type: 'noMemory'; readonly create: WatchCreate };
   readonly principal: Principal;
-  /** It waits until this log index is applied. */
+  /** The request waits until this log index is applied. */
   readonly index: number;
 }
 
@@ -92,7 +92,7 @@ export class HubSession extends ServedStream<WatcherRecord> {
   readonly notified = new Set<WatcherRecord>();
   /** A `create` that waits for the state to reach its index, and the requests after it, in order. */
   readonly waiting: WaitingRequest[] = [];
-  /** When it was last sent a heartbeat. */
+  /** When the session was last sent a heartbeat. */
   #heartbeat_ms: number;
   #awaitsProgress = false;
   #ended = false;
@@ -106,7 +106,7 @@ export class HubSession extends ServedStream<WatcherRecord> {
     return this.#ended;
   }
 
-  /** Its client has sent a progress request, which has no response yet. */
+  /** The client has sent a progress request, which has no response yet. */
   get awaitsProgress(): boolean {
     return this.#awaitsProgress;
   }
@@ -152,7 +152,7 @@ export type CatchingUp = WatcherRecord & { readonly state: { readonly phase: 'ca
 export const needsRead = (watcher: WatcherRecord): watcher is CatchingUp =>
   watcher.state.phase === 'catchingUp' && !watcher.reading;
 
-/** Makes a watcher lag, because its window is full. It was sent everything up to `delivered`, and resumes there. */
+/** Pauses a watcher whose window is full. The watcher was sent all events up to `delivered`, and resumes there. */
 export function holdBack(watcher: WatcherRecord, delivered: number): void {
   watcher.state = advance(watcher.state, { type: 'windowFull', published: delivered });
   watcher.bundle.session.lagging.add(watcher);

@@ -31,7 +31,7 @@ export class Sessions {
     return this.#byStream.size;
   }
 
-  /** Since startup. A watcher counts once for each response with events. */
+  /** Counts since startup. Each response with events adds the number of watchers that share it. */
   get receivers(): number {
     return this.#receivers;
   }

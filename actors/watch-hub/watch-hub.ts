@@ -228,7 +228,7 @@ class WatchHub implements Actor<HubMessage> {
     this.#endSessions('the member is behind the others');
   }
 
-  /** Clients of every version resume at another member. */
+  /** Ends all sessions. Clients of every version then resume at another member. */
   #endSessions(reason: string): void {
     const { sessions, status } = this.#parts;
     for (const session of [...sessions.all()]) {

@@ -1,8 +1,8 @@
 /**
  * The exports and imports with which an application uses the cluster from a NATS account of its own.
  *
- * [safety] That account's users have no permissions of ours, so the exports alone keep it apart. `CLUSTER.>` would let
- * it forge the event feed, so they list the groups of requests one by one.
+ * [safety] Quorate sets no permissions for that account's users, so only the exports restrict them. An export of
+ * `CLUSTER.>` would let them forge the event feed, so the groups of requests are exported one by one.
  */
 import { ConfigError } from '../../server/config/config.js';
 import { natsString } from '../../server/nats-server/config.js';

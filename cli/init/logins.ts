@@ -15,13 +15,13 @@ export const ADMIN = 'admin';
 export interface Login {
   /** `node`, `admin` or an application. */
   readonly name: string;
-  /** It begins with the cluster's name, because a NATS server does not start if two of its users have one name. */
+  /** Begins with the cluster's name, because a NATS server does not start if two of its users share a name. */
   readonly natsUser: string;
   readonly natsPassword: string;
 }
 
 export interface ClientLogin extends Login {
-  /** Its user in the cluster. */
+  /** The client's user name in the cluster. */
   readonly user: string;
   readonly password: string;
   readonly inboxPrefix: string;
@@ -37,7 +37,7 @@ export const ownerNamed = (name: string): string => (name === ADMIN ? ROOT : nam
 
 export const stampOf = (user: string): string => STAMP.exec(user)?.[0] ?? '';
 
-/** Later than that of `earlier`, also if the clock has gone back. */
+/** A timestamp suffix that is later than that of the user `earlier`, even if the clock has gone back. */
 export function newStamp(earlier: string): string {
   const earlier_ms = Date.parse(stampOf(earlier).replace(STAMP, '$1-$2-$3T$4:$5:$6Z')) || 0;
   const time = new Date(Math.max(realClock.wall_ms(), earlier_ms + SECOND_MS)).toISOString();

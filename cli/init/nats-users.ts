@@ -21,7 +21,7 @@ interface Permissions {
   readonly subscribe: readonly string[];
 }
 
-/** Within the folder. `nsc` writes these files. */
+/** Paths relative to the folder. `nsc` writes these files. */
 export const credsOfNode = (name: string): string => join('nodes', name, `${name}.creds`);
 export const credsOfClient = ({ name, natsUser }: Login): string =>
   `${name === ADMIN ? '' : 'apps/'}${name}${stampOf(natsUser)}.creds`;
@@ -45,7 +45,7 @@ function permissionsOf(cluster: string, name: string): Permissions {
   };
 }
 
-/** Version 0.6.0 let the administrator find only the members. */
+/** Upgrades root's entry from version 0.6.0, which could discover the members but no other NATS services. */
 export const withServiceDiscovery = (entry: string): string =>
   entry.replace(natsString(FIND_MEMBERS), () => natsString(FIND_SERVICES));
 
@@ -60,7 +60,7 @@ export async function usersFile({ name: cluster, node, admin, apps }: Plan): Pro
     '  users: [',
   ];
   for (const login of [node, admin, ...apps]) lines.push(`    ${await userEntry(cluster, login)}`);
-  // It holds only hashes, and NATS runs as another user.
+  // World-readable, because NATS runs as another user. The file has only hashes of the passwords.
   return { path: USERS_FILE, content: [...lines, '  ]', '}', ''].join('\n'), mode: 0o644 };
 }
 

@@ -77,7 +77,7 @@ const appAccounts: Kind<AppAccounts> = {
   },
 };
 
-/** These work for a new folder, and for one that exists. */
+/** These flags work for both a new and an existing folder. */
 export const appOptions = {
   'app-account': { help: 'Let applications use the cluster from their own NATS accounts', kind: appAccounts },
   'app-space': {
@@ -102,7 +102,7 @@ const newMember: Kind<NewMember> = {
   },
 };
 
-/** These need a folder that exists. */
+/** These flags need an existing folder. */
 export const changeOptions = {
   'add-app': { help: 'Add applications', kind: names },
   'remove-app': { help: 'Remove the logins of applications, but not their keys', kind: names },

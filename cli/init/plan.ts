@@ -10,7 +10,7 @@ import { defaultSpace } from './limits.js';
 import { checkAppNames, type ClientLogin, type Login, newClient, newLogin, newPeerKey, NODE } from './logins.js';
 import { type AppAccounts, appOptions, LOCAL_ETCD_URL, perNodeOptions, planOptions, ports } from './options.js';
 
-/** Texts by flag. */
+/** The values of flags as text, by flag name. */
 export type Flags = Readonly<Record<string, string>>;
 
 /** The given values of `perNodeOptions`, with this name in place of `{name}`. */
@@ -18,13 +18,13 @@ export type FlagsFor = (name: string) => Flags;
 
 export type PeerUrls = ReadonlyMap<string, readonly string[]>;
 
-/** What is known of a new cluster and of an existing one. */
+/** The facts that a new cluster and an existing one have in common. */
 export interface Cluster {
   readonly folder: string;
   readonly name: string;
-  /** How nodes and clients get into NATS: by generated passwords, by files from `nsc`, or at the nodes' own servers. */
+  /** How nodes and clients log in to NATS: with generated passwords, with `nsc` files, or at the nodes' own servers. */
   readonly nats: 'passwords' | 'operator' | 'own';
-  /** For clients. Empty if the nodes run their own servers, and have no certificate with which to open a port. */
+  /** The NATS servers for clients. Empty if the nodes run their own, and have no certificate for a client port. */
   readonly servers: readonly string[];
   /** For clients, if there are no `servers`. */
   readonly etcdEndpoint: string;
@@ -47,7 +47,7 @@ export interface Plan extends Cluster {
 
 type PlanValues = Values<typeof planOptions>;
 
-/** It leaves room in the names of files and of the systemd unit. */
+/** Member names become part of file names and of the systemd unit's name, whose lengths are limited. */
 const NAME_LENGTH_MAX = 200;
 
 export function makePlan(given: Given, folder: string): Plan {
@@ -135,7 +135,7 @@ function natsOf({ servers, operator, 'initial-cluster': listed }: PlanValues): P
   return 'own';
 }
 
-/** All nodes get the same ports for clients and metrics. */
+/** Each member needs its own machine, because all nodes get the same ports for clients and metrics. */
 export function requireOwnMachines(flag: string, listed: PeerUrls): void {
   const owners = new Map<string, string>();
   for (const [name, [url = '']] of listed) {
@@ -158,7 +158,7 @@ export function requireOwnMachines(flag: string, listed: PeerUrls): void {
   );
 }
 
-/** A node would refuse these too, but with advice about flags that `quorate init` does not have. */
+/** A node would reject these flags too, but its advice would name flags that `quorate init` does not have. */
 function checkTlsFlags(flags: Flags, nats: Cluster['nats']): void {
   const isOwn = nats === 'own';
   const wrong = Object.keys(flags).find((flag) => (isOwn ? ['cert', 'key'].includes(flag) : flag.startsWith('peer-')));

@@ -30,7 +30,7 @@ export async function setUp(given: Given, folder: string): Promise<number> {
   return problems.length === 0 ? exitCodes.stopped : exitCodes.failed;
 }
 
-/** Returns what is still wrong. */
+/** Returns the problems that remain. */
 async function apply(given: Given, folder: string): Promise<readonly string[]> {
   const cluster = await edit(folder, (existing) => {
     if (!existing.context.exists) throw lostContext(existing);

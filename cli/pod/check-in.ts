@@ -1,4 +1,4 @@
-/** What a pod checks on its volume, tells Kubernetes and learns from it, before its node starts. */
+/** A pod's check-in before its node starts: checks the volume, and exchanges records with Kubernetes. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { hex16 } from '../../common/base/bytes.js';
@@ -18,15 +18,15 @@ import { CLUSTER, FOUNDER, type Pod, podNames, waitingKey } from './stateful-set
 import { putReplacedBack, setAside, setRemovedAside } from './volume.js';
 
 interface Place {
-  /** The set's pods. */
+  /** The names of the StatefulSet's pods. */
   readonly names: readonly string[];
-  /** The pods have yet to found their cluster. */
+  /** The cluster does not exist yet, and this pod may be a founder. */
   readonly isNew: boolean;
   /** The cluster that Kubernetes has recorded. */
   readonly recorded?: string | undefined;
 }
 
-/** A member needs no API server to start: its volume has the key and the others' addresses. */
+/** An existing member starts even without the API server: its volume has the peer key and the peers' addresses. */
 export async function checkIn(pod: Pod, values: PodValues, keyFile: string): Promise<Place> {
   await takeVolume(pod, values, keyFile);
   await setRemovedAside(pod);
@@ -43,7 +43,7 @@ export async function checkIn(pod: Pod, values: PodValues, keyFile: string): Pro
   }
 }
 
-/** [safety] A copy of a volume is the same member as its original, which the others would then take for outdated. */
+/** [safety] A copied volume has the identity of its original, which the other members would then treat as outdated. */
 async function takeVolume(pod: Pod, values: PodValues, keyFile: string): Promise<void> {
   requireNoOtherMember(pod);
   const { namespace } = ownerOf(pod);
@@ -56,7 +56,7 @@ async function takeVolume(pod: Pod, values: PodValues, keyFile: string): Promise
   );
 }
 
-/** The pod waits instead of ending, so that `kubectl exec` works. */
+/** The pod waits instead of exiting, so that `kubectl exec` works. */
 function requireNotOutdated({ directory }: Pod): void {
   const mark = join(directory, OUTDATED);
   if (!existsSync(mark)) return;
@@ -104,7 +104,7 @@ async function enterAs(pod: Pod, records: Records): Promise<'member' | 'founder'
   const { state, kept, cluster } = records;
   if (clusterIn(pod.directory) !== undefined) {
     requireRecordedCluster(pod, records);
-    // During a founding, the other first members may have yet to start. They would not, once a cluster is recorded.
+    // While the cluster is being founded, it is not recorded: that would keep the remaining founders from starting.
     if (ownerOf(pod).cluster !== undefined || state[FOUNDER] === undefined) await recordCluster(pod, false);
     return 'member';
   }
@@ -124,7 +124,7 @@ async function enterAs(pod: Pod, records: Records): Promise<'member' | 'founder'
   return 'joiner';
 }
 
-/** [safety] Refuses a volume of another cluster. Clients would get answers from two clusters behind one Service. */
+/** [safety] Rejects a volume of another cluster. Otherwise two clusters would serve clients behind one Service. */
 function requireRecordedCluster(pod: Pod, { state, kept }: Records): void {
   const { cluster } = ownerOf(pod);
   const recorded = [state[CLUSTER], kept[CLUSTER]].filter((each) => each !== undefined);
@@ -139,7 +139,7 @@ function requireRecordedCluster(pod: Pod, { state, kept }: Records): void {
   );
 }
 
-/** The last term and index, as a text that sorts as Raft compares logs. Null if the member could not start on it. */
+/** The log's last term and index, as text that sorts as Raft compares logs. Null if the data cannot start a member. */
 async function endOfLog({ directory }: Pod): Promise<string | null> {
   const isMarked = [OUTDATED, REMOVED].some((mark) => existsSync(join(directory, mark)));
   if (isMarked || clusterIn(directory) === undefined) return null;
@@ -171,9 +171,9 @@ async function chooseSource(pod: Pod, original: string): Promise<string> {
 }
 
 /**
- * Makes an independent cluster of copied volumes. The one with the newest log is forced into a new cluster, which the
- * others join. With a new id and key, neither that cluster nor its backups can be taken for the original's.
- * The volume becomes this pod's only in the last step, so a crash repeats all of them.
+ * Turns copied volumes into an independent cluster. The volume with the newest log forces a new cluster, which the
+ * other pods join. Its id and key are new, so neither it nor its backups can be mistaken for the original's.
+ * The pod records itself as the volume's owner last, so all steps are repeated after a crash.
  */
 async function takeCopy(pod: Pod, values: PodValues, keyFile: string): Promise<void> {
   if (values['peer-domain'] === undefined) {
@@ -185,7 +185,7 @@ async function takeCopy(pod: Pod, values: PodValues, keyFile: string): Promise<v
   const original = clusterIn(pod.directory) ?? ownerOf(pod).cluster ?? (await pod.kubernetes.state.read())[CLUSTER];
   if (original === undefined) return keepOwner(pod);
   if (values['peer-key-file'] === undefined) await drawKeyForCopy(pod.kubernetes.peerKey, keyFile, original);
-  // It keeps the pods that set their copies aside from founding an empty cluster.
+  // Recording a cluster keeps the pods that set their copies aside from founding an empty one.
   await pod.kubernetes.state.update((state) => ({ [CLUSTER]: state[CLUSTER] ?? original }));
   const isSource = (await chooseSource(pod, original)) === pod.name;
   if (!isSource && existsSync(pod.directory)) await setAside(pod, 'copied');

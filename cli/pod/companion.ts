@@ -1,4 +1,7 @@
-/** What a pod does while its node runs: it asks for its place, sets up the users, keeps the records, and leaves. */
+/**
+ * A pod's background tasks while its node runs: joining and leaving the cluster, setting up the users, checking the
+ * connections to its peers, and refilling the records in Kubernetes. The leader's pod also removes obsolete members.
+ */
 import { readFileSync } from 'node:fs';
 import type { RunningNode } from '../../actors/node/node.js';
 import type { NodePorts } from '../../actors/shared/ports.js';
@@ -35,7 +38,7 @@ const UNLIST_MS = 2_000;
 /** Leaves time to drain within the chart's grace period of 60 s. */
 const LEAVE_MS = 45_000;
 
-/** `founders`: how many pods this one is about to found the cluster with, or 0. */
+/** `founders` is the number of pods that are about to found the cluster, including this one. Otherwise it is 0. */
 export function companionOf(pod: Pod, values: PodValues, credentials: Credentials, founders: number): Companion {
   const usersFile = values['users-file'];
   const hasOwnNats = values['listen-peer-urls'] !== undefined;
@@ -47,7 +50,7 @@ export function companionOf(pod: Pod, values: PodValues, credentials: Credential
     const accounts = await untilDone(pod.logger, 'failed to set up the users; retrying', () =>
       asRoot(node, setup, async (connection) => {
         const auth = createAuthApi(connection);
-        // A member that restarts while the API server is down must become ready all the same.
+        // If authentication is already enabled, a member becomes ready even while the API server is down.
         const { enabled } = await auth.status();
         if (enabled && !isGuarded) {
           const replicas = await pod.kubernetes.replicas().catch(() => null);
@@ -87,7 +90,7 @@ export function companionOf(pod: Pod, values: PodValues, credentials: Credential
   };
 }
 
-/** Tells the leader that a member of this pod's name is gone, if there is one. Ends once the node is in a cluster. */
+/** Until the node is in a cluster, publishes its id, so that the leader removes an old member of the same name. */
 async function requestPlace(pod: Pod, credentials: Credentials, founders: number): Promise<void> {
   const { name, directory, kubernetes, logger } = pod;
   const report = (id: string | null) =>
@@ -101,7 +104,7 @@ async function requestPlace(pod: Pod, credentials: Credentials, founders: number
       await report(null);
       return;
     }
-    // The change was seen a round ago, so a first member that is only a moment late does not start again.
+    // The change was seen one round ago. The delay spares a restart to a founder that is only a moment late.
     if (change !== undefined) {
       logger.info(`${change}; restarting`);
       process.kill(process.pid, 'SIGTERM');
@@ -114,7 +117,7 @@ async function requestPlace(pod: Pod, credentials: Credentials, founders: number
   }
 }
 
-/** What keeps the node from ever getting into a cluster, as it was started. */
+/** Describes a change since startup that keeps the node out of any cluster until it restarts, or returns undefined. */
 async function changeSinceStart(pod: Pod, { key }: Credentials, founders: number, isRestored: boolean) {
   const { kubernetes, replaces } = pod;
   if (founders > 0 && founders !== (await kubernetes.replicas())) {
@@ -142,7 +145,7 @@ async function tendWhileLeading(pod: Pod, node: RunningNode): Promise<never> {
   }
 }
 
-/** Asks the node itself, which takes neither a user nor a permission at NATS. */
+/** Sends the request straight to the local node, so it needs neither a user nor a NATS permission. */
 async function remove(node: RunningNode, id: MemberId): Promise<void> {
   const request = { op: 'cluster.remove', body: { id, name: '' } } as const;
   const answered = new Promise<Answer>((answer) =>
@@ -152,7 +155,7 @@ async function remove(node: RunningNode, id: MemberId): Promise<void> {
   if (answer?.ok !== true) throw answer?.error ?? new Error('the node does not answer');
 }
 
-/** Kubernetes stops all surplus pods at once. They vote until they are removed, or the rest might be no majority. */
+/** Kubernetes stops all surplus pods at once. They keep voting until they are removed, to preserve the quorum. */
 async function leave({ name, set, kubernetes, logger }: Pod, node: RunningNode): Promise<void> {
   if (node.own.status() === null) return;
   const replicas = await kubernetes.replicas().catch(() => 0);
@@ -161,14 +164,14 @@ async function leave({ name, set, kubernetes, logger }: Pod, node: RunningNode):
   await node.closed;
 }
 
-/** A member runs if its leader has heard it within this many election timeouts. */
+/** A member counts as running if the leader has received a message from it within this many election timeouts. */
 const RUNNING_TIMEOUTS = 3;
 
 const readReport = createReader('maintenance.report', (_header, report) => report);
 
 /**
- * The running members that this one has not heard since it started. NATS passes no message through a third server, and
- * DNS may give out a pod's old address for a while. So two followers can both hear their leader, but not each other.
+ * The running voters from which this node has received nothing since it started. NATS relays no message through a third
+ * server, and DNS may return a pod's old address for a while. So two followers may reach the leader but not each other.
  */
 async function unheardMembers(node: RunningNode, setup: NodeSetup, ports: NodePorts): Promise<string[]> {
   const { name, election_ticks, tick_ms } = setup.settings;
@@ -185,7 +188,7 @@ async function unheardMembers(node: RunningNode, setup: NodeSetup, ports: NodePo
     .map((member) => member.name);
 }
 
-/** Finds out whether a pod hears every member that runs. Only then may an upgrade stop the next pod. */
+/** Resolves once the pod is connected to every running voter. Only then may an upgrade stop the next pod. */
 async function untilConnected(node: RunningNode, setup: NodeSetup, ports: NodePorts): Promise<void> {
   await node.serving;
   await untilDone(setup.logger, 'failed to get the running members from the leader; retrying', async () => {
@@ -206,12 +209,12 @@ interface Leader {
 
 /**
  * Keeps the members in step with the pods. The leader only ever removes members: new pods join by themselves.
- * [safety] The configuration is older than the state that is read here, and a pod clears its entry before its node
- * starts. So a waiting directory is never the predecessor of the member that it displaces.
+ * [safety] The configuration was read before the state, and a pod clears its `waiting` entry before its node starts.
+ * So a stale entry from an earlier data directory never removes the member that succeeded that directory.
  */
 export async function tendMembers({ set, kubernetes, logger }: Pod, leader: Leader): Promise<void> {
   const { cluster, configuration, remove } = leader;
-  // The kept record is first, so that uninstalling never leaves it behind the state.
+  // `kept` is written first, so that an uninstall never leaves it older than `state`.
   await kubernetes.kept.update(() => ({ [CLUSTER]: hex16(cluster) }));
   const state = await kubernetes.state.update(() => ({ [CLUSTER]: hex16(cluster) }));
   const replicas = await kubernetes.replicas();
@@ -225,7 +228,7 @@ export async function tendMembers({ set, kubernetes, logger }: Pod, leader: Lead
   for (const member of membersOf(configuration).filter(({ unstarted }) => !unstarted)) {
     const why = whyGone(member);
     if (why === undefined) continue;
-    // The removal of a running member may be refused until that of a dead one is done.
+    // Removing a running member may be rejected until a dead member is removed, so a failure does not end the loop.
     await remove(member.id).then(
       () => logger.info('member removed', { member: member.name, why }),
       (error: unknown) =>
@@ -236,7 +239,7 @@ export async function tendMembers({ set, kubernetes, logger }: Pod, leader: Lead
 
 const REFILL_EVERY_MS = 5_000;
 
-/** Helm and Argo CD make a deleted object again, empty. Running members fill it. */
+/** Helm and Argo CD recreate a deleted Secret or ConfigMap empty. Running members fill it again. */
 async function refillRecords(pod: Pod, credentials: Credentials, node: RunningNode): Promise<never> {
   if (ownerOf(pod).cluster === undefined) await node.serving;
   for (;;) {
@@ -249,7 +252,7 @@ async function refillRecords(pod: Pod, credentials: Credentials, node: RunningNo
   }
 }
 
-/** The cluster has only the hashes of the users' passwords, so the next pod to start would draw new ones. */
+/** Refills an emptied Secret. The cluster has only the passwords' hashes, so the next pod would generate new ones. */
 async function refillPasswords({ kubernetes, logger }: Pod): Promise<never> {
   let passwords: Entries = {};
   for (;;) {

@@ -1,4 +1,4 @@
-/** The record on a volume that says whose it is. A pod checks it before it dials or writes anything. */
+/** The record on a volume that names its owner. A pod checks it before it dials or writes anything. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { hex16 } from '../../common/base/bytes.js';
@@ -27,7 +27,7 @@ export function clusterIn(directory: string): string | undefined {
   return cluster ? hex16(cluster) : undefined;
 }
 
-/** A volume of 0.2.0 has no record, but its data directory tells the same. */
+/** A volume of version 0.2.0 has no record, so the owner is derived from its data directory. */
 export function ownerOf(pod: Pod): Owner {
   const recorded = readStoredJson(ownerFile(pod)) as Owner | null | undefined;
   if (recorded?.namespace !== undefined) return recorded;
@@ -50,7 +50,7 @@ export async function keepOwner(pod: Pod, changes: Pick<Owner, 'cluster' | 'copy
   await replaceFileAt(ownerFile(pod), owner);
 }
 
-/** [safety] Each pod has a directory of its own name, so it would take another pod's volume for an empty one. */
+/** [safety] A data directory is named after its pod, so another pod's volume would otherwise look empty. */
 export function requireNoOtherMember(pod: Pod): void {
   const volume = dirname(pod.directory);
   const holders = (existsSync(volume) ? readdirSync(volume) : [])
@@ -65,6 +65,6 @@ export function requireNoOtherMember(pod: Pod): void {
   );
 }
 
-/** A damaged directory counts, but not that of a node that never got into a cluster. */
+/** A damaged directory counts as data. The directory of a node that never joined a cluster does not. */
 export const hasData = (directory: string): boolean =>
   storedIdentity(directory)?.cluster !== null && ['log', 'store'].some((part) => existsSync(join(directory, part)));

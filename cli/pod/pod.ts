@@ -31,7 +31,7 @@ export async function runPod(given: Given): Promise<number> {
   const { directory, logger } = pod;
   reportCrashes(logger);
   const keyFile = values['peer-key-file'] ?? `${directory}.key`;
-  // The first process of a container ignores a signal that it has no handler for.
+  // PID 1 of a container ignores any signal for which it has no handler.
   const exit = (): void => process.exit(exitCodes.stopped);
   process.on('SIGTERM', exit);
 

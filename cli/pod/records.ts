@@ -10,7 +10,7 @@ import { CLUSTER, FOUNDER, type Pod } from './stateful-set.js';
 
 /** The namespace of the volumes. It is recorded before a peer key is generated. */
 export const NAMESPACE = 'namespace';
-/** Helm sets it if an installation finds no volume claims. The `kept` record then describes data that are gone. */
+/** Helm sets this entry if an installation finds no volume claims. The `kept` record then describes deleted data. */
 const NO_CLAIMS = 'installed-without-claims';
 
 export interface Records {

@@ -17,7 +17,7 @@ export class StartBlocked extends Error {
   }
 }
 
-/** `waiting` is logged with each failure's reason. A failure with an exit code of its own, as a full disk, is final. */
+/** Retries `step`, and logs `waiting` with the reason. A failure with its own exit code, like a full disk, is final. */
 export async function untilDone<T>(logger: Logger, waiting: string, step: () => Promise<T>): Promise<T> {
   const log = createLogThrottle<unknown>(realClock, (error) => {
     if (error instanceof StartBlocked) logger.warn(`this pod is waiting: ${error.message}`, { do: error.advice });

@@ -1,6 +1,6 @@
 /**
- * Fills the Secrets that the chart leaves empty. A template could keep what it draws only by looking at the cluster,
- * which `helm template`, Argo CD and a plain manifest do not.
+ * Fills the Secrets that the chart leaves empty. A template could keep a generated value only by querying Kubernetes,
+ * which `helm template`, Argo CD and a plain manifest do not do.
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -19,7 +19,7 @@ export const NATS_PASSWORD = 'nats-password';
 const COPY_OF = 'copy-of';
 const draw = (): string => randomBytes(32).toString('hex');
 
-/** What a pod's node runs with. Each is undefined where the operator provides it. */
+/** The secrets that a pod's node runs with. A field is undefined if the operator provides that secret. */
 export interface Credentials {
   readonly key: string | undefined;
   readonly natsPassword: string | undefined;
@@ -34,8 +34,8 @@ export function credentialsOf(values: PodValues, keyFile: string): Credentials {
 }
 
 /**
- * Brings the key into `file`, on the volume, and returns whether the Secret has that key.
- * [safety] A member never gives up the key on its volume, and a pod that is to join never brings one of its own.
+ * Makes sure that `file`, on the volume, has a peer key. Returns whether the Secret has the same key.
+ * [safety] A member never replaces the key on its volume, and a joining pod never puts a key into the Secret.
  */
 export async function settlePeerKey(pod: Pod, file: string, role: 'member' | 'founder' | 'joiner'): Promise<boolean> {
   const own = await readFile(file, 'utf8').catch(ignoreMissing);

@@ -1,4 +1,4 @@
-/** Reads etcd's configuration file. Its keys are the names of the flags, but for a few sections. */
+/** Reads etcd's configuration file. Its keys are the names of the flags, except in a few sections. */
 import type { YAMLMap } from 'yaml';
 import { flagOf, loadYaml, parseConfigFile, textOf } from '../../server/config/config-file.js';
 import { ConfigError } from '../../server/config/config.js';
@@ -6,7 +6,7 @@ import { readPath, readTruth } from '../../server/config/spellings.js';
 import { etcdFlags } from './flags.js';
 import type { Note, Setting, Settings } from './types.js';
 
-/** What each section puts before its keys to make them flags. */
+/** The prefix that turns a key of each section into the name of a flag. */
 const SECTIONS = new Map([
   ['client-transport-security', ''],
   ['peer-transport-security', 'peer-'],
@@ -26,7 +26,7 @@ const FLAG_OF_KEY = new Map([
   ['discovery-discovery-endpoints', 'discovery-endpoints'],
 ]);
 
-/** [safety] etcd also obeys these names of its Go fields, such as `ClientTLSInfo.CRLFile`. Each has a usual key. */
+/** [safety] etcd also obeys Go field names, such as `ClientTLSInfo.CRLFile`. Maps each to its documented key. */
 const KEY_OF_GO_FIELD = new Map([
   ['clienttlsinfo', 'client-transport-security'],
   ['peertlsinfo', 'peer-transport-security'],
@@ -88,7 +88,7 @@ function checkShape(leaf: Leaf, file: string): void {
   }
 }
 
-/** A value that is no section, with the keys that lead to it. */
+/** A value that is not a section, with the keys that lead to it. */
 interface Leaf {
   readonly path: readonly string[];
   /** Undefined for a kind of value that no flag takes. */
@@ -129,7 +129,7 @@ function readLeaves(file: string, notes: Note[]): readonly Leaf[] {
         written.add(key);
         continue;
       }
-      // The first of a list counts. Unlike in YAML's specification, a merge also replaces the keys above it.
+      // In a list of merges, the first wins. Unlike in YAML's specification, a merge also replaces earlier keys.
       for (const merged of isSeq(value) ? value.items.map(resolved).reverse() : [value]) {
         if (!isMap(merged))
           throw new ConfigError(`<< in ${file}: expected a section, such as *name, or a list of them`);

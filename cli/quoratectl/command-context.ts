@@ -21,9 +21,9 @@ export interface CommandContext {
   readonly flagNames: ReadonlySet<string>;
   /** How many of the words stand before `--`; undefined when there is none. */
   readonly dashAt: number | undefined;
-  /** Connects at the first call. An unknown format is refused first, so that no write is made and then not shown. */
+  /** Connects at the first call. Rejects an unknown format first, so that no write is made that cannot be printed. */
   client(): Promise<Connection>;
-  /** The user and its password, which is asked for once. */
+  /** The user and password. Prompts for the password at most once. */
   login(): Promise<Login>;
   /** Connects with other settings; closed with the first connection. */
   connect(globals: Globals): Promise<Connection>;
@@ -54,7 +54,7 @@ export type CompletionSource =
 
 const definitions = new WeakMap<Command, { run: Run<never>; completes: readonly CompletionSource[] }>();
 
-/** Undefined for a group. */
+/** The command's handler, or undefined for a group. */
 export const runOf = (command: Command) => definitions.get(command)?.run as Run<object> | undefined;
 
 export const completionOf = (command: Command, argument: number): CompletionSource | undefined =>

@@ -31,7 +31,7 @@ export const badArguments = (message: string): CommandFailure => new CommandFail
 export const usageWithExample = (message: string, takes: string, example: string): CommandFailure =>
   badArguments(`${message}; it takes ${takes}, for example: quoratectl ${example}`);
 
-/** Why a lease or a lock was lost. It has its own line, because scripts match etcdctl's text in the next. */
+/** The warning that says why a lease or lock was lost. It is a separate line, because scripts match etcdctl's error. */
 export function lossWarning({ message, cause }: Error): string {
   const reason = cause instanceof Error ? cause.message.replace('quorate: ', '') : '';
   return message.includes(reason) ? `Warning: ${message}\n` : `Warning: ${message}: ${reason}\n`;

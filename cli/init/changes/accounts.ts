@@ -1,4 +1,4 @@
-/** Lets applications use the cluster from their own NATS accounts, and ends that again. */
+/** Grants and withdraws an application's access to the cluster from its own NATS account. */
 import {
   accountsIn,
   checkAccounts,
@@ -23,7 +23,7 @@ export function changeAccounts(cluster: ExistingCluster, values: ChangeValues): 
   return { notes, steps: [...steps, ...natsSteps(cluster)] };
 }
 
-/** Its steps go before the reload of NATS. */
+/** The returned steps must come before the reload of NATS. */
 export function addExports(cluster: ExistingCluster, { 'app-account': accounts }: ChangeValues): Outcome {
   if (accounts === undefined) return { notes: [], steps: [] };
   const { draft, name } = cluster;
@@ -41,7 +41,7 @@ export function addExports(cluster: ExistingCluster, { 'app-account': accounts }
   };
 }
 
-/** [safety] Otherwise the account would still receive the application's events. Returns steps for before the reload. */
+/** [safety] Stops the account from receiving the application's events. The returned steps precede the NATS reload. */
 export function removeExports(cluster: ExistingCluster, app: string): readonly Step[] {
   const { draft } = cluster;
   const account = accountsOf(cluster).get(app);

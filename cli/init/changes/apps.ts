@@ -59,7 +59,7 @@ export async function addApps(cluster: ExistingCluster, values: ChangeValues, fl
 const lastNatsUser = (cluster: ExistingCluster): string =>
   cluster.usersFile?.users.findLast((user) => user.startsWith(`${cluster.name}-`)) ?? nodeUserOf(cluster);
 
-/** Before a new file is written for an application. */
+/** Throws if the path for an application's new file is taken by a file with another username. */
 export function requireNoOtherFile({ draft }: ExistingCluster, name: string): void {
   if (!draft.has(appPath(name))) return;
   throw new ConfigError(`the username in ${draft.shown(appPath(name))} is not that of ${name}: move the file away`);
@@ -80,7 +80,7 @@ export function requireApp(cluster: ExistingCluster, flag: string, name: string,
   if (cluster.apps.includes(name)) return;
   const names = [...others, ...cluster.apps];
   const choice = names.length === 0 ? '' : takes(name, names);
-  // Otherwise the NATS users would show the application.
+  // Without a users' file, an application is known only by its own file, which may be lost.
   const advice = cluster.usersFile === undefined ? `${choice}. If its file is lost, first use --add-app` : choice;
   throw new ConfigError(`--${flag}: ${cluster.folder} has no application ${JSON.stringify(name)}${advice}`);
 }
@@ -100,7 +100,7 @@ export function removeApps(cluster: ExistingCluster, { 'remove-app': apps = [] }
       toAdd: toAdd.filter((each) => each !== name),
       toRemove: [...toRemove, name],
       replaced: without(replaced, name),
-      // [safety] None of its users is valid, also if a restore brings them back.
+      // [safety] All users of the application are invalid from now on, even if a restore brings them back.
       oldestValid: { ...oldestValid, [name]: name + newStamp(current) },
     }));
   }

@@ -19,7 +19,7 @@ import { changedNodesSteps, deploySteps, type Outcome } from './outcome.js';
 import { certificatesIn, givenPem, isAuthorityFlag, isTrusted, notIn, PAIRS, requirePairs } from './pem.js';
 import { type Holder, holdersOf, holdersWithPaths } from './tls-holders.js';
 
-/** A file of one holder, before the change. */
+/** A TLS file that was replaced, with its earlier content. A holder is a node or a client. */
 interface Replaced {
   readonly holder: Holder;
   readonly flag: TlsFlag;
@@ -66,7 +66,7 @@ export function renewCertificates(cluster: ExistingCluster, values: ChangeValues
   return { notes, steps: stepsAfter(cluster, replaced, flagsFor('{name}')) };
 }
 
-/** With `{name}` in the path, only some holders need a new certificate. If none has one, the path is wrong. */
+/** The holders for which a path with `{name}` names no file. Empty if that is all of them: the path is then wrong. */
 function withoutNewFiles(holders: readonly Holder[], flagsFor: FlagsFor): readonly Holder[] {
   const pathsOf = (holder: Holder): readonly string[] => {
     const given = flagsFor(holder.name);
@@ -97,7 +97,7 @@ function renew(holder: Holder, flags: readonly TlsFlag[], given: Flags, dropsOld
 
 const USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' };
 
-/** No login can try a certificate that the node itself will serve, so it is compared with the earlier one. */
+/** A trial login cannot test a certificate that the node itself serves, so it is compared with its predecessor. */
 function checkSuccessor({ holder: node, flag, before }: Replaced): void {
   if (flag !== 'cert-file' && flag !== 'peer-cert-file') return;
   const after = node.read(flag) ?? '';
@@ -118,8 +118,8 @@ function checkSuccessor({ holder: node, flag, before }: Replaced): void {
 }
 
 /**
- * [safety] Call the result after the change. It throws if a node's certificate was trusted, and no longer is. The nodes
- * get their files one after another, so they must trust a new peer certificate before the change too.
+ * [safety] Returns a check to call after the change, which throws if a node's certificate is no longer trusted. The
+ * nodes get their files one by one, so the old CA files must also trust a new peer certificate.
  */
 function trustCheck(holders: readonly Holder[]): () => void {
   const checks: (() => void)[] = [];

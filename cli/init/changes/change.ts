@@ -32,19 +32,19 @@ import { changeServers } from './servers.js';
 import { changeSpace } from './space.js';
 import { addMissingNatsUsers, bringUpToDate } from './up-to-date.js';
 
-/** It collects the steps of all changes, for an operator who has closed the terminal. */
+/** Collects the steps of all changes, for an operator who has closed the terminal. */
 const HISTORY_FILE = 'CHANGES.txt';
 
 interface Change {
-  /** Any of these asks for the change. */
+  /** Any of these flags selects the change. */
   readonly chosenBy: readonly string[];
   readonly alsoTakes?: readonly string[];
-  /** Its steps leave NATS's users as they are, so an outdated folder gets only a warning. */
+  /** The change leaves the NATS users alone, so an outdated folder causes only a warning. */
   readonly leavesLogins?: true;
   make(cluster: ExistingCluster, values: ChangeValues, flagsFor: FlagsFor): Outcome | Promise<Outcome>;
 }
 
-/** The first that is chosen counts. */
+/** The first change whose flag is given wins. */
 const changes: readonly Change[] = [
   { chosenBy: ['add-app'], alsoTakes: ['app-space', 'app-account', ...CLIENT_TLS_FLAGS], make: addApps },
   { chosenBy: ['app-account'], make: changeAccounts },
@@ -112,14 +112,14 @@ async function requireCurrent(
   );
 }
 
-/** The owners who lose all their present logins. The nodes get their new password before NATS does. */
+/** The owners whose current logins this change revokes. That includes the nodes, which keep no old password. */
 function revokedBy(values: Values<typeof changeOptions>): readonly string[] {
   const ownersIn = (flag: 'new-password' | 'drop-old-password') => values[flag]?.map(ownerNamed) ?? [];
   const replaced = ownersIn('new-password').filter((owner) => [NODE, ...ownersIn('drop-old-password')].includes(owner));
   return [...(values['remove-app'] ?? []), ...replaced];
 }
 
-/** Returns its settings, of which those that the operator has added stay. */
+/** Returns the settings of the NATS context file, so that the operator's additions survive when it is rewritten. */
 function editsOfNatsContext({ draft, folder, context }: ExistingCluster): object {
   if (!draft.has(NATS_CONTEXT_FILE) || !context.exists) return {};
   const settings = draft.json<Record<string, unknown>>(NATS_CONTEXT_FILE);

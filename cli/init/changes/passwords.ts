@@ -16,7 +16,7 @@ import { changedNodesSteps, deploySteps, natsSteps, type Outcome } from './outco
 import { newClientTls } from './tls-holders.js';
 import { nodeUserOf } from './up-to-date.js';
 
-/** The NATS users that come and go. Only operator mode needs these lists. */
+/** The `nsc` commands that add NATS users, and the users to revoke. Only operator mode needs these lists. */
 interface NatsChanges {
   readonly commands: string[];
   readonly revoked: string[];

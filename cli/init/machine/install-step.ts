@@ -1,4 +1,4 @@
-/** What `install.sh` asks of Quorate, because a shell can neither read YAML nor log in to NATS. */
+/** The steps that `install.sh` delegates to Quorate, because a shell can neither read YAML nor log in to NATS. */
 import { isRefusal, type LoginTrial } from '../../../common/operations/status.js';
 import { listed } from '../../../common/text/amounts.js';
 import { ConfigError, environmentName, resolveOptions } from '../../../server/config/config.js';
@@ -11,7 +11,7 @@ import { directories } from '../options.js';
 import type { Flags } from '../plan.js';
 import { Installation } from './installation.js';
 
-/** Yields the lines to print. Scripts outlive their version, so the steps keep their names and their output. */
+/** Yields the lines to print. Older scripts call newer versions, so a step's name and output must not change. */
 export async function* runInstallStep(step: string, configPath: string, skipsCheck: boolean): AsyncGenerator<string> {
   const installation = new Installation(configPath, directories.config);
   const [kind, flag = ''] = step.split(':');
@@ -69,7 +69,7 @@ function keptSettings(installation: Installation): readonly string[] {
   const { machine, folder, configFile, newSettings } = installation;
   const wanted = installation.flagsIn(folder);
   const kept = { ...installation.flagsIn(machine), ...newSettings };
-  // The scripts set initial-cluster-state in each place, at different times.
+  // The scripts set initial-cluster-state in the folder and on the machine at different times.
   const flags = Object.keys({ ...wanted, ...kept }).filter(
     (flag) => flag !== 'initial-cluster-state' && (wanted[flag] ?? '') !== (kept[flag] ?? ''),
   );
@@ -107,9 +107,8 @@ const loginOptions = { ...natsOptions, servers: serveOptions.servers };
 const DIAL_TIMEOUT_MS = 5_000;
 
 /**
- * Tries a node's new NATS login before it replaces the installed one. It stops only a login that does worse, so an
- * outage or an expired certificate blocks no repair.
- * Returns notes for the operator, or throws.
+ * Tries a node's new NATS login before it replaces the installed one. Throws only if the new login does worse than
+ * the installed one, so that an outage or an expired certificate blocks no repair. Returns notes for the operator.
  */
 export async function checkNewLogin(installation: Installation): Promise<readonly string[]> {
   const { flagsBefore, flagsAfter, changedElsewhere, name } = installation;
@@ -141,7 +140,7 @@ async function trialsOf(flags: Flags): Promise<readonly LoginTrial[]> {
   }
 }
 
-/** A new server is compared with all earlier ones. A server that refuses a password has accepted the TLS files. */
+/** A new server is compared with all earlier servers. A rejected password shows that the TLS files were accepted. */
 function isWorse(trial: LoginTrial, before: readonly LoginTrial[]): boolean {
   const same = before.filter(({ server }) => server === trial.server);
   const gotFurther = (earlier: LoginTrial): boolean =>

@@ -1,10 +1,10 @@
 /**
- * Compares the folder with what runs, before its file of users replaces that of the NATS servers.
+ * Compares the folder with the running cluster, before the folder's users file replaces that of the NATS servers.
  *
- * A refused login alone does not show which side is behind, so the cluster decides. The folder is outdated if NATS
- * refuses its password for the nodes but not the one on their machines, or if the cluster's users have moved on.
- * A cluster that does not answer proves nothing, because this folder may be what repairs it. Nor does a login that only
- * the folder has: it locks nobody out, and may have been revoked by hand.
+ * A rejected login does not show whether the folder or NATS is outdated, so the cluster decides. The folder is outdated
+ * if NATS rejects its node password but not the installed one, or if the cluster has users that the folder lacks.
+ * An unreachable cluster proves nothing, because this folder may be what repairs it. A login that only the folder has
+ * proves nothing either: it locks nobody out, and may have been revoked by hand.
  */
 import type { Connection } from '../../../client/connection/connection.js';
 import { createReader, send } from '../../../client/operation-call.js';
@@ -20,11 +20,11 @@ import { USERS_FILE } from '../nats-users.js';
 import { accessOfOwner, asRoot, type Auth } from './connecting.js';
 import { MANAGED_ROLE } from './users.js';
 
-/** What an operator without a network waits for. */
+/** Short, because an operator without a network has to wait this long. */
 const TIMEOUT_MS = 5_000;
 
 interface Comparison {
-  /** Each shows a login that works now, and would not with the folder's users. */
+  /** Each conflict describes a login that works now, and would fail with the folder's users. */
   readonly conflicts: string[];
   /** The folder may be right, but a reload of NATS with it could do harm now. */
   readonly risks: string[];
@@ -33,19 +33,19 @@ interface Comparison {
 
 interface Login {
   readonly owner: string;
-  /** Undefined unless a server has accepted it. */
+  /** The options with which a server accepted the login. Undefined if none did. */
   readonly working?: ConnectionOptions;
-  /** A server has refused its password, and none has accepted it. */
+  /** A server has rejected the password, and none has accepted it. */
   readonly isRefused: boolean;
   readonly reason: string;
 }
 
-/** `revoked` are the owners whose logins the change ends anyway. */
+/** `revoked` lists the owners whose logins the change revokes anyway. */
 export async function compare(cluster: ExistingCluster, revoked: readonly string[]): Promise<Comparison> {
   const found: Comparison = { conflicts: [], risks: [], warnings: [] };
   // In the other modes, no file of the folder replaces NATS's users.
   if (cluster.usersFile === undefined) return found;
-  // A folder without its context has just been put together from the machines.
+  // A folder without a context has just been rebuilt from the members' machines.
   if (!cluster.context.exists) return found;
   const logins = await Promise.all(
     [ROOT, NODE, ...cluster.appsInNats].map((owner) =>
@@ -102,7 +102,7 @@ async function loginOf(cluster: ExistingCluster, owner: string): Promise<Login> 
 
 const readLogins = createReader('maintenance.report', (_header, { logins }) => logins);
 
-/** Has the members try the passwords in their own files. Those that are down, or run 0.7.0, are in neither list. */
+/** Asks each member to try its installed password. Members that are down, or run 0.7.0, are in neither list. */
 async function tryInstalledLogins({ members }: ExistingCluster, connection: Connection) {
   const request = { op: 'maintenance.report', body: { try_logins: true } } as const;
   const trials = await Promise.all(
@@ -114,7 +114,7 @@ async function tryInstalledLogins({ members }: ExistingCluster, connection: Conn
   };
 }
 
-/** The folder has a login that NATS may not have got yet. Version 0.7.0 did not keep the nodes' earlier password. */
+/** Whether NATS may not have the owner's login yet. Version 0.7.0 did not keep the nodes' earlier password. */
 function isPending({ draft }: ExistingCluster, owner: string): boolean {
   const { toAdd, toTry, isNodePasswordNew, earlierNodePasswords } = readState(draft);
   if (owner === NODE) return isNodePasswordNew && earlierNodePasswords.length === 0;
@@ -148,12 +148,12 @@ async function compareUsers(
   }
 }
 
-/** The folder has this user of the cluster, or has replaced or removed it. */
+/** Whether the folder has this user of the cluster, or has replaced or removed it. */
 function isKnown(cluster: ExistingCluster, user: string): boolean {
   const owner = ownerOf(user);
   const { oldestValid, toAdd } = readState(cluster.draft);
   if (user === ROOT || user < (entryOf(oldestValid, owner) ?? '')) return true;
   if (cluster.natsUsersOf(owner).includes(natsUserOf(cluster.name, owner) + stampOf(user))) return true;
-  // A new password that was made in an older copy is later than the one in use.
+  // A password generated in an outdated copy has a later stamp than the user in use, so `toAdd` rules this test out.
   return !toAdd.includes(owner) && user <= (cluster.loginOf(owner)?.user ?? '');
 }

@@ -58,7 +58,7 @@ function accessOfContext({ context }: ExistingCluster): ConnectionOptions {
   };
 }
 
-/** Undefined if the login cannot be tried from here. Root's TLS files stand in for those on other machines. */
+/** The owner's NATS login, or undefined if it cannot be tried here. Root's TLS files stand in for remote ones. */
 export function accessOfOwner(cluster: ExistingCluster, owner: string): ConnectionOptions | undefined {
   const admin = accessOfContext(cluster);
   if (owner === ROOT) return admin;
@@ -130,7 +130,7 @@ export async function asRoot<T>(
   }
 }
 
-/** The cluster does not know the context's user yet if that is new, or if a backup was restored. */
+/** Falls back to the peer key, because the cluster may lack the context's user: a new one, or after a restore. */
 async function tokenOfRoot(cluster: ExistingCluster, connection: Connection): Promise<string> {
   const { user = ROOT, password = '' } = cluster.loginOf(ROOT) ?? {};
   const login = await logIn(createAuthApi(connection), user, password);

@@ -13,11 +13,11 @@ const NO_HEADERS = new Map<string, string>();
 
 /** The search for a cluster that does not answer. */
 export interface Absence {
-  /** Resolves with what was found, once other clusters answer and this one does not. */
+  /** Resolves with a description of the problem, once other clusters respond and this one does not. */
   readonly suspected: Promise<string>;
-  /** Rejects when that has lasted for longer than a start takes. */
+  /** Rejects if that is still so after `timeout_ms`. */
   readonly known: Promise<never>;
-  /** The latest finding; undefined: nothing is wrong. */
+  /** The latest description of the problem, or undefined if there is none. */
   readonly suspicion: () => string | undefined;
 }
 
@@ -59,7 +59,7 @@ export function searchCluster({
   const isAnswered = (): Promise<boolean> =>
     request(LOOK_EVERY_MS / 2).then(
       () => true,
-      // Only a member refuses a user.
+      // A permission error can only come from a member, so it counts as a response.
       isAboutRights,
     );
   const findOthers = async (): Promise<readonly string[] | undefined> => {

@@ -30,12 +30,12 @@ import type { Top } from '../../../common/traffic/top.js';
 
 /** Extra time, so that the client's own error, which names the reason, wins over the plain timeout. */
 const REASON_MS = 500;
-/** TCP, the greeting, TLS, the login and the inbox. */
+/** The round trips of a dial: TCP, the server's greeting, TLS, the login and the inbox subscription. */
 const DIAL_ROUND_TRIPS = 6;
 /** The share of the command timeout in which a starting cluster must appear while other clusters answer. */
 const STARTING_PART = 0.4;
 
-/** The client, and the recipes that commands use: they too are loaded only with it. */
+/** The client, plus the recipes that commands use. The recipes are here so that they too are loaded on demand. */
 export interface Connection extends Client {
   readonly absence?: Absence | undefined;
   /** The NATS server asks for no credentials. */
@@ -104,10 +104,10 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
   };
 }
 
-/** Without a login, which a site that is cut off could not make. */
+/** Does not log in to the cluster, because a login would fail at a disconnected site. */
 export async function listReplicas(globals: Globals, within_ms: number): Promise<readonly ReplicaStatus[]> {
   const options = checkedOptions(globals);
-  // The dials share one pool of servers, in which a frozen one goes last.
+  // The dials share one server pool, which puts an unresponsive server last.
   const { servers } = accessOf(options);
   for (let left = servers.length; left > 0; left--) {
     const replicas = await requestReplicas(globals, { ...options, servers }, within_ms);
@@ -232,7 +232,7 @@ export function connectOptions(globals: Globals): ConnectOptions {
     replica: given(globals.replica),
     timeoutMs: globals.commandTimeout,
     name: 'quoratectl',
-    // Completion asks for no password, and goes without a user then.
+    // Shell completion cannot prompt for a password, so without one it connects without a user.
     ...(login.name !== '' && login.password ? { username: login.name, userPassword: login.password } : {}),
     natsUser: given(globals.asNatsUser),
     user: given(globals.natsUser),

@@ -7,9 +7,9 @@ import type { Kv } from '../../../client/types.js';
 import type { Watcher } from '../../../client/watch-types.js';
 import { isError, QuorateError } from '../../../common/api/errors.js';
 
-/** The pause before a check, and its wait for a leader. */
+/** The pause before each check, and how long the check waits for a leader. */
 const CHECK_MS = 1_000;
-/** Longer than the client avoids a member that a watch has left. */
+/** The timeout for reaching any member. It exceeds the time for which the client avoids a member that a watch left. */
 const REACH_MS = 4_000;
 /** How many checks may find no leader. After an outage, members return one by one. */
 const CHECKS_MAX = { usually: 2, afterOutage: 30 };

@@ -7,19 +7,19 @@ import type { Client } from '../../../client/types.js';
 /** A held lock or election leadership, with its own session. */
 export interface Held {
   readonly key: string;
-  /** The revision at which it was acquired; greater for each later holder. */
+  /** The revision at which the lock was acquired; greater for each later holder. */
   readonly revision: number;
-  /** Resolves when it is lost; never after `release`. */
+  /** Resolves when the lock is lost; never after `release`. */
   readonly lost: Promise<Error>;
-  /** Renews its lease, and resolves with the TTL in milliseconds, which counts from this call. */
+  /** Renews the session's lease, and resolves with the TTL in milliseconds, which counts from this call. */
   renew(): Promise<number>;
-  /** Gives it up, and revokes the session's lease. */
+  /** Releases the lock by revoking the session's lease. */
   release(): Promise<void>;
 }
 
 export interface HoldOptions {
   readonly ttlMs: number;
-  /** Gives up waiting. */
+  /** Aborts the wait. */
   readonly signal: AbortSignal;
 }
 
@@ -65,11 +65,11 @@ async function hold(
   }
 }
 
-/** The next holder begins when the key goes, while the session notices a revocation only at its next renewal. */
+/** Watches the key: its deletion admits the next holder, but the session notices a revocation only when it renews. */
 function deletionOf(key: string, revision: number, { client, signal }: Session): Promise<Error> {
   return awaitGone(client, { key, revision }, signal).then(
     (cause) => new Error(`${key} was deleted${cause === undefined || cause === 'user' ? '' : ` (${cause})`}`),
-    // The session's end still counts.
+    // If the watch fails, `session.lost` still reports the loss.
     () => new Promise(() => undefined),
   );
 }

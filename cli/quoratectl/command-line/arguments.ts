@@ -77,7 +77,7 @@ function unknownCommand(program: Command, word: string, upToIt: readonly string[
   return new CommandFailure(exitCodes.error, unknownCommandText(program, word));
 }
 
-/** The index of the first word that is neither a flag nor a flag's value; no word has it if there is none. */
+/** The index of the first word that is neither a flag nor a flag's value. Out of range if there is none. */
 function firstWord(command: Command, words: readonly string[]): number {
   for (let at = 0; at < words.length; at++) {
     const word = words[at] ?? '';
@@ -88,7 +88,7 @@ function firstWord(command: Command, words: readonly string[]): number {
   return -1;
 }
 
-/** A flag that is not known yet counts as one with a value: it may belong to the command that follows. */
+/** Whether the flag consumes the next word. An unknown flag does, because it may belong to the command that follows. */
 function takesNext(command: Command, word: string): boolean {
   const isLong = word.startsWith('--') && !word.includes('=');
   const isShort = /^-[^-]$/.test(word);
@@ -100,7 +100,7 @@ function takesNext(command: Command, word: string): boolean {
 
 /* ---- which flags ------------------------------------------------------------------------------------------------- */
 
-/** Without an option it is --help. */
+/** A flag on the command line. `option` is undefined for --help. */
 interface Found {
   readonly option: Option | undefined;
   readonly value: string;

@@ -1,4 +1,4 @@
-/** `compaction`: forgets the history before a revision. */
+/** `compaction`: discards the history before a revision. */
 import type { Command } from 'commander';
 import { CommandFailure, exitCodes, usageWithExample } from '../command-error.js';
 import { boolFlag } from '../command-line/flags.js';

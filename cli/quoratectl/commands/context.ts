@@ -1,4 +1,4 @@
-/** `context save | select | unselect | ls | show | rm | edit`: named settings, as the NATS command line has them. */
+/** `context save | select | unselect | ls | show | rm | edit`: named settings, like the contexts of the NATS CLI. */
 import { resolve } from 'node:path';
 import type { Command, Option } from 'commander';
 import { whyIncomplete, savedContexts } from '../settings/context-files.js';

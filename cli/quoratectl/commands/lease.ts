@@ -61,7 +61,7 @@ const grant: Run<{ readonly ttlMs: number }> = async (context, words, flags) => 
   await context.print(grantOutput, await failingAs(exitCodes.error, 'failed to grant lease', lease.grant(ttl_ms)));
 };
 
-/** A TTL of 0 or less asks for the shortest that there is, as with etcd. */
+/** As in etcd, a TTL of 0 or less requests the shortest possible TTL. */
 function grantedTtlMs(words: readonly string[], flag_ms: number): number {
   const [word] = words;
   if (flag_ms !== 0) {
@@ -113,9 +113,9 @@ const keepAlive: Run<{ readonly once: boolean }> = async (context, words, { once
   if (format === 'simple') context.terminal.out(`lease ${leaseHex(id)} expired or revoked.\n`);
 };
 
-/** Prints every renewal. */
+/** Prints each renewal until the lease is lost. */
 async function untilLost(terminal: Terminal, print: Printer<KeepAliveResponse>, kept: KeepAlive): Promise<void> {
-  // The lease is no longer renewed then.
+  // Exiting stops the renewals, so a closed output is an error here.
   terminal.exitWhenOutputCloses(exitCodes.io);
   try {
     const reason = await new Promise<Error>((resolve, reject) => {

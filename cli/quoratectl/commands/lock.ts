@@ -21,7 +21,7 @@ Examples:
   quoratectl lock nightly --ttl 30 -- ./backup.sh`;
 
 const DEFAULT_TTL_SECONDS = 10;
-/** Used when no TTL is given. */
+/** Used if --ttl is 0 or less. */
 const SESSION_TTL_SECONDS = 60;
 const KILL_AFTER_SECONDS = 10;
 
@@ -79,7 +79,7 @@ async function show(context: CommandContext, held: Held): Promise<void> {
   await untilInterrupted(context, held, 'session expired');
 }
 
-/** Prints the key as it is stored, but for the fields of `shown`, unless it is lost before the answer comes. */
+/** Prints the stored key, overlaid with the fields of `shown`. Fails with the text `lost` if the key is gone. */
 export async function showHeld(
   context: CommandContext,
   held: Held,

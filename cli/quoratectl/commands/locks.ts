@@ -1,4 +1,4 @@
-/** `locks`: who holds each lock, and how many wait. */
+/** `locks`: the holder of each lock, and the number of waiters. */
 import type { Command } from 'commander';
 import { fromText, toText } from '../../../common/base/bytes.js';
 import type { LockList } from '../../../common/fields/lock-fields.js';

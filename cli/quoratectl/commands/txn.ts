@@ -100,7 +100,7 @@ const txnOutput: OperationOutput<TxnResponse> = {
 
 const outputs = { get: getOutput, put: putOutput, delete: delOutput, txn: txnOutput };
 
-/** An operation is printed as its own command prints it. The result fits only the response that selected it. */
+/** An operation is printed as its own command prints it. The cast holds only for a response of the same type. */
 const outputOf = ({ type }: OpResponse) => outputs[type] as OperationOutput<OpResponse>;
 
 const shape = ({ header, succeeded, responses }: TxnResponse, operationShape: (each: OpResponse) => Json): JsonObject =>

@@ -63,7 +63,7 @@ export async function showWatch(context: CommandContext, { key, watcher, program
     for await (const response of watcher) {
       show(context, print, response);
       context.terminal.flush();
-      // A watch that waits can fall behind a compaction. But a program's output must follow its event.
+      // Waiting for the output risks falling behind a compaction, but a program's output must follow its event.
       if (program.length > 0 || context.terminal.isBacklogged()) await context.terminal.drain();
       for (const event of response.events) await runAt(context, response, event, program);
     }
@@ -99,7 +99,7 @@ function printEnd(
   print({ header, events: [], initial: false, canceled: true, compactRevision });
 }
 
-/** One program after the other, in the order of the events. */
+/** Runs the program for one event, and waits for it, so that the runs keep the order of the events. */
 async function runAt(
   { terminal }: CommandContext,
   { header }: WatchResponse,
@@ -116,13 +116,13 @@ async function runAt(
   const { error, isTooLarge } = await runForwardingSignals(terminal, { words, environment });
   if (error === '') return;
   terminal.complain(`command [${words.map(quoteText).join(' ')}] error (${error})\n`);
-  // A new watch would work, as after a cancellation, and scripts start one at this code.
+  // After an event too large for the program, a new watch would work. Scripts restart theirs at `interrupted`.
   throw new SilentFailure(isTooLarge ? exitCodes.interrupted : exitCodes.error);
 }
 
 /** A response of a watch, or how the watch ended. */
 interface WatchResult {
-  /** Undefined where the watch was refused before a member answered. */
+  /** Undefined if the watch was rejected before a member responded. */
   readonly header: ResponseHeader | undefined;
   readonly events: readonly WatchEvent[];
   readonly initial: boolean;
@@ -145,7 +145,7 @@ const output: Output<WatchResult> = {
   ],
 };
 
-/** Go's struct without tags: its fields' own names, and none left out. */
+/** etcdctl prints an untagged Go struct here, so the fields have Go's names, and empty ones are included. */
 const watchShape = ({ header, events, initial, canceled, compactRevision }: WatchResult): Json => ({
   Header: headerShape(header ?? noHeader),
   Events: header === undefined ? null : events.map(eventShape),

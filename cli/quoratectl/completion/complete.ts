@@ -1,6 +1,6 @@
 /**
- * `quoratectl __complete SHELL …`, which completion scripts run at each Tab. The first line of the answer is `files` or
- * `words`, and each offer is a line. There is never an error: a shell would write it into the line that is being typed.
+ * `quoratectl __complete SHELL …`, which completion scripts run at each Tab. It prints `files` or `words`, then one
+ * candidate per line. It never prints an error: a shell would write that into the line that is being typed.
  */
 import type { Command } from 'commander';
 import type { Client } from '../../../client/types.js';
@@ -27,8 +27,8 @@ export interface CompletionContext {
 }
 
 /**
- * For bash the words are COMP_WORDBREAKS and the line up to the cursor; for the others the program's name and all words
- * up to the cursor, the last one as far as it is typed. fish leaves the quotes in that one.
+ * For bash, the arguments are COMP_WORDBREAKS and the line up to the cursor. For other shells, they are the program's
+ * name and all words up to the cursor. The last word may be partial, and fish leaves its quotes in.
  */
 export async function complete([shell, ...words]: readonly string[], context: CompletionContext): Promise<string> {
   if (shell !== 'bash') {
@@ -77,7 +77,7 @@ interface TypedLine {
   readonly words: readonly string[];
   /** The word at the cursor, as far as it is typed. */
   readonly current: string;
-  /** How much of `current` the shell leaves as it is: it replaces what comes after. */
+  /** The length of the start of `current` that the shell keeps. A completion replaces the rest. */
   readonly kept: number;
   /** The quote that is open at the cursor. */
   readonly quote: Quote;
@@ -91,7 +91,7 @@ type Quote = '' | '"' | "'";
 const escapable = { '': /[^]/, '"': /["$`\\]/, "'": /(?!)/ } as const;
 const escapableInFish = { ...escapable, "'": /['\\]/ } as const;
 
-/** `breaks` are the characters at which bash begins anew inside a word (COMP_WORDBREAKS). */
+/** `breaks` are the characters at which bash splits a word for completion (COMP_WORDBREAKS). */
 function readTypedLine(line: string, breaks: string, isFish = false): TypedLine {
   const words: string[] = [];
   let current = '';

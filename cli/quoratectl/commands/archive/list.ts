@@ -17,7 +17,7 @@ import type { Terminal } from '../../terminal/terminal.js';
 import { refuseNegative } from '../history/arguments.js';
 import { openArchive } from './open.js';
 
-/** Small, because the archive keeps what a slow reader has not taken yet. */
+/** Small, because the archive already stores whatever a slow reader has not consumed yet. */
 const BACKLOG_BYTES_MAX = 1024 * 1024;
 
 export interface ListFlags {

@@ -74,7 +74,7 @@ const list: Run<unknown> = async (context, words) => {
   await context.print({ ...output, fields: ({ header }, hex) => [...headerFields(header, hex), names] }, response);
 };
 
-/** An empty key stands for the first of all. [safety] Unlike in etcdctl, no word is ignored: it may be a mistake. */
+/** An empty key stands for the smallest key. [safety] Unlike etcdctl, this rejects extra words as likely mistakes. */
 function rangeIn(words: readonly string[], { prefix, fromKey }: RangeFlags) {
   const [first = '', end, ...more] = words;
   const key = first === '' ? NUL : fromText(first);

@@ -1,4 +1,4 @@
-/** `top`: the clients, prefixes and users that ask most of the cluster right now. */
+/** `top`: the clients, prefixes and users that put the most load on the cluster right now. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { totalBytes, costOf, FIGURES, type Load } from '../../../../common/traffic/load.js';
@@ -35,7 +35,7 @@ const ORDERS = new Map<string, Order>([
 const ORDER_NAMES = [...ORDERS.keys()];
 const INTERVAL_MIN_MS = 100;
 const INTERVAL_MAX_MS = 3_600_000;
-/** The part of the command's timeout that a member has to answer, so that a silent one does not hold up the rest. */
+/** The share of the command timeout that a member gets to respond, so that a silent member does not delay the rest. */
 const TIMEOUT_PART = 0.4;
 const CLEAR_SCREEN = '\x1b[H\x1b[J';
 

@@ -1,4 +1,4 @@
-/** An undo that shows its plan first: that of a prefix, or of one key with `--dry-run` or `--from`. */
+/** An undo that shows its plan first. It is used for a prefix, and for one key with `--dry-run` or `--from`. */
 import type { UndoAction, UndoPlan, UndoPlanOptions, UndoStep } from '../../../../client/history-types.js';
 import { isCompacted, isWrite } from '../../../../client/history/undo-plan.js';
 import { planUndo, PREFIX_CHANGED } from '../../../../client/history/undo.js';

@@ -1,4 +1,4 @@
-/** `undo`: makes a key or a prefix what it was at an earlier revision. */
+/** `undo`: reverts a key or a prefix to an earlier revision. */
 import type { Command } from 'commander';
 import type { UndoResponse } from '../../../../client/history-types.js';
 import { REGISTERED_AGAIN } from '../../../../client/history/undo.js';

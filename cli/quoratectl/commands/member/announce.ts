@@ -49,14 +49,14 @@ const add: Run<AddFlags> = async (context, words, { peerUrls, learner }) => {
   await context.print(outputOf(context.globals, ownNats), response);
 };
 
-/** Repeating the command is harmless: for either of two namesakes the cluster answers with the announced one. */
+/** Safe to repeat: for both the old member and its replacement, the cluster responds with the announced replacement. */
 const replace: Run<Pick<AddFlags, 'peerUrls'>> = async (context, words, flags) => {
   const word = memberWord(words, 'member replace n2');
   checkFormat(context);
   const [{ id }] = await findMembers(context, word);
   const client = await context.client();
   const peerUrls = namesIn(flags.peerUrls);
-  // The replacement is announced first, so a wrong URL must be refused before that.
+  // The URLs are set after the replacement is announced, so an invalid URL must be rejected before that.
   const wrong = peerUrls.find((url) => !isPeerUrl(tidyPeerUrl(url)));
   if (wrong !== undefined) throw badArguments(`--peer-urls: ${quoteText(wrong)} is not a URL such as https://n2:2380`);
   const ownNats = await runsOwnNats(client);
@@ -68,7 +68,7 @@ const replace: Run<Pick<AddFlags, 'peerUrls'>> = async (context, words, flags) =
   await context.print(outputOf(context.globals, ownNats), response);
 };
 
-/** False also if the NATS user may not ask for a status: the change itself needs no such permission. */
+/** Also false if the NATS user may not request a status, because the change itself needs no such permission. */
 const runsOwnNats = (client: Client): Promise<boolean> =>
   client.maintenance.status().then(
     ({ ownNats }) => ownNats === true,

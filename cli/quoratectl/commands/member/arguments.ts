@@ -7,7 +7,7 @@ import type { CommandContext } from '../../command-context.js';
 import { badArguments, usageWithExample } from '../../command-error.js';
 import { knownName, nameOrId } from '../../cluster/member-names.js';
 
-/** etcdctl makes the change first and then fails to print it, which looks as if nothing had changed. */
+/** Rejects an unsupported format early. etcdctl fails only after the change, which looks as if nothing had changed. */
 export function checkFormat(context: CommandContext): void {
   const format = context.format();
   if (format !== 'fields' && format !== 'table') return;
@@ -20,7 +20,7 @@ export function memberWord(words: readonly string[], example: string): string {
   throw usageWithExample('member ID is not provided', 'the name or the ID of one member', example);
 }
 
-/** An id wins over a name of hex digits. A name fits two members while one replaces the other. */
+/** An id wins over a name of hex digits. A name matches two members while one replaces the other. */
 export async function findMembers(context: CommandContext, word: string): Promise<readonly [Member, ...Member[]]> {
   const { members } = await (await context.client()).cluster.memberList();
   const id = /^[\da-f]+$/i.test(word) ? BigInt(`0x${word}`) : undefined;

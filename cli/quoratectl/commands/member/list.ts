@@ -35,7 +35,7 @@ const list: Run<MemberListFlags> = async (context, _words, { consistency }) => {
   context.terminal.flush();
   const started = response.members.map(({ name }) => name).filter((name) => name !== '');
   const outcomes = await Promise.all(started.map((name) => settle(statusOf(context, name))));
-  // A caller whom NATS denies the question learns nothing about the member.
+  // Only `Unavailable` counts: a request that NATS denies says nothing about the member.
   const silent = started.filter((_, at) => isUnavailable(outcomes[at]));
   for (const name of silent) context.terminal.complain(`Warning: member ${name} does not answer\n`);
 };
@@ -78,7 +78,7 @@ const memberFields = (member: Member, hex: boolean): string[] => [
   '',
 ];
 
-/** Unlike etcdctl, this marks learners here too. */
+/** The JSON output with --hex. Unlike etcdctl's, it marks learners. */
 const listShapeInHex = ({ header, members: list }: MemberListResponse): Json => ({
   header: {
     cluster_id: header.clusterId.toString(16),
@@ -96,7 +96,7 @@ const listShapeInHex = ({ header, members: list }: MemberListResponse): Json => 
   }),
 });
 
-/** Under load a learner is always a few entries behind. With this share of the log it has arrived, as in etcd. */
+/** Under load a learner always lags a little. As in etcd, this share of the log counts as caught up. */
 const ARRIVED_SHARE = 0.9;
 
 /**

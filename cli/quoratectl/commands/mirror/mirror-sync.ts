@@ -1,4 +1,7 @@
-/** The work of a mirror: first the state at one revision, then what follows it, each revision as a transaction. */
+/**
+ * The work of a mirror: copies the state at one revision, then applies each later revision as a transaction. It also
+ * finds the "surplus": keys that exist only at the destination.
+ */
 import { withinLimits } from '../../../../client/connection/wait.js';
 import { op } from '../../../../client/txn.js';
 import type { Client, KeyValue } from '../../../../client/types.js';
@@ -29,7 +32,7 @@ export interface MirrorReports {
   readonly left: (keys: readonly Uint8Array[]) => void;
 }
 
-/** Resolves when the watch has ended, which it should not. */
+/** Resolves only if the watch ends, which is unexpected. */
 export async function mirror(
   source: Client,
   destination: Client,
@@ -165,9 +168,9 @@ interface Prefixes {
 }
 
 interface Surplus {
-  /** Looks at the destination from the source's key `first` on, up to `last`, or to the end. */
+  /** Collects the destination's keys from `first` to `last` (or the end) that the source's page `there` lacks. */
   compare(first: Uint8Array, last: Uint8Array | undefined, there: readonly KeyValue[]): Promise<void>;
-  /** Splits the surplus, as source keys, into those that the source deleted up to this revision and unknown ones. */
+  /** Splits the surplus, as source keys: `gone` were deleted at the source up to `revision`; the rest are `unknown`. */
   judge(revision: number): Promise<{ readonly gone: readonly Uint8Array[]; readonly unknown: readonly Uint8Array[] }>;
 }
 
@@ -207,7 +210,7 @@ function createSurplus(source: Client, destination: Client, { from, to }: Prefix
   };
 }
 
-/** Reads the deletions of all the history that there is, until each key is found. */
+/** The `wanted` keys that the source has deleted. Reads the remaining history to `until`, or until all are found. */
 async function deletedAmong(
   source: Client,
   from: Uint8Array,
@@ -220,7 +223,7 @@ async function deletedAmong(
     const watcher = source.watch(firstKey(from), { ...range, startRevision });
     try {
       await watcher.created;
-      // Answered once the watcher has delivered all history. A watcher that has ended throws when it is read.
+      // The progress response follows all history. If the watcher has ended, the loop below throws instead.
       watcher.requestProgress().catch(() => undefined);
       for await (const { header, events } of watcher) {
         for (const { kv } of events) {

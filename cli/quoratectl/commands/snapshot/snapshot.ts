@@ -52,7 +52,7 @@ const RESTORE_VALUES = [
 ];
 const RESTORE_SWITCHES = ['--mark-compacted', '--skip-hash-check'];
 
-/** Only points to `quorate restore`. It accepts the flags of a restore, so that a full command line gets that too. */
+/** Only points to `quorate restore`. Accepts the flags of a restore, so that a full command line gets that hint too. */
 function restoreCommand(): Command {
   const command = defineCommand('restore', 'Not available here: run quorate restore for each member', restore);
   const help = 'See quorate restore --help';

@@ -1,4 +1,4 @@
-/** The command lines of `export` and `import`. Their work is loaded on demand. */
+/** The command lines of `export` and `import`. Their implementations are loaded on demand. */
 import type { Command } from 'commander';
 import { loginOf } from '../../../../server/config/client-settings.js';
 import { defineCommand, type Run } from '../../command-context.js';

@@ -1,4 +1,4 @@
-/** The requests of an import: it compares entries with the cluster, tries out the writes, and makes them. */
+/** The requests of an import, sent in batches: compares entries with the cluster, tests the writes, and makes them. */
 import { batchBytes, BatchLimits, halvesOf } from '../../../../client/history/txn-batches.js';
 import { compare, op } from '../../../../client/txn.js';
 import type { Kv, OpResponse } from '../../../../client/types.js';
@@ -16,7 +16,7 @@ export interface Change extends Pair {
   readonly seen: number;
 }
 
-/** No key has this revision, so a write that expects it is checked by the members, but not made. */
+/** No key has this revision, so the members validate a write that expects it, but do not apply it. */
 const NEVER = Number.MAX_SAFE_INTEGER;
 /** Within the default of --max-txn-ops. */
 const BATCH_KEYS = 120;
@@ -60,7 +60,7 @@ export class Destination {
       if (largest === undefined || sizeOf(change) > sizeOf(largest)) largest = change;
     }
     if (largest === undefined) return;
-    // The attempt stays in the members' logs, and the value may be a secret.
+    // The value is zeroed, because the trial write stays in the members' logs and the value may be a secret.
     const blank = { ...largest, value: new Uint8Array(largest.value.length) };
     await this.#batches.sendOne([blank], (batch) => this.#tryOut(batch));
   }
@@ -155,7 +155,7 @@ class Batches {
     this.#limits = new BatchLimits(keys_max, BATCH_BYTES);
   }
 
-  /** Yields results in order, and how many items are done. After a failure, no request is still under way. */
+  /** Yields the results in order, with the number of items done. When it throws, no request is still in flight. */
   async *send<Item extends Pair, Result>(items: Iterable<Item>, request: Request<Item, Result>) {
     let done = 0;
     for (const batches of roundsOf(this.#limits.batchesOf(items))) {
@@ -169,7 +169,7 @@ class Batches {
     }
   }
 
-  /** A refused batch is halved until it fits, or until the key that is at fault stands alone. */
+  /** A rejected batch is halved until it fits, or until only the offending key is left. */
   async sendOne<Item extends Pair, Result>(
     batch: readonly Item[],
     request: Request<Item, Result>,
@@ -198,7 +198,7 @@ function refusal({ key, value }: Pair, cause: Error): CommandFailure {
   return new CommandFailure(exitCodes.error, `${cause.message} (${pair})`, { cause });
 }
 
-/** The batches of a round are under way together. */
+/** Groups batches into rounds. The batches of a round are sent in parallel. */
 function* roundsOf<Item extends Pair>(batches: Iterable<Item[]>): Generator<Item[][]> {
   let round: Item[][] = [];
   for (const batch of batches) {

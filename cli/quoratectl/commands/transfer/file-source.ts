@@ -1,4 +1,4 @@
-/** Reads the exports of Quorate, etcd and Consul. Where a file has its list of keys shows which of them it is. */
+/** Reads the exports of Quorate, etcd and Consul. The place of the list of keys in the file identifies the format. */
 import { isUtf8 } from 'node:buffer';
 import { listed } from '../../../../common/base/suggestions.js';
 import { counted, grouped } from '../../../../common/text/amounts.js';
@@ -77,7 +77,7 @@ function quorateReader(): FormatReader {
   };
 }
 
-/** etcdctl leaves out empty values. A lease ID may lose digits as a number, but only zero or not matters. */
+/** etcdctl omits empty values. A lease ID may lose precision as a JSON number, but only zero or non-zero matters. */
 function etcdReader(): FormatReader {
   let count = 0;
   let hasValues = false;
@@ -137,7 +137,7 @@ function withNames(item: Fields, names: readonly string[]): Fields {
   return renamed;
 }
 
-/** [safety] A plain word such as "blue" is valid base64 too. An export has "flags", and never has plain values. */
+/** [safety] Rejects plain text such as "blue", which is valid base64 too. An entry with "flags" is a real export's. */
 function consulValueOf(item: Fields): Uint8Array {
   const given = item['value'];
   if (typeof given !== 'string') return valueOf(item);

@@ -32,14 +32,14 @@ interface Counts {
   created: number;
   replaced: number;
   unchanged: number;
-  /** Kept, for lack of --overwrite. */
+  /** Not replaced, because --overwrite is not given. */
   different: number;
   changed_meanwhile: number;
-  /** Left out. */
+  /** Skipped, because the key has a lease. */
   leased: number;
 }
 
-/** A real import names only this many of the keys that it skips. */
+/** Except in a dry run, at most this many skipped keys are listed for each reason. */
 const SKIPPED_SHOWN_MAX = 10;
 /** Formatting a report for every key would be slow. */
 const REPORT_KEYS = 64;
@@ -131,7 +131,7 @@ class Import {
     if (this.flags.dryRun) this.#list(isNew ? 'create' : 'replace', change);
   }
 
-  /** Finds out what would stop the writes halfway. */
+  /** Throws if missing space, an oversized value or a missing permission would stop the writes halfway. */
   async #check(destination: Destination): Promise<void> {
     const { globals } = this.context;
     const shortage = await findShortage(await this.context.client(), () => writesOf(this.#changes), {});
@@ -172,7 +172,7 @@ function* writesOf(changes: Iterable<Change>): Generator<Write> {
   for (const { key, value, seen } of changes) yield { key, value, action: seen === 0 ? 'put_back' : 'change' };
 }
 
-/** The client doubts the outcome of any unanswered write, but those that are only tried out change no key. */
+/** Drops `maybe_applied`: the client sets it for any write without a response, but trial writes change no key. */
 const asNotApplied = (error: unknown): unknown =>
   error instanceof QuorateError ? new QuorateError(error.code, error.message) : error;
 
@@ -209,8 +209,8 @@ const countsOutput: Output<Counts & { readonly dry_run: boolean }> = {
 };
 
 /**
- * Finds a key that a list has twice, without holding its keys in memory.
- * A list that is not sorted takes 8 bytes for each key, and calls `onProgress` with the number of keys so far.
+ * Finds a duplicate key without holding the keys in memory. For an unsorted list, it needs 8 bytes per key, and calls
+ * `onProgress` with the number of keys so far.
  */
 function findDuplicate(pairs: Spool<Pair>, onProgress: (done: number) => void): Uint8Array | undefined {
   if (isAscending(pairs)) return undefined;
