@@ -136,7 +136,7 @@ class Apply implements Actor<ApplyMessage> {
   }
 
   #publish(changes: AppliedChanges): void {
-    // A hub without watchers needs it too, because its next watcher begins after this revision.
+    // A hub without watchers needs the changes too, because its next watcher begins after this revision.
     post(this.system, 'watchHub', { type: 'applied', changes });
     for (const subscriber of this.#subscribers) post(this.system, subscriber, { type: 'applied', changes });
   }
@@ -145,7 +145,7 @@ class Apply implements Actor<ApplyMessage> {
 export const applyActor = fromClass(Apply);
 
 /**
- * A member that catches up applies its backlog in parts: the bound on unflushed bytes is checked between groups. The
+ * A backlog is split into groups, because the bound on unflushed bytes is checked only between groups. The
  * switch to a snapshot is a group of its own.
  */
 function groupSize(waiting: readonly ApplyJob[]): number {
@@ -157,7 +157,7 @@ function groupSize(waiting: readonly ApplyJob[]): number {
   return waiting.length;
 }
 
-/** Tracks flushes for the apply actor, which reports applied batches to the state actor and gets its progress. */
+/** Reports applied batches to the state actor, and lets the apply actor wait until they are flushed. */
 class FlushTracker {
   /** Batches that were reported to the state actor, and are not flushed yet. */
   #unflushed = 0;

@@ -1,8 +1,8 @@
 /**
  * Carries out the backup schedule at one member: runs its disk work, sends its reports and records its failures.
  *
- * The members tell each other of their backups in *reports*. From those, machines/backup/schedule.ts decides when this
- * member writes the next one. After a change of users, each member also writes an *extra* backup (`AuthChanges`),
+ * Members send each other *reports* of their backups. From the reports, machines/backup/schedule.ts decides when this
+ * member writes its next backup. After a change of users, each member also writes an *extra* backup (`AuthChanges`),
  * which leaves the schedule as it is.
  */
 import { FIRST_STEP } from '../../common/auth/accounts.js';
@@ -96,7 +96,7 @@ export class ScheduleRunner {
     this.input.publish(reportOf(schedule, now_ms), { error: this.#error, age_ms });
   }
 
-  /** [safety] No error of a backup leaves this method: it would end the node. */
+  /** [safety] No backup error may escape this method, because it would stop the node. */
   async #run(work: () => Promise<Newest | null>): Promise<void> {
     this.#work = { deadline_ms: this.input.ports.clock.now_ms() + STUCK_MINUTES * 60_000 };
     try {
@@ -119,10 +119,10 @@ export class ScheduleRunner {
   }
 }
 
-/** A script's changes share one backup: it waits for a pause in them, but not for longer than the maximum. */
+/** An extra backup waits for a pause in the changes, at most WAIT_MS_MAX, so a script's changes share one backup. */
 const QUIET_MS = 3_000;
 const WAIT_MS_MAX = 60_000;
-/** A member rests this many times as long as its last backup took, so that frequent changes do not keep it busy. */
+/** An extra backup waits this many times the last backup's duration, so frequent changes do not keep a member busy. */
 const REST_FACTOR = 10;
 const REST_MS_MAX = 900_000;
 
@@ -131,7 +131,7 @@ const REST_MS_MAX = 900_000;
  * newest file would let in clients that are locked out now, or even every client.
  */
 class AuthChanges {
-  /** The steps (common/auth/accounts.ts) of this member's newest backup, and of its state. */
+  /** The auth steps (`stepOf` in common/auth/accounts.ts) of this member's newest backup, and of its state. */
   #savedStep = FIRST_STEP;
   #seenStep = FIRST_STEP;
   /** When the first and the last change that the backup lacks were seen. */
@@ -173,10 +173,10 @@ interface ScheduleFiles {
   readonly write: (path: string) => Promise<Readonly<Record<'revision' | 'size_bytes' | 'taken_ms', number>>>;
 }
 
-/** One of this member's files. */
+/** A backup file that this member wrote. */
 interface OwnBackup extends Newest {
   readonly path: string;
-  /** It has the users and roles of this step, or of a later one. */
+  /** The backup has the users and roles of this step, or of a later step. */
   readonly auth_step: number;
 }
 
@@ -202,7 +202,7 @@ export async function writeScheduled(files: ScheduleFiles, extra?: string): Prom
   if (files.isCorrupt()) throw new Error('the CORRUPT alarm is active, so the earlier backups are kept');
   const newest = { begun_ms: clock.now_ms(), stamp_ms: Math.floor(clock.wall_ms()), auth_step: files.authStep() };
   const path = await directory.prepare(cluster);
-  // Also beforehand, so that lowering --backup-keep frees a full disk.
+  // Expired backups are also removed before the write, so that lowering --backup-keep frees a full disk.
   await removeExpired(files, null);
   const { revision, size_bytes: bytes, taken_ms } = await files.write(path);
   // [safety] A restore to a time trusts the file's name, and the copy may have waited long for its turn.
@@ -216,7 +216,7 @@ export async function writeScheduled(files: ScheduleFiles, extra?: string): Prom
   return { ...newest, path: backup.path };
 }
 
-/** A file that cannot be removed does not keep new ones from being written. */
+/** A failed removal is only logged, so that it does not block new backups. */
 async function removeExpired(files: ScheduleFiles, written: ScheduledBackup | null, extra?: string): Promise<void> {
   const { cluster, directory, keep } = files;
   const { window, damagedBackups = [] } = files.archiver ?? {};

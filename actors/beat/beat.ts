@@ -17,12 +17,12 @@ export interface BeatInput {
 const SLOW_TICKS = 4;
 /** A tick makes the state actor flush. That costs as much as several puts, so flushes are this many ticks apart. */
 const FLUSH_TICKS = 10;
-/** With long ticks they are fewer, because a snapshot's installation and a full log wait for the flush. */
+/** Caps that interval when ticks are long, because a snapshot's installation and a full log wait for the flush. */
 const FLUSH_MS_MAX = 500;
-/** A timer that is later than this shows a stall. */
+/** A timer that fires later than this indicates an event loop stall. */
 const STALL_MS = 5;
 
-/** The actors that may need this tick. Ticks are most of an idle node's work, so dormant ones are left out later. */
+/** The actors that may need this tick. Ticks are most of an idle node's work, so `#sendTick` skips dormant actors. */
 function receiversOf({ settings }: BeatInput, isSlowTick: boolean, isFlushDue: boolean) {
   // False stands for an actor that does not get this tick.
   return [
@@ -73,7 +73,7 @@ class Beat implements Actor<BeatMessage> {
     return { state: 'ticking', queued: 0, facts };
   }
 
-  /** Ticks missed in a stall are not made up for. Messages that arrived during it are handled first. */
+  /** Ticks missed in a stall are not repeated. Messages that arrived during the stall are handled before the tick. */
   #setTimer(): void {
     const { clock, vitals } = this.input.ports;
     const { tick_ms } = this.input.settings;
@@ -81,7 +81,7 @@ class Beat implements Actor<BeatMessage> {
     vitals.delays.noteRun(tick_ms);
     this.#timer = clock.setTimeout(() => {
       const late_ms = clock.now_ms() - due_ms;
-      // Measured here because a timer of its own would wake an idle node more often than all its work does.
+      // The event loop delay is measured here, because a separate timer would more than double an idle node's wake-ups.
       vitals.noteDelay(late_ms);
       vitals.delays.noteRun(tick_ms);
       if (late_ms > STALL_MS) clock.soon(() => this.#sendTick());

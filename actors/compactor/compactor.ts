@@ -44,7 +44,7 @@ class Compactor implements Actor<CompactorMessage> {
   /** The term in which this member leads, or null. */
   #leaderTerm: Term | null = null;
   #retention: ReturnType<typeof beginRetention>;
-  /** The revision to compact at. A follower keeps it: the leader may change before its own compaction is due. */
+  /** The revision to compact at. A follower keeps it, because it may become leader before the next one is due. */
   #due: number | null = null;
 
   constructor(
@@ -116,7 +116,7 @@ class Compactor implements Actor<CompactorMessage> {
 export const compactorActor = fromClass(Compactor);
 
 const CHECK_EVERY_MS = 1_000;
-/** A follower has no slow request to log, so only a line about such a sync shows that its disk held up a write. */
+/** A longer sync is logged. A follower logs no slow requests, so nothing else shows that its disk delayed a write. */
 const SLOW_SYNC_MS = 300;
 
 /**

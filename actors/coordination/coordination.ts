@@ -77,7 +77,7 @@ class Coordination implements Actor<CoordinationMessage> {
     };
   }
 
-  /** Only a request that is being served can wait for a change. */
+  /** Subscribes to applied changes only while requests are being served, because nothing else waits for a change. */
   async #serveSubscribed(caller: Caller): Promise<void> {
     this.#serving++;
     if (this.#serving === 1) post(this.system, 'apply', { type: 'subscribe', subscriber: 'coordination' });

@@ -68,7 +68,7 @@ export class Inspection {
   #events: Inspected[] = [];
   /** The receiver of the message just reported. Its microsteps are reported too. */
   #lastReceiver: InspectedActor | null = null;
-  /** The ids of messages count up, and differ from those of other inspections. */
+  /** The prefix of this inspection's message ids, which keeps them distinct from those of other inspections. */
   readonly #id: string;
   #reported = 0;
   #requests = 0;
@@ -98,7 +98,7 @@ export class Inspection {
     }
   }
 
-  /** Whether the steps that Raft takes within its state would be reported now. */
+  /** Whether Raft's microsteps that do not change its state would be reported now. */
   get wantsRaftSteps(): boolean {
     return this.#lastReceiver?.systemId === 'raft';
   }
@@ -137,7 +137,7 @@ export class Inspection {
     this.#lastReceiver = null;
     // About ten actors receive twenty ticks a second, so ticks are only counted.
     if (message.type === 'tick') return;
-    // Raft gets the same message next.
+    // Raft receives the same peer message next, and it is reported then.
     if (message.type === 'heard') return;
     if (this.#wants(feedNameOf(target), 'event')) this.#reportMessage(target, source, message);
     for (const observed of peerMessagesOf(this.input.self, target.systemId, message)) {
@@ -168,7 +168,7 @@ export class Inspection {
     });
   }
 
-  /** A microstep with a target state is always reported; any other only if its message was. */
+  /** A microstep with a target state is always reported. Any other is reported only if its message was. */
   #observeStep(actor: InspectedActor, event: MicrostepEvent): void {
     if (!isMachine(actor) || !this.#wants(feedNameOf(actor), 'microstep')) return;
     const transitions = event._transitions.map(describeTransition);
@@ -204,7 +204,7 @@ export class Inspection {
     this.#events.push(snapshotReport(actor, { snapshot: redactedSnapshot(actor), event: { type } }, this.#now()));
   }
 
-  /** The actors' summaries are part of the member's, because released pages fail on an event that they do not know. */
+  /** The actors' summaries go inside the member's, because released inspector pages fail on unknown event types. */
   #reportSummary(): void {
     const summary = this.input.summary(this.#requests);
     if (summary === null) return;
@@ -254,18 +254,18 @@ function peerMessagesOf(
   return [{ way: 'heard', peer: message.from, message }];
 }
 
-/** The part of a frame that one kind may fill while others could still come. */
+/** The share of a frame's budget that one kind of event may use. */
 const SHARE = 0.2;
 
 /**
- * Limits the rate of the events that are reported. What a frame leaves unused is saved for up to a second, so a burst
- * on a quiet member is reported whole. Each kind gets a share of a frame, so a flood of one does not hide the others.
+ * Limits the rate of reported events. A frame's unused budget is saved for up to a second, so a burst on a quiet
+ * member is reported whole. Each kind gets a share of a frame, so a flood of one kind does not hide the others.
  */
 class EventBudget {
   readonly #taken = new Map<string, number>();
   #sum = 0;
   #refused = 0;
-  /** For this frame. */
+  /** The budget of the current frame. */
   #events_max: number;
 
   constructor(
@@ -275,7 +275,7 @@ class EventBudget {
     this.#events_max = per_second;
   }
 
-  /** Returns how many events the frame has refused. */
+  /** Returns how many events were left out of the frame. */
   endFrame(): number {
     const refused = this.#refused;
     const saved = Math.max(0, this.#events_max - this.#sum);
@@ -309,9 +309,8 @@ interface Box {
 }
 
 /**
- * Counts the messages between actors and how many are queued. A message does not name its sender, but actors run
- * synchronously, so the sender is the actor that is running when it arrives.
- * The counts of one frame.
+ * Counts one frame's messages between actors, and how many are queued. A message does not name its sender, but actors
+ * run synchronously, so the sender is the actor that is running when the message arrives.
  */
 class Mailboxes {
   /** The actors that are handling a message, the innermost last. */

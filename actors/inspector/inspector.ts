@@ -1,5 +1,5 @@
 /**
- * The actor that serves inspections, which stream the activity of this node's actors for a limited time, and drills.
+ * The actor that serves drills and inspections. An inspection streams the actors' activity for a limited time.
  */
 import type { AnyActorScope } from 'xstate';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
@@ -35,7 +35,7 @@ const CLOSING = 'the member is shutting down';
 
 class Inspector implements Actor<InspectorMessage> {
   readonly view: InspectorView = { inspections: () => this.#open.size };
-  /** The open inspections. Null: it has yet to begin. */
+  /** The open inspections, by stream. The value is null until the inspection begins. */
   readonly #open = new Map<InspectionStream, { readonly inspection: Inspection; end(why: string): void } | null>();
   readonly #collectSummaries;
   #wasInspected = false;
@@ -53,7 +53,7 @@ class Inspector implements Actor<InspectorMessage> {
         this.#open.set(message.stream, null);
         if (this.#open.size === 1) this.#announce(true);
         this.#logFirstInspection();
-        // The actors are described while none of them is running.
+        // Deferred, so that the actors' initial snapshots are taken while no actor is running.
         return this.input.ports.clock.soon(() => this.#begin(message));
       case 'gone':
         this.#open.get(message.stream)?.end(CLOSING);
@@ -85,7 +85,7 @@ class Inspector implements Actor<InspectorMessage> {
     for (const open of this.#open.values()) open?.end(why);
   }
 
-  /** While a node is inspected, XState takes the steps that are reported, and two actors keep a history. */
+  /** During an inspection, Raft's reported steps go through XState, and `log` and `apply` keep a history. */
   #announce(isOn: boolean): void {
     this.input.owner.inspected(isOn ? () => this.#wantsRaftSteps() : null);
     postIfOpen(this.system, 'log', { type: 'inspected', isOn });
@@ -125,7 +125,7 @@ class Inspector implements Actor<InspectorMessage> {
     const subscriptions = systems.map((each) => each.inspect((event) => inspection.observe(event)));
     const until_ms = clock.now_ms() + request.for_ms;
     let timer: unknown = null;
-    /** [safety] Without its right, the client does not get the events since the last frame. */
+    /** [safety] A client that has lost its permission does not get the events since the last frame. */
     const end = (why: string, withEvents = true): void => {
       for (const subscription of subscriptions) subscription.unsubscribe();
       clock.clearTimeout(timer);
@@ -141,7 +141,7 @@ class Inspector implements Actor<InspectorMessage> {
       timer = clock.setTimeout(next, limits.inspection_frame_ms);
     };
     this.#open.set(stream, { inspection, end });
-    // Requests are served between describing the actors and writing the first frame.
+    // The first frame is sent in a later turn of the event loop, so that requests are served in between.
     timer = clock.setTimeout(next, 0);
   }
 

@@ -17,7 +17,7 @@ export const actorReport = (actor: InspectedActor, snapshot: SnapshotOf, created
   rootId: actor._parent && rootOf(actor).sessionId,
   parentId: actor._parent?.sessionId,
   id: null,
-  // An actor that is no machine has no chart, so its name is all that defines it.
+  // An actor that is not a state machine has no chart, so its definition is only its name.
   definition: JSON.stringify(isMachine(actor) ? actor.logic.config : { id: feedNameOf(actor) }, asPlain),
   snapshot,
 });
@@ -54,7 +54,7 @@ export const snapshotReport = (
 
 const rootOf = (actor: InspectedActor): InspectedActor => (actor._parent === undefined ? actor : rootOf(actor._parent));
 
-/** A function stands for its name, and fields are sorted. */
+/** A JSON replacer that writes a function as its name, and sorts the fields of an object. */
 function asPlain(_name: string, value: unknown): unknown {
   if (typeof value === 'function') return { type: value.name };
   if (typeof value === 'bigint') return Number(value);

@@ -1,4 +1,4 @@
-/** Logs expired leases, each with what this leader knows of why no renewal came. */
+/** Logs expired leases, each with the likely reason why no renewal arrived. */
 import { hex16 } from '../../common/base/bytes.js';
 import { durationText } from '../../common/text/durations.js';
 import { shownBytes } from '../../common/text/escaping.js';
@@ -19,16 +19,16 @@ const HARMFUL_SHARE = 1 / 3;
 
 interface Expiry {
   readonly timer: Readonly<LeaseTimer>;
-  /** The key of its lock, or else its first. */
+  /** The lock's key if the lease held a lock, or else the lease's first key. */
   readonly key?: string | undefined;
   readonly lock?: string;
   readonly why: string;
 }
 
 export class ExpiryLog {
-  /** Other leases must not hide those of locks. */
+  /** Leases that held a lock. They have their own throttle, so that other expiries do not hide them. */
   readonly #locks: LogThrottle<Expiry>;
-  /** A few of these get a line each, and the rest are counted. */
+  /** Leases whose renewals stopped or failed. A few get a line each, and the rest are counted. */
   readonly #lost: LogThrottle<Expiry>;
   /** A lease that is never renewed is usually meant to expire. Such leases must not hide the others. */
   readonly #unrenewed: LogThrottle<Expiry>;
@@ -49,7 +49,7 @@ export class ExpiryLog {
     this.#unrenewed = throttled('lease expired after its first TTL', { quiet_ms: 10_000, kinds_max: 1 });
   }
 
-  /** `entry` is its revocation. */
+  /** `entry` is the applied revocation of the lease. */
   expired(timer: Readonly<LeaseTimer>, entry: AppliedEntry, proposed_ms: number): void {
     const cause = this.#causeOf(timer);
     const why = cause ?? 'it was never renewed';

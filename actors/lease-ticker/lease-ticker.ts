@@ -118,9 +118,9 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
 
 export const leaseTickerActor = fromClass(LeaseTicker, leaseTickerMachine);
 
-/** The leases for which a renewal or a revocation has arrived and has no outcome yet. They do not expire meanwhile. */
+/** The leases with a pending renewal or revocation. They do not expire until that request has an outcome. */
 class AwaitedLeases {
-  /** The number of such requests, by lease. */
+  /** The number of pending requests, by lease. */
   readonly #requests = new Map<bigint, number>();
   /** Leases for which `releaseOnceApplied` has failed. */
   readonly #unsettled: (readonly bigint[])[] = [];
@@ -148,8 +148,8 @@ class AwaitedLeases {
   }
 
   /**
-   * For a revocation that timed out, and may still be in the log. An empty checkpoint is proposed behind it: once that
-   * is applied, the revocation has been applied too, or never will be.
+   * For a revocation that timed out, and may still be in the log. An empty checkpoint is proposed behind it. Once the
+   * checkpoint is applied, the revocation has been applied too, or never will be.
    */
   releaseOnceApplied(ids: readonly bigint[]): void {
     const done = (outcome: ProposalResult): void => {

@@ -15,7 +15,7 @@ import { createLogThrottle, type LogThrottle, repeatFields } from '../shared/log
 import type { Deletion } from '../shared/messages/lease-ticker.js';
 import type { NodePorts } from '../shared/ports.js';
 
-/** Of one entry, only so many keys are searched for those of locks. */
+/** At most this many keys of an entry are checked for being lock keys. */
 const KEYS_MAX = 128;
 
 export class LockLog {
@@ -63,11 +63,11 @@ export function* endedLocks({ leases }: Pick<KvStore, 'leases'>, entry: AppliedE
   }
 }
 
-/** The event of a deletion has no lease, but the key of a mutex or an election ends in it. */
+/** A delete event has no lease, but the key of a mutex or an election ends in the lease id, in hex. */
 const leaseNamedIn = (key: string): bigint =>
   BigInt.asIntN(64, BigInt(`0x${/\/([0-9a-f]{1,16})$/.exec(key)?.[1] ?? 0}`));
 
-/** Without its connection and its port, because a program may have several. */
+/** Identifies a client by name and host. Connection and port are left out, because a program may have several. */
 function programAt(origin: Origin): string {
   const { name, address } = readOrigin(origin);
   return clientOf({ name, address: address.replace(/(\]|\.\d+):\d+$/, '$1'), connection: '' });

@@ -2,8 +2,8 @@
  * The leases that this leader times. machines/lease-timers.ts decides what is due; this class proposes the checkpoints
  * and revocations, and holds the renewals that wait for one of them.
  *
- * A *checkpoint* logs a lease's remaining time, from which the next leader continues. A renewal makes it too short, so
- * the renewal is answered only after the checkpoint is *cleared*: logged again with 0.
+ * A *checkpoint* logs a lease's remaining time, from which the next leader continues. After a renewal that time is too
+ * short, so the renewal is answered only after the checkpoint is *cleared*: logged again with 0.
  */
 import { type LeaseTickerSummary, SUMMARY_ROWS_MAX } from '../../common/api/actor-summaries.js';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
@@ -43,7 +43,7 @@ type Resume = (outcome: WaitOutcome) => void;
 const KEY_BYTES_MAX = 512;
 
 export class TimedLeases {
-  /** Replaced by `start` and `discard`, so a proposal's callback can tell that its timers are void. */
+  /** Replaced by `start` and `discard`, so a proposal's callback can tell that its timers are stale. */
   #timers = startTimers([], 0);
   #started_ms = 0;
   /** The renewals that wait, by lease. */
@@ -132,7 +132,7 @@ export class TimedLeases {
     const now_ms = this.ports.clock.now_ms();
     const leases = ids.map((id) => ({ id, ttl_ms: 0 }));
     const toClear: bigint[] = [];
-    // One for each lease that waits, and one for this call itself.
+    // Counts the leases that wait, plus one for this call itself.
     let unfinished = 1;
     const finishOne = (): void => {
       unfinished--;
@@ -167,7 +167,7 @@ export class TimedLeases {
 
   #revocationOf(id: bigint): Omit<InternalProposal, 'term'> {
     const timers = this.#timers;
-    // The revocation removes it.
+    // Looked up now, because applying the revocation removes the timer.
     const timer = timers.rows.get(id);
     const proposed_ms = this.ports.clock.now_ms();
     const done = (outcome: ProposalResult): void => {
@@ -182,7 +182,7 @@ export class TimedLeases {
     return { operation: { type: 'lease.revoke', id, expired: true }, done };
   }
 
-  /** [safety] The next leader would start from the checkpoint, so a renewal counts only once that is cleared. */
+  /** [safety] The next leader would start from the checkpoint, so a renewal waits until the checkpoint is cleared. */
   #clearCheckpoints(ids: readonly bigint[]): void {
     const timers = this.#timers;
     const timersAtProposal = ids.map((id) => timers.rows.get(id));

@@ -78,7 +78,7 @@ class Log implements Actor<LogMessage> {
 
 export const logActor = fromClass(Log);
 
-/** Neighbouring `persist` jobs are one group. Any other job is a group of its own. */
+/** Consecutive `persist` jobs are one group. Any other job is a group of its own. */
 function groupSize(waiting: readonly LogJob[]): number {
   const other = waiting.findIndex((job) => job.type !== 'persist');
   return other === -1 ? waiting.length : Math.max(1, other);

@@ -49,14 +49,14 @@ interface Job {
   /** Requests with the same key share a job. */
   readonly key: string | null;
   readonly intent: Intent;
-  /** Empty if no client has requested it, as for a join. */
+  /** Empty if no client has requested the change, as for a join. */
   callers: readonly Caller[];
 }
 
 export class Changes {
   readonly #machine: typeof changeMachine;
   #term: Term | null = null;
-  /** In order of arrival. `#running` works on the first. */
+  /** In order of arrival. `#running` belongs to the first job. */
   #jobs: Job[] = [];
   #running: { readonly chart: Actor<typeof changeMachine>; readonly since: Since } | null = null;
   /** The callers that wait for this member's removal, which it has passed on to the next leader. */
@@ -133,7 +133,7 @@ export class Changes {
     else same.callers = [...same.callers, ...callers];
   }
 
-  /** Called at every tick of a serving leader. Shows the running change the cluster's state, or starts the next job. */
+  /** Called at each tick of a serving leader. Sends the cluster's state to the running change, or starts the next. */
   advance(raft: RaftContext): void {
     this.#addNextSteps(raft);
     if (this.#running !== null)
@@ -155,12 +155,12 @@ export class Changes {
     this.#running = null;
     this.#jobs.shift();
     // `handedOver`: the leader was to remove itself, and has transferred leadership instead. A caller with a request id
-    // retries at the next leader. For any other, this member passes the request on.
+    // retries at the next leader. For a caller without an id, this member forwards the request.
     if (value === 'handedOver' && job.key === null) this.#leaving = [...this.#leaving, ...job.callers];
     else this.#finish(job, resultOf(value, context), value === 'refused');
   }
 
-  /** Times callers out. A command that has not begun is dropped with its last caller. */
+  /** Fails the callers that have timed out. A command that has not begun is dropped with its last caller. */
   expire(now_ms: number): void {
     this.#leaving = withoutExpired(this.#leaving, now_ms);
     this.#jobs = this.#jobs.filter((job, position) => {
@@ -171,7 +171,7 @@ export class Changes {
     });
   }
 
-  /** This member is removed. Responds to the callers that requested it. */
+  /** Called when this member has been removed. Responds to the callers that requested the removal. */
   confirmLeft(): void {
     const { configuration } = this.committed;
     const { id } = this.context.self.member;
@@ -242,7 +242,7 @@ export class Changes {
       const succeed = (result: Result): void => respond(pending, { ok: true, header, result });
       if (op !== 'cluster.add' && op !== 'cluster.replace') succeed({ op, body: { members } });
       else if (member !== undefined) succeed({ op, body: { member, members } });
-      // A retry, and the member that it added has been removed since.
+      // The request is a retry, and the member that it added has since been removed.
       else respond(pending, { ok: true, header, truncated: true });
     }
   }

@@ -1,4 +1,4 @@
-/** How far each learner has caught up. Only the leader knows, so it tells the others: any member may be asked. */
+/** How far each learner has caught up. Only the leader knows, and it broadcasts that so any member can report it. */
 import { type CatchUp, findMember } from '../../common/api/members.js';
 import type { MemberId } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';

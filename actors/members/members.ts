@@ -1,6 +1,6 @@
 /**
  * The members actor. At the leader it changes the membership. At every member it responds to nodes that ask whether
- * they belong to the cluster, and ends this node once it is removed.
+ * they belong to the cluster, and stops this node once it is removed.
  */
 import type { AnyActorScope } from 'xstate';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
@@ -69,7 +69,7 @@ class Members implements Actor<MembersMessage> {
       case 'rejectProposals':
         return this.#changes.send({ type: 'interrupted' });
       case 'xstate.done.actor.change':
-        // `Changes.send` has seen it end, in the step that ended it.
+        // `Changes.send` has already handled the end of the change.
         return;
       case 'xstate.error.actor.change':
         throw message.error;
@@ -117,7 +117,7 @@ class Members implements Actor<MembersMessage> {
     if (this.#committed.removed.has(this.#context.self.member.id)) this.#retire();
   }
 
-  /** [safety] No leader contacts a removed member, so one that missed its removal has to ask. */
+  /** [safety] No leader contacts a removed member, so a member that missed its removal must ask to learn of it. */
   #askWhileLeaderless(raft: RaftContext): void {
     if (raft.leader !== null) {
       this.#leaderless_ticks = 0;
@@ -153,7 +153,7 @@ class Members implements Actor<MembersMessage> {
     if (message.type === 'leave.requested') this.#removeFormerLeader(from, message.term);
   }
 
-  /** A leader that was asked to remove itself has handed over, and passes the request on. */
+  /** The former leader was asked to remove itself. It has transferred leadership and forwarded the request here. */
   #removeFormerLeader({ id }: Member, term: number): void {
     if (term !== this.#changes.term || this.#committed.removed.has(id)) return;
     const request = { op: 'cluster.remove', body: { id, name: '' } } as const;

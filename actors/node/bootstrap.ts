@@ -1,5 +1,5 @@
 /**
- * What a node with an empty log does: it founds the cluster, learns that it was founded, or is accepted into it. In
+ * Bootstrap: a node with an empty log creates the cluster, learns that it was created, or is accepted into it. In
  * each round it asks all listed members whether their logs are empty, and machines/cluster-bootstrap.ts judges their
  * responses. Meanwhile join.ts asks to join, in case the cluster exists already. The first outcome ends both.
  */
@@ -47,7 +47,7 @@ class Bootstrap {
   #rounds: readonly Gathering[] = [];
   #timer: unknown = null;
   #hasEnded = false;
-  /** A listed member has responded that it is in a cluster, so it is no use to wait for the first members. */
+  /** A listed member is already in a cluster, so the node stops logging that it waits for the initial members. */
   #hasMetCluster = false;
   /** Members that were queried again in this round because their own query arrived. */
   readonly #queriedAgain = new Set<string>();
@@ -83,7 +83,7 @@ class Bootstrap {
       if (event.type === 'bootstrap') this.#receive(event.from, event.message);
       if (event.type === 'membership') this.#joining?.receive(event.message);
       if (event.type === 'wrongKey' && event.of === 'answer') this.#joining?.wrongKey();
-      // The leader's frames may arrive before the news that this node is a member.
+      // The leader's frames may arrive before this node learns that it is a member, so they are not logged.
       if (event.type === 'dropped' && event.reason !== 'foreign cluster') logDropped(event.reason, event.from);
     };
     this.#startRound();
@@ -174,7 +174,7 @@ class Bootstrap {
     const logState = ports.log.bootstrap({ cluster_name: self.cluster_name, members });
     this.resolve(logState);
     if (founder !== self.member.name) return;
-    // Saves the others the wait for their next round. The node's lifecycle reports a failed write.
+    // The other members then need not wait for their next round. The node's lifecycle reports a failed write.
     const notifyOthers = (): void => {
       for (const name of names) if (name !== founder) ports.peers.sendBootstrap(name, { type: 'born', members });
     };

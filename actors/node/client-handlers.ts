@@ -99,7 +99,7 @@ export function clientHandlers(
 const isFollow = (pending: PendingRequest): pending is PendingRequest<'watch.follow'> =>
   pending.request.op === 'watch.follow';
 
-/** Identifies the request's user, and has the request counted and logged when it ends. */
+/** Identifies the request's user, and arranges for the request to be counted and logged when it finishes. */
 function beginRequest(
   pending: PendingRequest,
   clock: NodePorts['clock'],
@@ -145,7 +145,7 @@ const PASSED_ON = [
   'NotSupportedForLearner',
 ] as const;
 
-/** The log shows their keys, but the statistics count them under no prefix. */
+/** The request log shows the keys of these operations, but the traffic statistics count them under no prefix. */
 const WITHOUT_PREFIX: ReadonlySet<Operation> = new Set([
   'lock.unlock',
   'election.proclaim',

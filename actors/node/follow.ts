@@ -1,6 +1,6 @@
 /**
- * Serves `watch.follow`, a long poll. The request reads the page after its cursor. If that has nothing new, it waits
- * in the watch hub until a write concerns it or its time is up, and reads again.
+ * Serves `watch.follow`, a long poll. The request reads the page after its cursor. If nothing is new, the request
+ * waits in the watch hub until a write affects its keys or its time is up, and reads again.
  *
  * The events always come from the store, and the hub only says when to look. So a needless wake-up costs a read, and
  * no event can be lost between two requests or two members. Each read checks the caller's permissions.
@@ -33,9 +33,9 @@ export interface Followed {
 
 /** What differs between a member and a replica. */
 export interface FollowSteps {
-  /** Starts over if the cursor cannot be continued. `hasWaited`: the read is for new events, which no rate limits. */
+  /** Starts over if the cursor cannot be continued. `hasWaited`: the read is for new events, and not rate-limited. */
   read(request: FollowRequest, hasWaited: boolean): Promise<Followed>;
-  /** Resolves with a position up to which nothing after `revision` concerns the request. */
+  /** Resolves with a position such that no write between `revision` and that position affects the request. */
   wait(revision: number, wait_ms: number): Promise<Position>;
 }
 
@@ -52,7 +52,7 @@ export async function follow(steps: FollowSteps, clock: Clock, request: FollowRe
   return followed;
 }
 
-/** Long waits end together, a little early. An idle caller's main cost is that its response wakes the process. */
+/** Rounds long waits down so that they end together: an idle caller's main cost is waking the process to respond. */
 function deadlineOf(now_ms: number, wait_ms: number): number {
   const deadline_ms = now_ms + wait_ms;
   return wait_ms < LONG_WAIT_MS ? deadline_ms : deadline_ms - (deadline_ms % DEADLINE_STEP_MS);
@@ -84,7 +84,7 @@ export function followAtMember(
   );
 }
 
-/** Whether a read counts against its caller's rates. */
+/** The message type for the requests actor: `arrived` counts against the caller's rate limits, `received` does not. */
 type Admit = 'received' | 'arrived';
 
 /** At a member, each read goes through the requests actor, like any other. */
@@ -97,10 +97,10 @@ class MemberSteps implements FollowSteps {
   async read(request: FollowRequest, hasWaited: boolean): Promise<Followed> {
     let followed = await this.#readPage(request, hasWaited ? 'received' : 'arrived');
     if (followed !== null) return followed;
-    // This member may only be behind the cursor. After a linearizable read it is not.
+    // This member may just be behind the cursor. A linearizable read makes it catch up before the second attempt.
     await this.#send({ op: 'kv.timeline', body: { timeline: 0, revision: 0 } }, 'received');
     followed = await this.#readPage(request, 'arrived');
-    // Start over. A compaction may overtake even that read, which is no error of the caller's.
+    // Start over without a cursor. A compaction may overtake even that read, so it is retried.
     while (followed === null) followed = await this.#readPage({ ...request, cursor: null }, 'arrived');
     return followed;
   }

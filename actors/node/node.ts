@@ -1,4 +1,4 @@
-/** Starts and stops a node: implements the states of the lifecycle machine. */
+/** Starts and stops a node: implements the states of the lifecycle machine, including recovery after a store error. */
 import { createActor, fromPromise } from 'xstate';
 import { type Clock, orTimeout } from '../../common/base/clock.js';
 import { invariant, LostDataError } from '../../common/base/invariant.js';
@@ -29,9 +29,9 @@ export interface RunningNode {
   readonly closed: Promise<Ending>;
   /** Current statistics; null while the node is in no cluster. */
   stats(): NodeStats | null;
-  /** Whether it is a learner that waits for a command to promote it. */
+  /** Whether the node is a learner that waits for a command to promote it. */
   readonly isLearner: () => boolean;
-  /** The time by which its cluster's tokens expire. */
+  /** The cluster's clock, which decides when tokens expire. */
   readonly time: Pick<ClusterTime, 'wall_ms'>;
   /** Submits the process's own requests, such as health checks. They may stay unanswered if the node ends. */
   request(requests: readonly PendingRequest[]): void;
@@ -145,7 +145,7 @@ function ownNodeOf(system: System, parts: NodeParts, handlers: ClientApiHandlers
   };
 }
 
-/** Closes the transports first, so that nothing more is acknowledged, then the stores. A failure skips none. */
+/** Closes the transports first, so nothing more is acknowledged, then the stores. Only a stuck disk skips steps. */
 async function close(ports: NodePorts, lastWork: readonly LastWork[], cause: unknown, retired: boolean): Promise<void> {
   const failures: unknown[] = [];
   const attempt = (work: () => Promise<void>): Promise<void> => work().catch((error) => void failures.push(error));
@@ -166,20 +166,20 @@ async function close(ports: NodePorts, lastWork: readonly LastWork[], cause: unk
   if (failures.length > 0) throw new AggregateError(failures, 'closing the node failed');
 }
 
-/** A trouble that lasts longer ends the node. */
+/** If transient errors keep recurring for longer than this, the node stops. */
 const TROUBLE_MS_MAX = 30_000;
-/** An error that comes so much later belongs to a new trouble. */
+/** An error that comes this long after the previous one starts a new series. */
 const CALM_MS = 60_000;
 const PAUSE_MS = 1_000;
 
 /** Node.js and RocksDB both quote the system's text for EMFILE and ENFILE. */
 const NO_DESCRIPTOR = /too many open files|file table overflow/i;
 
-/** The disk's data is intact, and the cause may be gone soon. */
+/** Whether the error is transient: the data on disk is intact, and the cause may be gone soon. */
 const mayPass = (error: unknown): error is Error =>
   error instanceof BackgroundError || (error instanceof Error && NO_DESCRIPTOR.test(error.message));
 
-/** Decides when a node tries its stores again, after an error whose cause may pass. */
+/** Decides whether and when a node reopens its stores after an error. */
 export class Reopening {
   #first_ms = -Infinity;
   #last_ms = -Infinity;
@@ -194,7 +194,7 @@ export class Reopening {
     return mayPass(error) && (this.#isCalm() || this.clock.now_ms() - this.#first_ms < TROUBLE_MS_MAX);
   }
 
-  /** Resolves when the stores may be opened. `error` has closed them. */
+  /** Resolves when the stores may be reopened. `error` is the error that closed them. */
   async pauseAfter(error: unknown): Promise<void> {
     if (!mayPass(error)) return;
     const now_ms = this.clock.now_ms();
@@ -213,7 +213,7 @@ const SNAPSHOT_WAIT_MS = 15_000;
 
 /**
  * Members that share a storage system may all be unable to read their states, and would wait for each other for ever.
- * So one that gets no snapshot exits with the `error` of its disk, and its next start tries the disk again.
+ * So a member that gets no snapshot exits with its disk's `error`, and tries the disk again at its next start.
  */
 function endUnlessSnapshotComes(system: System, clock: Clock, error: Error): void {
   const check = (): void => {

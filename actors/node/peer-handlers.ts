@@ -27,7 +27,7 @@ export function peerHandlers(
       const members = membersNow(system);
       // [safety] A removed member's messages are dropped, so its term cannot depose a leader.
       if (members === undefined || members.isRemoved(message.from)) return;
-      // The peers actor only observes it, for its probes and reports. Those need no acknowledgements of entries.
+      // The peers actor only observes the message, for its probes and reports. They need no append responses.
       if (message.type !== 'appendEntriesResponse') toPeers({ type: 'heard', message });
       // Raft gets the message directly. If the peers actor passed it on, Raft's responses would wait in that actor's
       // mailbox, and be lost if this step stops the node.
@@ -78,8 +78,8 @@ export function spaceInLog(
   let full = false;
   return (message) => {
     if (message.type !== 'appendEntries') return true;
-    // An empty append needs no space. But one beyond the log's end is dropped like the entries before it: Raft would
-    // reject it, and the leader would send those entries again in vain.
+    // An empty append needs no space. If it points beyond the log's end, it is dropped like the entries before it.
+    // Otherwise Raft would reject it, and the leader would resend those entries in vain.
     if (message.entries.length === 0 && message.prevLog.index <= log.last) return true;
     const wasFull = full;
     // Only a flush leads to a trim. With nothing to flush, the log would stay full for ever.

@@ -1,4 +1,4 @@
-/** Logs that this member catches up after it has found a leader, and when it has done so. */
+/** Logs when this member starts to catch up with a leader that it has found, and when it has caught up. */
 import type { PeerMessage } from '../../common/raft-types.js';
 import type { NodePorts } from '../shared/ports.js';
 

@@ -9,9 +9,9 @@ import { nameOf } from '../shared/responses/member-list.js';
 
 const KEPT_MS = 3_600_000;
 const KEPT_MAX = 32;
-/** A leader learns that it is deposed up to so many election timeouts after the fault that caused it. */
+/** A leader learns that it is deposed up to this many election timeouts after the fault that caused it. */
 const CAUSE_TIMEOUTS = 2;
-/** Of an election timeout. A shorter stall costs no heartbeat. */
+/** Stalls shorter than this share of an election timeout are ignored, because they cost no heartbeat. */
 const STALL_SHARE = 0.1;
 
 type Departure = MemberReport['departures'][number];
@@ -66,7 +66,7 @@ export class Departures {
     this.#handed_over_ms = this.ports.clock.now_ms();
   }
 
-  /** A frozen NATS server is noticed only after the quorum is lost. Returns the departure that this corrects. */
+  /** A frozen NATS server is noticed only after the quorum is lost. Returns the departure whose cause is corrected. */
   noteWithoutNats(): Departed | null {
     this.#without_nats_ms = this.ports.clock.now_ms();
     const last = this.#all.at(-1);
@@ -75,7 +75,7 @@ export class Departures {
     return { leader: last.leader, ...LOST_NATS };
   }
 
-  /** Returns the leader that has gone with this change, if one has. */
+  /** Returns the leader that was lost with this change of status, or null. */
   statusChanged(status: Status, raft: RaftContext | undefined): Departed | null {
     const { leader, term, configuration } = status;
     const previous = this.#current;
@@ -112,7 +112,7 @@ export class Departures {
     const hasResigned = why === 'stalled' || why === 'quorumLost';
     if (why === 'removalCommitted' || (!hasResigned && this.#isRecent(this.#handed_over_ms))) return HANDED_OVER;
     const stalled = why === 'stalled' ? raft : undefined;
-    // NATS drops the connections of a paused process, so a long pause comes first.
+    // NATS drops the connections of a paused process, so a long pause takes precedence as the cause.
     const pause = this.#delayOver(this.election_ms);
     if (stalled && stalled.linksDown.size > 0) return pause ?? LOST_NATS;
     if (stalled && isDiskStuck(stalled)) return DISK_STUCK;

@@ -1,4 +1,4 @@
-/** Watches the other members: who is silent, behind, slow to respond or restarting. It sends nothing of its own. */
+/** Tracks which other members are silent, behind, slow to respond or restarting. It sends no messages. */
 import { hasVoter, membersOf } from '../../common/api/members.js';
 import { hex16 } from '../../common/base/bytes.js';
 import type { MemberReport } from '../../common/operations/status.js';
@@ -100,14 +100,14 @@ export class MemberWatch {
     return count;
   }
 
-  /** For how long this member has expected a message of that one in vain. */
+  /** How long an expected message from member `id` has been outstanding. */
   silent_ms(id: MemberId): number {
     return this.#awake_ms - (this.#watched.get(id)?.received_ms ?? this.#awake_ms);
   }
 
   /**
-   * A member has just fallen silent, or its heartbeats take much longer than they did. One that stays silent does not
-   * count, because it may be down for days.
+   * Whether a member has just fallen silent, or its heartbeats take much longer than before. A member that stays silent
+   * does not count, because it may be down for days.
    */
   isAnyLate(): boolean {
     const late_ms = this.election_ms / 2;
@@ -174,7 +174,7 @@ export class MemberWatch {
     }
     if (watched.isLoggedSilent) return;
     if (!hasNats) {
-      // The silence is this member's fault.
+      // This member has no NATS connection, so the silence says nothing about the other member.
       watched.received_ms = this.#awake_ms;
       return;
     }
@@ -204,7 +204,7 @@ export class MemberWatch {
   }
 }
 
-/** Only a leader knows it. Any other member reports 0. */
+/** Only a leader knows how far a member is behind. Any other member reports 0. */
 function entriesBehind({ id, unstarted }: Member, leading: RaftContext | undefined): number {
   const progress = leading?.progress.get(id);
   if (leading === undefined || progress === undefined || unstarted) return 0;

@@ -1,12 +1,15 @@
-/** Logs what other users of NATS do to this node. It tests NATS only on a sign of trouble or of use. */
+/**
+ * Logs problems of a shared NATS: congested routes, foreign subscribers and an old server version. Routes are
+ * tested only when a member is late or a route was congested. Subscribers are searched for only after new commits.
+ */
 import { ADVICE, isOldNats, LIGHT_BYTES_PER_S } from '../../common/network/neighbours.js';
 import type { Neighbours } from '../../transport/ports/peers.js';
 import type { NodePorts } from '../shared/ports.js';
 
-/** The pause after a test of the routes: if all is calm again, if one was congested, if a member is late anyway. */
+/** The pause between route tests: when no member is late, after congestion, and when a delay had no visible cause. */
 const ROUTE_TEST_PAUSE_MS = { calm: 1_000, congested: 5_000, unexplained: 60_000 };
 const BETWEEN_SEARCHES_MS = 60_000;
-/** A queue on a route may hold what this node sent so long ago. */
+/** A route's queue may still hold what this node sent this long ago. */
 const TRAFFIC_KEPT_MS = 5_000;
 
 const OTHER_TRAFFIC = "this node sends little: other programs' traffic fills the route, or its network has stalled";

@@ -17,7 +17,7 @@ import { RoleLog } from './role-log.js';
 import { StallLog } from './stall-log.js';
 
 const WRONG_KEY_KEPT_MS = 60_000;
-/** Anybody who can publish can claim any number of names. Those of members are kept beyond this. */
+/** Any NATS publisher can claim any number of names, so they are capped. Members' names are exempt from the cap. */
 const WRONG_KEY_NAMES_MAX = 16;
 
 interface ObserverInput {
@@ -104,7 +104,7 @@ export class Observer {
     this.#check(this.#leading());
     this.#roles.tick();
     this.#catchUp.tick();
-    // A leader gets a response at its next heartbeat, and has the most to lose by a renewal.
+    // A leader's window is short: it gets a response at its next heartbeat, and a subscription renewal costs it most.
     const { election_ticks, tick_ms } = this.node.settings;
     const response_ms = this.#status?.role === 'leader' ? (election_ticks * tick_ms) / 2 : Infinity;
     this.#renewals.noteMissing(this.#members.silentCount, response_ms);

@@ -187,7 +187,7 @@ class Peers implements Actor<PeersMessage> {
 
 export const peersActor = fromClass(Peers);
 
-/** A member that missed the bootstrap learns of it from any member that did not. */
+/** Answers a bootstrap query, so that a member that missed the cluster's creation learns of it from any other. */
 function respondToBootstrap({ ports, settings, cluster }: PeersInput, from: Member, round: number): void {
   const { firstMembers: members } = ports.log;
   if (members !== null) ports.peers.sendBootstrap(from.name, { type: 'born', members });

@@ -1,6 +1,6 @@
 /**
- * Tells the other members why this one has stopped leading, and logs what they tell. A member keeps its events only in
- * memory, and one that gives way is often restarted next.
+ * Reports to the other members why this member has stopped leading, and logs their reports. A member keeps its events
+ * only in memory, and a leader that steps down is often restarted next.
  */
 import { membersOf } from '../../common/api/members.js';
 import type { EffectOf, Member, MemberId } from '../../common/raft-types.js';
@@ -13,7 +13,7 @@ export class Resignations {
   #status: EffectOf<'reportStatus'> | null = null;
   /** The reason for the transfer that was last requested in this term. */
   #handover: string | null = null;
-  /** It is sent again once a leader is known, because this member may have been cut off. */
+  /** The last resignation. It is sent again once a leader is known, because this member may have been cut off. */
   #unconfirmed: Resignation | null = null;
   #lastLogged = '';
 

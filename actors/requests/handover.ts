@@ -23,7 +23,7 @@ export class Handover {
     return this.#wanted !== null;
   }
 
-  /** Without a `target`, Raft chooses one. A member that does not lead ignores the transfer. */
+  /** Without a `target`, Raft chooses the successor. A member that does not lead ignores the transfer. */
   request(target: MemberId | null, why: string): void {
     const { ports, system, status } = this.context;
     const hasSuccessor = status.role === 'leader' && (status.configuration?.voters.length ?? 0) > 1;
@@ -75,7 +75,7 @@ export class Drain {
     const mayStillHandOver = isLeading && this.#leading_ticks <= limits.transfer_ticks_max;
     if (mayStillHandOver || waiting > 0) return;
     this.#isDone = true;
-    // Nobody has taken over, so nothing else ends the waits for locks and elections.
+    // No other member has taken over, so the waits for locks and elections must be ended here.
     if (status.serving !== null) postIfOpen(system, 'coordination', { type: 'stopServing', term: status.serving });
     ports.clientApi
       .drain()

@@ -81,7 +81,7 @@ export function createParts({ applied, ...input }: RequestsInput, system: System
   };
 }
 
-/** Returns a function that is true at its first call, and then once in so many calls. */
+/** Returns a function that is true at its first call, and then once every `period` calls. */
 function onceIn(period: number): () => boolean {
   let calls = 0;
   return () => {

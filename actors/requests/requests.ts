@@ -163,7 +163,7 @@ function lagChanged({ context, status, reads }: Parts, isBehind: boolean): void 
   if (isBehind) reads.rejectAwaitingState(errorOf('MemberBehind'));
 }
 
-/** A learner, or a member that is behind, serves only requests that name it. */
+/** A learner, or a member that is behind, leaves the NATS queue group, and serves only requests addressed to it. */
 function updateQueueGroup({ ports, status }: Parts['context']): void {
   const isVoter = !status.joining && status.role !== 'learner';
   ports.clientApi.noteLeader(isVoter && status.leader !== null && !status.draining && !status.behind);

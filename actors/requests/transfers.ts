@@ -1,4 +1,4 @@
-/** Requests to transfer leadership. Each waits until its target leads, or until it is clear that it will not. */
+/** Pending move-leader requests. Each waits until its target leads, or until the transfer has failed. */
 import { endOf } from '../../common/api/deadline.js';
 import { errorOf, type ErrorName } from '../../common/api/errors.js';
 import type { Header } from '../../common/api/store-types.js';

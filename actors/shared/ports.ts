@@ -22,14 +22,14 @@ export interface NodePorts {
   readonly copyFiles: CopyFiles;
   readonly peers: PeerTransport;
   readonly clientApi: ClientApi;
-  /** Where requests wait under load, whichever way they have come. The client API has the same queue. */
+  /** Where requests wait under load, whichever API they came through. The client API has the same queue. */
   readonly requestQueue: RequestQueue;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly vitals: RuntimeStats;
   readonly secrets: Secrets;
-  /** Null: this node takes no drills. */
+  /** Null if drills are disabled on this node. */
   readonly drill: Faults | null;
   /** Absent without a backup schedule. */
   readonly backupDirectory?: BackupDirectory | undefined;
@@ -47,9 +47,9 @@ export interface Owner {
   leaderKnown(): void;
   /** The node has stopped accepting writes. */
   steppedDown(): void;
-  /** The first inspection has begun, or with null the last one has ended. */
+  /** Called with a function when the first inspection begins, and with null when the last inspection ends. */
   inspected(wantsRaftSteps: (() => boolean) | null): void;
-  /** Has `work` run after the actors have stopped, while the stores are open. `isClean`: the node has not failed. */
+  /** Registers `work` to run after the actors stop, while the stores are open. `isClean`: the node has not failed. */
   atClose(work: (isClean: boolean) => Promise<void>): void;
 }
 
@@ -60,7 +60,7 @@ export interface ArchiveDisk extends Disk {
 
 export interface ArchiveSettings {
   readonly keep_ms: number;
-  /** Of this member's files. */
+  /** The limit on the total size of this member's archive files. */
   readonly bytes_max: number;
 }
 
@@ -68,14 +68,14 @@ export interface ArchiveSettings {
 export interface HostFacts {
   /** The URLs at which other machines get access without a certificate or a NATS password. */
   readonly open_listeners: readonly string[];
-  /** Of the file system with the data directory; undefined if that is not known. */
+  /** The space on the file system of the data directory; undefined if it is not known. */
   diskSpace(): Promise<{ readonly free_bytes: number; readonly total_bytes: number } | undefined>;
-  /** As the files are now. One that cannot be read is left out. */
+  /** Reads the certificate files as they are now. An unreadable file is left out. */
   certificates(): Promise<
     readonly { readonly flag: string; readonly file: string; readonly left_ms: number; readonly lifetime_ms: number }[]
   >;
   readonly profiler?: Profiler;
-  /** Logs in anew at each listed NATS server, with the files as they are now. */
+  /** Tries a fresh login at each listed NATS server, with the credential files as they are now. */
   readonly tryLogins?: (() => Promise<readonly LoginTrial[]>) | undefined;
   /** Why the etcd API cannot use its connection to NATS; empty if it can. */
   readonly etcdApiTrouble?: (() => Promise<string>) | undefined;
@@ -89,17 +89,17 @@ export interface HostFacts {
 export interface Profiler {
   /** A cautious estimate of how long `record` would block the event loop when it begins. */
   startPause_ms(): number;
-  /** Calls `wait` once it samples, and samples until that resolves. Returns the content of a `.cpuprofile`. */
+  /** Starts sampling, calls `wait`, and stops when `wait` resolves. Returns the content of a `.cpuprofile`. */
   record(interval_ms: number, wait: () => Promise<void>): Promise<Uint8Array>;
 }
 
-/** The cryptography of passwords and tokens. Both promises reject with a QuorateError if too many wait. */
+/** Cryptography for passwords and tokens. `hash` and `compare` reject with a QuorateError if too many calls wait. */
 export interface Secrets {
   hash(password: string): Promise<string>;
   compare(password: string, hash: string): Promise<boolean>;
   /** Null without a peer key. */
   signerFor(cluster: ClusterId): Sign | null;
-  /** With `--auth-token jwt`. */
+  /** Present only with `--auth-token jwt`. */
   readonly jwt?: Jwt | undefined;
 }
 
@@ -107,19 +107,19 @@ export interface Jwt {
   readonly ttl_ms: number;
   /** Null with only a public key. */
   readonly sign: ((claims: Record<string, unknown>) => string) | null;
-  /** Its claims. Null unless the method, the signature and its times are right. */
+  /** Returns the token's claims, or null unless its signing method, signature and times are valid. */
   verify(token: string): Readonly<Record<string, unknown>> | null;
 }
 
 /** The faults that a drill can inject. */
 export interface Faults {
-  /** The whole process stands still. */
+  /** Freezes the whole process. */
   pause(for_ms: number): void;
   /** Drops all messages to and from other members. */
   isolate(for_ms: number): void;
-  /** Ends the process at once, without a hand-over. */
+  /** Kills the process at once, without a leadership transfer. */
   kill(): void;
-  /** Has another member's process started again. Rejects with the reason if that is not possible. */
+  /** Restarts another member's process. Rejects with the reason if that is not possible. */
   start(member: string): Promise<void>;
 }
 
@@ -137,7 +137,7 @@ export interface RuntimeStats {
   readonly delays: DelayHistory;
 }
 
-/** A request is slow if it takes longer to apply or read, or longer in all. */
+/** A request is slow if applying or reading takes longer than `apply_ms`, or the whole request than `request_ms`. */
 export interface SlowThresholds {
   readonly apply_ms: number;
   readonly request_ms: number;
@@ -146,7 +146,7 @@ export interface SlowThresholds {
 /** Writing the log, flushing the store, or applying committed entries. At most one of each runs at a time. */
 export type Work = 'log' | 'store' | 'apply';
 
-/** Counted since the node began. */
+/** Counters since the node started. */
 export interface Counts {
   /** How often this member has seen a new leader. */
   leader_changes: number;
@@ -161,10 +161,10 @@ export interface Counts {
   ranges: number;
   leases_granted: number;
   leases_revoked: number;
-  /** By this member while it led. */
+  /** Renewals and expiries that this member handled as leader. */
   leases_renewed: number;
   leases_expired: number;
-  /** Of the leases granted, in seconds. */
+  /** The TTLs of the granted leases, in seconds. */
   readonly lease_ttls: Buckets;
   /** How long each kind of work took, in seconds. */
   readonly took: Readonly<Record<Work, Buckets>>;
@@ -192,15 +192,15 @@ export interface Logger {
 export interface NodeSettings {
   readonly name: string;
   readonly cluster_name: string;
-  /** The names of all first members; ignored once the data directory belongs to a cluster. Empty: it only joins. */
+  /** The initial members' names; ignored once the data directory belongs to a cluster. Empty: the node only joins. */
   readonly initial_members: readonly string[];
-  /** With an empty data directory, it asks to be added even if it was not announced. */
+  /** With an empty data directory, the node asks to be added even if it was not announced. */
   readonly join: boolean;
-  /** The id, as the operator wrote it, of the cluster that this member is to replace alone; empty if it is missing. */
+  /** The id, as typed, of the cluster to replace with this member alone. Empty if the flag was given without an id. */
   readonly force_new_cluster?: string | undefined;
-  /** Identify this node among the announced members when it joins. */
+  /** These URLs identify this node among the announced members when it joins. */
   readonly peer_urls: readonly string[];
-  /** It runs a NATS server of its own. Only reported. */
+  /** The node runs its own NATS server. Shown in the status, and turns off the checks for a shared NATS. */
   readonly own_nats?: boolean;
   /** The most learners that wait for a command to promote them. */
   readonly learners_max: number;
@@ -219,7 +219,7 @@ export interface NodeSettings {
   readonly auto_compaction: AutoCompaction;
   /** A shorter TTL is raised to this. */
   readonly min_lease_ttl_ms: number;
-  /** A token that is not used for so long ends. */
+  /** A token expires if it is not used for this long. */
   readonly token_ttl_ms: number;
   readonly bcrypt_cost: number;
   /** The interval between comparisons of the members' state hashes; 0 disables them. */

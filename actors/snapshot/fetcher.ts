@@ -5,7 +5,7 @@ import { failIn, post, postIfOpen, type System } from '../shared/messages/dispat
 import type { NodePorts } from '../shared/ports.js';
 import { pullAhead } from './chunks.js';
 
-/** A fetch can be given up at any moment, also while it waits for a chunk that never comes. */
+/** A fetch can be abandoned at any moment, even while it waits for a chunk that never comes. */
 interface Fetch {
   readonly offer: EffectOf<'fetchSnapshot'>;
   /** Ends the wait for the chunk that is being pulled. */

@@ -11,7 +11,7 @@ import { OfferedChunks, offerId } from './chunks.js';
 interface Offer {
   readonly to: MemberId;
   readonly chunks: OfferedChunks;
-  /** When it was made, or when its follower last requested a chunk. */
+  /** When the offer was made, or when its follower last requested a chunk. */
   used_ms: number;
 }
 
@@ -27,7 +27,7 @@ export class Offers {
     return this.#byId.size;
   }
 
-  /** Raft then sends the offer to the follower. */
+  /** Records an offer and notifies Raft, which sends the offer to the follower. */
   add(to: MemberId, source: SnapshotSource): void {
     const { random, clock, logger } = this.ports;
     const { mark, size_bytes } = source;
@@ -70,14 +70,14 @@ export class Offers {
   }
 }
 
-/** A higher rate shortens a join, and takes more from the clients meanwhile. */
+/** A higher rate shortens a join, but costs the clients more throughput meanwhile. */
 const PACED_BYTES_PER_SECOND = 20 * 1024 * 1024;
 /** The log is kept for the receiver only up to a limit, so a long log ends the pacing. */
 const PACED_LOG_BYTES_MAX = 3 * limits.log_bytes_before_trim;
 
 /**
  * Slows the snapshot for a new member while clients write, so that they keep most of their throughput.
- * A voter or a replacement gets its snapshot at full speed: until it has it, the cluster survives fewer failures.
+ * A voter or a replacement gets its snapshot at full speed, because until then the cluster survives fewer failures.
  */
 export function paced(
   source: SnapshotSource,

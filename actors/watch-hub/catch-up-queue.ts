@@ -10,7 +10,7 @@ export class CatchUpQueue {
 
   constructor(private readonly rates: Rates) {}
 
-  /** The watchers that wait only for a free read, oldest first. */
+  /** The watchers that wait only for a free read slot, oldest first. */
   get ready(): ReadonlySet<WatcherRecord> {
     return this.#ready;
   }

@@ -234,7 +234,7 @@ export class RevisionTransfers {
     return this.#all;
   }
 
-  /** Queues the transfer of revision `next` to the group, or adds its watchers to the same one in the queue. */
+  /** Queues the transfer of revision `next` to the group, or adds its watchers to an identical queued transfer. */
   add(group: Group): void {
     const { watchers, next: revision } = group;
     for (const other of this.#all) {
@@ -278,7 +278,7 @@ export class RevisionTransfers {
   /** Whether the transfer may read its next part now. `catchingUp` has the groups whose reads are in progress. */
   #mayRead(transfer: RevisionTransfer, catchingUp: ReadonlySet<Group>): boolean {
     const { session, create } = transfer.bundle;
-    // One that has begun needs space in the window, unless its parts are only being joined.
+    // A transfer that has begun needs space in the window, unless its parts are only being joined.
     if (transfer.phase !== 'queued') return transfer.whole !== null || session.isHalfFree;
     // Memory is bounded because a stream has one transfer at a time, and a member joins one response at a time.
     if (this.#busySessions.has(session) || (this.#isJoining && !create.fragment) || !session.isHalfFree) return false;
@@ -324,7 +324,7 @@ export class RevisionTransfers {
     if (isLast) this.#complete(transfer);
   }
 
-  /** Adds a part to the joined response, and sends that after the last part. */
+  /** Adds a part to the joined response, and sends the response after the last part. */
   #join(transfer: RevisionTransfer, whole: LongResponse, response: WatchResponse): void {
     const { sessions, traffic, status, system } = this.context;
     const { session } = transfer.bundle;

@@ -64,7 +64,7 @@ export interface WatchHubInput {
   readonly header?: (revision: number) => Header;
 }
 
-/** The result of a catch-up read: a page of the initial state, a run of history, or that it is compacted. */
+/** The result of a catch-up read: a page of the initial state, a run of history, or a compacted revision. */
 export type Reading =
   | { readonly type: 'page'; readonly page: Page }
   | { readonly type: 'history'; readonly history: History }

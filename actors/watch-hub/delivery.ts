@@ -69,7 +69,7 @@ export class Delivery {
     this.#isDue = true;
   }
 
-  /** In place of `gather` while nobody watches. The next delivery finds a gap, as after a snapshot. */
+  /** Replaces `gather` while there are no watchers. The next delivery finds a gap, as after a snapshot. */
   skip({ index, revision }: Applied): void {
     this.#takeGathered();
     this.#applied = { index, revision };
@@ -245,7 +245,7 @@ export class PreviousValues {
     const [writes] = slicesOf(this.#waiting);
     if (writes === undefined) return;
     const wanted = watchedEvents(channel, writes);
-    // [safety] A watcher that joins from now on reads these from the store: its previous values were not fetched.
+    // [safety] A watcher that joins from now on reads these writes from the store: its previous values are not fetched.
     channel.markSettled(writes.at(-1)?.revision ?? 0);
     const round = this.#round;
     if (wanted.length === 0) return this.receive(round, writes);
@@ -269,7 +269,7 @@ function watchedEvents(channel: Channel, writes: readonly RevisionEvents[]): Wat
   return [...watched];
 }
 
-/** `found` has the first of the `wanted` events, with their previous values. Returns the writes that it completes. */
+/** `found` is a prefix of the `wanted` events, with their previous values. Returns the writes that it completes. */
 function withPrevious(
   writes: readonly RevisionEvents[],
   wanted: readonly WatchEvent[],

@@ -1,5 +1,5 @@
 /**
- * Hands revisions to a channel's live watchers: it sends them the events, or makes them read those from the store.
+ * Sends a channel's live watchers the events of new revisions, or makes them read the events from the store.
  * A channel indexes bundles by key, and a bundle is the watchers of one session that share responses (watch-hub.ts).
  */
 import { eventsBytes, grouped } from '../../common/api/sizes.js';
@@ -97,14 +97,14 @@ export class FanOut {
     for (const session of receivers) this.context.sessions.flushOrEnd(session);
   }
 
-  /** Watchers that want all events share one response, encoded once. One that starts midway gets its own. */
+  /** Watchers that want all events share one response, encoded once. A watcher that starts midway gets its own. */
   #sendToBundle(bundle: Bundle, events: readonly WatchEvent[], upTo: number, now_ms: number): void {
     const { sessions, rates } = this.context;
     const first = events[0]?.event.kv.mod_revision ?? 0;
     const ids: number[] = [];
     for (const watcher of bundle.watchers) {
       if (watcher.state.phase !== 'live') {
-        // It will read these events from the store, which then does not count against its rate.
+        // The watcher will read these events from the store. The credit keeps that from counting against its rate.
         rates.credit(watcher, events);
         continue;
       }

@@ -28,7 +28,7 @@ interface SummarizedParts extends Pick<HubContext, 'queue' | 'channels' | 'traff
   readonly paused: PausedWatchers;
 }
 
-/** Of each queue of watchers that catch up, only this many are looked at. */
+/** At most this many entries of each catch-up queue are examined. */
 const QUEUED_MAX = 64;
 
 export function hubSummary(parts: SummarizedParts): WatchHubSummary {
@@ -41,7 +41,7 @@ export function hubSummary(parts: SummarizedParts): WatchHubSummary {
     lagging += session.lagging.size;
   }
   const reading = [...catchUp.reading, ...transfers.all].reduce((sum, group) => sum + group.watchers.length, 0);
-  // A watcher that is being read for may have been cancelled, or may still be in the queue.
+  // Capped, because a watcher with a read in progress may have been cancelled, or may still be in the queue.
   const catching_up = Math.min(queue.ready.size + queue.throttled.size + reading, watchers - lagging);
   const rows = [
     ...paused.summaries(sessions.all(), revision),
@@ -82,7 +82,7 @@ function slowestOf(parts: SummarizedParts, revision: number): readonly WatcherRe
     const [any] = session.watchers.values();
     const watcher = lagging ?? catchingUp.get(session) ?? any;
     if (watcher === undefined) continue;
-    // Inserts it into `slowest`, which stays sorted and bounded.
+    // Inserts the watcher into `slowest`, which stays sorted and bounded.
     const position = slowest.findLastIndex((other) => !isSlower(watcher, other)) + 1;
     if (position === SUMMARY_ROWS_MAX) continue;
     slowest.splice(position, 0, watcher);
@@ -135,7 +135,7 @@ interface Paused extends Pick<WatcherSummary, 'client' | 'keys'> {
  * A pause ends with a second, plain cancel of the same id, or with its stream.
  */
 export class PausedWatchers {
-  /** The first few of each stream, by id. */
+  /** The first SUMMARY_ROWS_MAX paused watchers of each stream, by id. */
   readonly #bySession = new WeakMap<HubSession, Map<number, Paused>>();
 
   constructor(private readonly clock: Clock) {}
@@ -154,7 +154,7 @@ export class PausedWatchers {
     this.#bySession.get(session)?.delete(id);
   }
 
-  /** The longest pause of each of the first streams that have one. */
+  /** One row per stream, for its longest-paused watcher, up to SUMMARY_ROWS_MAX rows. */
   summaries(sessions: Iterable<HubSession>, revision: number): readonly WatcherSummary[] {
     const rows: WatcherSummary[] = [];
     for (const session of sessions) {

@@ -53,12 +53,12 @@ export class Archiver implements ArchiveReader {
   readonly #appender: Appender;
   readonly #reader: Archive;
   readonly #upkeep: Upkeep;
-  /** Set until the directory is known to hold this history, or nothing. */
+  /** Null once the directory is known to hold either this cluster's history or no files. */
   #start: HistoryStart | null;
   readonly #running = new Map<Job, Promise<void>>();
   /** The error of each job's last run; empty if it succeeded. */
   readonly #errors = { write: '', upkeep: '' };
-  /** The last revision that is written or given up; 0 until the directory has been read. */
+  /** The last revision that was archived or skipped; 0 until the directory has been read. */
   #archived = 0;
   /** The last revision that the store has applied. It may not be flushed yet. */
   #applied = 0;
@@ -161,7 +161,7 @@ export class Archiver implements ArchiveReader {
     this.input.ports.kv.observe(undefined);
   }
 
-  /** Writes the rest, unless the node has failed. It runs after `stop`, while the store is still open. */
+  /** Archives the remaining changes, unless the node has failed. Runs after `stop`, while the store is open. */
   async close(isClean: boolean): Promise<void> {
     const { clock, kv } = this.input.ports;
     const writeRest = async (): Promise<void> => {
@@ -235,7 +235,7 @@ export class Archiver implements ArchiveReader {
       const end = await this.#start.find();
       if (end === undefined) return;
       this.#start = null;
-      // Revisions that are archived once are not archived again, even if their file is gone.
+      // A revision is never archived twice, even if its file is gone.
       this.#archived = Math.max(end, this.#archived);
       this.#backlog.auth.beginAfter(end);
       this.#upkeep_due_ms = -Infinity;
@@ -270,7 +270,7 @@ export class Archiver implements ArchiveReader {
     if (this.input.isCorrupt()) throw new Error('the CORRUPT alarm is active');
   }
 
-  /** Gives up the revisions that a compaction has taken before they were archived. */
+  /** Skips the revisions that were compacted before they were archived. */
   #skipGap(): void {
     const first = this.#archived + 1;
     const last = this.#backlog.firstAvailable(first) - 1;
@@ -296,8 +296,8 @@ export class Archiver implements ArchiveReader {
  */
 class HistoryStart {
   /**
-   * The last changes in the files. [safety] They are read only once, before the member catches up, so files that others
-   * write later are never taken for an abandoned history.
+   * Where the files end. [safety] This is read only once, before the member catches up, so files that other members
+   * write later are never mistaken for an abandoned history.
    */
   #ends: ArchiveEnds | undefined;
 
@@ -342,7 +342,7 @@ class HistoryStart {
     return this.revision;
   }
 
-  /** Members that share the directory may do this at the same time, and choose the same name. */
+  /** Members that share the directory may move the files at the same time. They choose the same subdirectory. */
   async #moveAside(files: readonly FoundFile[]): Promise<string> {
     const { cluster, disk, directory } = this.setup;
     // [safety] The newest files show the divergence, so they must be the last that a crash leaves behind.

@@ -19,7 +19,7 @@ export class Upkeep {
   backedUp = 0;
   /** A revision that needs another backup to become or stay restorable. 0 if there is none. */
   #needsBackupOf = 0;
-  /** When all files are next read again. */
+  /** When all files are next reread. */
   #recheck_ms = -Infinity;
   /** The wall clock minus the monotonic clock, at the start. */
   readonly #clock_offset_ms: number;

@@ -48,7 +48,7 @@ export class Admission {
     return writes.size + reads.size + transfers.size;
   }
 
-  /** Admits the requests of one message at once, in order. Only a prepared write first goes to its place. */
+  /** Admits one message's requests at once, in order. Only a prepared write goes through write-line.ts first. */
   admit(requests: readonly PendingRequest[], batch = newBatch()): void {
     const now_ms = this.context.ports.clock.now_ms();
     for (const pending of requests) {
@@ -65,7 +65,7 @@ export class Admission {
     }
   }
 
-  /** Like `admitInOrder`, but a request may first have to wait for a rate. */
+  /** Like `admitInOrder`, but a request may first have to wait for a rate limit. */
   admitWithinRates(requests: readonly PendingRequest[]): void {
     const batch = newBatch();
     if (!this.#rateGate.isActive || this.context.status.draining) return this.admitInOrder(requests, batch);
@@ -85,12 +85,12 @@ export class Admission {
     exits.admit(passed);
   }
 
-  /** Ends the waits for a rate that are over. */
+  /** Admits or rejects the rate-limited requests whose wait is over. */
   checkRates(): void {
     this.#rateGate.check({ admitsAll: false });
   }
 
-  /** Admits every request that waits for a rate. */
+  /** Admits every request that waits for a rate limit. */
   drain(): void {
     this.#rateGate.check({ admitsAll: true });
   }
@@ -101,7 +101,7 @@ export class Admission {
 
   #admitOne(pending: PendingRequest, batch: Batch, now_ms: number): void {
     const { checks, permissions, responder } = this.parts;
-    // A renewal or a revocation keeps its leases from expiring from now on, unless its caller may not make it.
+    // From now on, a renewal or a revocation keeps its leases from expiring, unless its caller lacks permission.
     const denial = permissions.leaseDenial(pending);
     if (denial === null) holdLeases(this.context.system, pending);
     else reportDenial(this.context.system, pending, denial);
@@ -221,9 +221,9 @@ function reportDenial(system: System, { request, principal }: PendingRequest, er
 }
 
 /**
- * Keeps the lease ticker from proposing anything for the leases of a renewal or a revocation, until that has ended.
+ * Keeps the lease ticker from proposing anything for the leases of a renewal or a revocation until the request ends.
  *
- * [safety] An expiry or a checkpoint names only the id. Logged behind a revocation, it could meet a lease that was
+ * [safety] An expiry or a checkpoint names only the lease id. Logged behind a revocation, it could hit a lease that was
  * granted under the same id in between.
  */
 function holdLeases(system: System, pending: PendingRequest): void {

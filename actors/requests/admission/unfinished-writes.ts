@@ -1,4 +1,7 @@
-/** The keys and leases that each sender's unanswered writes may change, for the requests that would pass them. */
+/**
+ * Tracks which keys and leases each sender's unanswered writes may change. A renewal, a registration or a lock request
+ * can overtake queued writes, and looks up here which writes it would miss (write-line.ts).
+ */
 import { ANY_SENDER, type Sender } from '../../../common/api/origin.js';
 import { fromName, overlaps, toName } from '../../../common/api/ranges.js';
 import type { KeyRange } from '../../../common/api/watch-types.js';
@@ -11,7 +14,7 @@ import type { NodePorts } from '../../shared/ports.js';
 /** The name of a key, the id of a lease, or a range of keys. */
 type Subject = string | bigint | KeyRange;
 
-/** A sender's writes to one subject, up to a certain one. */
+/** A sender's writes to one subject, from the oldest up to a given write. Finished when all of them are. */
 interface Writes {
   readonly finished: Promise<unknown>;
   isFinished: boolean;
@@ -21,7 +24,7 @@ interface Writes {
 interface History {
   readonly latest: Request;
   readonly all: Writes;
-  /** Without the latest request and its repeats. */
+  /** The writes before the latest request and its repeats (`isRepeat`). */
   readonly unlikeLatest: Writes | undefined;
   readonly upToRevocation: Writes | undefined;
 }
@@ -32,7 +35,7 @@ export class UnfinishedWrites {
 
   constructor(private readonly ports: Pick<NodePorts, 'kv'>) {}
 
-  /** Call the result when the write has finished. Null if its order does not matter. */
+  /** Records a write. Returns the function to call when it has finished, or null if its order does not matter. */
   begin({ request, sender, origin }: PendingRequest): (() => void) | null {
     if (sender === undefined && request.op !== 'lease.revoke') return null;
     let finish = (): void => undefined;
@@ -90,7 +93,7 @@ export class UnfinishedWrites {
   #subjectsOf({ op, body }: Request): Iterable<Subject> {
     if (op === 'lease.grant') return [body.id];
     if (op === 'lease.revoke') {
-      // A registration and a lock's holder have a lease with just their key.
+      // The first key is enough: the lease of a registration or of a lock's holder has only one key.
       const key = this.ports.kv.leases.keyFrom(body.id, '');
       return key === undefined ? [body.id] : [body.id, key];
     }
@@ -105,7 +108,7 @@ export class UnfinishedWrites {
 
 const isUnfinished = (writes: Writes | undefined): writes is Writes => writes?.isFinished === false;
 
-/** Of any sender: a put with that lease would fail, and its second attempt would have lost its place. */
+/** Whether any sender is revoking the lease. A put with that lease would fail, and its retry would lose its place. */
 function hasRevocation(bySender: ReadonlyMap<Sender, History>): boolean {
   for (const { upToRevocation } of bySender.values()) if (isUnfinished(upToRevocation)) return true;
   return false;

@@ -1,6 +1,6 @@
 /**
- * Keeps the order of clients' writes, and keeps them in the request queue while Raft has enough. There they can still
- * be shed. Once proposed, a write delays all later ones, and is applied even if nobody waits.
+ * Keeps clients' writes in order, and holds them in the request queue while the write window is full. There they can
+ * still be shed. Once proposed, a write delays all later writes, and is applied even if its client has gone.
  *
  * Terms
  * - Every request that may change a key takes a *position* in one lane, when it arrives. lane-queue.ts decides whose
@@ -68,7 +68,7 @@ export class WriteLine {
     this.#undecoded = new UndecodedWrites();
   }
 
-  /** When the oldest write that waits has arrived. Infinity if none does. */
+  /** The arrival time of the oldest queued write. Infinity if none is queued. */
   get oldest_ms(): number {
     return this.#queue.oldestIn(this.#lane);
   }
@@ -125,7 +125,7 @@ export class WriteLine {
     });
   }
 
-  /** Counts a waiting request against the window, until the returned function is called. That bounds their number. */
+  /** Counts a request against the write window until the returned function is called. This bounds how many can wait. */
   setAside({ request }: PendingRequest): () => void {
     const bytes = requestBytes(request);
     this.#aside.writes++;
@@ -146,7 +146,7 @@ export class WriteLine {
     return this.context.ports.requestQueue;
   }
 
-  /** A member that takes no writes rejects them at once. */
+  /** Always true at a member that takes no writes, so that they are rejected at once instead of being queued. */
   #hasCapacity(): boolean {
     const { status } = this.context;
     if (this.#isClosed || status.serving === null || status.draining) return true;
@@ -209,7 +209,7 @@ export class WriteLine {
     return true;
   }
 
-  /** After a repair, the actor that would get the message is not the one that has queued the request. */
+  /** After a store repair, the message would reach a new requests actor, so a closed line fails the request. */
   #admit(pending: PendingRequest, batch: Batch): void {
     if (this.#isClosed) return respond(pending, { ok: false, error: errorOf('NoLeader') });
     post(this.context.system, 'requests', { type: 'dequeued', pending, batch });
@@ -247,18 +247,18 @@ const endingFirst =
     reject(error);
   };
 
-/** With more, all are forgotten, and noted again at their next renewal. */
+/** Beyond this many renewers, the set is cleared. Each sender is added again at its next renewal. */
 const RENEWERS_MAX = 65_536;
 
 interface Count {
   writes: number;
-  /** Called when none is left. */
+  /** Called when `writes` reaches 0. */
   readonly waiters: (() => void)[];
 }
 
 /**
- * Counts each sender's writes that wait without having been decoded. That makes a flood cheap, but hides their keys
- * from unfinished-writes.ts. So it is only for senders that have not been seen to renew a registration or a lock.
+ * Counts each sender's writes that are queued undecoded. Skipping the decoding makes a flood cheap, but hides the keys
+ * from unfinished-writes.ts. So it is allowed only for senders that have not renewed a registration or a lock.
  */
 class UndecodedWrites {
   readonly #bySender = new Map<Sender, Count>();
@@ -291,11 +291,11 @@ class UndecodedWrites {
     for (const resolve of count.waiters) resolve();
   }
 
-  /** For a request that reads ahead. Adds the sender's undecoded writes to the `known` ones that it would miss. */
+  /** For a `preparing` request: adds the sender's undecoded writes to the `known` writes that it would miss. */
   before(sender: Sender, known: EarlierWrites | null): EarlierWrites | null {
     if (this.#renewers.size >= RENEWERS_MAX) this.#renewers.clear();
     this.#renewers.add(sender);
-    // [safety] A request of an unknown sender must not wait for the count of another, which later writes raise.
+    // [safety] A request of an unknown sender must not wait for another sender's count, which later writes raise.
     const count = this.#bySender.get(sender);
     if (sender === ANY_SENDER ? this.#bySender.size === 0 : count === undefined) return known;
     const counted = count && new Promise<void>((resolve) => count.waiters.push(resolve));

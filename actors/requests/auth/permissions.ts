@@ -1,4 +1,4 @@
-/** What the leader must do about users and passwords before it proposes a command. */
+/** The leader's checks of permissions and tokens before it proposes a command, and the hashing of new passwords. */
 import { type ErrorName, errorOf, type QuorateError } from '../../../common/api/errors.js';
 import { indexOf } from '../../../common/api/principal.js';
 import { mayWriteLeases } from '../../../common/auth/key-rules.js';
@@ -18,7 +18,7 @@ export class Permissions {
   ) {}
 
   /**
-   * The index from which the state has the permissions that count for this request.
+   * The log index that the state must reach before this request's permissions can be checked.
    * [safety] A new leader may not have applied a change of permissions that its predecessor has acknowledged.
    */
   currentFrom({ principal }: PendingRequest): number {
@@ -35,7 +35,7 @@ export class Permissions {
   tokenError({ principal, request }: PendingRequest): QuorateError | null {
     const { ports, services } = this.context;
     const { auth } = ports.kv;
-    // A valid token has been replaced by its user before it gets here.
+    // `tokens.identify` has already replaced a valid token with its user, so a remaining token is invalid.
     const isInvalid = auth.enabled && (principal.type === 'token' || hasTokenEnded(auth, principal));
     if (isInvalid) return errorOf('InvalidAuthToken');
     return request.op === 'auth.enable' && !services.tokens.canSign ? withoutPeerKey() : null;

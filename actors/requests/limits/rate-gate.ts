@@ -42,7 +42,7 @@ interface Waiter {
   /** The meter that first held the request back. Its `waiting_bytes` include `bytes`. */
   readonly heldBy: Meter;
   readonly bytes: number;
-  /** When it is rejected. */
+  /** The time at which the request is rejected if it still waits. */
   readonly end_ms: number;
 }
 
@@ -55,7 +55,7 @@ function laneOf({ batch, principal }: PendingRequest): string | null {
 export class RateGate {
   /** Oldest first. */
   #waiters: Waiter[] = [];
-  /** The meters that have a waiter, which no later request may pass. */
+  /** The meters that a request waits for. No later request may take their tokens first. */
   readonly #blocked = new Set<Meter>();
   /** The lanes that have a waiter, each with the meter that holds it back. */
   readonly #lanes = new Map<string, Meter>();
@@ -95,7 +95,7 @@ export class RateGate {
     const end_ms = now_ms + Math.min(WAIT_MS, SHARE_OF_TIMEOUT * (endOf(pending, now_ms) - now_ms));
     this.#addWaiter({ pending, costs, exits, lane: laneOf(pending), heldBy, bytes, end_ms }, heldBy);
     pending.batch?.held(pending.request);
-    // One team's limit must not hold up the writes of others.
+    // The write gives up its place in the write line, so that one user's limit does not block other users' writes.
     if (pending.stage?.name === 'prepared') pending.stage.place.leave();
     return false;
   }
@@ -163,7 +163,7 @@ export class RateGate {
     };
   }
 
-  /** A read that has cost less than its estimate returns tokens, which may admit the next. */
+  /** A read that has cost less than its estimate returns tokens, which may admit the next waiter. */
   #checkIfFreed(meters: Iterable<Meter>): void {
     if (this.#checksSoon || this.#blocked.size === 0) return;
     const now_ms = this.ports.clock.now_ms();

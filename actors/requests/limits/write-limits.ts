@@ -1,4 +1,4 @@
-/** The leader's limits on a write, in the order of their errors: the cost of applying it, memory, prefixes, leases. */
+/** The leader's limits on a write, in the order of checking: the cost of applying it, memory, prefix sizes, leases. */
 import { detailedError, type ErrorName, isError, type QuorateError } from '../../../common/api/errors.js';
 import { memoryCosts, newKeyBytes } from '../../../common/api/memory.js';
 import type { PutRequest } from '../../../common/api/store-types.js';
@@ -77,10 +77,10 @@ const ADVICE = 'delete keys or revoke leases and then compact, or give the membe
 
 /**
  * The leader's bound on what the members keep in memory. Every member applies the same log, so a write that does not
- * fit would end them all. Deletes, revocations and compactions always pass: they are the way out.
+ * fit would crash them all. Deletes, revocations and compactions always pass, because they free memory.
  */
 class MemoryLimit {
-  /** What the admitted writes will take once they are applied. */
+  /** The memory that the admitted writes will take once they are applied. */
   #in_flight_bytes = 0;
   #in_flight_puts = 0;
 

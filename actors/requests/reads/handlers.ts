@@ -45,7 +45,7 @@ function allVerifyJwts({ status: { configuration, reports } }: Node): boolean {
   return membersOf(configuration).every(({ id }) => reports.some(({ member, jwt }) => member === id && jwt));
 }
 
-/** `index` is one at which the state has the user. */
+/** `index` is a log index at which the state has the user. It goes into the token. */
 async function authenticate(
   { name, password }: RequestBody<'auth.authenticate'>,
   node: Node,
@@ -63,13 +63,13 @@ async function authenticate(
   if (password === '') throw errorOf('AuthFailed');
   const isPossible = user !== undefined && isUsableHash(user.hash) && password.length <= limits.auth_name_bytes_max;
   if (!isPossible || !(await ports.secrets.compare(password, user.hash))) throw errorOf('AuthFailed');
-  // If the password has changed meanwhile, the token is void from the start.
+  // If the password has changed during the comparison, the token is invalid from the start.
   const { password_revision } = user;
   const principal = { type: 'user', name, proof: 'password', password_revision, index } as const;
   return tokens.logIn(principal, revision, allVerifyJwts(node));
 }
 
-/** [safety] A NATS user gets no token, with which it could leave its subject. */
+/** [safety] A user identified by NATS gets no token, because a token would work outside that user's subjects. */
 function renew({ ports, services: { tokens } }: Node, principal: Principal): ResultBody<'auth.renew'> {
   const hasToken = ports.kv.auth.enabled && principal.type === 'user' && principal.proof !== 'nats';
   return { token: hasToken && tokens.canExtend ? tokens.issue(principal) : '', ttl_ms: tokens.ttl_ms };
@@ -103,7 +103,7 @@ async function withStamps(archive: ArchiveReader | undefined, page: Page): Promi
   return { ...page, events, archived: true };
 }
 
-/** This member's archive lacks that time. After this error, a client asks the other members. */
+/** The error for a time that this member's archive lacks. A client then asks the other members. */
 const cannotTell = (why: string): QuorateError => new QuorateError('FailedPrecondition', `quorate: ${why}`);
 
 /** The store's revision at a time. `latest` is its revision now. */
@@ -116,7 +116,7 @@ async function findRevision(
     throw badRequest(`time_ms is ${time_ms}; it must be a time in milliseconds since 1970`);
   }
   if (archive === undefined) throw noArchive();
-  // [safety] An error of the archive's disk must not pass for one of the store, which ends the node.
+  // [safety] An error of the archive's disk must not be mistaken for a store error, which stops the node.
   const found = await archive
     .revisionAt(time_ms, latest)
     .catch((error: Error) => Promise.reject(cannotTell(error.message)));
@@ -143,7 +143,7 @@ type ReadHandler<Op extends Operation> = (
   tally: Tally,
 ) => ResultBody<Op> | Promise<ResultBody<Op>>;
 
-/** These read no replicated state, so they never wait for it. */
+/** These operations read no replicated state, so they never wait for it. */
 export const withoutState: ReadonlySet<Operation> = new Set(['maintenance.status', 'snapshot.read', 'snapshot.end']);
 
 const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>]: ReadHandler<Op> } = {

@@ -110,7 +110,7 @@ export class PendingReads {
     }
   }
 
-  /** Fails the rounds that a change of leader has overtaken. */
+  /** Fails the rounds whose read index was cancelled by a change of leader. */
   cancel(ids: readonly ReadId[]): void {
     const { status, ports } = this.context;
     const error = errorOf(status.leader === null ? 'NoLeader' : 'LeaderChanged');
@@ -163,7 +163,7 @@ export class PendingReads {
     this.#serveOrKeep(read);
   }
 
-  /** Every read passes through here. [safety] None is served before its index is applied. */
+  /** Every read passes through here. [safety] No read is served before its index is applied. */
   #serveOrKeep(read: PendingRead): void {
     const queue = this.context.ports.requestQueue;
     const { pending } = read;
@@ -197,12 +197,12 @@ export class PendingReads {
   }
 }
 
-/** A read without an origin is a step of a request that has begun. A probe that is late makes its client resend. */
+/** A read without an origin is a step of an admitted request. A delayed header probe would make its client resend. */
 function skipsQueue({ origin, request: { op, body } }: PendingRequest): boolean {
   return origin === undefined || declarationOf(op).urgent === true || (op === 'kv.range' && isHeaderProbe(body));
 }
 
-/** A read of nothing, by which a request waits for the state. It has the request's timeout, and its own `answer`. */
+/** A dummy read by which a request waits for the state. It has the request's timeout, and its own `answer`. */
 export const barrierFor = (pending: PendingRequest, answer: PendingRequest['answer']): PendingRequest => ({
   ...subrequest(pending, { op: 'kv.range', body: defaultRange(NUL) }, answer),
   principal: MEMBER,

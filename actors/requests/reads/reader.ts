@@ -55,7 +55,7 @@ export class Reader {
 
   #serve(pending: PendingRequest, lane: ReadLane | null): void {
     const { kv, vitals } = this.context.ports;
-    // [safety] Read in the same step as the handler's revision, because clients use it to detect stale responses.
+    // [safety] The index is read in the same step as the handler's revision: clients use it to detect stale responses.
     const applied = index(kv.applied.index);
     const respond = (result: Result): void => {
       countRead(vitals.counts, result);
@@ -85,8 +85,8 @@ export class Reader {
 const NOTICE_BYTES = 1024 * 1024;
 
 /**
- * The reads whose handlers are running. A client repeats a read that takes a second, and each copy of a large one takes
- * its memory again. So while a large read makes progress, its client is told to wait.
+ * The reads whose handlers are running. A client resends a read after a second, and each copy of a large read takes
+ * as much memory again. So while a large read makes progress, its client is told to wait.
  */
 export class RunningReads {
   readonly #reads = new TransientMap<Tally, { readonly pending: PendingRequest; noticed_bytes: number }>();

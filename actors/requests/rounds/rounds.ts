@@ -183,9 +183,9 @@ export class RoundDelay {
 }
 
 /**
- * Lets a round start while earlier ones are in flight. Normally it waits for
- * them, so that batches grow with the load. If the members are far apart, that wait only adds a round trip. So this
- * class times the rounds, and common/network/round-trip.ts derives the gap after which the next may start.
+ * Lets a round start while earlier rounds are in flight. Normally a round waits for them, so that batches grow with
+ * the load. If the members are far apart, that wait only adds a round trip. So this class times the rounds, and
+ * common/network/round-trip.ts derives the gap after which the next round may start.
  */
 export class RoundOverlap {
   readonly #roundTrip: RoundTrip;

@@ -18,10 +18,10 @@ import type { NodePorts } from '../../shared/ports.js';
 /** One listing examines at most this many names, and returns at most this many locks. */
 const NAMES_MAX = 100_000;
 const LOCKS_MAX = 1_000;
-/** The most bytes that it reads below one name, and in all. */
+/** The most bytes that a listing reads below one name, and in total. */
 const LOCK_BYTES_MAX = 256 * 1024;
 const READ_BYTES_MAX = 8 * 1024 * 1024;
-/** Among more keys than this, the oldest is not searched for. */
+/** If a name has more keys than this, its oldest key is not searched for. */
 const SEARCHED_KEYS_MAX = 10_000;
 /** A member's report lists up to REPORTED_MAX locks with a wait this long, with names cut to REPORTED_BYTES. */
 const LONG_WAIT_MS = 60_000;
@@ -40,14 +40,14 @@ export function listLocks(node: Node, prefix: Uint8Array, principal: Principal):
   return list(node, toName(prefix), isReadable);
 }
 
-/** The locks that others have long waited for, the longest wait first. None at a member that does not lead. */
+/** The locks with a waiter older than LONG_WAIT_MS, the longest wait first. Empty at a member that does not lead. */
 export async function awaitedLocks(node: Node): Promise<readonly ListedLock[]> {
   const before_ms = node.ports.clock.now_ms() - LONG_WAIT_MS;
   const mayHaveOldWaiter = (name: string, { keys }: SeenQueue): boolean => {
     const [first, second] = keys.values();
     if (first === undefined || first.queued_ms > before_ms) return false;
     if (second !== undefined && second.queued_ms <= before_ms) return true;
-    // The first contender waits too, if an older key below the name is no contender's.
+    // The first contender waits too, if the name has an older key that is not a contender.
     return node.ports.kv.countKeys(`${name}/`) > keys.size;
   };
   // A failure here must not fail the whole report.
@@ -102,7 +102,7 @@ async function readQueue(kv: KvStore, name: string, seen: SeenQueue): Promise<Pa
   return { kvs: [page, ...found].flatMap(({ kvs }) => kvs), more: true };
 }
 
-/** Empty if it is not known. */
+/** The oldest key below the name. Empty if there is none, or if there are too many keys to search. */
 async function oldestKey(kv: KvStore, name: string): Promise<string> {
   if (kv.countKeys(`${name}/`) > SEARCHED_KEYS_MAX) return '';
   const { kvs } = await kv.range({ ...holder(fromName(name)), keys_only: true });
@@ -118,7 +118,7 @@ interface KnownLeases extends LeaseTimes {
   readonly waiting: ReadonlySet<bigint>;
 }
 
-/** A key that is named like that of a lock, with what the leader has seen of it. */
+/** A key in the format of a lock's key, with what the leader has seen of it. */
 interface Contender extends LockKey {
   readonly kv: KeyValue;
   readonly queued_ms?: number;
@@ -134,7 +134,7 @@ type Kind = ListedLock['kind'];
  * The store has no record of locks, so they are recognized by their keys (common/api/lock-keys.ts). A *contender* is a
  * key below the lock's name that has the form of a lock's key, and the oldest one holds the lock. The times come from
  * `SeenQueue`, in which this member notes when it applied each key.
- * `page` has the keys below the name. Undefined if they are no lock and no election.
+ * `page` has the keys below the name. Returns undefined if they form neither a lock nor an election.
  */
 function describeLock(
   name: string,
@@ -159,7 +159,7 @@ function describeLock(
   const since_ms = Math.max(seen.passed_ms, first.queued_ms ?? -Infinity);
   // Only times from this member's leadership are exact: a follower may apply a change long after it was made.
   const wasSeenAsLeader = first.is_loaded === false && since_ms >= leases.since_ms;
-  // A reader may have shared the lock before it came first.
+  // A reader may have shared the lock before it reached the head of the queue.
   const isExact = wasSeenAsLeader && kind !== 'read' && kind !== 'blocked';
   const { host = '', pid = 0 } = ownerOf(holder) ?? {};
   return {
@@ -192,7 +192,7 @@ function contendersAmong(kvs: readonly KeyValue[], name: string, seen: SeenQueue
 /** A lock is blocked if an ordinary key below its name is older than its first contender. */
 function kindOf(first: Contender, oldest: KeyValue, leases: KnownLeases): Kind {
   const isBlocked = oldest.create_revision < first.kv.create_revision && first.mode !== 'read';
-  // The client's candidates ignore an ordinary key, but those in the lock service wait for it.
+  // Candidates run by the client library ignore an ordinary key, but candidates in the lock service wait for it.
   if (isBlocked && leases.waiting.has(first.kv.lease)) return 'blocked';
   const isCandidate = first.kv.value.length > 0 && ownerOf(first.kv) === undefined;
   if (isCandidate) return 'election';

@@ -80,7 +80,7 @@ export class Proposer {
     return writes.gatherOnce(writer, term, logged.data, now_ms);
   }
 
-  /** The lease ticker logs it if it has broken a lock. */
+  /** Reports a write that deleted keys to the lease ticker, which logs it if it broke a lock. */
   #reportDeletion({ origin }: PendingRequest, entry: AppliedEntry, proposed_ms: number): void {
     if (origin === undefined || !entry.events.some(({ type }) => type === 'delete')) return;
     postIfOpen(this.context.system, 'leaseTicker', { type: 'deleted', entry, origin, proposed_ms });
@@ -117,7 +117,7 @@ export class Proposer {
 /** A refused write of more bytes than this is logged as the stand-in. */
 const SMALL_BYTES = 1024;
 
-/** Every released member applies it as it does any refused command. */
+/** An empty transaction, which every released version applies like any other refused command. */
 const STAND_IN: CommandBody = { type: 'txn', txn: { compare: [], success: [], failure: [] } };
 
 /** A write that admission has decided to log. */
@@ -125,7 +125,7 @@ export interface AdmittedWrite {
   /** The command without any refusal, and its encoding. */
   readonly command: Command;
   readonly data: Uint8Array;
-  /** The error to log as its outcome, or null. [safety] Every released member knows the names that are used. */
+  /** The error to log as its outcome, or null. [safety] Only names that every released version knows are used. */
   readonly refused: ErrorName | null;
   /** That error with details, for the client. */
   readonly detailed: QuorateError | undefined;
@@ -149,7 +149,7 @@ function smallWrite({ command, data, refused }: AdmittedWrite): LoggedWrite {
 function largeWrite(kv: KvStore, write: AdmittedWrite, hasCurrentPermissions: boolean): LoggedWrite {
   const { command, data, refused } = write;
   const { operation, principal = ANONYMOUS } = command;
-  // Permissions are normally checked when a write is applied. The stand-in has no keys to check, so it is done here.
+  // Permissions are normally checked when a write is applied. The stand-in has no keys, so they are checked here.
   const denied = hasCurrentPermissions ? deny(kv, principal, commandOf(operation.type).needs, operation) : null;
   const standIn = { ...command, refused: denied ?? refused, operation: STAND_IN };
   if (standIn.refused === null) return { data, outcomeOf: (entry) => withEarlierResult(kv, entry, standIn) };

@@ -8,14 +8,14 @@ const OTHERS = 'others';
 interface Counter<Reason> {
   logged_ms: number;
   unlogged: number;
-  /** For the next line. */
+  /** The occurrence that the next line will describe. */
   held: { readonly reason: Reason; readonly rank: number; readonly at_ms: number } | null;
 }
 
 export interface LogThrottleBounds {
   /** The least time between two lines of one kind. */
   readonly quiet_ms: number;
-  /** Kinds beyond so many are counted together. */
+  /** Kinds beyond this number are counted together. */
   readonly kinds_max: number;
 }
 

@@ -14,12 +14,12 @@ export type LeaseTickerMessage =
   | { readonly type: 'applied'; readonly term: Term; readonly leases: readonly LeaseChange[] }
   /** A renewal or a revocation of these leases has arrived. Only a renewal has its `origin`. */
   | { readonly type: 'awaited'; readonly ids: readonly bigint[]; readonly origin?: Origin | undefined }
-  /** One has arrived from a user who may not make it. */
+  /** A renewal or a revocation has arrived from a user who lacks the permission. */
   | { readonly type: 'denied'; readonly ids: readonly bigint[]; readonly denial: Denial }
   | ({ readonly type: 'deleted' } & Deletion)
-  /** It was answered, successfully or not. A revocation that timed out may still be in the log. */
+  /** An `awaited` request was answered, successfully or not. A revocation that timed out may still be in the log. */
   | { readonly type: 'answered'; readonly ids: readonly bigint[]; readonly mayBeLogged: boolean }
-  /** These two come once a quorum round that began after their arrival has confirmed that this member leads. */
+  /** `renew` and `timeToLive` are sent once a quorum round begun after their arrival has confirmed the leadership. */
   | ({ readonly type: 'renew'; readonly ids: readonly bigint[] } & ResponseCallbacks<'lease.keepalive'>)
   | ({ readonly type: 'timeToLive'; readonly id: bigint } & ResponseCallbacks<'lease.timetolive'>)
   | { readonly type: 'times'; readonly resolve: (times: LeaseTimes) => void; readonly reject: (error: Error) => void }
@@ -34,12 +34,12 @@ export interface Deletion {
 
 /** A leader's view of its timers, for display. */
 export interface LeaseTimes {
-  /** When it began to time the leases. */
+  /** When the leader began to time the leases. */
   readonly since_ms: number;
   readonly remaining_ms: (id: bigint) => number | undefined;
 }
 
-/** Only the first call of either counts. */
+/** Only the first call of `resolve` or `reject` counts. */
 export interface ResponseCallbacks<Op extends Operation> {
   readonly resolve: (result: ResultBody<Op>) => void;
   readonly reject: (error: QuorateError) => void;

@@ -12,7 +12,7 @@ export type PrecedingWrite = { readonly index: Index | null } | null;
 /** What the admission of a request has to know of the earlier requests of its message. */
 export interface Batch {
   lastWrite: PrecedingWrite;
-  /** One of them was not proposed at once. */
+  /** An earlier request of the message was not proposed at once. */
   hasWaiter: boolean;
 }
 
@@ -38,17 +38,17 @@ export type RequestsMessage =
       /** When the first of the entries reached the apply actor. */
       readonly committed_ms?: number | undefined;
     }
-  /** Another member is to lead. Without a `target`, Raft chooses it. */
+  /** Requests a leadership transfer. Without a `target`, Raft chooses the successor. */
   | { readonly type: 'handOver'; readonly target: MemberId | null; readonly why: string }
   /** The node is shutting down. */
   | { readonly type: 'drain' }
   /** The hash check has compared the members' states. */
   | { readonly type: 'compared'; readonly corrupt: boolean }
-  /** What each member has last said of itself. */
+  /** Each member's latest report of its URLs and capabilities. */
   | { readonly type: 'membersReported'; readonly reports: readonly ClientAddresses[] }
   /** A connection to NATS has gone silent, or has recovered. */
   | { readonly type: 'linkChanged'; readonly isSilent: boolean }
-  /** This member has fallen behind the others, or is back. */
+  /** This member has fallen behind the others, or has caught up. */
   | { readonly type: 'lagChanged'; readonly isBehind: boolean }
   | Tick
   | EffectOf<

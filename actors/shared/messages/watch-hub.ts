@@ -18,7 +18,7 @@ export interface Poll {
   /** The caller has all events up to this revision. */
   readonly revision: number;
   readonly wait_ms: number;
-  /** Gets a position up to which no later write concerns the poll. */
+  /** Called with a position such that no write between `revision` and that position affects the poll. */
   readonly resolve: (reached: Position) => void;
   readonly reject: (error: QuorateError) => void;
 }
@@ -50,7 +50,7 @@ export type WatchHubMessage =
   | { readonly type: 'gone'; readonly stream: WatchStream }
   /** Asks for the open watchers, for `maintenance.traffic`. */
   | { readonly type: 'sample'; answer(watchers: WatcherSample): void }
-  /** This member has fallen behind the others, or is back. */
+  /** This member has fallen behind the others, or has caught up. */
   | { readonly type: 'lagChanged'; readonly isBehind: boolean }
   | { readonly type: 'drain' }
   | EffectOf<'reportStatus'>

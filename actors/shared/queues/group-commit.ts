@@ -15,7 +15,7 @@ export class GroupCommit<Job extends EventObject> {
   readonly #waiting: Job[] = [];
 
   constructor(
-    /** [safety] Not its system id: after a repair, that names a new actor, which must not get an old write's result. */
+    /** [safety] Not a system id: after a store repair, the id names a new actor, which must not get an old result. */
     private readonly actor: AnyActorRef,
     /** How many of the waiting jobs the next write takes, at least one. */
     private readonly groupSize: (waiting: readonly Job[]) => number,

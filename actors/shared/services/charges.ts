@@ -15,7 +15,7 @@ import type { Meter } from '../../../machines/limits/meter.js';
 import type { Answer } from '../../../transport/ports/client-api.js';
 import { answerCost } from '../../../transport/ports/message-size.js';
 
-/** The tokens that a request has taken from each meter of bytes, until its real cost is known. */
+/** The tokens that a request has taken from each byte-rate meter, until its real cost is known. */
 export type Reservations = ReadonlyMap<Meter, number>;
 
 /** Charges the costs that are known in advance. For the bytes that a read will send, it takes an estimate. */

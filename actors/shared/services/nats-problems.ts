@@ -1,14 +1,14 @@
-/** Logs a node's problems with NATS for all its connections together, and remembers what NATS refuses it. */
+/** Logs a node's problems with NATS for all its connections together, and remembers which operations NATS rejects. */
 import type { Clock } from '../../../common/base/clock.js';
 import type { LogCode } from '../../../common/log-codes.js';
 import type { LinkMeters, Refused } from '../../../transport/ports/peers.js';
 import type { Logger } from '../ports.js';
 import { createLogThrottle, type LogThrottle } from '../logging/log-throttle.js';
 
-/** A refused dial or subscription is retried within four seconds, so a refusal that lasts is younger than this. */
+/** A rejected dial or subscription is retried within four seconds, so an ongoing rejection is never this old. */
 const REFUSAL_KEPT_MS = 10_000;
 const REFUSALS_MAX = 16;
-/** A connection that stays silent for so long counts as unreachable, even if no dial has failed. */
+/** A connection that stays silent for this long counts as unreachable, even if no dial has failed. */
 const SILENT_MAX_MS = 3_000;
 
 const ADD_ACCOUNT =
@@ -20,7 +20,7 @@ export class NatsProblems {
   /** The silent connections, and since when. */
   readonly #silent = new Map<Link, number>();
   #endedSilence = { from_ms: -Infinity, to_ms: -Infinity };
-  /** Set while an outage is logged as begun. */
+  /** When the logged outage began; null if there is none. */
   #unreachable_ms: number | null = null;
   readonly #refusals = new Map<string, { readonly reason: string; readonly at_ms: number }>();
   readonly #refusalLog: LogThrottle;
@@ -84,13 +84,13 @@ export class NatsProblems {
     if (silent_ms >= SILENT_MAX_MS) this.#beginOutage('this node is not receiving its own test messages');
   }
 
-  /** The last time that a connection was silent. It may still be. */
+  /** The last period in which a connection was silent. It ends now if a connection is still silent. */
   lastSilence(): { readonly from_ms: number; readonly to_ms: number } {
     if (this.#silent.size === 0) return this.#endedSilence;
     return { from_ms: Math.min(...this.#silent.values()), to_ms: this.clock.now_ms() };
   }
 
-  /** What NATS refuses now. */
+  /** The reasons for the operations that NATS currently rejects. */
   refusals(): readonly string[] {
     const now_ms = this.clock.now_ms();
     for (const [kind, { at_ms }] of this.#refusals) if (now_ms - at_ms >= REFUSAL_KEPT_MS) this.#refusals.delete(kind);

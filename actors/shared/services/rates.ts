@@ -132,12 +132,12 @@ export class Rates {
     return this.#blockersOf(watcher).length > 0;
   }
 
-  /** Keeps the tokens that the watcher waits for until `beginTurn`, so that later watchers cannot starve it. */
+  /** Reserves the meters that the watcher waits for until `beginTurn`, so that later watchers cannot starve it. */
   keepTurn(watcher: RatedWatcher): void {
     for (const meter of this.#blockersOf(watcher)) this.#awaited.add(meter);
   }
 
-  /** Forgets what `keepTurn` has kept. The throttled watchers are then tried again, longest waiting first. */
+  /** Clears the reservations of `keepTurn`. The throttled watchers are then tried again, longest waiting first. */
   beginTurn(): void {
     this.#awaited.clear();
   }

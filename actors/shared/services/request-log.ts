@@ -25,11 +25,11 @@ import { isHousekeeping } from './housekeeping.js';
 
 /** The same as etcd's. */
 export const DEFAULT_THRESHOLDS: SlowThresholds = { apply_ms: 100, request_ms: 300 };
-/** Of cheap requests, and again of expensive ones. */
+/** The bounds of each of the two throttles: one for cheap requests, and one for expensive requests. */
 const GROUPS = { quiet_ms: 10_000, kinds_max: 8 };
 const EXPENSIVE_BYTES = 256 * 1024;
 
-/** These wait for another client, for a set time, or for a password hash. Some have the names of etcd's methods. */
+/** Operations that wait for another client, a set time, or a password hash. `Lock` and `Campaign` are etcd's names. */
 const WAITS_ON_PURPOSE: ReadonlySet<string> = new Set([
   ...['lock.lock', 'election.campaign', 'election.observe', 'Lock', 'Campaign'],
   ...['watch.create', 'snapshot.begin', 'snapshot.read', 'snapshot.end'],
@@ -60,7 +60,7 @@ interface RequestLogParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly delays?: DelayHistory | undefined;
-  /** Only a member can tell the user of a token. */
+  /** Resolves a token to its user. Only a member can do that. */
   readonly identify?: (principal: Principal) => Principal;
 }
 
@@ -132,7 +132,7 @@ export class RequestLog {
   }
 }
 
-/** It waits on purpose, or no application has sent it. */
+/** Whether the request is never logged as slow: it waits on purpose, or is housekeeping that no application sent. */
 function isExempt({ op, request, principal }: FinishedRequest): boolean {
   if (WAITS_ON_PURPOSE.has(op)) return true;
   if (request === undefined) return false;
@@ -146,12 +146,12 @@ function isExempt({ op, request, principal }: FinishedRequest): boolean {
 const longestOf = (spent_ms: Readonly<Record<Phase, number>>): Phase =>
   (Object.keys(spent_ms) as Phase[]).reduce((longest, each) => (spent_ms[each] > spent_ms[longest] ? each : longest));
 
-/** An expensive request comes first, because it may itself have stalled the event loop. */
+/** The request's own cost is checked first, because an expensive request may itself have stalled the event loop. */
 function causeOf({ phase, isExpensive, from_ms, to_ms }: SlowRequest, during: Delays): string {
   const took_ms = to_ms - from_ms;
   if (isExpensive && (phase === 'read' || phase === 'apply')) return 'it read or changed a lot of data';
   if (during.event_loop_delay > took_ms / 2) return 'the event loop was blocked, or the process was paused';
-  // A write may wait for the sync before its own too.
+  // A third is enough, because a write may also wait for the sync that precedes its own.
   if (during.log_sync > took_ms / 3 && (phase === 'raft' || phase === 'apply'))
     return 'the disk was slow to sync the Raft log';
   return CAUSES[phase];
@@ -202,7 +202,7 @@ function aboveZero(figures: Readonly<Record<string, number>>, suffix = ''): Reco
   return Object.fromEntries(rounded.filter(([, figure]) => figure > 0));
 }
 
-/** [safety] A text that is not fixed may quote the request, so only its code is logged. */
+/** [safety] An error message that is not a fixed text may quote the request, so only its code is logged. */
 function outcomeOf(error: QuorateError): string {
   if (isOverload(error)) return error.message;
   const { message, code } = withoutDetail(error);

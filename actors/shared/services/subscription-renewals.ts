@@ -1,22 +1,22 @@
 /**
  * Renews a node's subscriptions while other members are missing. Their NATS server may have dropped the subscriptions
- * before it knew the account. The NATS adapter finds that out too, but only at servers where the node can log in.
+ * before it knew the account. The NATS adapter detects that too, but only at servers where the node can log in.
  *
  * A renewal may lose a message. So only the subscriptions for Raft's control messages are renewed on suspicion, and the
- * others when that has brought a member back.
+ * others only after that renewal has brought a member back.
  */
 import { recheckPause_ms } from '../../../common/network/recheck-pause.js';
 import type { NodePorts } from '../ports.js';
 
 export class SubscriptionRenewals {
   #missing = 0;
-  /** Since when members are missing, and the last renewal since then. */
+  /** When a member last went missing, and when the subscriptions were last renewed since then. */
   #since_ms = 0;
   #renewed_ms: number | undefined;
 
   constructor(private readonly ports: Pick<NodePorts, 'clock' | 'peers'>) {}
 
-  /** Called regularly. A member that is back within `response_ms` of a renewal was brought back by it. */
+  /** Called regularly. If a member returns within `response_ms` of a renewal, the renewal counts as the cause. */
   noteMissing(missing: number, response_ms = Infinity): void {
     if (missing === 0 && this.#missing === 0) return;
     const { clock, peers } = this.ports;
