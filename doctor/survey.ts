@@ -15,7 +15,7 @@ import type { Examination } from './rules/examination.js';
 
 export interface SurveyOptions extends Credentials {
   readonly cluster: string;
-  /** What subjects begin with, if not with the cluster's name: the `userRoot` of a NATS user. */
+  /** The subject prefix, if it is not the cluster's name: the `userRoot` of a NATS user. */
   readonly root?: string | undefined;
 }
 
@@ -72,7 +72,7 @@ export class Survey {
     this.check.token.resolve('');
   }
 
-  /** Has each member that gave a report log in to NATS anew. */
+  /** Asks each member that gave a report to try a new login at each of its NATS servers. */
   async tryLogins(): Promise<NonNullable<Examination['logins']>> {
     const questions = new Questions(this.link);
     const trials = Promise.all(this.finished.map((visit) => visit.tryLogins(questions)));
@@ -114,7 +114,7 @@ export class Survey {
     return isForSearch || /\.maintenance\.(report|traffic|usage)$/.test(subject);
   }
 
-  /** The list of the member whose log is longest. */
+  /** The member list from the member with the highest Raft index. */
   private memberList(): Examination['member_list'] {
     const withList = this.finished.filter(({ answer, memberList }) => answer && memberList);
     return highest(withList, ({ answer }) => answer?.status.raft_index ?? 0)?.memberList ?? [];
@@ -135,7 +135,7 @@ export class Survey {
 
   private discoverMembers(): Promise<unknown> {
     return this.questions.discover(({ cluster = '', cluster_id = '', member = '' }) => {
-      // A name may end up in a command that is advised.
+      // The name may appear in a command that doctor suggests, so it must be harmless in a shell.
       if (!/^[\w-]+$/.test(cluster)) return;
       if (cluster !== this.options.cluster) {
         this.otherClusters.add(cluster);
@@ -189,7 +189,7 @@ export class Survey {
     for (const visit of this.started.values()) await visit;
   }
 
-  /** Resolves when the server has responded, or at the end. */
+  /** Probes a subject that no member subscribes to. Resolves when NATS has responded, or when the survey ends. */
   private async checkNats(): Promise<void> {
     const outcome = await this.questions.findSubscriber(nobodySubject(this.root));
     this.isNatsSilent = outcome === 'unknown';

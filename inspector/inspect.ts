@@ -131,7 +131,7 @@ export async function inspect(given: Given): Promise<number> {
   return exitCodes.stopped;
 }
 
-/** A node's own NATS server may get a new port at each start, so the data directory identifies it instead. */
+/** Identifies the cluster and login. An embedded NATS server may change its port, so its data directory is used. */
 function identityOf(values: Values<typeof inspectOptions>, isOwnServer: boolean): object {
   return {
     cluster: values['cluster-name'],
@@ -152,7 +152,7 @@ function credentialsIn({ user = '', password = '' }: Values<typeof inspectOption
 }
 
 /**
- * `quorate inspect --data-dir`: finds the flags that connect to a node's own NATS server.
+ * `quorate inspect --data-dir`: finds the flags that connect to a node's embedded NATS server.
  * Adds the connection settings from the data directory, except those that the user has given.
  */
 function withOwnServer(options: Options, given: Given): Given {

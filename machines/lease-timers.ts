@@ -27,16 +27,16 @@ export interface LeaseTimer {
   readonly ttl_ms: number;
   phase: Phase;
   deadline_ms: number;
-  /** What has set the deadline. */
+  /** The event that last set the deadline. */
   countsFrom: 'grant' | 'renewal' | 'election';
-  /** For the log: the client that last renewed it, and a request about it that was denied since. */
+  /** For logging: the client that last renewed the lease, and a request about the lease that was denied since then. */
   renewer: Origin | undefined;
   denial: Denial | undefined;
   /** A checkpoint of the remaining time is proposed or committed. */
   checkpointed: boolean;
   /** The next checkpoint is due when this many eighths of the TTL are left. */
   eighths: number;
-  /** The turn of the wheel that it was last put in. */
+  /** The turn (slot) of the wheel in which the timer was last scheduled. */
   turn: number;
 }
 
@@ -49,14 +49,14 @@ export interface LeaseTimers {
 }
 
 const TURN_MS = 50;
-/** A distant timer waits in a turn that is a multiple of this, so that not each lease needs a set of its own. */
+/** A distant timer waits in a turn that is a multiple of this, so that many leases share one set. */
 const DISTANT_TURNS = 256;
 /** The first checkpoint is at half of the TTL, so a client that renews at every third never causes one. */
 const FIRST_CHECKPOINT = 4;
 
 const turnOf = (at_ms: number): number => Math.ceil(at_ms / TURN_MS);
 
-/** A whole number, which V8 keeps inside the timer. It is rounded up, because a lease never expires early. */
+/** An integer, which V8 stores inline in the timer. It is rounded up, because a lease never expires early. */
 const deadlineAfter = (now_ms: number, left_ms: number): number => Math.ceil(now_ms + left_ms);
 
 /** Starts a new leader's timers: each lease gets its checkpointed time, or else its full TTL. */
@@ -101,7 +101,7 @@ export function dropLease({ rows, wheel }: LeaseTimers, id: bigint): void {
   if (timers?.size === 0) wheel.delete(timer.turn);
 }
 
-/** The next eighth of its TTL that it has not reached, at most half. */
+/** How many eighths of the TTL are left at the next checkpoint: at most 4, and 0 if only the expiry remains. */
 const eighthsBelow = (timer: LeaseTimer, now_ms: number): number =>
   Math.min(FIRST_CHECKPOINT, Math.ceil((8 * (timer.deadline_ms - now_ms)) / timer.ttl_ms) - 1);
 
@@ -116,7 +116,7 @@ function schedule(timers: LeaseTimers, timer: LeaseTimer, last: number): void {
 }
 
 export interface Due {
-  /** Their revocation is to be proposed. */
+  /** Leases whose revocation is to be proposed. */
   readonly expired: bigint[];
   /** Checkpoints to propose. */
   readonly notes: LeaseCheckpoint[];
@@ -175,7 +175,7 @@ export function holdsBack(pulse: Pulse, now_ms: number, tick_ms: number): boolea
   return pulse.held_ms !== null && now_ms - pulse.held_ms <= HOLD_MAX_MS;
 }
 
-/** A renewal is done, needs the checkpoint cleared first, must wait for the revocation, or finds no lease. */
+/** `clear`: the checkpoint must be cleared first. `revoking`: wait for the revocation. `gone`: no such lease. */
 export type Renewal = 'renewed' | 'clear' | 'revoking' | 'gone';
 
 export function renewLease(timers: LeaseTimers, id: bigint, now_ms: number): Renewal {
@@ -230,7 +230,7 @@ const EXAMINED_MAX = 2_000;
 export interface Expiring {
   /** The soonest first. */
   readonly timers: readonly Readonly<Pick<LeaseTimer, 'id' | 'ttl_ms' | 'deadline_ms'>>[];
-  /** Not all timers that could be among them were looked at. */
+  /** The search stopped at its limit, so it may have missed timers that expire sooner. */
   readonly isSample: boolean;
 }
 
@@ -246,7 +246,7 @@ export function nextToExpire(timers: LeaseTimers, count: number): Expiring {
     soonest.splice(position, 0, timer);
     if (soonest.length > count) soonest.pop();
   };
-  // This is all of them if they are few. Otherwise it finds some even if all are very distant.
+  // With few leases, this pass examines all timers. With many, it finds some even if all deadlines are distant.
   const isAll = examineSome(timers.rows.values(), EXAMINED_MAX / 2, examine) === timers.rows.size;
   if (isAll) return { timers: soonest, isSample: false };
   let left = EXAMINED_MAX / 2;
@@ -259,7 +259,7 @@ export function nextToExpire(timers: LeaseTimers, count: number): Expiring {
   return { timers: soonest, isSample: true };
 }
 
-/** Returns how many it has examined. */
+/** Returns the number of timers examined. */
 function examineSome(timers: Iterable<LeaseTimer>, most: number, examine: (timer: LeaseTimer) => void): number {
   let examined = 0;
   for (const timer of timers) {

@@ -41,7 +41,7 @@ interface Watcher {
 
 export class MergedStream implements WatchListener {
   private readonly served: ServedStream<Watcher>;
-  /** The watchers that the window holds back. */
+  /** The watchers that are paused because the stream's flow-control window is full. */
   private readonly paused = new Set<Watcher>();
   /** The watchers that have not answered the client's request for progress. Null while there is no such request. */
   private awaited: Set<Watcher> | null = null;
@@ -136,8 +136,8 @@ export class MergedStream implements WatchListener {
   }
 
   /**
-   * [safety] A passed-on response may be ahead of the copy, as during the first copy. Its header must show how far
-   * the client has seen, and in which timeline, or the client would miss that the history went back.
+   * [safety] A passed-on response may be ahead of the copy, as during the first copy. Its header must give the
+   * revision and timeline that the client has seen, or the client could not detect a rollback of the history.
    */
   private headerFor(given: Header, shown: number): Header {
     const own = this.source.header();
@@ -197,7 +197,7 @@ export class MergedStream implements WatchListener {
     this.timer = source.clock.setTimeout(() => this.sendHeartbeat(), limits.watch_heartbeat_ms);
     this.served.assumeRead(limits.watch_heartbeat_ms);
     this.resumePaused();
-    // A request for progress is answered now: a watcher that is cut off, or starts in the future, would never answer.
+    // Stop waiting for progress responses: a watcher that is cut off, or starts in the future, would never send one.
     this.awaited?.clear();
     this.answerProgress();
     const { revision, behind } = this.reached();

@@ -1,14 +1,14 @@
-/** Rules that know why a member is out of service. Where one applies, its remedy takes the place of a guess. */
+/** Rules that find why a member is out of service. Their remedies replace the general advice of other rules. */
 import { listed } from '../../common/text/amounts.js';
 import { type ClusterView, DANGER, namesOf, type Rule, warning } from './cluster-view.js';
 import type { Finding } from './examination.js';
 import { adviceIn, claimedName, hasCode, lineOf, type Logged, recentlyLogged } from './logged.js';
 import { replaceIfLost, stoppedNode, waitingNode } from './node-rules.js';
 
-/** A node logs a lasting refusal by NATS every ten seconds. */
+/** While NATS keeps rejecting a node, the node logs that every ten seconds. */
 const REFUSAL_LOGGED_WITHIN_MS = 30_000;
 
-/** What shows that NATS refuses a node something. Only the first source that has seen the node counts. */
+/** Evidence that NATS denies a node a connection or a subject. The first source that knows about the node is used. */
 function refusalsOf(view: ClusterView, name: string): readonly string[] {
   const answer = view.own.find(({ status }) => status.name === name);
   if (answer?.report) return answer.report.nats_refusals;
@@ -63,14 +63,14 @@ export const refusedPeer: Rule = (view) => {
   return warning('refused-peer', what, { members, evidence: refusals.map(lineOf), remedy });
 };
 
-/** A name for each member that has dropped frames in that name for their signature. */
+/** The senders of frames with an invalid signature. A name appears once for each member that reports it. */
 export function wrongKeys({ reports, leader }: ClusterView): readonly string[] {
   const complaints = reports.flatMap(({ report }) => report.wrong_key_from);
-  // A follower hears only its leader, so it goes on complaining for a minute of a member that has the right key again.
+  // A follower receives only the leader's frames, so it still reports a member for a minute after that key is fixed.
   return complaints.filter((name) => leader?.report?.wrong_key_from.includes(name) ?? true);
 }
 
-/** Each side reports the other's frames. The odd one is the one that most members complain of. */
+/** Each side reports the other's frames. Blames members absent at the leader, or without a leader the most reported. */
 const peerKey: Rule = (view) => {
   const { leader, members, absent, reports } = view;
   const complaints = wrongKeys(view);
@@ -95,13 +95,13 @@ const peerKey: Rule = (view) => {
   });
 };
 
-/** What shows that a node runs under this member's name on an empty data directory. */
+/** Evidence that a node runs under this member's name on an empty data directory. */
 function signsOfNamesake(view: ClusterView, name: string): readonly string[] {
   const { local } = view;
   const isLocal = local?.name === name && local.is_running && !local.is_member;
-  // The members take a restored directory for an empty one.
+  // The members cannot tell a restored directory from an empty one.
   if (isLocal && local.warnings.some((each) => hasCode(each, 'restored-beside-cluster'))) return [];
-  // A line from before the member fell silent is about an earlier trouble.
+  // A line from before the member became unreachable is about an earlier problem.
   const silent_ms = view.members.find((member) => member.name === name)?.silent_ms ?? 0;
   const logged = recentlyLogged(view)
     .filter(({ age_ms }) => age_ms <= silent_ms + view.election_timeout_ms)
@@ -120,7 +120,7 @@ function emptiedLocalMember({ local, own, unresponsive }: ClusterView): readonly
   return isTaken && !running.includes(local.name) ? [local.name] : [];
 }
 
-/** The members in whose place a node runs on an empty data directory, and that nobody has begun to replace. */
+/** The members whose node now runs on an empty data directory, and whose replacement has not begun. */
 export function emptiedMembers(view: ClusterView): readonly string[] {
   if (view.members.length === 0) return emptiedLocalMember(view);
   const names = namesOf(view.members);
@@ -129,11 +129,11 @@ export function emptiedMembers(view: ClusterView): readonly string[] {
   return unreplaced.filter((name) => signsOfNamesake(view, name).length > 0);
 }
 
-/** [safety] The old directory comes first: it may only be unmounted, and a replacement ends its use for good. */
+/** [safety] Suggests the old directory first: it may only be unmounted, and a replacement invalidates it for good. */
 const emptiedMember: Rule = (view) =>
   emptiedMembers(view).flatMap((name) => {
     const remedy = [`If its old data directory still exists (is its volume unmounted?), restart ${name} on it.`];
-    // A replacement is an entry in the log, which takes a quorum.
+    // A replacement is a log entry, so it needs a quorum.
     if (view.has_read) remedy.push(replaceIfLost(name));
     return warning('emptied-member', `${name} was started on an empty data directory, and cannot rejoin.`, {
       members: [name],

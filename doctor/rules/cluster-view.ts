@@ -9,7 +9,7 @@ export interface Reported extends MemberAnswer {
 }
 
 export interface ClusterView extends Examination {
-  /** The answers of the cluster that most of them belong to, and the rest. */
+  /** The answers with the most common cluster id. `strangers` has all other answers. */
   readonly own: readonly MemberAnswer[];
   readonly strangers: readonly MemberAnswer[];
   readonly reports: readonly Reported[];
@@ -17,17 +17,17 @@ export interface ClusterView extends Examination {
   readonly leader: MemberAnswer | undefined;
   /** A member leads the highest term or follows a leader in it. That leader need not have answered. */
   readonly has_leader: boolean;
-  /** Undefined if that leader is only followed, and there is no member list. */
+  /** Undefined if there is no leader, or if it has not answered and there is no member list. */
   readonly leader_name: string | undefined;
   /** NATS says that the leader is not connected. */
   readonly is_leader_disconnected: boolean;
   /** A read was answered, or a leader within reach was seen to commit while the read waited. */
   readonly is_serving: boolean;
-  /** With the leader's figures for each, if it gave a report. */
+  /** Includes each member's progress, if the list comes from a report. The leader's report is preferred. */
   readonly members: readonly (Pick<Peer, 'id' | 'name' | 'state'> & Partial<Peer>)[];
   readonly voters: ClusterView['members'];
   readonly quorum: number;
-  /** Members that gave no answer, or that the leader does not hear. */
+  /** Members that did not answer, or from which the leader receives no messages. */
   readonly absent: ClusterView['members'];
   readonly election_timeout_ms: number;
 }
@@ -35,7 +35,7 @@ export interface ClusterView extends Examination {
 export type Rule = (view: ClusterView) => readonly Finding[];
 
 const USUAL_ELECTION_TIMEOUT_MS = 1_000;
-/** A member is silent after this many election timeouts. */
+/** A member that answers the caller is still absent after this many election timeouts of silence at the leader. */
 const SILENT_TIMEOUTS = 3;
 
 export function viewOf(examination: Examination): ClusterView {
@@ -59,13 +59,13 @@ export function viewOf(examination: Examination): ClusterView {
   const leader_name = leader?.status.name ?? members.find(({ id }) => id === leader_id)?.name;
   const is_leader_disconnected = leader_name !== undefined && examination.disconnected.includes(leader_name);
   const isCommitting = leader_id !== undefined && !is_leader_disconnected && examination.has_commits === true;
-  // The leader's word counts before the caller's: a busy member may answer the caller late.
+  // The leader's report overrides what the caller saw, because a busy member may answer the caller late.
   const isAbsent = ({ id, name, state, silent_ms = 0 }: ClusterView['members'][number]): boolean => {
     const hasAnswered = own.some((answer) => answer.id === id);
     if (state === 'unstarted') return false;
     if (id === leader_id) return is_leader_disconnected;
     if (!leader?.report) return !hasAnswered;
-    // A new leader has not missed anybody yet. A node that joins serves clients only later.
+    // A new leader has not yet noticed any silence. A joining node does not serve clients yet.
     if (!hasAnswered && state !== 'joining' && examination.disconnected.includes(name)) return true;
     return silent_ms >= (hasAnswered ? SILENT_TIMEOUTS : 1) * election_timeout_ms;
   };
@@ -90,7 +90,7 @@ export function viewOf(examination: Examination): ClusterView {
 export const absentVoters = ({ absent }: ClusterView): ClusterView['members'] =>
   absent.filter(({ state }) => state === 'voter');
 
-/** Only with one NATS server for all is no member out of the caller's sight. */
+/** Whether all members use one NATS server. Only then can no broken route hide a member from the caller. */
 export const hasOneServer = ({ nats, server_without_routes, own }: ClusterView): boolean =>
   !nats.is_clustered && server_without_routes === undefined && !own.some(({ status }) => status.own_nats);
 
@@ -99,7 +99,7 @@ export const highest = <T>(items: readonly T[], rank: (item: T) => number): T | 
 
 type Details = Partial<Pick<Finding, 'members' | 'evidence' | 'remedy'>>;
 
-/** Returns a list, as a rule does. */
+/** Builds a list of one finding, which a rule can return directly. */
 export const finding =
   (severity: Finding['severity']) =>
   (kind: string, what: string, { members = [], evidence = [], remedy = [] }: Details): readonly Finding[] => [

@@ -8,7 +8,7 @@ export const DIAGNOSE_NODE = 'If a node exits or hangs, run `quoratectl doctor -
 const CHECK_CALLOUT = 'If NATS uses an auth callout, check that its service responds.';
 const CHECK_CLOCK = "If its dates are right, correct this machine's clock.";
 
-/** The first row that fits counts. The texts are those of transport/nats/errors.ts, of OpenSSL and of NATS. */
+/** The first matching row is used. The patterns match errors of transport/nats/errors.ts, OpenSSL and NATS. */
 const REFUSALS: readonly (readonly [reason: RegExp, what: string, ...remedy: string[]])[] = [
   [
     /its certificate: .*(expired|revoked)/,
@@ -51,7 +51,7 @@ export const noConnection: Rule = ({ no_connection, servers, local }) => {
     const [, what, ...remedy] = known ?? [null, 'rejects this client', ...CREDENTIALS, ofNode];
     return down('nats-refuses', `NATS at ${servers} ${what}.`, { evidence, remedy });
   }
-  // A node's own server ends with it.
+  // An embedded NATS server stops with its node, so the stopped node is the problem.
   if (local?.has_own_nats && !local.is_running) return [];
   const remedy = [
     ...(/ENOTFOUND|EAI_AGAIN/.test(reason) ? ['The host name does not resolve. Check its spelling and your DNS.'] : []),

@@ -57,7 +57,7 @@ const isProblem = (finding: Finding): finding is Finding & { severity: 'down' | 
 
 const isBusyClient = ({ kind }: Finding): boolean => kind === 'busy-client' || kind === 'overloaded';
 
-/** A cause comes before what it causes: stalled disks before a missing leader, a flood before a slow member. */
+/** Ranks causes above their symptoms: a stalled disk above a missing leader, a busy client above a slow member. */
 function rankOf(finding: Finding): number {
   if (finding.severity === 'down') return finding.kind === 'slow-disk' ? 3 : 2;
   return isBusyClient(finding) || finding.kind === 'congested-route' ? 1 : 0;
@@ -73,7 +73,7 @@ const printableFinding = (finding: Finding): Finding => ({
   remedy: finding.remedy.map(printable).sort((a, b) => Number(isDangerous(a)) - Number(isDangerous(b))),
 });
 
-/** [safety] It says no more than was seen: an operator who gives a cluster up may force a new one. */
+/** [safety] Claims no more than was observed: an operator who believes the cluster lost may force a new one. */
 function outageOf(view: ClusterView, { kind }: Finding): string {
   if (view.own.length === 0) return 'is unreachable from here';
   if (kind === 'quota' || kind === 'memory') return 'accepts only reads and deletes';

@@ -5,7 +5,7 @@ import { natsServerText } from '../../common/text/nats-server.js';
 import { type ClusterView, type Rule, warning } from './cluster-view.js';
 import { isCongested } from './neighbour-rules.js';
 
-/** Zones of one region are nearer than this. */
+/** The round trip between zones of one region is shorter than this. */
 const FAR_SERVER_MS = 10;
 const SLOW_LINK_MS = 100;
 const ROUND_TRIPS_PER_TIMEOUT = 10;

@@ -1,4 +1,4 @@
-/** What was found by asking NATS and the members, and the diagnosis that the rules make of it. */
+/** The rules' input and output: an `Examination` of NATS and the members, and the resulting `Diagnosis`. */
 import type { ReplicaStatus } from '../../common/api/replica-status.js';
 import type { Usage } from '../../common/fields/usage.js';
 import type { Top } from '../../common/traffic/top.js';
@@ -18,12 +18,12 @@ export interface LocalNode {
   readonly name: string;
   readonly is_running: boolean;
   readonly has_own_nats: boolean;
-  /** It has created or joined a cluster. */
+  /** The node has created or joined a cluster. */
   readonly is_member: boolean;
   readonly start_ages_ms: readonly number[];
-  /** The last exit that it has recorded. */
+  /** The node's last recorded exit. */
   readonly end: { readonly age_ms: number; readonly exit_code: number; readonly error: string } | null;
-  /** It does not run, and has recorded no exit since its last start. */
+  /** The node is not running, and has recorded no exit since its last start. */
   readonly was_killed: boolean;
   readonly warnings: readonly LoggedWarning[];
   readonly disk_free_bytes: number | null;
@@ -39,17 +39,17 @@ export interface MemberAnswer {
   readonly id: MemberId;
   readonly cluster_id: ClusterId;
   readonly status: StatusResult;
-  /** Null if it is of an earlier version, or if the caller may not see it. */
+  /** Null if the member's version has no reports, or if the caller may not see them. */
   readonly report: MemberReport | null;
-  /** Its limits. Null if its version has none, and undefined if they were not seen. */
+  /** The member's usage of its limits. Null if its version has no limits, and undefined if the usage was not read. */
   readonly usage?: Usage | null | undefined;
-  /** Its version does not know the request for a report. */
+  /** The member's version does not support `maintenance.report`. */
   readonly predates_reports: boolean;
-  /** How far its clock is ahead of the caller's, or behind if negative. The round trip is subtracted. */
+  /** How far the member's clock is ahead of the caller's, or behind if negative. The round trip is subtracted. */
   readonly clock_offset_ms: number;
 }
 
-/** Requests for the member wait between two NATS servers. It is connected to `to`. */
+/** Requests for `member` are delayed between the NATS servers `from` and `to`. The member is connected to `to`. */
 export interface CongestedRoute {
   readonly member: string;
   readonly from: string;
@@ -62,7 +62,7 @@ export interface Examination {
   readonly servers: string;
   /** Why there is no connection to NATS, if there is none. Then nothing else is known. */
   readonly no_connection: { readonly is_refused: boolean; readonly reason: string } | null;
-  /** Whether NATS is a cluster; whether all are on loopback; whether the caller needed no credentials. */
+  /** `is_local`: all servers are on loopback. `is_open`: the caller needed no credentials. */
   readonly nats: { readonly is_clustered: boolean; readonly is_local: boolean; readonly is_open: boolean };
   /** The NATS server that was asked, if it is configured for a cluster but has no route to another server. */
   readonly server_without_routes?: string | undefined;
@@ -72,9 +72,9 @@ export interface Examination {
   /** The NATS servers that reject the caller's login, which another has accepted. */
   readonly rejecting_servers?: readonly string[];
   readonly nats_versions?: readonly { readonly server: string; readonly version: string }[];
-  /** Something else subscribes to the cluster's subjects, so silence there does not show that a node runs. */
+  /** Another program subscribes to the cluster's subjects, so a timeout there does not prove that a node runs. */
   readonly has_foreign_subscriber?: boolean;
-  /** Those of `servers` whose port is closed, or whose name does not resolve. */
+  /** The entries of `servers` whose port is closed, or whose name does not resolve. */
   readonly dead_servers?: readonly string[];
   /** Whether each member could log in again at each of its NATS servers. Absent if that was not tried. */
   readonly logins?: readonly (LoginTrial & { readonly member: string })[];
@@ -93,7 +93,7 @@ export interface Examination {
   readonly disconnected: readonly string[];
   /** A request on the cluster's subjects got neither an answer nor "no responders". */
   readonly has_silent_subscribers: boolean;
-  /** No member answers, but nodes of this name listen for each other: they are in no cluster yet. */
+  /** No member answers, but nodes subscribe to the cluster's join subject: they have not formed a cluster yet. */
   readonly has_waiting_nodes: boolean;
   /** Whether a linearizable read was answered, which takes a leader and a quorum. A denial counts too. */
   readonly has_read: boolean;
@@ -117,7 +117,7 @@ export interface Examination {
     readonly is_needed: boolean;
     readonly is_denied: boolean;
   }[];
-  /** Those of them on which NATS passes on only the first response. */
+  /** The probed subjects on which NATS passes on only the first response. */
   readonly one_response_subjects?: readonly string[] | undefined;
   /** The replicas that have answered. */
   readonly replicas?: readonly ReplicaStatus[] | undefined;
@@ -131,7 +131,7 @@ export interface Finding {
   /** Stable, for scripts. It is also the anchor of its section in docs/troubleshooting.md. */
   readonly kind: string;
   readonly severity: Severity;
-  /** The members that it is about. */
+  /** The names of the affected members. */
   readonly members: readonly string[];
   /** The problem, as a sentence. */
   readonly what: string;
@@ -145,7 +145,7 @@ export interface PastEvent extends Omit<LoggedEvent, 'fields'> {
   readonly member: string;
   readonly age_ms: number;
   readonly details: string;
-  /** The details by name. A key may look like further details, so that text cannot be parsed. */
+  /** The details by name. `details` cannot be parsed, because a key in it may look like further fields. */
   readonly fields?: Readonly<Record<string, string>>;
   /** By how much the member's clock is ahead. `at_ms` is corrected for that, and a time in `fields` is not. */
   readonly clock_offset_ms?: number;
@@ -155,15 +155,15 @@ export interface Diagnosis {
   readonly health: 'healthy' | Exclude<Severity, 'note'>;
   /** One line. */
   readonly verdict: string;
-  /** The gravest first. */
+  /** The most severe first. */
   readonly findings: readonly Finding[];
-  /** They count neither for `health` nor for the verdict. */
+  /** Notes affect neither `health` nor the verdict. */
   readonly notes?: readonly Finding[];
   /** A line or two of information that needs no action. */
   readonly facts: readonly string[];
   /** The members' recent warnings that no finding quotes. */
   readonly logged?: readonly string[];
-  /** Oldest first. They do not count for `health`. Absent if no member gave its report. */
+  /** Oldest first. Events do not affect `health`. Absent if no member gave its report. */
   readonly events?: readonly PastEvent[];
   /** No member has answered. The cluster may still serve other clients. */
   readonly is_unreached?: boolean;

@@ -1,4 +1,4 @@
-/** The rule about leaders that change often: when each went, and why. */
+/** The rule for frequent leader changes: when each leadership ended, and why. */
 import { DEPARTURES } from '../../common/fields/report.js';
 import type { MemberReport } from '../../common/operations/status.js';
 import { durationText } from '../../common/text/durations.js';
@@ -20,7 +20,7 @@ const remedies: Readonly<Record<Departure['why'], string>> = {
   'fell silent': 'The leader froze, or lost its network or power. Check its machine.',
 };
 
-/** For each term, what its leader says of itself counts before what a follower saw. */
+/** One departure for each term. The leader's own record is preferred to a follower's. */
 function departuresOf({ reports }: ClusterView): readonly Departure[] {
   const all = reports.flatMap(({ name, report }) =>
     report.departures.map((each) => ({ ...each, isOwn: each.leader === name })),

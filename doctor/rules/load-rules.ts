@@ -12,10 +12,10 @@ import { hasHeavyTraffic, isCongested } from './neighbour-rules.js';
 
 /** A lighter load does not explain a slow cluster. Loads are in the unit of `costOf`. */
 const HEAVY_LOAD = 500;
-/** The busiest client is worth a line from this load on, and in a slow cluster from LIGHT_LOAD on. */
+/** The busiest client is reported from this load on, or from LIGHT_LOAD on in a slow cluster. */
 const NOTABLE_LOAD = 100;
 const LIGHT_LOAD = 5;
-/** So many watchers are a heavy load even if their events are small. */
+/** This many watchers are a heavy load even if their events are small. */
 const MANY_WATCHERS = 1_000;
 const SLOW_READ_MS = 100;
 /** A read may go to a member at another site, on to the leader, and from there to a quorum. */
@@ -44,7 +44,7 @@ function activityOf(row: TopRow): string {
   return `${who(row)}: ${[...figures, sizes, ...scans].join(', ')}${where(row)}`;
 }
 
-/** What shows that requests wait. */
+/** Evidence that requests are delayed. */
 function delaysOf({ own, leader, has_read, read_ms = 0 }: ClusterView): readonly string[] {
   const loops = own.map(({ status }) => ({ name: status.name, ms: status.vitals?.event_loop_delay_p99_ms ?? 0 }));
   const { name, ms = 0 } = highest(loops, (loop) => loop.ms) ?? {};
@@ -57,7 +57,7 @@ function delaysOf({ own, leader, has_read, read_ms = 0 }: ClusterView): readonly
   ];
 }
 
-/** A program with many processes has no busy client, but it has a user or a prefix. */
+/** Blames a client, or else a user or a prefix: a program with many processes has no single busy client. */
 function causeOf({ total, clients, users, prefixes }: NonNullable<ClusterView['top']>): string {
   const hasMost = (row: TopRow): boolean => costOf(row) > costOf(total) / 2;
   const share = (row: TopRow): string => `${percent(costOf(row), costOf(total))} of the load`;
@@ -135,7 +135,7 @@ export const busyClient =
 const storedBy = ({ bytes_in, writes, reads, refusals }: TopRow): number =>
   (bytes_in * Math.max(0, writes - refusals)) / (writes + reads || 1);
 
-/** Who still writes to the largest prefix. After that program has stopped, the others' writers must not be blamed. */
+/** The largest prefix's main writer. Writers of other prefixes must not be blamed once that program has stopped. */
 export function mainWriter({ top }: ClusterView, { report }: Reported): readonly string[] {
   const [largest] = report.prefixes;
   const name = largest && toText(largest.prefix);
@@ -144,7 +144,7 @@ export function mainWriter({ top }: ClusterView, { report }: Reported): readonly
   return writer === undefined ? [] : [`The largest prefix is still being written by ${activityOf(writer)}`];
 }
 
-/** How much more the limits of bytes let a client store at its main prefix. */
+/** How many more bytes the `bytes` limits let a client store under its main prefix. */
 function capacityOf({ usage }: MemberAnswer, { prefix }: TopRow): number {
   const isBelow = (scope: Uint8Array): boolean =>
     scope.length > 0 && toName(fromText(prefix)).startsWith(toName(scope));
@@ -155,7 +155,7 @@ function capacityOf({ usage }: MemberAnswer, { prefix }: TopRow): number {
   return Math.min(...capacities);
 }
 
-/** A runaway writer is past the quota's own warning within seconds. */
+/** Warns before QUOTA_WARNING_SHARE is reached, because a runaway writer passes that threshold within seconds. */
 export const fillingUp: Rule = ({ top, leader }) => {
   const writer = highest(top?.clients ?? [], storedBy);
   if (top === undefined || writer === undefined || leader === undefined) return [];

@@ -7,9 +7,9 @@ import { printable } from '../../common/text/escaping.js';
 import type { ClusterView } from './cluster-view.js';
 import type { PastEvent } from './examination.js';
 
-/** A node logs a lasting trouble with a peer once a minute, so a trouble that lasts has a line this young. */
+/** A node logs an ongoing problem with a peer once a minute, so such a problem always has a line within this time. */
 const RECENT_MS = 150_000;
-/** The fields of the refusals that `doctor` itself causes when it runs without the role root. */
+/** Matches the details of the rejected requests that `doctor` itself causes when it runs without the role root. */
 const OWN_REQUEST = /^op: (maintenance\.(report|usage|traffic)|cluster\.list)(,|$)/;
 
 /** Versions up to 0.3.0 log no codes, so their lines are known by their text. The first row that matches counts. */
@@ -66,7 +66,7 @@ export function adviceIn(warnings: readonly LoggedWarning[]): string[] {
   return [...new Set(all)].map(sentenceOf);
 }
 
-/** From the members' reports, and from the caller's data directory if its node runs and gave no report. */
+/** Recent warnings from the members' reports, and from the caller's data directory if its running node gave none. */
 export function recentlyLogged({ reports, local }: ClusterView): readonly Logged[] {
   const byName = new Map(reports.map(({ name, report }) => [name, report.warnings]));
   if (local?.is_running && !byName.has(local.name)) byName.set(local.name, local.warnings);

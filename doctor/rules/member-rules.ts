@@ -1,4 +1,4 @@
-/** Rules about single members: who is silent, behind or restarting, and whose state differs. */
+/** Rules about members that are unreachable, never started, lagging or restarting, or whose data differs. */
 import { isCorrupt } from '../../common/operations/status.js';
 import { counted } from '../../common/text/amounts.js';
 import { durationText } from '../../common/text/durations.js';

@@ -45,11 +45,11 @@ const disconnectedEtcdApis: Rule = ({ reports }) =>
       }),
     );
 
-/** No server has greeted it in time, although it is connected to one. */
+/** All of the member's trial logins timed out although it is connected to NATS, so it was probably busy. */
 const wasBusy = (member: string, logins: NonNullable<Examination['logins']>): boolean =>
   logins.every((trial) => trial.member !== member || trial.reason === 'no answer in time');
 
-/** A server may only be far from one member, so all that list it must have missed it. */
+/** A server may just be far from one member. So it counts as dead only if doctor or all members that list it fail. */
 const deadServers: Rule = ({ logins = [], dead_servers = [] }) =>
   [...new Set([...dead_servers, ...logins.map(({ server }) => server)])].flatMap((server) => {
     const trials = logins.filter((trial) => trial.server === server);

@@ -1,10 +1,10 @@
-/** Rules about a NATS that others use too: congested routes, a missing account, foreign subscribers, old servers. */
+/** Rules about a shared NATS: congested routes, a missing account, foreign subscribers and old servers. */
 import { ADVICE, isOldNats, LIGHT_BYTES_PER_S } from '../../common/network/neighbours.js';
 import { listed, sizeText } from '../../common/text/amounts.js';
 import { type ClusterView, namesOf, note, type Rule, warning } from './cluster-view.js';
 import { hasCode, lineOf, recentlyLogged, sentenceOf } from './logged.js';
 
-/** A node logs a congestion again about every six seconds. */
+/** While a route is congested, a node logs that about every six seconds. */
 const CONGESTION_LOGGED_WITHIN_MS = 15_000;
 
 const trafficOf = ({ top }: ClusterView): number => (top?.total.bytes_in ?? 0) + (top?.total.bytes_out ?? 0);
@@ -12,14 +12,14 @@ const trafficOf = ({ top }: ClusterView): number => (top?.total.bytes_in ?? 0) +
 const loggedCongestion = (view: ClusterView) =>
   recentlyLogged(view).filter((each) => hasCode(each, 'nats-route-congested'));
 
-/** Doctor has measured it, or a member has just logged it and the cluster still suffers. */
+/** Whether doctor has measured congestion, or a member has just logged it and the cluster is still impaired. */
 export function isCongested(view: ClusterView): boolean {
   if ((view.congested_routes ?? []).length > 0) return true;
   const isSuffering = !view.has_read || view.is_unfinished === true || view.absent.length > 0;
   return isSuffering && loggedCongestion(view).some(({ age_ms }) => age_ms < CONGESTION_LOGGED_WITHIN_MS);
 }
 
-/** The cluster's own clients may be the cause. */
+/** Whether the cluster's own clients have enough traffic to congest a route. */
 export const hasHeavyTraffic = (view: ClusterView): boolean => trafficOf(view) >= LIGHT_BYTES_PER_S;
 
 const congestedRoutes: Rule = (view) => {
@@ -56,7 +56,7 @@ const missingAccount: Rule = (view) => {
   });
 };
 
-/** A stream that acknowledges is named by another rule. */
+/** A JetStream stream that acknowledges requests is left to `overlappingStreams` in nats-rules.ts. */
 const foreignSubscriber: Rule = ({ has_foreign_subscriber, streams = [], nats_versions = [] }) => {
   if (has_foreign_subscriber !== true || streams.length > 0) return [];
   const evidence = [

@@ -44,8 +44,8 @@ export function whyAbsent(view: ClusterView, name: string): string {
 }
 
 /**
- * [safety] Whether the missing voters were seen to be out of service. That NATS does not know them proves it only
- * where there is one server: beyond a broken route they may be a majority that serves.
+ * [safety] Whether a quorum is provably lost. "No responders" proves that a voter is down only with a single NATS
+ * server. Behind a broken route, the missing voters may be a majority that still serves.
  */
 function isLossSeen(view: ClusterView): boolean {
   const isClosed = (name: string): boolean => {
@@ -63,7 +63,7 @@ const rolesOf = ({ own }: ClusterView): string[] =>
     [`${name} has the role ${role} in term ${raft_term}`, ...errors].join('; '),
   );
 
-/** The first step of each cause that was seen. The causes are findings too, and have the rest. */
+/** The first remedy step of each known cause. Each cause is also a finding, which lists the remaining steps. */
 function curesOf(view: ClusterView): string[] {
   const firstSteps = [...causesOf(view), ...refusedPeer(view)].flatMap(({ remedy }) => remedy.slice(0, 1));
   if (isCongested(view)) firstSteps.push('Follow the steps under [congested-route].');
@@ -72,7 +72,7 @@ function curesOf(view: ClusterView): string[] {
   return [...new Set(firstSteps)];
 }
 
-/** A leader steps down without a quorum. So while members follow one, none of them is given up. */
+/** A leader steps down without a quorum. So while members follow a leader, no member is treated as lost. */
 function unansweredLeader(view: ClusterView): readonly Finding[] {
   const { leader_name: name } = view;
   const cures = curesOf(view);
@@ -157,7 +157,7 @@ export const noQuorum: Rule = (view) => {
   if (voters.length === 0) return has_leader ? unansweredLeader(view) : unknownMembersMissing(view);
   const hasEnoughVoters = voters.length - absentVoters(view).length >= quorum;
   if (hasEnoughVoters) return has_leader ? unansweredLeader(view) : noElection(view);
-  // That members do not answer the caller says little beside a leader that runs, unless that leader misses them too.
+  // While a leader runs, members that do not answer may only be busy, unless its report lists them as absent too.
   const mayBeLoad = has_leader && !view.is_leader_disconnected && !leader?.report;
   return mayBeLoad ? unansweredLeader(view) : votersMissing(view);
 };

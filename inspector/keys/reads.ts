@@ -1,4 +1,4 @@
-/** The key browser's reads. None keeps any state, so a page carries on with a restarted inspector. */
+/** The key browser's reads. They are stateless, so an open page keeps working after the inspector restarts. */
 import { pairAt } from '../../client/history/reads.js';
 import type { Client, GetOptions, KeyChange, KeyValue } from '../../client/index.js';
 import {

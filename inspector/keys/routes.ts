@@ -1,4 +1,4 @@
-/** Serves `/keys/NAME`: checks the access, makes the call, and sends its result or error. */
+/** Serves `/keys/NAME`, including the writes: checks the access, makes the call, and sends its result or error. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Connection } from '../../client/connection/connection.js';
 import { isChangedError } from '../../client/history/undo.js';

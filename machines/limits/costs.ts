@@ -11,10 +11,10 @@ import { asRead } from '../../common/operations/operation.js';
 import type { Meter, MeterName } from './meter.js';
 import { type MeteredScope, meterOf, type Meters } from './meters.js';
 
-/** For `read-bytes-per-second` the amount is the least share of the bucket that is reserved until the answer. */
+/** For `read-bytes-per-second`, the amount is the minimum share of the bucket that is reserved until the response. */
 export type Costs = Map<Meter, number>;
 
-/** These bound how many reads can run before the first large answer is counted. */
+/** These shares bound how many reads can run before the first large response is counted. */
 const RANGE_SHARE = 1 / 16;
 const KEY_SHARE = 1 / 256;
 
@@ -97,7 +97,7 @@ function addToMeter(costs: Costs, meter: Meter, amount: number): void {
   costs.set(meter, (costs.get(meter) ?? 0) + amount);
 }
 
-/** The key of a lock ends with the id of its lease. A refused release would block all other contenders. */
+/** A lock's key ends with its lease id. Releases are free, because a rejected release would block all contenders. */
 function releasesLock({ leases }: AuthState, range: KeyRange): boolean {
   const key = toName(range.key);
   const id = isSingle(range) ? /\/([0-9a-f]{1,16})$/.exec(key)?.[1] : undefined;

@@ -89,7 +89,7 @@ export class Meters {
     return rows;
   }
 
-  /** Forgets the idle scopes of each rule that cannot count any more. */
+  /** Drops the idle scopes of each rule that has reached SCOPES_PER_RULE_MAX. */
   sweep(now_ms: number): void {
     if (now_ms - this.#swept_ms < SWEEP_MS) return;
     this.#swept_ms = now_ms;
@@ -102,8 +102,8 @@ export class Meters {
   }
 
   /**
-   * Ranges that reach beyond a prefix have meters of their own, for each directory that they lie in. So a wider range
-   * does not evade the rule, and uses up no other team's rate. Where the directory names no team, the user does.
+   * A range that extends beyond a rule's prefix has separate meters for the directory that contains it. So it neither
+   * evades the rule nor uses up another team's rate. If the directory names no team, each user gets separate meters.
    */
   #wideScope({ rule, directory, namesTeam }: Overlap, principal: Principal): MeteredScope {
     const user = !namesTeam && principal.type === 'user' ? principal.name : '';
@@ -133,9 +133,9 @@ export class Meters {
 
 interface Overlap {
   readonly rule: LimitRule;
-  /** All keys of the range begin with it. It ends with a slash, or within the name that a `*` stands for. */
+  /** The common prefix of the range's keys. It ends with a slash, or within the name that a `*` stands for. */
   readonly directory: string;
-  /** The directory reaches into the rule's first `*`, as `/teams/red/` does for the jobs of each team. */
+  /** The directory extends into the rule's first `*`, as `/teams/red/` does for a rule on each team's jobs. */
   readonly namesTeam: boolean;
 }
 
@@ -154,7 +154,7 @@ function sharedPrefix({ from, to }: Span): string {
   return from.slice(0, isPrefixEnd ? length + 1 : length);
 }
 
-/** `wanted` are those of the rules that it is to find. */
+/** Returns a function that finds the rules in `wanted` whose prefixes a span overlaps. */
 function overlapFinder(rules: LimitRules, wanted: readonly LimitRule[]): (span: Span) => readonly Overlap[] {
   const withStar: Pattern[] = [];
   const byBeginning = new Map<string, Pattern[]>();

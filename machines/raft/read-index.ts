@@ -32,7 +32,7 @@ function queueRead(c: RaftContext, read: PendingRead): Step {
   return followedBy(c, { next: { queuedReads }, out: [] }, sendRound);
 }
 
-/** The round of the next queued read may be in flight already. [safety] A later commit index is never stale. */
+/** The next queued read's round may already be in flight. [safety] The current commit index is never too old for it. */
 function awaitNextRound(c: RaftContext): Step {
   const [first, ...queuedReads] = c.queuedReads;
   if (first?.round === undefined) return startRound(c);

@@ -1,5 +1,5 @@
 /**
- * The query of the playground's address, which holds the script, the step and the reader's own moves:
+ * The query string of the playground's URL, which holds the script, the step and the reader's own moves:
  *
  *   ?lesson=write&step=9&from=5&moves=crash+1.step*3
  *
@@ -12,10 +12,10 @@ export interface ScriptName {
   readonly name: string;
 }
 
-/** Bounds the memory of a page that is left playing, and the work that an address can cause. */
+/** Bounds the memory of a page that is left playing, and the work that a URL can cause. */
 export const STEPS_MAX = 2000;
 
-/** What the playground's buttons can do. An address may ask for nothing else. */
+/** The commands of the playground's buttons. A URL may contain no others. */
 const allowedMoves = [
   /^step$/,
   /^(crash|restart|isolate|heal|wait|write) \d$/,
@@ -70,7 +70,7 @@ export function scriptIn(query: URLSearchParams): ScriptName | undefined {
   return undefined;
 }
 
-/** Makes the query's moves in a new session of its script, and returns the step to show. Throws if it cannot. */
+/** Replays the query's moves in a new session of its script, and returns the step to show. Throws if it is invalid. */
 export function follow(query: URLSearchParams, session: Playthrough): number {
   const stepIn = (field: string): number => {
     const text = query.get(field) ?? '0';

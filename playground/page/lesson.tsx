@@ -1,4 +1,4 @@
-/** The choice of a lesson, its text, and the button that leads from one part to the next. */
+/** The lesson menu, the lesson's text as rendered Markdown, and the button that leads to the next part. */
 import { type ReactNode, useEffect, useId, useRef } from 'react';
 import { lastScriptedStep, type ScriptName } from '../course/address.js';
 import type { Lesson } from '../course/lessons.js';
@@ -43,7 +43,7 @@ export function LessonMenu({ player: { script, load } }: Props) {
   );
 }
 
-/** The comment of the script's part that the reader is in, or has left. */
+/** The narration of the current part of the script, or of the part where the reader left the script. */
 const narrationOf = ({ session, at }: Player): string =>
   session.steps[Math.min(at, lastScriptedStep(session))]?.move.narration ?? '';
 
@@ -80,7 +80,7 @@ export function LessonText({ player }: Props) {
 function Parts({ lesson, player }: Props & { readonly lesson: Lesson }) {
   const { script, load } = player;
   const current = narrationOf(player);
-  // The reader's own moves have replaced the later parts of this session.
+  // Uses a new playthrough, because the reader's moves may have replaced the later parts of this session.
   const open = (heading: string) => {
     const { steps } = new Playthrough(blocksOf(script));
     load(
@@ -108,7 +108,7 @@ function scriptAfter(lesson: Lesson): { readonly script: ScriptName; readonly la
   return { script: { kind: 'lesson', name: next.name }, label: `Next lesson: ${next.title}` };
 }
 
-/** What a reader who only wants to go on does next. */
+/** The label and the action of the "next" button. */
 export function nextAction(player: Player): { readonly label: string; readonly run: () => void } {
   const { script, session, step, at, isPlaying } = player;
   const lesson = lessonOf(script);
@@ -168,7 +168,7 @@ function inline(text: string, key: number): ReactNode {
   );
 }
 
-/** The code is wider than the text's column, so it opens above the page. */
+/** The code is wider than the text's column, so it opens in a popover. */
 function Excerpt({ file, code }: { readonly file: string; readonly code: string }) {
   const id = useId();
   return (

@@ -11,7 +11,7 @@ interface State {
   readonly script: ScriptName;
   readonly session: Playthrough;
   readonly at: number;
-  /** The reader came from the step before, so the picture moves from there. */
+  /** The reader came from the previous step, so the picture is animated from there. */
   readonly hasAdvanced: boolean;
   /** The step at which playing ends. Null while paused. */
   readonly playsTo: number | null;
@@ -27,7 +27,7 @@ export interface Player extends State {
   readonly isOwn: boolean;
   readonly isPlaying: boolean;
   readonly speed: number;
-  /** How long the picture moves, and how long the step lasts while playing. */
+  /** The duration of the animation, and of the whole step while playing. */
   readonly motion_ms: number;
   readonly step_ms: number;
   readonly setSpeed: (speed: number) => void;
@@ -47,7 +47,7 @@ function loaded(script: ScriptName, at = 0): State {
   return { script, session: new Playthrough(blocksOf(script)), at, hasAdvanced: false, playsTo: null, error: '' };
 }
 
-/** A faulty address opens its script from the start, or else the first lesson. */
+/** The state that the URL describes. An invalid URL opens its script from the start, or else the first lesson. */
 function opened(): State {
   const query = new URLSearchParams(currentQuery());
   let script = firstLesson;
@@ -85,7 +85,7 @@ function afterStep(state: State): State {
 const ticksBetween = (before: Step | undefined, { members }: Step): number =>
   Math.max(0, ...members.map(({ ticks }, i) => ticks - (before?.members[i]?.ticks ?? ticks)));
 
-/** At normal speed. Routine passes quickly, timers run down visibly, and news stays long enough to be read. */
+/** Durations at normal speed. Routine steps are quick, timers run down visibly, and other steps leave time to read. */
 function paceOf(sentences: readonly Sentence[], ticks: number) {
   const timers_ms = 300 * Math.min(ticks, 14);
   if (isRoutine(sentences)) return { motion_ms: Math.max(700, timers_ms), reading_ms: 50 };

@@ -83,7 +83,7 @@ function addNodes(scene: Scene, { plain, named }: Words): void {
     const currentTerm = term(Number(named.get(`term${id}`) ?? lastTerm));
     scene.cluster.add(id, configuration, log, { currentTerm, votedFor: null, commitIndex: index(1) });
   }
-  // What the nodes print as they start is no part of the output.
+  // Discards what the nodes print as they start.
   scene.cluster.takeLines();
 }
 
@@ -174,20 +174,20 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
   wait({ cluster }, { plain }) {
     cluster.wait(idsOf(cluster, plain));
   },
-  /** The messages that are on their way to the nodes arrive. If no message or write waits, time passes. */
+  /** Delivers the messages in flight to the nodes. If no message or write is pending, time passes. */
   step({ cluster }, { plain }) {
     const ids = idsOf(cluster, plain);
     if (cluster.hasWork(ids)) cluster.exchange(ids);
     else cluster.wait(ids);
   },
-  /** Time passes at the first node, while all that are named exchange their messages. */
+  /** Ticks the first named node `times` times. After each tick, all named nodes exchange their messages. */
   idle({ cluster }, { plain, named }) {
     for (let i = 0; i < Number(named.get('times')); i++) {
       cluster.tick(asId(plain[0] ?? ''));
       cluster.stabilize(idsOf(cluster, plain));
     }
   },
-  /** propose 1 a b [term=…] [bytes=…]: node 1 is proposed two commands, each padded to this size. */
+  /** propose 1 a b [term=…] [bytes=…]: proposes two commands at node 1, each padded to `bytes`. */
   propose({ cluster }, { plain, named }) {
     const [id = '', ...texts] = plain;
     const inTerm = named.get('term');
@@ -253,7 +253,7 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
   crash({ cluster }, { plain }) {
     for (const id of plain) cluster.crash(asId(id));
   },
-  /** What a stopped node has applied is lost; its log is whole. */
+  /** A stopped node loses its applied state, and keeps its log. */
   damage({ cluster }, { plain }) {
     for (const id of plain) cluster.loseState(asId(id));
   },
@@ -298,7 +298,7 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
   seek({ cluster }, { plain }) {
     for (const id of idsOf(cluster, plain)) cluster.send(id, { type: 'discoverLeader' }, 'seeks a leader');
   },
-  /** gone 2 3 leader=1 [times=…]: NATS tells these nodes that nobody listens at the leader's subject. */
+  /** gone 2 3 leader=1 [times=…]: NATS reports "no responders" on the leader's subject to these nodes. */
   gone({ cluster }, { plain, named }) {
     const leader = asId(named.get('leader') ?? '');
     for (let i = 0; i < Number(named.get('times') ?? 1); i++) {

@@ -1,4 +1,4 @@
-/** A raft log in memory that shows only what was written. */
+/** The playground's Raft log, in memory. It stands for the disk, so it holds only entries that were written. */
 import type {
   Configuration,
   ConfigurationAt,

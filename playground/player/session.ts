@@ -72,7 +72,7 @@ export class Playthrough {
     }
   }
 
-  /** The charts are deterministic, so the same commands lead to the same state. The first command makes the cluster. */
+  /** Replays the moves up to step `at`, from the one that creates the cluster. The charts are deterministic. */
   private rewind(at: number): void {
     const lastSteps = new Map(this.steps.slice(0, at + 1).map(({ move }, i) => [move, i]));
     this.steps = [];

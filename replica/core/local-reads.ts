@@ -5,7 +5,7 @@
  *     serializable   when the copy has all that its clients saw       at once
  *     linearizable   when the copy has the revision of a new probe    refused, except within --stale-reads
  *
- * A connected replica whose copy does not get there in time leaves the read to the cluster.
+ * A connected replica whose copy does not catch up in time leaves the read to the cluster.
  */
 import type { Tally } from '../../common/api/cost.js';
 import { isHeaderProbe } from '../../common/api/default-requests.js';

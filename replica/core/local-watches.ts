@@ -43,7 +43,7 @@ export class LocalWatches {
   constructor(private readonly parts: Parts) {
     const { clock, store, logger } = parts;
     const rates = new Rates({ clock, kv: store.kv }, { note: ignore, tick: ignore });
-    // A watcher is never slow, so this log needs no ticks.
+    // A watch is never logged as a slow request, so this log needs no ticks.
     const requestLog = new RequestLog({ clock, logger });
     this.#services = { traffic: new TrafficCounter(clock), rates, requestLog };
   }
@@ -60,7 +60,7 @@ export class LocalWatches {
     this.#hub ??= this.#start();
     const hub = this.#hub;
     const from = { stream, principal: ANONYMOUS };
-    // The stream ends with its hub, and sends nothing to a later one.
+    // The stream ends with its hub, and sends nothing to a restarted hub.
     const send: typeof hub.send = (message) => {
       if (hub === this.#hub) hub.send(message);
     };

@@ -1,7 +1,7 @@
 /**
  * A running replica. Its tracker keeps the copy up to date, and `local-reads.ts` and `local-watches.ts` serve from it.
- * [safety] While the replica is cut off, the copy answers reads. So a write of its keys is answered only when the copy
- * has that write: a caller then reads its own writes. A new copy may take long, so no answer waits for that.
+ * [safety] While the replica is cut off, the copy serves reads. So a write of its keys is acknowledged only once the
+ * copy has it, and callers read their own writes. No response waits for a new full copy, which may take long.
  */
 import { follow, type Followed, type FollowSteps } from '../../actors/node/follow.js';
 import type { FollowRequest } from '../../actors/requests/reads/follow-page.js';
@@ -58,7 +58,7 @@ const REQUEST_TIMEOUT_MS = 10_000;
 /** How long a start waits for the cluster's first answer. */
 const FIRST_CONTACT_MS = 1_500;
 
-/** Reports the revision after which it starts, not the older one of the copy: its client resumes from there. */
+/** Reports the watcher's position on creation, not the copy's older revision, because the client resumes from there. */
 class WatchAfterFloor extends WatchAdapter {
   override created(header: Header): void {
     const { revision = header.revision } = this;
@@ -104,7 +104,7 @@ export class Replica {
     const localMember = ownWatches(parts, hub, options.name, () => null);
     const local = await dialConnection({ ...parts, localMember, dial: () => Promise.resolve(undialled) });
     const replica: Replica = new Replica(options, remote, local);
-    // A replica begins as cut off. Its first reads must not be answered so if the cluster can be reached.
+    // A replica starts as cut off. Wait for first contact, so that reads do not see that state if the cluster is up.
     const isDown = (): boolean => !link.connected || remote.state.queues.isAnyUnserved;
     const isKnown = (): boolean => replica.#tracker.state !== 'cutOff' || isDown();
     await replica.#waiters.until(isKnown, { timeout_ms: FIRST_CONTACT_MS }).catch(() => undefined);
@@ -145,7 +145,7 @@ export class Replica {
     this.#tick();
   }
 
-  /** Whether the replica copies or follows. Only a connected replica passes requests on to the cluster. */
+  /** Whether the state is `copying` or `following`. Only a connected replica passes requests on to the cluster. */
   get isConnected(): boolean {
     return this.#tracker.isConnected;
   }
@@ -230,9 +230,9 @@ export class Replica {
   }
 
   /**
-   * [safety] Resolves when an answer of the cluster may be passed on, which is when the copy has its revision. A copy
-   * that is far behind is awaited only if it holds a key that the request has `changed`, and a new copy
-   * never. Throws if the link fails.
+   * [safety] Resolves when a response of the cluster may be passed on: normally, once the copy has its revision.
+   * If the copy is far behind, this waits only if the copy holds one of the `changed` keys. It never waits while a new
+   * copy is being made. Throws if the link fails.
    */
   async awaitCopy(header: Header, changed: readonly KeyRange[], limit: WaitLimit): Promise<void> {
     const tracker = this.#tracker;
@@ -282,7 +282,7 @@ export class Replica {
     return this.options.store.hasCopy && !isCopying && ranges.every(this.holds);
   }
 
-  /** `passOn` has the cluster read a page that the copy cannot give. */
+  /** `passOn` reads a page from the cluster when the copy cannot serve it. */
   follow(request: FollowRequest, limit: ReadLimit, passOn: (page: FollowRequest) => Promise<Followed>) {
     const { name, clock } = this.options;
     const caller = { ranges: request.ranges, principal: ANONYMOUS, origin: undefined };
@@ -316,7 +316,7 @@ export class Replica {
     await Promise.all([this.local.close(), this.#tracker.close()]);
   }
 
-  /** A replica has no member id, term or log index, so it gives those of the last probe. */
+  /** A replica has no member id, term or log index, so the header takes them from the last probe. */
   #headerOfCopy(revision: number): Header {
     const { cluster, timeline } = this.options.store;
     const probed = this.#tracker.probedHeader;

@@ -47,7 +47,7 @@ type Deliver = (call: () => void, shown?: Header) => void;
 export class PassedWatch implements ClusterWatch {
   /** The watcher at the cluster, and after the move the one at the copy. */
   #source: ClusterWatch;
-  /** The calls of the listener that wait for the copy, in their order, and how many they are. */
+  /** The listener calls that wait for the copy, as a chain of promises. `#queued` counts them. */
   #queue = Promise.resolve();
   #queued = 0;
   #isPaused = false;
@@ -95,7 +95,7 @@ export class PassedWatch implements ClusterWatch {
     this.#source.cancel();
   }
 
-  /** Goes on at the copy, if that has all events from the watcher's position on. */
+  /** Moves the watcher to the copy, if the copy has all events after the watcher's position. */
   moveToCopy(): void {
     const { revision } = this;
     if (revision === undefined || this.#queued > 0 || this.#isPaused || !this.movable.has(this)) return;
@@ -145,7 +145,7 @@ export class PassedWatch implements ClusterWatch {
     });
   }
 
-  /** Waits through an outage. Rejects if the cluster is replaced, or the watcher is over. */
+  /** Keeps waiting during an outage. Rejects if the cluster is replaced, or the watcher is cancelled. */
   async #awaitCopy(shown: Header): Promise<void> {
     const { signal } = this.#over;
     try {

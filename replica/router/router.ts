@@ -1,4 +1,4 @@
-/** Sends each call at a replica, on either API, to the copy or to the cluster, or refuses it. */
+/** Routes each call that a replica receives, on either API: to the copy, to the cluster, or to a rejection. */
 import type { Followed } from '../../actors/node/follow.js';
 import type { FollowRequest } from '../../actors/requests/reads/follow-page.js';
 import { needsRequestId, onAbort, unlessAborted } from '../../client/internal.js';
@@ -41,7 +41,7 @@ export class Router implements ClusterPort {
 
   readonly request: ClusterPort['request'] = async (request, how) => {
     const { replica } = this;
-    // The etcd API asks as MEMBER whether there is a leader. That must not cost a round trip.
+    // The etcd API sends this request as MEMBER to check for a leader. That must not cost a round trip.
     if (request.op === 'maintenance.status' && how.principal === MEMBER) return ownAnswer(replica, request);
     let route: keyof Router['counts'] = 'refused';
     try {
@@ -69,7 +69,7 @@ export class Router implements ClusterPort {
       this.#movable.add(passed);
       return passed;
     }
-    // The replica is cut off. Told of a compaction, a client reads its keys again, and the copy can answer that.
+    // The replica is cut off. A compaction error makes the client read its keys again, which the copy can serve.
     const compact_revision = create.ranges.every(replica.holds) ? replica.eventsFrom : 0;
     return refusedWatch(listener, { compact_revision, error: errorOf(compact_revision ? 'Compacted' : 'NoLeader') });
   };
@@ -159,7 +159,7 @@ export class Router implements ClusterPort {
     return answered;
   }
 
-  /** Everybody may read the keys of the copy. So if the cluster refuses such a read, the replica's login repeats it. */
+  /** Anyone may read the copy's keys. So if the cluster rejects such a read, it is retried with the replica's login. */
   #send(request: Request, how: RequestOptions, signal: AbortSignal): Promise<Answered> {
     const timeout_ms = how.timeout_ms + ('wait_ms' in request.body ? request.body.wait_ms : 0);
     return this.cluster.request(request, { ...how, timeout_ms, signal }).catch((error: unknown) => {
@@ -169,7 +169,7 @@ export class Router implements ClusterPort {
     });
   }
 
-  /** [safety] The cluster's client would keep these calls, and send them when the link returns. */
+  /** [safety] Without the abort, the cluster's client would keep these calls, and send them when the link returns. */
   #abortPassing(): void {
     for (const call of this.#passing) call.abort();
   }
@@ -200,7 +200,7 @@ function changedBy({ op, body }: Request, replica: Replica): readonly KeyRange[]
   return declarationOf(op).keys.writes(body);
 }
 
-/** An answer that says nothing about keys need not wait for the copy. An ended lease says that its keys are gone. */
+/** Only a response that reveals keys waits for the copy. An expired lease reveals that its keys are deleted. */
 function revealsKeys({ op }: Request, answered: Answered): boolean {
   if ('result' in answered && answered.result.op === 'lease.keepalive') {
     return answered.result.body.leases.some(({ ttl_ms }) => ttl_ms <= 0);

@@ -1,6 +1,6 @@
 /**
- * Keeps the writes that a member, a gateway or a replica forwards in the request queue while enough are on their way.
- * The connection sends in the order of arrival, so a flood in there would delay everybody's renewals.
+ * Limits the writes in flight that a member, a gateway or a replica forwards. The others wait in the request queue.
+ * The connection sends in arrival order, so a flood of writes there would delay all clients' lease renewals.
  */
 import { timeLeft, type TimeLimit } from '../../common/api/deadline.js';
 import type { Clock } from '../../common/base/clock.js';
@@ -13,7 +13,7 @@ import type { Answered, RequestOptions } from '../../transport/etcd-api/cluster-
 import type { Request } from '../../transport/ports/client-api.js';
 import { requestBytes } from '../../transport/ports/message-size.js';
 
-/** `timeout_ms` is the time that the request has left. `onHeld` is for the option of that name. */
+/** `timeout_ms` is the time that the request has left. `onHeld` is called if a member holds the request back. */
 type Send = (timeout_ms: number, onHeld?: () => void) => Promise<Answered>;
 
 type Caller = Pick<RequestOptions, 'origin' | 'sender' | 'isPublisher' | 'trace'> & TimeLimit;
@@ -24,7 +24,7 @@ export class Forwarding {
   readonly #window: WriteWindow;
   readonly #lane: Lane = { kind: 'write', hasCapacity: () => this.#window.admitsMore(this.#writes, this.#bytes) };
 
-  /** A node has its queue only once it runs. */
+  /** `queueOf` is a function, because a node's queue exists only once the node runs. */
   constructor(
     private readonly clock: Clock,
     private readonly queueOf: () => RequestQueue,
@@ -42,7 +42,7 @@ export class Forwarding {
     const bytes = requestBytes(request);
     const job = { client: origin, sender, isPublisher, deadline_ms, bytes };
     return inTurn(this.queueOf(), this.#lane, job, async () => {
-      // A write that waits for a rate limit at the leader must not keep those of other teams out.
+      // A write that the leader holds for a rate limit frees its slot, so that it does not block other teams' writes.
       const release = this.#hold(bytes);
       const sent_ms = this.clock.now_ms();
       trace?.enter('forward', sent_ms);

@@ -18,7 +18,7 @@ export type WatchPhase = 'new' | 'attached' | 'detached' | 'ended';
 /** Lets a test cluster see which watchers wait for a member. `revision`: everything up to it was delivered. */
 export type WatchObserver = (watcher: { readonly revision: number }, phase: WatchPhase) => void;
 
-/** A class, because there is one for each watcher: closures would take ten times the memory. */
+/** A class, because each watcher has an adapter, and closures would take ten times the memory. */
 export class WatchAdapter implements Subscriber, ClusterWatch {
   private readonly subscription: Subscription;
   private readonly report: ((phase: WatchPhase) => void) | undefined;

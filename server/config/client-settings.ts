@@ -1,9 +1,9 @@
-/** The settings with which `quoratectl` and the inspector reach a cluster, and how saved ones join given ones. */
+/** The connection settings of `quoratectl` and the inspector, and how saved settings are merged with given settings. */
 import { isAbsolute, join } from 'node:path';
 import { secretsIn, withoutSecrets } from '../../transport/nats/server-urls.js';
 import { bare } from './spellings.js';
 
-/** As text, by flag. */
+/** Each flag's value as text, by the flag's name. */
 export type Settings = ReadonlyMap<string, string>;
 
 export type Environment = Readonly<Record<string, string | undefined>>;

@@ -12,10 +12,10 @@ import { every, realClock } from '../process/clock.js';
 
 const TICK_MS = 250;
 
-/** For a gateway or a replica. A node has its own among its services. */
+/** For a gateway or a replica. A node's request log is one of its services. */
 export function openRequestLog(logger: Logger, thresholds: SlowThresholds): RequestLog {
   const log = new RequestLog({ clock: realClock, logger, delays: recentDelays }, thresholds);
-  // After a stall, the timer that measures it has to run first.
+  // The tick is deferred, so that after an event loop stall the timer that measures the stall runs first.
   every(TICK_MS, () => realClock.soon(() => log.tick(realClock.now_ms())));
   return log;
 }

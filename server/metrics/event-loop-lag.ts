@@ -9,18 +9,18 @@ import { gauge, type Metric } from './metric.js';
 
 const SAMPLE_MS = 100;
 
-/** A process has one event loop. */
+/** Module state, because a process has one event loop. */
 const lags_us = createHistogram({ figures: 2 });
 export const recentDelays = new DelayHistory(realClock);
 
-/** A timer fired this much too late. */
+/** Records that a timer fired `late_ms` late. */
 export function noteLag(late_ms: number): void {
   lags_us.record(Math.max(1, Math.round(late_ms * 1_000)));
 }
 
 export const resetLags = (): void => lags_us.reset();
 
-/** For a process without a node, whose ticks would report the lag. */
+/** Measures the lag in a process without a node. In a node, the ticks report it. */
 export function sampleLags(): void {
   let last_ms = performance.now();
   every(SAMPLE_MS, () => {

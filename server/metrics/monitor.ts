@@ -84,7 +84,7 @@ function whenOpen<T>(read: () => T, closed: T): T {
 function descriptors(): View['descriptors'] {
   try {
     const [, limit] = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? [];
-    // Reading the directory opens one.
+    // Reading the directory opens a descriptor too.
     return { used: readdirSync('/proc/self/fd').length - 1, limit: Number(limit) };
   } catch {
     return null; // no /proc here

@@ -1,4 +1,4 @@
-/** Measures a node's event loop delay and write latency. */
+/** Measures a node's event loop delay, and the durations of its disk writes and applies. */
 import { createHistogram, performance } from 'node:perf_hooks';
 import { newCounts } from '../../actors/shared/services/metric-counters.js';
 import type { Counts, RuntimeStats } from '../../actors/shared/ports.js';
@@ -9,7 +9,7 @@ import { residentBytes } from '../process/memory-size.js';
 import { noteLag, recentDelays } from './event-loop-lag.js';
 
 const WINDOW_MS = 30_000;
-/** About 30 KB each, and true to 1 %. */
+/** Each histogram takes about 30 KB, and is accurate to 1 %. */
 const newHistogram = () => createHistogram({ lowest: 1, highest: 3_600_000_000, figures: 2 });
 
 /** Durations of the last one or two windows. */
@@ -88,10 +88,10 @@ function timeApply(counts: Counts): () => void {
   };
 }
 
-/** So many slow writes in a row outweigh any number of fast ones before them. */
+/** If this many writes in a row are slow, the reported latency is at least that of the fastest of them. */
 const RUN_WRITES = 3;
 
-/** Writes that come one at a time. */
+/** Times one kind of write. Only one such write may be in progress at a time. */
 function timeWrites(kind: Write, took: Buckets) {
   const recent = recentDurations();
   let began_ms: number | null = null;
@@ -112,11 +112,11 @@ function timeWrites(kind: Write, took: Buckets) {
         recentDelays.end(kind, run.ended_ms);
       };
     },
-    /** The end of a write goes unnoticed while the event loop stands still, so that time is no part of its age. */
+    /** A write's completion goes unnoticed while the event loop is stalled, so the stall is subtracted from its age. */
     discountStall: (late_ms: number) => {
       if (began_ms !== null && late_ms > 0) began_ms = Math.min(performance.now(), began_ms + late_ms);
     },
-    /** A disk that turns slow completes few writes, and would take up to a minute to move the percentiles. */
+    /** The last writes set a floor: a disk that turns slow would take up to a minute to move the percentiles. */
     read: () => {
       const now_ms = performance.now();
       const least_ms = now_ms - run.ended_ms < 2 * WINDOW_MS ? rounded(Math.min(...run.took_ms)) : 0;

@@ -30,7 +30,7 @@ export const accessFlags: AccessNames = {
   inbox_prefix: '--inbox-prefix',
 };
 
-/** Throws ConfigError with all that is wrong, by flag. */
+/** Throws a ConfigError that lists every problem with its flag. */
 export function natsAccess(values: AccessValues, servers: readonly string[]): ConnectionOptions {
   const tls = { ca_file: values.cacert, cert_file: values.cert, key_file: values.key };
   const access: ConnectionOptions = {

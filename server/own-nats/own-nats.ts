@@ -1,4 +1,4 @@
-/** Starts a node's own NATS server: its ports, certificates and files. */
+/** Starts a node's embedded NATS server: its ports, certificates, TLS limits and files. */
 import { randomBytes } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
@@ -36,7 +36,7 @@ interface OwnNatsSetup {
   readonly program: string | undefined;
   /** The peer URLs of `--initial-cluster`, by member name. */
   readonly initial: ReadonlyMap<string, readonly string[]>;
-  /** Null: no peer key was given, so the members draw one. */
+  /** Null: no peer key was given, so the members generate one. */
   readonly peerKey: Uint8Array | null;
   readonly mayDial?: ((url: string) => boolean) | undefined;
 }
@@ -66,7 +66,7 @@ async function start(setup: OwnNatsSetup): Promise<OwnNats> {
   const urls = [...peer_urls, ...aliases].slice(0, limits.client_urls_max);
   const settings = { ...setup.settings, peer_urls: urls };
   const routes = new Routes(files.routes, { name, urls }, setup.initial, initial_members, setup.mayDial);
-  // A lone founder has nobody to ask for the peer key. It draws one now, so its server is never without a password.
+  // A sole initial member has no peer to ask for the key. It generates one now, so its server always has a password.
   const isLoneFounder = routes.isEmpty && initial_members.join() === name;
   if (secrets.key === null && isLoneFounder) await secrets.draw();
   await routes.save();
@@ -77,14 +77,14 @@ async function start(setup: OwnNatsSetup): Promise<OwnNats> {
     refusal_retries: 3,
   };
   const writeConfig = configWriter(files, config, secrets, routes);
-  // Routes need no login if their certificates are made from a given peer key: those prove as much as the password,
-  // and earlier versions have them too.
+  // Routes need no login if their certificates are derived from a given peer key. Such certificates prove as much as
+  // the password, and earlier versions have them too.
   const needsLogin = setup.peerKey === null || setup.plan.routeTls !== null;
   const write = (login: RouteLogin, undialled?: readonly string[]): boolean =>
     writeConfig(needsLogin ? login : null, undialled);
   const { protocol, routeTlsRead } = setup.plan;
-  // The server reloads all of its files or none. So it also reloads when the certificate for clients is renewed: the
-  // former one may have made it refuse a renewed peer certificate.
+  // The server reloads all of its files or none. So it also reloads when the client port's certificate is renewed: the
+  // old certificate may have made an earlier reload fail, and so kept a renewed peer certificate out.
   const onRenewed = (): void => routing.reload();
   const clientPort = await openClientPort(config, secrets, logger, { protocol, onRenewed });
   logger.info('starting the NATS server', {
@@ -106,7 +106,7 @@ async function start(setup: OwnNatsSetup): Promise<OwnNats> {
 }
 
 /**
- * Ends a server that an earlier run of the node left behind. [safety] Only the holder of the directory's lock can know
+ * Stops a server that an earlier run of the node left behind. [safety] Only the holder of the directory's lock can know
  * that no other node uses that server. The lock is held until the process ends.
  */
 async function takeOver(files: OwnNatsFiles): Promise<void> {
@@ -140,7 +140,7 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
     writeRouteCertificates(files, secrets, [...peer_urls, ...listed]);
   }
   const config: ServerConfig = {
-    // Servers of one cluster must differ in name, and a replacement has its predecessor's.
+    // Server names must be unique in a NATS cluster, but a replacement node has its predecessor's name.
     server_name: `${settings.name}-${randomBytes(4).toString('hex')}`,
     cluster_name: settings.cluster_name,
     request_bytes_max: settings.request_bytes_max,
@@ -152,7 +152,7 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
     tlsLimits: tlsLimits(plan, natsVersion, logger),
     replica_password: randomBytes(32).toString('hex'),
     node_password: randomBytes(32).toString('hex'),
-    // This password is kept, so that a running inspector gets in again after a restart.
+    // This password survives a restart, so that a running inspector can reconnect.
     direct_password: readDirectPassword(files) ?? randomBytes(32).toString('hex'),
   };
   return { config, peer_urls };
@@ -214,7 +214,7 @@ async function addressesOf(url: string): Promise<readonly string[]> {
   return ((await within(LOOKUP_MS_MAX, found)) ?? []).map(({ address }) => `${address} ${port}`);
 }
 
-/** The suites that every version of NATS takes. Members use TLS 1.3, so they never miss the others. */
+/** The cipher suites that every NATS version accepts. Members use TLS 1.3, so they do not need the others. */
 const OF_NATS = /^TLS_ECDHE_.*(GCM_SHA\d+|POLY1305_SHA256|CBC_SHA)$/;
 
 /**

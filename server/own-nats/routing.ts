@@ -1,4 +1,4 @@
-/** Runs a node's own NATS server, and keeps its routes in step with the members and the peer key. */
+/** Runs a node's embedded NATS server, updates its routes for members and peer key, and resolves route collisions. */
 import type { RunningNode } from '../../actors/node/node.js';
 import { postIfOpen } from '../../actors/shared/messages/dispatch.js';
 import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
@@ -36,7 +36,7 @@ export interface Routing {
   readonly failed: Promise<Error>;
   /** From now on the routes follow this node's members. */
   follow(node: RunningNode): void;
-  /** Has the server read its certificates again. */
+  /** Makes the server reload its certificates. */
   reload(): void;
   stop(): Promise<void>;
 }
@@ -129,13 +129,13 @@ export function startRouting(setup: RoutingSetup): Routing {
   };
 }
 
-/** Twice this is NATS's pause before it dials again. */
+/** Half of NATS's delay before it redials a route. */
 const STEP_MS = 500;
 /** Long enough for the other server to open all its connections. */
 const YIELD_MS = 10_000;
 
 interface Peers {
-  /** Whether that node has greeted lately, which shows that a route works. */
+  /** Whether the named node has sent a greeting recently, which proves that a route works. */
   isHeard(name: string): boolean;
   requestGreetings(): void;
   /** `yieldedTo` has changed. */

@@ -1,8 +1,8 @@
 /**
- * How a command takes signals, and how it ends.
+ * Signal handling and exit for command-line programs.
  *
- * A shell stops its script at Ctrl-C only if the command ends by SIGINT, so that replaces the exit code. Where it is
- * unknown whether `nohup` has started the command, it ignores SIGHUP, because that loses no lock.
+ * A shell stops its script at Ctrl-C only if the command dies of SIGINT, so after Ctrl-C the signal replaces the exit
+ * code. If it is unknown whether `nohup` started the command, SIGHUP is ignored, because that cannot lose a lock.
  */
 import { setMaxListeners } from 'node:events';
 import { closeSync } from 'node:fs';
@@ -22,7 +22,7 @@ const STANDARD_DESCRIPTORS = [0, 1, 2];
 type Ending = 'at once' | 'at a second signal' | 'never';
 
 const stop = new AbortController();
-// Each watch of `watch -i` listens.
+// Each watch of `watch -i` adds a listener.
 setMaxListeners(0, stop.signal);
 let receive: ((signal: NodeJS.Signals) => void) | undefined;
 let ends: Ending = 'at once';
@@ -62,14 +62,14 @@ export function handleSignals(interruptedCode?: number): void {
   if (process.pid === 1) listenTo('SIGTERM');
 }
 
-/** Only where needed: a listener cannot end a process that computes for long. */
+/** Call only where needed: with a listener, the signal cannot interrupt a long computation. */
 function listenTo(signal: NodeJS.Signals): void {
   if (receive === undefined || process.listeners(signal).includes(receive)) return;
   if (signal === 'SIGINT' && hadTerminal) askWitness = startCtrlCWitness();
   process.on(signal, receive);
 }
 
-/** Without a terminal there is no hang-up, so a child needs no protection on suspicion. */
+/** If the use of `nohup` is unknown, children ignore SIGHUP only with a terminal: without one there is no hang-up. */
 export const childrenIgnoreHangup = (): boolean => hangup === 'ignored' || (hangup === 'unknown' && hadTerminal);
 
 /** Whether the interruption is Ctrl-C, which has reached our children too. */
@@ -100,7 +100,7 @@ export function onOutputFailure(exitCodeOf: (error: NodeJS.ErrnoException) => nu
   });
 }
 
-/** Waits for the reader, but only briefly after a signal. */
+/** Waits until the stream's output is written, or at most LAST_LINES_MS after a signal. */
 function writtenInTime(stream: Writable): Promise<unknown> {
   return new Promise((resolve) => {
     const giveUp = (): void => void pause(LAST_LINES_MS).then(resolve);
@@ -132,7 +132,7 @@ export async function exit(code: number): Promise<never> {
   return exitNow(outputFailureCode || code);
 }
 
-/** A signal waits for the event loop, which is sure to look for one only between two of these turns. */
+/** Lets pending signals be handled. The event loop is only sure to poll for signals between two of these turns. */
 export async function receiveSignals(): Promise<void> {
   await nextTurn();
   await nextTurn();
@@ -142,23 +142,23 @@ export async function receiveSignals(): Promise<void> {
 function exitNow(wanted: number | NodeJS.Signals): never {
   const end = isCtrlCPending ? 'SIGINT' : wanted;
   const code = typeof end === 'number' ? end : 128 + constants.signals[end];
-  // As the last listener, so that the others clean up first.
+  // Registered last, so that the other exit listeners clean up first.
   process.once('exit', () => {
     if (typeof end === 'string') raise(end);
     if (hasFileWork()) exitBesideThreads(code);
-    // Node.js would reset them to their modes at its start, under a program such as `less` that has set its own.
+    // Otherwise Node.js restores the descriptors' initial modes, overriding those of a program such as `less`.
     else for (const descriptor of STANDARD_DESCRIPTORS) closeSync(descriptor);
   });
   return process.exit(code);
 }
 
-/** Returns in the first process of a container, for which Linux ignores the signal. */
+/** Kills this process with the signal. Returns if this is PID 1 of a container, for which Linux ignores the signal. */
 function raise(signal: NodeJS.Signals): void {
   process.removeAllListeners(signal);
   process.kill(process.pid, signal);
 }
 
-/** Node.js would wait for a thread that is blocked on a pipe. Without the C library, only a signal avoids that. */
+/** Exits without waiting for a thread that is blocked on a pipe. Without the C library, only a signal can do that. */
 function exitBesideThreads(code: number): void {
   try {
     loadLibc()('void _exit(int)', code);

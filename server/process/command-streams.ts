@@ -1,6 +1,6 @@
 /**
- * Standard streams that other programs can share. Node.js's own streams make a pipe non-blocking for all who have it
- * open, whose writes then fail when it is full. They also stop the event loop, and so the renewal of leases, at a
+ * Standard streams that other programs can share. Node.js's own streams make a pipe non-blocking for every process that
+ * has it open, whose writes then fail when it is full. They also block the event loop, and so lease renewals, at a
  * paused terminal, or once a child has made the pipe blocking again. These streams leave the mode alone, and wait in
  * the thread pool. Unlike a server's log, they drop nothing, and need no optional package for sockets.
  */
@@ -16,10 +16,10 @@ const RETRY_MAX_MS = 50;
 const BATCH_CHUNKS = 64;
 const NOT_READY = Object.assign(new Error('no input yet'), { code: 'EAGAIN' });
 
-/** What was written to standard error. Its loss is no failure of the output. */
+/** The chunks that were written to standard error. A failure to write them is not an output failure. */
 const diagnostics = new WeakSet<Buffer>();
 
-/** Replaces `process.stdout` and `process.stderr`. Avoiding them is not enough: closing any socket opens the latter. */
+/** Replaces `process.stdout` and `process.stderr`. Not using them is not enough: closing any socket opens `stderr`. */
 export function shareStandardStreams(): void {
   const stdout = outputTo(1);
   const stderr = areStreamsJoined() ? diagnosticsIn(stdout) : outputTo(2);
@@ -67,7 +67,7 @@ function diagnosticsIn(stdout: Writable): Writable {
   return Object.assign(stream, { fd: 2, isTTY: isatty(2) });
 }
 
-/** Another program may have made the descriptor non-blocking. */
+/** Retries on EAGAIN, because another program may have made the descriptor non-blocking. */
 async function whenReady<T>(attempt: () => Promise<T>): Promise<T> {
   for (let delay_ms = 1; ; delay_ms = Math.min(2 * delay_ms, RETRY_MAX_MS)) {
     try {
@@ -95,7 +95,7 @@ export async function* standardInput(): AsyncGenerator<Buffer, undefined> {
   }
 }
 
-/** A read that waits would hold one of the few threads that output and DNS need. So it fails with EAGAIN if it can. */
+/** A blocking read would hold a pool thread that output and DNS need. So, where possible, it fails with EAGAIN. */
 function inheritedSource(fd: number): (buffer: Buffer) => Promise<number> {
   const stats = fstatSync(fd);
   const readFrom = (from: number) => async (buffer: Buffer) =>

@@ -9,7 +9,7 @@ import { version } from './version.js';
 let crash: ((error: unknown) => void) | undefined;
 
 /**
- * An uncaught error is a fault of unknown extent, so the process exits, with the code that `ended` returns. A later
+ * After an uncaught error the state is unknown, so the process exits, with the code that `ended` returns. A later
  * call only replaces the logger and `ended`.
  */
 export function reportCrashes(logger: Logger, ended: (error: unknown) => number = () => exitCodes.failed): void {

@@ -2,9 +2,9 @@
  * Writes to a file, pipe, socket or terminal without waiting for its reader.
  *
  * An inherited descriptor must stay in blocking mode, because the other programs that share it would lose output. On
- * Linux, a pipe or terminal is opened a second time, which gives it a mode of its own, and a socket is told not to
- * wait. Any other is polled before each write. No thread is used: a blocked one would prevent the exit, and an abort
- * would lose the lines on their way to it.
+ * Linux, a pipe or terminal is opened a second time, which gives it a mode of its own, and a socket is written with
+ * MSG_DONTWAIT. Any other descriptor is polled before each write. No thread is used: a blocked thread would prevent the
+ * exit, and an abort would lose the lines queued for it.
  */
 import { closeSync, constants, fstatSync, openSync, readlinkSync, statSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
@@ -55,7 +55,7 @@ export function poller(descriptor: number, event: keyof typeof POLL_EVENTS): () 
     try {
       return call('int poll(void *, unsigned long, int)', pollfd, 1, 0) > 0;
     } catch (error) {
-      // With a limit of no descriptors, every poll fails. That must not silence the log.
+      // With a descriptor limit of 0, every poll fails. That must not silence the log.
       return !hasCode(error, 'EINTR', 'EAGAIN');
     }
   };

@@ -18,7 +18,7 @@ export type LogLevel = (typeof LEVELS)[number];
 
 type Fields = Record<string, unknown>;
 
-/** `name` stands in each line, so that the lines of several nodes can be mixed. */
+/** Each line includes `name`, so that the lines of several nodes can be mixed. */
 export function openLogger(
   name: string,
   level: LogLevel,
@@ -68,14 +68,14 @@ function openOutput(file: string, logger: Logger): LogBuffer {
   }
 }
 
-/** The package is loaded only for this format. */
+/** pino-pretty is loaded only for this format. */
 function consoleFormat(): (line: string) => string {
   const { prettyFactory } = createRequire(import.meta.url)('pino-pretty') as typeof import('pino-pretty');
   const customPrettifiers = { stack: String };
   return prettyFactory({ ignore: 'pid,hostname', translateTime: 'SYS:HH:MM:ss.l', customPrettifiers });
 }
 
-/** It repeats the version, because the log's first line may have been rotated away. */
+/** The fields for an unexpected error. They repeat the version, because the log's first line may have been rotated. */
 export const bugReport = (error: unknown): Fields =>
   isUnexpected(error) ? { ...originOfFailure(error), version, stack: sourceStack(error) } : {};
 
@@ -97,7 +97,7 @@ export function plain(fields: Record<string, unknown> = {}): Record<string, unkn
   return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, plainField(key, value)]));
 }
 
-/** Only a stack keeps its line breaks. That of an uncaught exception is in `error` too. */
+/** Only a stack trace keeps its line breaks. An uncaught exception has its stack trace in `error` too. */
 function plainField(name: string, value: unknown): unknown {
   const mayBeStack = (name === 'stack' || name === 'error') && typeof value === 'string';
   return mayBeStack ? value.replace(/[^\n]+/g, printable) : plainValue(value);

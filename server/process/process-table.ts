@@ -5,15 +5,15 @@ import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 export interface ProcessEntry {
   readonly pid: number;
   readonly parent: number;
-  /** Greater for a later process. It tells a process from an earlier one with the same pid. */
+  /** The start time, greater for a later process. It distinguishes processes that have had the same pid. */
   readonly started: number;
   /** Whether Ctrl-C at its terminal reaches it. */
   readonly isForeground: boolean;
-  /** The variables with which it began; empty where they may not be read. */
+  /** The process's initial environment; empty if it may not be read. */
   environment(): string;
 }
 
-/** Without zombies, which do no work. */
+/** All processes except zombies. */
 export const listProcesses = (): readonly ProcessEntry[] => (existsSync('/proc/self/stat') ? fromProc() : fromPs());
 
 export const ownProcess = () => listProcesses().find(({ pid }) => pid === process.pid);

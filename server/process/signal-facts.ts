@@ -1,4 +1,4 @@
-/** What Node.js does not tell about signals: whether SIGHUP was ignored at the start, and who has sent a SIGINT. */
+/** What Node.js does not expose: whether SIGHUP was ignored at the start, and whether a SIGINT came from Ctrl-C. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, constants, fstatSync, openSync } from 'node:fs';
@@ -18,7 +18,7 @@ export function hangupAtStart(): 'ignored' | 'default' | 'unknown' {
   if (launcherSays === 'ignored' || launcherSays === 'default') return launcherSays;
   // `nohup` redirects outputs that are terminals. On Linux, it redirects standard input too.
   if (isatty(1) || isatty(2) || (isatty(0) && process.platform === 'linux')) return 'default';
-  // The standard input that it leaves is open for writing only.
+  // `nohup` leaves standard input open for writing only.
   if (/^flags:.*1$/m.test(processFile(process.pid, 'fdinfo/0'))) return 'ignored';
   // The lowest bit of the parent's mask of ignored signals is SIGHUP.
   if (/^SigIgn:.*[13579bdf]$/m.test(processFile(process.ppid, 'status'))) return 'ignored';

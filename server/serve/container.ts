@@ -171,6 +171,6 @@ const pause = blockThread;
 
 function kill(): void {
   process.kill(process.pid, 'SIGKILL');
-  // The first process of a container survives that.
+  // PID 1 of a container survives its own SIGKILL.
   process.exit(137);
 }

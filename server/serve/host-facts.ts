@@ -1,4 +1,4 @@
-/** What a node's report says about its machine: the disk's space, its certificates, and its open listeners. */
+/** A node's access to its machine: disk space, certificates and open listeners for its report, and the CPU profiler. */
 import { statfs } from 'node:fs/promises';
 import type { HostFacts, Profiler } from '../../actors/shared/ports.js';
 import { type EtcdApiListener, openToOthers } from '../options/listeners.js';
@@ -6,7 +6,7 @@ import { pause } from '../process/clock.js';
 import { CertificateFiles, type CertificateFlags } from '../tls/certificate-files.js';
 import { timeLeft_ms } from '../tls/time-left.js';
 
-/** A node's own NATS server always asks for a password, so only the etcd API can be open. */
+/** An embedded NATS server always requires a password, so only the etcd API can be open. */
 export const hostFacts = (
   directory: string,
   files: CertificateFlags,

@@ -1,15 +1,15 @@
-/** A member's memory of its log: the recent warnings, errors and lines with a code. */
+/** A member's in-memory buffer of recent log lines: warnings, errors and lines with a code. */
 import type { LoggedEvent } from '../../common/operations/status.js';
 import { fieldsText } from '../../common/fields/report.js';
 import { logKind } from '../../common/log-codes.js';
 import { plain } from '../process/logger.js';
 import type { LastRun } from './last-run.js';
 
-/** Of all lines as JSON, which bounds the member's report too. That is about 200 lines. */
+/** The total size of all lines as JSON, about 200 lines. It bounds the member's report too. */
 const BYTES_MAX = 65_536;
 const TEXT_MAX = 600;
 const WARNINGS_MAX = 12;
-/** The most warnings that are listed with one text and different details, so that it cannot crowd out the others. */
+/** The most warnings listed with the same text and different details, so that one text cannot crowd out the others. */
 const VARIANTS_MAX = 3;
 
 type Warning = LastRun['warnings'][number];
@@ -31,7 +31,7 @@ export class RecentLines {
   readonly #lines: Line[] = [];
 
   add(at_ms: number, level: LoggedEvent['level'], text: string, given?: Record<string, unknown>): void {
-    // `doctor` takes a line without a code for one of an older version, and goes by its text.
+    // Every line gets a code. `doctor` assumes that a line without one is from an older version, and matches its text.
     const { code = 'other', do: advice, ...rest } = given ?? {};
     const fields = fieldsOf(rest);
     const event = { at_ms, level, code: textOf(code), text: textOf(text), fields };

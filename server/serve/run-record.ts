@@ -1,4 +1,4 @@
-/** Keeps a node's starts, its latest warnings and its end in its data directory, for `doctor`. */
+/** Records a node's starts, its latest warnings and its last exit in its data directory, for `doctor`. */
 import { closeSync, constants, existsSync, openSync, writeSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -46,7 +46,7 @@ class RunRecord {
 
   end(exit_code: number, error: string): void {
     this.#run = { ...this.#run, ended_ms: realClock.wall_ms(), exit_code, error: textOf(error) };
-    // A write that is under way may overwrite this one, and is then repeated.
+    // A background write in progress may overwrite this one. The flag makes it run again with the new content.
     this.#hasChanged = true;
     this.#saveNow();
   }
@@ -72,7 +72,7 @@ class RunRecord {
     return encodeRun({ ...this.#run, warnings: this.#lines.warnings() });
   }
 
-  /** Writes in the background, because a disk that stands still must not hold up the event loop. */
+  /** Writes in the background, because a stalled disk must not block the event loop. */
   #saveSoon(): void {
     const { file } = this;
     this.#hasChanged = true;
@@ -113,7 +113,7 @@ function encodeRun(run: LastRun): Buffer {
 /** The record of this process, which runs one node. */
 let current: RunRecord | undefined;
 
-/** Begins the record of this process. If another node runs in the directory, the file is left to that one. */
+/** Begins the record of this process. If another node runs in the directory, the record stays in memory. */
 export async function recordStart(directory: string, node: Partial<LastRun> = {}): Promise<RunRecord> {
   const file = (await isRunningIn(directory)) ? null : lastRunFile(directory);
   const before = readLastRun(directory) ?? NO_RUN;

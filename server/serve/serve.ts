@@ -51,7 +51,7 @@ const upOnly = ['nodes', 'nats-port', 'nats-nodes', 'restart'];
 /** How long a stopping node goes on serving while the clients of its etcd API leave. */
 const API_DRAIN_MS = 2_000;
 
-/** Work that another command does beside the node. */
+/** Hooks for a command that does further work in the node's process. */
 export interface Companion {
   /** Further checks of /readyz. */
   readonly readiness: Checks;
@@ -93,7 +93,7 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   const servers = plan === null ? outside.servers.map(withoutSecrets).join() : '';
   const node = { name: flagged.name, cluster_name: flagged.cluster_name, servers };
   const record = await recordStart(directory, { ...node, ...configFileOf(values['config-file']) });
-  // The warnings above come at every start, and explain no trouble.
+  // The warnings above are not recorded: they appear at every start, and explain no failure.
   const unrecorded = logger;
   logger = record.recording(logger);
   reportCrashes(logger, recordError);
@@ -121,12 +121,12 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
     const expiries = new ExpiryWatch(values, access, unrecorded).follow();
     return await runNode(compose(setup), setup, { host, expiries, values, apiListeners, own, stopped, companion });
   } finally {
-    // Last, because the node needs it to hand over.
+    // The NATS server stops last, because the node needs it to transfer leadership.
     await own?.stop();
   }
 }
 
-/** A certificate that no https:// URL needs is refused, but the node's own NATS server may need it. */
+/** An unused --cert-file is an error, so this hides it from the HTTP listeners if only embedded NATS uses it. */
 function withoutNatsCertificate(values: ServeValues): ServeValues {
   const urls = listenUrls(values);
   if (urls.some((url) => url.startsWith('https:')) || !/^tls/i.test(values['listen-nats-urls'] ?? '')) return values;
@@ -151,11 +151,11 @@ async function runNode(
 ): Promise<number> {
   const { access, directory, settings, logger } = setup;
   const urls = values['listen-metrics-urls'];
-  // Loaded only if pages are served: it would slow every start.
+  // Loaded only if metrics or health pages are served, because it would slow every start.
   const monitor = urls === undefined && apiListeners === null ? null : await import('../metrics/monitor.js');
   const http = httpSettings(values);
   const listener = await listen(urls ?? [], metricsTls(withoutNatsCertificate(values), apiListeners), http, logger);
-  // It logs in at NATS, which may be stalled.
+  // The etcd API logs in to NATS, which may be stalled, so a stop must not wait for it.
   const opening =
     apiListeners === null
       ? null
@@ -175,7 +175,7 @@ async function runNode(
   }
   void stopped.then(async () => {
     await companion?.beforeStop(node);
-    // The etcd API's open calls need the node. After them it hands over, drains and closes.
+    // The etcd API's open calls need the node. Only after them does the node transfer leadership, drain and close.
     if (api === null) void node.stop();
     else void within(API_DRAIN_MS, api.close()).then(() => node.stop());
   });
@@ -240,8 +240,8 @@ type Node = Pick<RunningNode, 'serving' | 'request' | 'isLearner' | 'stats'>;
 const BETWEEN_MS = 20;
 
 /**
- * Waits until a node has caught up with its cluster, so that the next one may be stopped.
- * Resolves when the node has caught up and all its connections to NATS work. Never, if the node ends first.
+ * Resolves when the node has caught up and all its NATS connections work, so that the next node may be stopped.
+ * Never resolves if the node stops first.
  */
 async function untilCaughtUp(node: Node, ports: NodePorts, { election_ticks, tick_ms }: NodeSettings): Promise<void> {
   await node.serving;
@@ -257,8 +257,8 @@ async function untilCaughtUp(node: Node, ports: NodePorts, { election_ticks, tic
 }
 
 /**
- * A voter has applied what its leader had committed when it asked, and that includes its promotion. A learner may not
- * read that way: it compares itself with the leader's last report.
+ * A voter has caught up when it completes a linearizable read that lists it as a voter. A learner may not make such a
+ * read, so it compares its index with the commit index that the leader last reported.
  */
 async function hasCaughtUp(node: Node, timeout_ms: number): Promise<boolean> {
   const isLearner = node.isLearner();

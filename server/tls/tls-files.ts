@@ -1,4 +1,4 @@
-/** Reads the certificate, key, authorities and revocations of a listener, and follows their renewal. */
+/** Reads a listener's certificate, key, CAs and CRL, reloads them on change, and checks client certificates. */
 import { constants, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -19,7 +19,7 @@ interface TlsSettings {
   readonly keyFile: string;
   readonly caFile: string | undefined;
   readonly crlFile?: string | undefined;
-  /** For errors; by default those of the client URLs. */
+  /** The flags that error messages name. The default is CLIENT_FLAGS. */
   readonly flags?: FlagNames;
   readonly protocol?: TlsProtocol;
   readonly allowed?: AllowedNames;
@@ -124,7 +124,7 @@ const authorityDates = ({ clientCa }: ListenerTls): readonly number[] => certifi
 
 export const TLS_CHECK_MS = 1_000;
 
-/** Looks at the files once a second, and at SIGHUP. */
+/** Checks the files for changes once a second, and at SIGHUP. */
 export function keepTlsCurrent(first: ListenerTls, renew: RenewTls, logger: Logger): void {
   const check = followTlsFiles(first, renew, logger);
   process.on('SIGHUP', () => void check());
@@ -174,14 +174,14 @@ function changeReader(files: TlsSettings, logger: Logger): () => Promise<Listene
       return tls;
     } catch (error) {
       failures++;
-      // A certificate and its key are replaced one after the other, so the first failure is no news.
+      // A certificate and its key are replaced one after the other, so one failure is expected.
       if (failures === 2) logger.warn('TLS reload failed; keeping the previous certificates', { reason: error });
       return undefined;
     }
   };
 }
 
-/** Undefined: any. */
+/** An undefined list allows any name. */
 interface AllowedNames {
   readonly commonNames?: readonly string[] | undefined;
   readonly hosts?: readonly string[] | undefined;
@@ -209,7 +209,7 @@ function clientCheck(
   };
 }
 
-/** A root is its own issuer. */
+/** A root is its own issuer, so the Set ends the loop there. */
 function chainOf(certificate: DetailedPeerCertificate): X509Certificate[] {
   const chain = new Set([certificate]);
   for (const { issuerCertificate } of chain) if (issuerCertificate) chain.add(issuerCertificate);

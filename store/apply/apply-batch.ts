@@ -123,7 +123,7 @@ function applyCommand(state: StoreState, index: number, command: Command, answer
   if (known !== null) return after(known, (result) => ({ result, record: null }));
   return after(execute({ state, pace, share: UNCOUNTED, tally: answer.tally, answer }, command), (executed): Step => {
     const result = answer.isGivenUp ? truncated(executed) : executed;
-    // The client logs in, and sends the same id again.
+    // These errors are not recorded, because the client logs in and retries with the same request id.
     const needsLogin = result.type === 'error' && (result.error === 'InvalidAuthToken' || result.error === 'UserEmpty');
     // A negative number, which only earlier versions logged, cannot be recorded.
     if (request === null || request.number < 0 || needsLogin) return { result, executed, command, record: null };

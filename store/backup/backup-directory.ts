@@ -74,8 +74,8 @@ export class FileBackupDirectory implements BackupDirectory {
 }
 
 /**
- * A backup's auth step is read from a few pages, and asynchronously, so that a hung directory blocks nothing. But
- * BoltReader reads synchronously. This error interrupts it for each page that must be loaded, and it then restarts.
+ * Interrupts the synchronous BoltReader when it needs a page that is not loaded. `readAuthStep` then loads the page
+ * asynchronously and starts again, so that a hung directory blocks nothing. Only a few pages are needed.
  */
 class NotLoaded extends Error {
   constructor(

@@ -10,7 +10,7 @@ import { replaceFile, temporaryName } from './replace-file.js';
 const ZEROS = new Uint8Array(1024 * 1024);
 
 export class FileDisk implements Disk {
-  /** The real path of the root, once the names that lead to it are synced. */
+  /** The real path of the root, once its parent directories are synced. */
   #durableRoot: string | undefined;
 
   constructor(private readonly root: string) {}

@@ -1,4 +1,4 @@
-/** What the stores are built on: files, and an ordered map of bytes. The symbols are injection tokens. */
+/** The ports that the stores are built on: `Disk` for files, and `Engine` for an ordered map of bytes. */
 
 /** Files below one data directory; paths are relative to it, with `/`. Errors carry node's `code` (ENOSPC, EIO, …). */
 export interface Disk {

@@ -37,11 +37,11 @@ interface View {
   readonly mark: Mark;
   readonly keys: number;
   readonly leases: number;
-  /** Whether the rows are free of what the compaction removes. */
+  /** Whether the last compaction's sweep has finished, so that no compacted rows remain. */
   readonly isSwept: boolean;
   readonly changeRows: Rows;
   readonly buckets: readonly Bucket[];
-  /** Until this is called, no later compaction removes from the key index what the view needs. */
+  /** Until this is called, later compactions remove nothing from the key index that the view needs. */
   readonly releaseIndex: () => void;
 }
 

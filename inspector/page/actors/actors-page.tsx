@@ -74,7 +74,7 @@ interface ProblemsProps {
 }
 
 function Problems({ view, member, problems }: ProblemsProps) {
-  // One of each kind comes first, so that three slow disks do not hide a slow client.
+  // Each actor's first problem comes first, so that three slow disks do not hide a slow client.
   const firsts = problems.filter((each) => each === problems.find(({ actor }) => actor === each.actor));
   const shown = [...new Set([...firsts, ...problems])].slice(0, problems_max);
   return (

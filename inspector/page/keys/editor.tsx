@@ -1,4 +1,4 @@
-/** Edits a draft and saves it. A refused save leaves the draft as it is. */
+/** The form that edits and saves a draft of a value. If the save is rejected, the draft is kept. */
 import { type KeyboardEvent, type ReactNode, useMemo, useState } from 'react';
 import { sizeText } from '../../../common/text/amounts.js';
 import type { WriteOutcome } from '../../keys/protocol.js';

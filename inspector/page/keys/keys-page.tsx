@@ -1,4 +1,4 @@
-/** The key browser's layout: the header, the search and tree, and the selected key. */
+/** The key browser's page: the header, the search and tree, and the selected key or the form for a new key. */
 import { useEffect, useRef, useState } from 'react';
 import { EMPTY } from '../../../common/base/bytes.js';
 import { counted } from '../../../common/text/amounts.js';

@@ -1,4 +1,4 @@
-/** The timeline's curves: the members' summaries over a time range, as SVG paths. */
+/** The timeline's graphics: the members' summaries over a time range as SVG paths, and their roles as bands. */
 import { clientRequestsOf } from './activity.js';
 import type { MemberHistory, RoleSpan, EventLog } from './event-log.js';
 import { knownMatch } from './member-status.js';

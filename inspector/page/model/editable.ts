@@ -6,7 +6,7 @@ import { fromText, hexPairs, toText } from '../../../common/base/bytes.js';
 import { sizeText } from '../../../common/text/amounts.js';
 import { rowsOf } from './value-formats.js';
 
-/** Beyond these, typing in a text area is too slow. */
+/** Above these sizes, typing in a text area is too slow. */
 const bytes_max = { text: 2 * 1024 * 1024, hex: 256 * 1024 };
 const BOM = '\ufeff';
 

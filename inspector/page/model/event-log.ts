@@ -10,7 +10,7 @@ export interface LoggedEvent {
   readonly at_ms: number;
   readonly member: string;
   readonly text: string;
-  /** `state`: how the page found the member. `membership`: a change of that, which is part of no incident. */
+  /** `state`: the first role that the page saw. `membership`: a membership change. Neither is part of an incident. */
   readonly kind?: 'state' | 'membership' | undefined;
 }
 /** The member's role from `at_ms` on. The role is '' while the member is silent. */
@@ -25,7 +25,7 @@ export interface SummaryPoint {
 }
 
 export interface MemberHistory {
-  /** When it last reported anything. */
+  /** The time of the member's last report. */
   readonly until_ms: number;
   readonly roles: readonly RoleSpan[];
   readonly summaries: readonly SummaryPoint[];
@@ -52,7 +52,7 @@ export interface EventLog {
 interface TrackedHistory {
   until_ms: number;
   roles: RoleSpan[];
-  /** The elections that the page saw it win. Maps the time of each to the text that says how long it took. */
+  /** The elections that the page saw the member win. Maps the time of each to the text that says how long it took. */
   wins: Map<number, string>;
   summaries: SummaryPoint[];
   /** The session ids of Raft actors, for one run of the member. */
@@ -139,7 +139,7 @@ export function createEventLog(): EventLog {
       if (!isFirst && !isRemoved)
         log(member, isReporting ? 'is reachable again' : 'is unreachable: down, paused or partitioned', at_ms);
       history.until_ms = Math.max(history.until_ms, at_ms);
-      // Its next reports will give its role.
+      // The role is unknown until the member reports again.
       if (!isReporting) history.roles.push({ at_ms, role: isRemoved ? 'removed' : '', term: termOf(history) });
     },
     suspend: () => members.forEach(suspend),

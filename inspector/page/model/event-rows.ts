@@ -1,15 +1,15 @@
-/** The rows of the list of events: the members' incidents, with what this page has seen of them. */
+/** The rows of the event list: the incidents from the members' logs, merged with the events that this page saw. */
 import { type Incident, WEIGHT } from '../../../doctor/incidents/incidents.js';
 import type { PastEvent } from '../../../doctor/rules/examination.js';
 import type { LoggedEvent } from './event-log.js';
 
-/** What the page sees this close to a line of an incident is part of that incident. */
+/** An event that the page sees within this time of an incident's line joins that incident. */
 const near_ms = 2_000;
 
 export type Line = LoggedEvent & Partial<PastEvent>;
 
 export interface Row extends Pick<Incident, 'at_ms' | 'text' | 'isWarning' | 'isOpen' | 'weight'> {
-  /** It stays the same while an incident gains lines. */
+  /** Stays the same while an incident gains lines. */
   readonly id: string;
   /** Oldest first. */
   readonly lines: readonly Line[];
@@ -29,7 +29,7 @@ export function rowsOf(incidents: readonly Incident[], seen: readonly LoggedEven
     const row = disruptions.findLast((each) => isNear(each) || each.events.some(isNear));
     const text = `${entry.member} ${entry.text}.`;
     if (row !== undefined && entry.kind === undefined) row.lines.push(entry);
-    // The first role that the page sees is no event, but a recording has nothing else to begin with.
+    // A member's first role is not an event. It is listed only without incidents, so that a recording has a start.
     else if (entry.kind !== 'state' || incidents.length === 0)
       alone.push({ at_ms: entry.at_ms, text, isWarning: false, isOpen: false, weight: WEIGHT.other, lines: [entry] });
   }

@@ -17,7 +17,7 @@ export function clockText(at_ms: number): string {
 export const timeText = (at_ms: number): string =>
   `${clockText(at_ms)}.${String(new Date(at_ms).getMilliseconds()).padStart(3, '0')}`;
 
-/** A time of day, after the date unless that is today's. */
+/** A time of day, preceded by the date unless that is today. */
 export function momentText(at_ms: number): string {
   const date = new Date(at_ms);
   if (date.toDateString() === new Date().toDateString()) return clockText(at_ms);

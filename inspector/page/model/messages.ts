@@ -33,7 +33,7 @@ const examined_max = 10_000;
 
 export interface Selection {
   readonly messages: readonly Message[];
-  /** Older ones were left out. */
+  /** Older messages were left out. */
   readonly isCut: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** The incidents that the members remember or this page has seen. Each opens to the lines behind it. */
+/** The list of incidents that the members have logged or this page has seen. Each row expands to its log lines. */
 import { useEffect, useMemo, useState } from 'react';
 import { counted } from '../../../common/text/amounts.js';
 import { incidentsIn, WEIGHT } from '../../../doctor/incidents/incidents.js';
@@ -55,7 +55,7 @@ export function EventList({ store, view }: { readonly store: PageStore; readonly
   );
 }
 
-/** Scrolls to the list, and lets the keyboard go on from there. */
+/** Scrolls to the list, and moves the keyboard focus there. */
 export function showEvents(): void {
   const list = document.getElementById('happened');
   list?.focus({ preventScroll: true });

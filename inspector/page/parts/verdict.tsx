@@ -39,7 +39,7 @@ export function Verdict({ view: { file, isLive, health, bytes } }: { readonly vi
   );
 }
 
-/** A cluster that is healthy now may have had a bad night. */
+/** Links to the last day's disruptions, which a healthy verdict would otherwise hide. */
 function RecentIncidents({ events }: { readonly events: Health['events'] }) {
   const incidents = useMemo(() => incidentsIn(events ?? []), [events]);
   const recent = incidents.filter((each) => each.weight >= WEIGHT.disruption && isRecent(each));

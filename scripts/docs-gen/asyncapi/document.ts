@@ -1,4 +1,4 @@
-/** Writes docs/reference/asyncapi.json. */
+/** Builds docs/reference/asyncapi.json, including the descriptions of the NATS headers. */
 import { readFileSync } from 'node:fs';
 import { field } from '../../../common/fields/field.js';
 import { limits } from '../../../common/limits.js';
