@@ -15,7 +15,7 @@ const NAME = new RegExp(`^[A-Za-z0-9_-]{1,${limits.name_length_max}}$`);
 /** A cluster's name is one token of a subject. */
 const NAME_RULE = '1 to 32 of the characters A-Z a-z 0-9 _ -';
 
-/** Throws InvalidArgument saying what would be right. */
+/** Throws InvalidArgument, with the rule in its message, if the name is not valid. */
 export function checkName(kind: 'cluster name' | 'member name', name: string): string {
   if (kind === 'member name') return checkMemberName(name);
   if (NAME.test(name)) return name;
@@ -42,7 +42,7 @@ export const isOperation = (name: unknown): name is Operation => OPERATION_SET.h
 /** Only the leader serves these on the cluster's subjects; see nats/client-api.ts for reads. */
 export const LEADER_ENDPOINTS: readonly Endpoint[] = [...servedBy('leader'), 'batch'];
 
-/** Of the leader's endpoints, a follower refuses these also when it is asked by name. */
+/** The leader's endpoints that a follower rejects even when it is addressed by name. */
 export const LEADER_ONLY: readonly Endpoint[] = [
   ...declarations
     .filter(
@@ -80,7 +80,7 @@ export const memberSubject = (cluster: string, member: string, endpoint: Endpoin
 /** No member has this name, so only a foreign wildcard subscription matches. */
 export const nobodySubject = (cluster: string): string => memberSubject(cluster, '.nobody', 'maintenance.status');
 
-/** A session: takes further messages for a stream, a large answer or a request in pieces, at the member that has it. */
+/** A session's subject at one member: for further messages of a stream, a large answer or a request in pieces. */
 export const watchSubject = (cluster: string, member: string, session: string): string =>
   `${memberPrefix(cluster, member)}watch.${session}`;
 
@@ -154,10 +154,10 @@ export const joinSubject = (cluster: string, route: JoinRoute): string => `_quor
 /** Members exchange client URLs here. It is a separate subject so that earlier versions do not receive them. */
 export const addressesSubject = (cluster: string, id: MemberId): string => `_quorate.${cluster}.addresses.${hex16(id)}`;
 
-/** The same for the hashes of their states. */
+/** Like `addressesSubject`, for state hashes. */
 export const hashesSubject = (cluster: string, id: MemberId): string => `_quorate.${cluster}.hashes.${hex16(id)}`;
 
-/** The same for the reports of their backup schedules. */
+/** Like `addressesSubject`, for reports of the backup schedule. */
 export const backupsSubject = (cluster: string, id: MemberId): string => `_quorate.${cluster}.backups.${hex16(id)}`;
 
 /** A connection sends itself a message here to check that it works. */
@@ -171,19 +171,19 @@ export const etcdApiInbox = (cluster: string): string => `_quorate.${cluster}.do
 
 /**
  * Whether a node may publish an answer to this subject. NATS does not check the reply subject of a message, so without
- * this a client could have a node publish what the client itself may not: events, frames between members, requests.
+ * this a client could make a node publish what the client itself may not: events, frames between members, requests.
  */
 export function takesAnswers(cluster: string, reply: string): boolean {
   if (reply.startsWith(`${etcdApiInbox(cluster)}.`)) return true;
   return !['$', '_quorate.', `${cluster}.`].some((prefix) => reply.startsWith(prefix));
 }
 
-/** Nodes with NATS servers of their own tell each other their peer URLs here. */
+/** Nodes with embedded NATS servers exchange their peer URLs here. */
 export const greetingsSubject = (cluster: string): string => `_quorate.${cluster}.greetings`;
 
 /** NATS has replaced the reply subject of a request that came through another account's import. */
 export const isImported = (reply: string): boolean => reply.startsWith('_R_.');
 
-/** While a node starts, it asks under a subject of its own which cluster serves under its name. */
+/** Whether `reply` is the inbox with which a starting node asks which cluster serves under its name. */
 export const isDiscoveryInbox = (cluster: string, reply: string): boolean =>
   reply.startsWith(`_quorate.${cluster}.probe.`);

@@ -1,4 +1,4 @@
-/** How big the log's files are: the product's sizes, or small ones for tests. */
+/** The sizes of the Raft log's segment files, and how far they are preallocated. Tests use smaller sizes. */
 import { limits } from '../../common/limits.js';
 
 export interface LogOptions {
@@ -31,5 +31,5 @@ const LARGE_BATCHES_AHEAD = 4;
 export const holeAhead = (batch_bytes: number, { allocation_bytes, segment_bytes }: LogOptions): number =>
   batch_bytes > allocation_bytes / 2 ? Math.min(segment_bytes, LARGE_BATCHES_AHEAD * batch_bytes) : 0;
 
-/** The file grows when less than this share of that space is left. A batch that does not fit costs a second sync. */
+/** The file grows when less than this share of `spaceAhead` is left. A batch that does not fit costs a second sync. */
 export const RESERVE_SHARE = 1 / 8;

@@ -152,7 +152,7 @@ export class RaftLog implements LogStore {
 
   /** [safety] Appends an empty batch, so that a flipped bit in the last real one is damage, not a torn tail. */
   async close(): Promise<void> {
-    // Waits for earlier operations. Their callers get their failure.
+    // Waits for earlier operations. If one fails, its own caller gets the error.
     await this.#inTurn('close', () => Promise.resolve()).catch(() => undefined);
     try {
       if (this.#failure === null && this.#file !== null) await this.#inTurn('close', () => this.#append([]));
@@ -165,7 +165,7 @@ export class RaftLog implements LogStore {
   }
 
   /**
-   * Runs operations one at a time. The log writer never has two under way, so each of its operations begins at once.
+   * Runs operations one at a time. The `log` actor never overlaps its operations, so each of them begins at once.
    * [safety] After a failed write or sync nothing is known about the file: every later call fails with the same error,
    * and no sync is tried again, until the log is closed and read anew.
    */

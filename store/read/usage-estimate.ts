@@ -145,7 +145,7 @@ function stratumOf(prefix: string, group: readonly Sample[], isOld: boolean): St
   return { prefix, isOld, records, keyAt, read: { records: 0, bytes: 0 } };
 }
 
-/** Multiples of it stay evenly spread however early the reading stops, and match no pattern of puts and deletes. */
+/** Its multiples spread the samples evenly even if reading stops early, and match no pattern of puts and deletes. */
 const GOLDEN_RATIO = 0.618_033_988_75;
 
 /** Reads from each stratum in turn. The records are chosen first, because writes change histories in place. */
@@ -163,7 +163,7 @@ async function readSizes(engine: StoreState['engine'], strata: readonly Stratum[
     const portion = chosen.splice(0, READS_AT_ONCE);
     const records = await engine.getMany(portion.map(({ key }) => key));
     for (const [at, { read }] of portion.entries()) {
-      // A compaction may have removed it meanwhile.
+      // A compaction may have removed the record meanwhile.
       const length = records[at]?.length ?? 0;
       read.records += Math.sign(length);
       read.bytes += length;

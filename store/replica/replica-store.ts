@@ -38,11 +38,11 @@ interface ReplicaStoreOptions {
   readonly history_bytes?: number;
 }
 
-/** A new copy, beside the state that serves. */
+/** A new copy that is being written while the current state still serves reads. */
 interface Copy {
   /** The keys must ascend, across all calls. */
   add(kvs: readonly KeyValue[]): Promise<void>;
-  /** Makes the copy the state that serves, atomically and durably. */
+  /** Replaces the current state with the copy, atomically and durably. */
   finish(): Promise<void>;
   /** Does nothing after `finish`. */
   abort(): Promise<void>;
@@ -112,7 +112,7 @@ export class ReplicaStore {
         throw new DamagedError([...findings, `${copy.directory} ${gap}`].join('; '));
       });
       if (this.#store.copied_revision === undefined) throw new DamagedError(`${copy.directory} is empty`);
-      // Until a new copy is whole, the old one serves those of its keys that are still wanted.
+      // Until a new copy is complete, the old copy serves the keys that are still within the replica's prefixes.
       this.#held = sharedRanges(this.#prefixes, copy.prefixes);
       if (copy.prefixes.join() !== this.#prefixes.join()) this.lost = 'the stored copy was made for different prefixes';
     } catch (error) {
@@ -128,7 +128,7 @@ export class ReplicaStore {
     return this.#store;
   }
 
-  /** The keys that the copy can answer for. */
+  /** The key ranges that the copy can serve. */
   get held(): readonly KeyRange[] {
     return this.#held;
   }
@@ -142,7 +142,7 @@ export class ReplicaStore {
     return this.hasCopy && this.lost === null;
   }
 
-  /** The cluster of the last copy. It outlasts damage and a change of prefixes. */
+  /** The cluster that the last copy came from. It stays set after damage or a change of prefixes. */
   get cluster(): ClusterId | null {
     return this.#cluster;
   }
@@ -194,7 +194,7 @@ export class ReplicaStore {
 
   /* ---- a new copy ------------------------------------------------------------------------------------------------ */
 
-  /** Removes an earlier unfinished copy. `replaced` is the cluster whose copy may be replaced by another cluster's. */
+  /** Removes an earlier unfinished copy. To switch clusters, pass the current cluster's id as `replaced`. */
   beginCopy(cluster: ClusterId, revision: number, replaced?: ClusterId | null, timeline = 0): Promise<Copy> {
     return this.#inTurn(async () => {
       this.#requireSuccessor(cluster, revision, replaced);
@@ -256,7 +256,7 @@ export class ReplicaStore {
 
   /**
    * Makes the store writable after a failed write, or throws. The flushed state moves to a new directory, with its
-   * history. Closing and opening it would need less space, but would end all reads if the disk were still full.
+   * history. Reopening in place would need less space, but would stop all reads if the disk were still full.
    */
   recover(): Promise<void> {
     return this.#inTurn(async () => {
@@ -341,8 +341,8 @@ const COUNTERS = 2 ** 21;
  */
 class CopyWriter {
   /**
-   * The next position in each revision, since its keys need distinct ones. Revisions that share a counter just skip
-   * positions. Most keys get position 0, which takes the least space in the key index.
+   * The next sub-revision of each revision, since its keys need distinct ones. Revisions that share a counter just skip
+   * numbers. Most keys get sub-revision 0, which takes the least space in the key index.
    */
   readonly #positions = new Uint32Array(COUNTERS);
   readonly #records = { records: 0, record_bytes: 0 };

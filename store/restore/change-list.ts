@@ -24,7 +24,7 @@ type Span = readonly [from: number, to: number, depth: number];
 
 export class ChangeList {
   #keys = Buffer.allocUnsafe(1024);
-  /** The offset of each key, and so the end of the previous one. Kept apart so that sorting reads less memory. */
+  /** The offset of each key, which is also the previous key's end. Not in `#rows`, so sorting reads less memory. */
   #starts = new Uint32Array(64);
   #rows = new Float64Array(64 * COLUMNS);
   #count = 0;

@@ -1,6 +1,6 @@
 /**
  * The layout of the engine's keys: one character names the kind, then big-endian numbers, so that the engine's
- * order is ours.
+ * byte order is also numeric order.
  *
  *     a <lease:8> <key>         attachment of a key to a lease (lease-table.ts)
  *     j <to:8>                  journal: one batch, as a link of the chain, and the keys it changed (index-journal.ts)
@@ -12,7 +12,7 @@
  *     q <to:8>                  request records of one batch (request-dedup.ts)
  *     r <main:8> <sub:4>        revision: the record of one change of one key (revision-record.ts)
  *     t <number:8>              timeline: its id and its first revision (timeline-table.ts)
- *     u <kind> <name>           users and roles (auth-notes.ts)
+ *     u <kind> <name>           users and roles (auth-table.ts)
  */
 import { putUint64, takeUint32, takeUint64 } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';
@@ -29,7 +29,7 @@ export const timelinePrefix = 't';
 export const authPrefix = 'u';
 type Prefix = 'a' | 'j' | 'k' | 'l' | 'm' | 'n' | 'q' | 'r' | 't' | 'u';
 
-/** Where a key has its number or lease and its part, and its length without and with a part. */
+/** The offsets of a key's number (or lease id) and part, and the key's length without and with a part. */
 export const keyLayout = { numberAt: 1, partAt: 9, bytes: 9, bytesWithPart: 13 } as const;
 
 /** `<prefix> <number:8>` */
@@ -72,7 +72,7 @@ export function partOfKey(key: Uint8Array): number {
   return takeUint32(key, keyLayout.partAt);
 }
 
-/** Where everything with this prefix begins and ends. */
+/** The key range of all rows with this prefix. */
 export function prefixRange(prefix: Prefix): readonly [from: Uint8Array, to: Uint8Array] {
   const byte = prefix.charCodeAt(0);
   return [Uint8Array.of(byte), Uint8Array.of(byte + 1)];

@@ -82,7 +82,7 @@ async function withScratch<T>(engines: EngineFactory, name: string, use: (engine
   try {
     return await use(engine);
   } finally {
-    // Its content no longer matters.
+    // A failed close does not matter, because the engine is destroyed next.
     await engine.close().catch(() => undefined);
     await engines.destroy(`${STORE}/${name}`);
   }
@@ -129,7 +129,7 @@ async function chooseStore(job: Job): Promise<string> {
   return isBetter(await outcomeOf(store + KEPT), await outcomeOf(store)) ? store + KEPT : store;
 }
 
-/** What was found in a store. `complete_revision` is the revision of the result, or -1 if that has losses. */
+/** What was found in a store. `complete_revision` is the revision of the result, or -1 if it has losses. */
 type Outcome = FoundState & { readonly complete_revision: number };
 
 function isBetter(one: Outcome, other: Outcome): boolean {
@@ -176,7 +176,7 @@ async function chooseStart(rows: RowVersions, all: FoundState, files: StoreFiles
   const logged = await findState(rows, files.logged_sequence);
   if (isContinued(logged)) return { ...logged.mark, found: logged, isExact: false };
   const found = await findState(rows, Infinity);
-  // Each revision takes an entry. Without any link, the store's position is unknown, and the whole log is applied.
+  // Each revision takes a log entry. Without a journal link, the applied index is unknown: apply the whole log.
   const index = found.mark.index === 0 ? 0 : found.mark.index + found.later_revisions;
   return { found, index, revision: found.last_revision, isExact: false };
 }
@@ -185,8 +185,8 @@ const lacksBackup = ({ mark }: FoundState, log: FoundLog): boolean =>
   log.followsBackup && mark.revision === EMPTY_MARK.revision && mark.index === 0;
 
 /**
- * A blob from before the compaction may belong to a deleted key. Such blobs are used only if the data files are
- * damaged, and lack about as many records.
+ * Adds the orphaned blobs as rows. A blob from before the compaction may belong to a deleted key, so such blobs are
+ * used only if the data files are damaged and lack about as many records.
  */
 async function addOrphans(rows: RowVersions, { mark, missing_records }: FoundState, files: StoreFiles) {
   const areDataFilesIntact = files.logged_sequence < Infinity && files.intact_sequence === files.logged_sequence;

@@ -16,7 +16,7 @@ import { bytesInUse, recountRecords } from './usage.js';
 const BYTES_BETWEEN_SIZES = 1024 * 1024;
 const MS_BETWEEN_SIZES = 10_000;
 
-/** A rewrite copies all live data. It waits until the free space reaches `bytes`, and `share` of the live data. */
+/** Reclaiming space rewrites all live data, so it waits until both `bytes` and `share` of the live size are free. */
 const WORTH_RECLAIMING = { share: 1 / 2, bytes: limits.free_bytes_before_reclaim };
 const WORTH_RECLAIMING_AT_QUOTA = { share: 1 / 16, bytes: 128 * 1024 };
 
@@ -117,7 +117,7 @@ async function measure(state: StoreState, work: BackgroundWork, clock: Clock): P
   work.stuck_bytes = Math.min(work.stuck_bytes, free_bytes, isStale ? used_bytes * OVERHEAD_SHARE_MAX : Infinity);
 }
 
-/** Pages take turns with flushes: smaller ones would fall behind heavy writes, and leave a long journal to replay. */
+/** Index pages alternate with flushes. Smaller pages would fall behind heavy writes, leaving a long journal. */
 const PAGE_BYTES = 256 * 1024;
 const KEYS_PER_STEP = 100;
 

@@ -16,7 +16,7 @@ export const PUT_RECORD_BYTES = ROW_BYTES + recordLayout.putHead;
 
 export class PrefixCounts {
   readonly #byPattern: ReadonlyMap<string, Counters>;
-  /** Prefixes share a counter although many counters are free again. Only a recount can separate them. */
+  /** Set when prefixes share the `OTHERS` counter although many counters are free. Only a recount separates them. */
   needsRecount = false;
   /** The bytes of all keys' put records. They are counted only while there is a rule. */
   put_bytes = 0;
@@ -87,17 +87,17 @@ export class PrefixCounts {
   }
 }
 
-/** While the shared counter exists, no prefix gets a new one, because its older records may be in the shared one. */
+/** While `OTHERS` exists, no prefix gets a new counter, because its older records may be counted in `OTHERS`. */
 function counterName(counters: Counters, key: Uint8Array, length: number): string {
   const prefix = readLatin1(key, 0, Math.min(length, NAME_BYTES_MAX));
   return (counters.size < SCOPES_PER_RULE_MAX && !counters.has(OTHERS)) || counters.has(prefix) ? prefix : OTHERS;
 }
 
-/** The counts of the applied state. Those of the old rules serve until the new prefixes are counted. */
+/** The counts of the applied state. After the rules change, the old counts are used until the recount is done. */
 export class PrefixSizes {
   wanted = new LimitRules([]);
   current = new PrefixCounts(this.wanted);
-  /** The count that is under way. */
+  /** The recount in progress. */
   next: PrefixCounts | null = null;
 
   get isCountDue(): boolean {

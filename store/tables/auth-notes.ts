@@ -1,5 +1,5 @@
 /**
- * What a member notes about callers as it applies the log. Earlier versions note nothing and overlook the rows, so
+ * Facts about callers that a member records as it applies the log. Earlier versions neither write nor read the rows, so
  * members may differ. [safety] The notes are in no hash, and no command's result depends on them.
  *
  *     n d                       the last `auth disable`: its log index and auth revision, as JSON

@@ -5,7 +5,7 @@
 import { check } from '../../common/base/assertions.js';
 
 export class ClientRequests<Request extends { readonly number: number }> {
-  /** From `#first` on, in the order of their numbers. The slots before it are empty. */
+  /** Requests sorted by number, from `#first` on. The slots before `#first` are empty. */
   #rising: (Request | undefined)[] = [];
   #first = 0;
   /** The requests that arrived after one with a higher number. */

@@ -1,5 +1,5 @@
 /**
- * The leases as applied: each with its TTL, its last checkpoint and its attached keys (B-51).
+ * The leases as applied: each with its TTL, its last checkpoint and its attached keys (B-51). Also an index of locks.
  *
  *     l <id:8>                  lease: ttl:8 | remaining:8
  *     a <id:8> <key>            attachment: that key is attached to that lease
@@ -17,7 +17,7 @@ import { asBuffer, fromLatin1, readLatin1 } from '../rows/bytes.js';
 import { attachmentPrefix, leaseKey, leasePrefix, prefixRange } from '../rows/keys.js';
 import { PAGE_BYTES, type Pages, type ReplicatedTable, ROW_BYTES, type TableFlush } from './replicated-table.js';
 
-/** A key that went from one lease to another; 0 is none. */
+/** A key's move from one lease to another; 0 means no lease. */
 export interface Move {
   readonly from: bigint;
   readonly to: bigint;
@@ -63,7 +63,7 @@ export class LeaseTable implements ReplicatedTable {
 
   readonly get = (id: bigint): Lease | undefined => this.#leases.get(id);
   readonly all = (): Iterable<Lease> => this.#leases.values();
-  /** 0 for none. */
+  /** 0 if the key has no lease. */
   readonly leaseOf = (key: string): bigint => (this.#byKey.size === 0 ? 0n : (this.#byKey.get(key) ?? 0n));
 
   /** The lease's keys at the time of the call, sorted and in slices. The clone is cheap: it copies on write. */
@@ -101,14 +101,14 @@ export class LeaseTable implements ReplicatedTable {
     return this.size * lease + attached + this.locks.keys * contender;
   }
 
-  /** Makes, changes or ends a lease. */
+  /** Creates or updates a lease, or deletes it if `after` is null. */
   set(id: bigint, after: Lease | null): void {
     this.changes.push({ id, before: this.get(id) ?? null, after });
     if (after === null) this.#leases.delete(id);
     else this.#leases.set(id, after);
   }
 
-  /** The attachment is flushed with the key's change (`moveWrites`), because one command may move very many. */
+  /** The attachment is flushed with the key's change (`moveWrites`), because one command may move very many keys. */
   move(key: string, to: bigint, is_loaded = false): void {
     const from = this.#byKey.get(key);
     if (from !== undefined) this.#detach(key, from);
@@ -227,13 +227,13 @@ class LockIndex {
 
   constructor(private readonly now_ms: () => number) {}
 
-  /** In the order of the names. The index may change between two steps. */
+  /** Yields the locks whose names begin with `prefix`, sorted by name. The index may change between two steps. */
   *below(prefix: string): Iterable<readonly [name: string, queue: SeenQueue]> {
     let pair = this.#queues.getPairOrNextHigher(prefix);
     for (; pair?.[0].startsWith(prefix); pair = this.#queues.nextHigherPair(pair[0])) yield pair;
   }
 
-  /** A key that moves to another lease keeps its place. */
+  /** A key that moves to another lease keeps its position in the queue. */
   attach(key: string, lease: bigint, ttl_ms: number | undefined, is_loaded: boolean): void {
     const found = readLockKey(key, lease);
     if (found === undefined) return;

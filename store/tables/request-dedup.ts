@@ -34,7 +34,7 @@ export interface RequestRecord {
 
 /** A record in memory. */
 interface Remembered extends Omit<RequestRecord, 'result'> {
-  /** Null once it is only in the engine. */
+  /** Null once the result is evicted from memory. It is then read from the engine. */
   result: RecordedResult | null;
   /** 0 for a result that is a number. */
   readonly result_bytes: number;

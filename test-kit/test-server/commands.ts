@@ -1,4 +1,4 @@
-/** The control requests, by path. */
+/** The test server's control requests, by URL path: faults, virtual time, endpoints and leases. */
 import type { TimeToLiveResponse } from '../../client/lease-types.js';
 import type { CallOptions, Client } from '../../client/types.js';
 import { limits } from '../../common/limits.js';
@@ -102,7 +102,7 @@ const endpoint = change({ name, port: port.kind }, async (served, values, hosts)
   return { url: opened.url };
 });
 
-/** The answer names the host, since `leader` soon means another one. */
+/** Injects a fault. The response names the host, because the target `leader` may soon mean another member. */
 function hit<T extends Host>(host: T, fault: (host: T) => void): object {
   fault(host);
   return { target: host.name };

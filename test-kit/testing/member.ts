@@ -32,7 +32,7 @@ import { MemoryCopyFiles } from './simulated/memory-copy-files.js';
 import { stillVitals } from './simulated/still-vitals.js';
 import type { Fault, MemberStatus } from './types.js';
 
-/** Small files, because they lie in memory. */
+/** Small files, because they are kept in memory. */
 const LOG_FILES = { segment_bytes: 1024 * 1024, allocation_bytes: 64 * 1024 };
 const NO_LOCK = { acquire: () => Promise.resolve(), release: () => Promise.resolve() };
 
@@ -40,7 +40,7 @@ const NO_LOCK = { acquire: () => Promise.resolve(), release: () => Promise.resol
 export const defaultSettings = (name: string, initial_members: readonly string[]): NodeSettings => ({
   ...nodeSettings(resolveOptions(serveOptions, { flags: { name }, environment: {} })),
   initial_members,
-  // A real node lowers this if it has little memory. A test must run alike on every machine.
+  // A real node lowers this if it has little memory. A test must behave the same on every machine.
   log_bytes_max: limits.log_bytes_max,
 });
 
@@ -49,7 +49,7 @@ interface MemoryPorts extends NodePorts {
   readonly clientApi: MemoryClientApi;
 }
 
-/** Ports beside a member's own, or in their place. It is called at each start. */
+/** Returns ports that add to a member's ports or replace them. Called each time the member starts. */
 export type MorePorts = (own: NodePorts, name: string) => Partial<NodePorts>;
 
 interface MemberParts {
@@ -63,9 +63,9 @@ interface MemberParts {
 }
 
 export class Member extends Host {
-  /** Null while it is down. */
+  /** Null while the member is down. */
   node: RunningNode | null = null;
-  /** Signs its cluster's tokens; null until it has joined. */
+  /** Signs the cluster's tokens; null until the member has joined. */
   sign: Sign | null = null;
   #ports: MemoryPorts | null = null;
   #revisionAtKill = 0;
@@ -84,12 +84,12 @@ export class Member extends Host {
     return this.#ports?.clientApi.hasSessions === true;
   }
 
-  /** Outlasts a kill: a leader may have answered a write that no other member yet knows to be committed. */
+  /** Survives a kill: a leader may have acknowledged a write that no other member yet knows to be committed. */
   get highestRevision(): number {
     return Math.max(this.#revisionAtKill, this.#ports?.kv.applied_revision ?? 0);
   }
 
-  /** The voters' names, as far as it knows; the first members' while its Raft does not run. */
+  /** The voters' names as this member knows them, or the initial members while its Raft actor is not running. */
   voters(): readonly string[] {
     const raft = this.node === null ? undefined : raftNow(this.node.system);
     if (raft === undefined) return this.parts.settings.initial_members;
@@ -113,7 +113,7 @@ export class Member extends Host {
     return this.#disk.pace.sync_ms > 0 ? [...super.faults(), 'slow disk'] : super.faults();
   }
 
-  /** A power loss that keeps nothing of what was not synced. */
+  /** Simulates a power loss: everything that was not synced is lost. */
   override kill(): void {
     super.kill();
     this.#revisionAtKill = this.highestRevision;
@@ -159,7 +159,7 @@ export class Member extends Host {
     });
   }
 
-  /** A node flushes at its next tick, which may never come. Its sizes and its quota would lag until then. */
+  /** Flushes when idle. A node flushes at its next tick, which may never come, so its sizes and quota would lag. */
   #newStore(clock: Clock): MvccStore {
     const store = new MvccStore(this.#engines, clock);
     const apply = store.apply.bind(store);
@@ -207,7 +207,7 @@ export class Member extends Host {
 }
 
 /**
- * A member's timers up to this length only batch or pace work: commit notices, watch events, compaction. They end as
+ * A member's timers up to this length only batch or pace work: commit notices, watch events, compaction. They fire as
  * soon as nothing else is due, or an event would never reach its watcher while time stands still.
  */
 const PACING_MS_MAX = limits.watch_rest_ms_max;
@@ -218,9 +218,9 @@ interface Ticks {
   readonly next_ms: () => number;
 }
 
-/** Adapts a member's timers to a time that stands still, or that leaps. */
+/** Adapts a member's timers to virtual time, which stands still or jumps ahead. */
 function memberClock(clock: Clock, incarnation: Incarnation, scheduler: Scheduler, ticks: Ticks): Clock {
-  /** The callback of a timer that ends early sees the time at which it was due. */
+  /** The callback of a timer that fires early sees the time at which it was due. */
   let ahead_ms = 0;
   const setEarlyTimeout = (run: () => void, delay_ms: number): (() => void) => {
     let isCancelled = false;

@@ -1,17 +1,17 @@
 /**
- * Runs a world by itself. Work that is due now runs at once. Only when none is left does time move, and only while a
- * goal or a caller waits for it.
+ * Drives a simulated world. Work that is due runs at once. Virtual time advances only when no work is due, and only
+ * while a goal or a caller waits for it.
  */
 import { MessageChannel } from 'node:worker_threads';
 import { createWorld, type World } from './simulated/world.js';
 
-/** Counted, not timed, so that a seed repeats where the real event loop gets its turns. */
+/** Counts rather than durations, so that a given seed always yields to the real event loop at the same points. */
 const STEPS_PER_ROUND = 1_000;
 const ROUNDS_PER_TURN = 500;
-/** Outside timers follow in steps this long at most, so that a timer set after an `await` is not much late. */
+/** Timers outside the world advance in steps of at most this, so that a timer set after an `await` is barely late. */
 const FOLLOW_STEP_MS = 10;
 
-/** Moves time until a moment, or until a condition holds. */
+/** A request to advance time until `until_ms`, or until a condition holds. */
 interface Goal {
   readonly until_ms: number;
   readonly isReached: (() => boolean) | undefined;
@@ -24,7 +24,7 @@ export class Scheduler {
   readonly goals = new Set<Goal>();
   /** Whether time must move although there is no goal. */
   needsTime = (): boolean => false;
-  /** Moves outside timers by whole milliseconds. */
+  /** Advances timers outside the world, such as a test's mock timers, by whole milliseconds. */
   follower: ((elapsed_ms: number) => unknown) | undefined;
   /** Batches of steps so far; microtasks run between them. */
   rounds = 0;
@@ -35,7 +35,7 @@ export class Scheduler {
   #isWoken = false;
   #owesTurn = false;
 
-  /** `onFailure` gets the errors that no goal is there to be rejected with. */
+  /** `onFailure` receives the errors that occur while there is no goal to reject. */
   constructor(
     seed: number,
     private readonly onFailure: (error: unknown) => void,
@@ -64,7 +64,7 @@ export class Scheduler {
     return () => void this.#whenIdle.delete(work);
   }
 
-  /** Outside code has run, and may go on in a `setImmediate`. */
+  /** Gives the real event loop a turn before time advances: outside code may continue in a `setImmediate`. */
   turnBeforeMoving(): void {
     this.#owesTurn = true;
   }
@@ -82,7 +82,7 @@ export class Scheduler {
         await this.#loop.microtasks();
         this.rounds++;
         try {
-          // Endless work must not hold these back for ever.
+          // Endless work must not starve the `whenIdle` callbacks.
           if (left === 1) this.#releaseIdleWork();
           const worked = this.#endReachedGoals() || this.#runDue() || this.#releaseIdleWork();
           if (!worked && this.#owesTurn) break;

@@ -43,13 +43,13 @@ export class BatchResponses {
   private readonly getsOneResponse: boolean;
   private sentDone = false;
   private readonly held: number[] = [];
-  /** The requests whose answers have left. */
+  /** The numbers of the requests whose answers have been sent. */
   private readonly answered: number[] = [];
 
   constructor(
     private readonly message: RequestMessage,
     private readonly encoding: Encoding,
-    /** Answers that are still to come. */
+    /** The number of answers that are still to come. */
     private left: number,
     private readonly operations: ReadonlyMap<number, Operation>,
     private readonly outbound: Outbound,
@@ -88,19 +88,19 @@ export class BatchResponses {
     });
   }
 
-  /** A request is worth waiting for if no other member could serve it, or if a copy would cost much. */
+  /** Sends a progress notice. Waiting pays off if only this member can serve the request, or if a retry is costly. */
   reportProgress(isSlow: boolean, isBusy: boolean): void {
     const { term, body } = this.message;
     const isWorthWaiting = term !== null || body.length >= PIECE_BYTES_MIN || isBusy;
     if (this.in_flight === 0 && !(isSlow && isWorthWaiting)) return;
     const answered = new Set(this.answered);
     const open = [...this.operations.keys()].filter((number) => !answered.has(number));
-    // Clients up to 0.4.0 know only `held`. It stops their probes, so it is only for answers that wait for the link.
+    // Clients up to 0.4.0 know only `held`, which stops their probes. So it is set only while answers await the link.
     const notice = isSlow && this.in_flight > 0 ? { open, held: open } : { open };
     this.message.reply(encodeNotice(notice, this.encoding), NO_HEADERS);
   }
 
-  /** There is nothing to answer. */
+  /** Ends an empty batch. */
   end(): void {
     this.sendReady(true);
   }
@@ -117,7 +117,7 @@ export class BatchResponses {
     });
   }
 
-  /** Nothing follows what is sent now. */
+  /** Whether the next message is the batch's last. */
   private isLast(): boolean {
     return this.left === 0 && this.in_flight === 0 && this.paced.length === 0;
   }
@@ -181,7 +181,7 @@ export class BatchResponses {
     }
   }
 
-  /** If not all answers can be sent, the small ones still are. */
+  /** If the answers cannot all be sent, the large ones are shortened and the small ones are sent unchanged. */
   private encodeReady(answers: readonly BatchAnswer[], done: boolean): readonly Uint8Array[] {
     const whole = this.encode(answers, done);
     const reason = whyHeldBack(whole, this.outbound);

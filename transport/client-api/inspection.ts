@@ -32,7 +32,7 @@ export function openInspection(options: RequestHandlerOptions, sessions: Session
   };
   const listener = options.handlers.inspecting(stream, request, principalIn(message));
   session.begin({
-    // What arrives is another subscriber's confirmation of a frame: the stream takes no requests.
+    // The stream takes no requests. Any message here is another subscriber's confirmation of a frame.
     receive: () => undefined,
     gone: () => {
       session.end();

@@ -1,8 +1,8 @@
 /**
- * Passes each message on to be decoded: at once, or through the request queue while that has no time for it.
+ * Passes each client message on to be decoded: at once, or through the request queue when the node is busy.
  *
- * [safety] One sender's writes reach the lane of writes in their order. So while an urgent one waits here, such as a
- * registration, the later ones wait behind it.
+ * [safety] One sender's writes reach the write lane in order. So while an urgent write waits here, such as a
+ * registration, that sender's later writes wait behind it.
  */
 import type { TimeLimit } from '../../common/api/deadline.js';
 import type { QuorateError } from '../../common/api/errors.js';
@@ -23,7 +23,7 @@ import type { RejectedRequest } from './failure.js';
 const READS: Lane = { kind: 'read' };
 const URGENT_WRITES: Lane = { kind: 'urgent' };
 const KEY_WRITES: ReadonlySet<Endpoint> = new Set(['kv.put', 'kv.delete', 'kv.txn']);
-/** A larger message is not looked into to find out whether it is urgent. */
+/** A larger message is not inspected to find out whether it is urgent. */
 const URGENT_BYTES_MAX = 16 * 1024;
 
 /** All that is needed to send an error. It does not keep the message's body in memory. */
@@ -92,7 +92,7 @@ export class Intake {
     else decode(arrival);
   }
 
-  /** The queue would shed the request anyway, after it has cost more. */
+  /** Rejects a request that the queue would shed later anyway, at a higher cost. */
   #shedAtOnce(arrival: Arrival, { client, deadline_ms }: Caller): void {
     this.parts.open.begin();
     this.parts.queue.shedAtOnce({ deadline_ms, bytes: 0, reject: this.#rejecter(arrival, client) });
@@ -114,12 +114,12 @@ export class Intake {
     return { client, sender, deadline_ms, isPublisher, bytes, run, reject: this.#rejecter(arrival, client) };
   }
 
-  /** A method of its own, because closures that are made in one scope keep each other's variables alive. */
+  /** A separate method: closures of one scope share their variables, so the result would keep the body in memory. */
   #rejecter({ message, arrived_ms }: Arrival, origin: Origin): (error: QuorateError) => void {
     const { endpoint, tally, reply, body } = message;
     const encoding = encodingOf(body);
     return (given) => {
-      // This error would end a client's watchers. After the plain one it opens its stream elsewhere.
+      // OVERLOADED would end the client's watchers. After QUEUE_FULL, the client opens its stream at another member.
       const error = given === OVERLOADED && endpoint === 'watch.create' ? QUEUE_FULL : given;
       this.parts.reject({ endpoint, tally, reply }, error, encoding, { origin, arrived_ms });
       this.parts.open.end();

@@ -28,13 +28,13 @@ const PAIR_BYTES = 64;
 export interface LargeAnswer {
   readonly message: RequestMessage;
   readonly encoding: Encoding;
-  /** Fields to encode, or encoded bytes. Bytes are never refused. */
+  /** Fields to encode, or encoded bytes. Encoded bytes are never rejected. */
   readonly body: LateFields | Uint8Array;
   /** The approximate size of its keys and values. */
   readonly weight: number;
   /** How many pairs `body` holds as objects. */
   readonly pairs: number;
-  /** It is all that was kept of a write's answer, which may still be on its way whole. */
+  /** All that was kept of a write's answer. The full answer to an earlier attempt may still be in flight. */
   readonly isTruncated?: boolean;
   /** Called if the answer cannot be sent; the caller sends a short one instead. */
   refuse(why: QuorateError): void;
@@ -48,7 +48,7 @@ export function pieceBytes(message: RequestMessage, max_payload: number): number
   return Math.min(messageBytes(max_payload), its_own) - HEADER_BYTES;
 }
 
-/** The largest body that goes whole. A client that takes no pieces gets all that the server allows. */
+/** The largest body that is sent unsplit. For a client that takes no pieces, only `max_payload` limits it. */
 export const wholeBytes = (message: RequestMessage, max_payload: number): number =>
   takesPieces(message) ? pieceBytes(message, max_payload) : max_payload - HEADER_BYTES;
 
@@ -77,7 +77,7 @@ export class LargeResponses {
     this.#readers = new Readers(options.clock);
   }
 
-  /** Counts answers that are not large against the link. False: they must go through `send`, which will take them. */
+  /** Counts answers that are not large against the link's window. False: the caller must pass them to `send`. */
   admitUnpaced(message: RequestMessage, size: MessageSize): boolean {
     const { held, options } = this;
     if (size.bytes < BULK_BYTES_MIN || message.inbox === undefined || message.mayGetOneResponse) return true;
@@ -86,7 +86,7 @@ export class LargeResponses {
   }
 
   /**
-   * Calls back asynchronously, unless it refuses because too much is queued. Answers to one message are sent in
+   * Calls back asynchronously, except to reject when too much is queued. Answers to one message are sent in
    * sequence, because interleaved pieces would corrupt both. So are the largest answers over one connection.
    */
   send(answer: LargeAnswer): void {
@@ -176,7 +176,7 @@ export class LargeResponses {
 
 /**
  * A client that waits too long retries; the second answer must neither slow down nor overtake the first. Smaller
- * answers have a queue of their own, so that they wait neither for the largest nor for later ones.
+ * answers have a separate queue, so that they wait neither for the largest answers nor for later answers.
  */
 function queuesOf({ message, isTruncated, weight, pairs }: LargeAnswer): readonly (RequestMessage | string)[] {
   if (message.inbox === undefined) return [message];
@@ -198,7 +198,7 @@ function acknowledgedNumber(body: Uint8Array): number {
   }
 }
 
-/** Encodes only a few large answers at a time. If thousands took turns, all of them would be late. */
+/** Encodes only a few large answers at a time. If thousands were interleaved, all of them would be late. */
 class EncodingTurns {
   #running = 0;
   readonly #lane: Lane = { kind: 'read', hasCapacity: () => this.#running < limits.large_answers_encoding_max };

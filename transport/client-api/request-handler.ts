@@ -91,7 +91,7 @@ export class RequestHandler {
     this.#largeRequests = createLargeRequests(options);
   }
 
-  /** Clients that pin another cluster are refused from now on. */
+  /** Clients that pin another cluster id are rejected from now on. */
   serve(cluster: ClusterId): void {
     this.#cluster = cluster;
   }
@@ -179,7 +179,7 @@ export class RequestHandler {
     try {
       const session = this.sessions.get(name);
       if (message.body.length === 0) return session?.gone(message);
-      // A stream that stores the client's inbox acknowledges each message to the session.
+      // A JetStream stream that captures the client's inbox sends an ack to the session for each message. Ignore it.
       if (session !== undefined && acknowledgingStream(message.body) !== undefined) return;
       if (session !== undefined) return session.receive(message.body, message);
       const whole = this.#largeRequests.add(name, message);
@@ -349,7 +349,7 @@ function refusalOf(endpoint: Endpoint, request: Request, bytes_max: number): Quo
   return tooLarge(request, bytes_max);
 }
 
-/** Such messages are exempt, so that large values cannot keep renewals out. The request queue limits their number. */
+/** Small messages bypass the byte limit, so large values cannot block renewals. The queue bounds their number. */
 const SMALL_BYTES = 256;
 
 interface RequestMemory {

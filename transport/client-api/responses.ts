@@ -20,7 +20,7 @@ export interface Outbound extends Pick<RequestHandlerOptions, 'clock' | 'handler
   readonly notices: ProgressNotices;
 }
 
-/** The answer to a message that holds one request. */
+/** Sends the answer to a message that holds one request. */
 export function replyOne(
   message: RequestMessage,
   op: Operation,
@@ -64,7 +64,7 @@ function replyLarge(
   });
 }
 
-/** Keeps only what a refusal needs, so the large result can be freed. */
+/** Keeps only what a rejection needs, so the large result can be freed. */
 export const withoutResult = (answer: Answer): Answer =>
   answer.ok ? { ok: true, header: answer.header, truncated: true } : answer;
 

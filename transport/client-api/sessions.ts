@@ -1,7 +1,7 @@
 /**
  * Sessions: requests that keep sending answers, and receive further messages on an unguessable subject.
  *
- * An empty message says that the client no longer listens. That is certain if it is NATS's "no responders", or has the
+ * An empty message means that the client is gone. That is certain if the message is NATS's "no responders", or has the
  * header with which our client declines a response. Without either, it may come from a client of 0.8.0 or earlier, or
  * from another subscriber of the client's inbox that confirms each message. So the session ends only if the client
  * shows no sign of life soon afterwards.
@@ -19,7 +19,7 @@ export interface ResponseSession {
   gone(notice?: SessionMessage): void;
 }
 
-/** As long as a client waits for a silent member. A stream has had a heartbeat by then, and its response. */
+/** As long as a client waits for a silent member. By then a live client has responded to a heartbeat. */
 const SIGN_OF_LIFE_MS = 3 * limits.watch_heartbeat_ms;
 
 /** Whether the empty message is certainly from NATS or from the client. */
@@ -66,9 +66,9 @@ export function openSession(
   };
 }
 
-/** Keeps the confirmations of other subscribers from a session. */
+/** Keeps a session open when an empty message comes from another subscriber of the client's inbox. */
 class ConfirmationFilter implements ResponseSession {
-  /** `doubted`: an empty message has come. `confirmed`: the client has outlived it, so it was another subscriber's. */
+  /** `doubted`: an empty message has arrived. `confirmed`: the client is still there, so another subscriber sent it. */
   #state: 'quiet' | 'doubted' | 'confirmed' = 'quiet';
   #timer: unknown;
 
@@ -86,7 +86,7 @@ class ConfirmationFilter implements ResponseSession {
   gone(notice?: SessionMessage): void {
     if (notice === undefined || provesGone(notice)) return this.session.gone(notice);
     if (this.#state === 'quiet') this.#doubt(notice);
-    // A plain program may never send anything. But it closes its stream with one message, not with one for each.
+    // A plain NATS client may never send anything. It closes with one empty message, so a second is a subscriber's.
     else if (!this.isOurClient) this.#state = 'confirmed';
   }
 
@@ -100,7 +100,7 @@ class ConfirmationFilter implements ResponseSession {
     const judge = (): void => {
       if (this.#state === 'doubted') this.session.gone(notice);
     };
-    // After a stall, the timer runs before the input is read.
+    // After a stall, timers fire before pending input is read. `soon` lets a sign of life be read first.
     this.#timer = this.clock.setTimeout(() => this.clock.soon(judge), SIGN_OF_LIFE_MS);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Releases a lock or a leadership whose answer reaches nobody. Only the answer names the lease that the member has
- * granted for it, so nobody could release it, and it would block the others until that lease expires.
+ * Releases a lock or a leadership if its answer is not delivered. Only the answer names the lease that the member
+ * granted, so no client could release the lock, and it would block other contenders until the lease expires.
  */
 import { limits } from '../../common/limits.js';
 import type { Answer, PendingRequest } from '../ports/client-api.js';
@@ -20,7 +20,7 @@ function grantedLease({ request }: Caller, answer: Answer): bigint | null {
   return op === 'election.campaign' ? body.leader.lease : null;
 }
 
-/** `message` with a reply that revokes the answer's lease if it is not delivered. Null: there is no such lease. */
+/** Wraps `message`, so that an undelivered answer revokes its lease. Null if the member granted no lease. */
 export function releasingUnclaimed(
   options: RequestHandlerOptions,
   sessions: Sessions,
@@ -53,7 +53,7 @@ export function releasingUnclaimed(
   // [safety] Any other caller may hold the lock unless it is certainly gone. Without that proof, the lease must expire.
   const gone = (notice?: SessionMessage): void =>
     isOldClient || (notice !== undefined && provesGone(notice)) ? release() : end();
-  // [safety] A client that acknowledges the answer has the lock, also if it later turns down a repeated copy.
+  // [safety] A client that acknowledges the answer has the lock, even if it later declines a duplicate.
   session.begin({ receive: end, gone });
   return {
     ...message,

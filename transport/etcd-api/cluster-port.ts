@@ -21,7 +21,7 @@ export interface RequestOptions {
   readonly signal?: AbortSignal | undefined;
   /** The id that the caller gave its write. */
   readonly id?: RequestId | undefined;
-  /** Ask this member, by name. */
+  /** The name of the member to send the request to. */
   readonly member?: string | undefined;
 }
 
@@ -62,7 +62,7 @@ export interface ClusterWatch {
   resume(): void;
   /** Requests a call of `progress`, which comes once everything up to at least `from` was delivered. */
   requestProgress(from: number): void;
-  /** Ends it; `ended` is not called. */
+  /** Cancels the watcher; `ended` is not called. */
   cancel(): void;
 }
 
@@ -90,7 +90,7 @@ export interface ClusterPort {
    * restarted since does not count: it is waiting for the others to start.
    */
   hasLostLeader(): Promise<boolean>;
-  /** Many watchers share a stream from one member. Without a leader it waits. */
+  /** Creates a watcher. Many watchers share a stream from one member. Without a leader, the watcher waits. */
   watch(create: WatchCreate, principal: Principal, listener: WatcherCallbacks): ClusterWatch;
   /**
    * Waits in the queue of keys below `name` until the lease's own key, `name/LEASE`, is the oldest. Deletes the key if

@@ -26,7 +26,7 @@ interface Parts {
   readonly onError: (error: unknown) => void;
 }
 
-/** By path. Long responses are encoded in turns. */
+/** Returns the methods by gRPC path. Long responses are encoded over several turns of the event loop. */
 export function grpcMethods(services: readonly Service[], parts: Parts): Map<string, Method> {
   const methodOf = (service: Service, schema: MethodSchema): Method => {
     const unary = service.unary[schema.name];
@@ -99,7 +99,7 @@ function openStream(
   return { ...listener, received: (bytes) => listener.received(decodeMessage(request, bytes) as never) };
 }
 
-/** A class, because every call makes one: a literal with getters costs a hundred times as much. */
+/** A class, because every call creates an instance: a literal with getters costs a hundred times as much. */
 class GrpcCaller implements Caller {
   readonly principal: Principal;
   readonly requireLeader: boolean;
@@ -151,7 +151,7 @@ export function decodeMessage(type: protobuf.Type, bytes: Buffer): Message {
   throw new StatusError(Status.InvalidArgument, errors.RequestTooLarge.message);
 }
 
-/** An empty message counts as one too. Each field is read as the decoder does: by the schema's type. */
+/** Counts a request's fields, plus one for each empty message. Like the decoder, it reads fields by schema type. */
 function countValues(outermost: protobuf.Type, bytes: Buffer): number {
   const reader = protobuf.Reader.create(bytes);
   const open = [{ type: outermost, end: bytes.length }];

@@ -1,4 +1,4 @@
-/** Converts protobufjs's 64-bit integers: revisions and counts to number, ids to bigint. */
+/** Converts protobufjs's 64-bit integers (revisions and counts to number, ids to bigint) and its bytes fields. */
 import { EMPTY } from '../../common/base/bytes.js';
 import { badRequest } from '../../common/api/errors.js';
 
@@ -40,7 +40,7 @@ const DECIMAL = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d{1,4}))?$/;
 /** The digits of the largest number of 64 bits. */
 const DIGITS_MAX = 20;
 
-/** Parses a whole number exactly, also from `1.5e3`. Undefined if the text is none, or has over 20 digits. */
+/** Parses a whole number exactly, also from `1.5e3`. Undefined if the text is not one, or has over 20 digits. */
 export function readWhole(text: string): bigint | undefined {
   const [, sign = '', whole = '', fraction = '', exponent = '0'] = DECIMAL.exec(text) ?? [];
   if (whole === '') return undefined;

@@ -61,12 +61,12 @@ export interface EtcdServerOptions extends Pick<AcceptorOptions, 'onRefusal'> {
   /** The etcd version that is reported to clients. */
   readonly version: string;
   readonly request_bytes_max: number;
-  /** Where the heap allows less than the limit of that name. */
+  /** Overrides the limit of the same name when the heap is too small for it. */
   readonly request_memory_bytes_max?: number;
-  /** By default the server has its own. */
+  /** If omitted, the server creates separate budgets. */
   readonly budgets?: MessageBudgets;
   readonly clock: Clock;
-  /** Times tokens and how long there has been no leader, for a cluster whose time is not that of the sockets. */
+  /** Measures token lifetimes and the time without a leader, if the cluster's clock is not that of the sockets. */
   readonly clusterClock?: Clock;
   /** Wraps each service, before the check for a leader. */
   readonly intercept?: (service: Service) => Service;
@@ -90,11 +90,11 @@ export interface EtcdServer extends Pick<Acceptor, 'renew'> {
   readonly meters: readonly MethodMeters[];
   /** Creates a server that is not listening yet. */
   listener(tls: TlsOptions | null, options?: ListenerOptions): PlainServer;
-  /** Takes no more calls, answers those that are open for up to `grace_ms`, and closes. */
+  /** Stops accepting calls, gives open calls up to `grace_ms` to finish, and closes. */
   close(grace_ms: number): void;
 }
 
-/** What stalled clients may leave unread follows the memory, but the largest read always fits. */
+/** The limit on unsent bytes of stalled clients. It scales with memory, but the largest read always fits. */
 const unsentBytesMax = (memory_bytes = Infinity): number =>
   Math.min(http2Limits.unsent_total_bytes_max, Math.max(memory_bytes, limits.read_bytes_max));
 
@@ -207,7 +207,7 @@ const WITHDRAW_MS = 1_000;
 
 interface LockWaiters {
   readonly contend: ClusterPort['contend'];
-  /** Fails those that wait, and all later ones, with an error after which clients try another endpoint. */
+  /** Fails all waiting and later calls, with an error that makes clients try another endpoint. */
   end(): void;
 }
 
@@ -239,7 +239,7 @@ function createLockWaiters(cluster: Pick<ClusterPort, 'contend'>, clock: Clock):
 interface OpenStreams {
   /** Wraps a service so that its streams are tracked. */
   follow(service: Service): Service;
-  /** Ends those that are open, and each that is opened from now on. */
+  /** Ends all open streams, and each stream that is opened later. */
   end(error: QuorateError): void;
 }
 

@@ -45,7 +45,7 @@ export interface ServiceContext extends ServiceContextOptions {
 
 const LEADER_CHECK_MS = 1_000;
 
-/** Before the first answer. */
+/** The header that is used until the first answer arrives. */
 const NONE: Header = {
   cluster_id: 0n as Header['cluster_id'],
   member_id: 0n as Header['member_id'],
@@ -96,7 +96,7 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
   const checkLeader = sharedCheck((timeout_ms) => requireLeader(knowsLeader(timeout_ms)));
   let learning = false;
   /**
-   * Learns the own member id, which may take until the member has joined. Meanwhile headers name the member that
+   * Learns the local member's id, which may take until the member has joined. Meanwhile headers name the member that
    * answered.
    */
   const learnMember = async (): Promise<void> => {
@@ -105,7 +105,7 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
     if (member !== null && answered !== null) own = answered.header.member_id;
     learning = false;
   };
-  // Until this member serves, the one that it replaces may answer under the same name.
+  // Until this member serves, the member that it replaces may answer under the same name.
   void learnMember().then(() => started?.then(learnMember));
   return {
     ...options,
@@ -137,7 +137,7 @@ async function requireLeader(known: Promise<boolean | null>): Promise<void> {
   if (!hasLeader) throw errorOf('NoLeader');
 }
 
-/** Calls that arrive together share one leader check, which costs more than a read, unless they have less time. */
+/** A leader check costs more than a read, so calls that arrive together share one, unless their timeout is shorter. */
 function sharedCheck(check: ServiceContext['checkLeader']): ServiceContext['checkLeader'] {
   let shared: Promise<void> | null = null;
   return (timeout_ms) => {
@@ -168,7 +168,7 @@ export const withoutDetails = (context: ServiceContext): ServiceContext => ({
     }),
 });
 
-/** A leader whose process has ended is replaced well within this time. */
+/** A leader whose process has exited is replaced well within this time. */
 const ELECTION_MS = 300;
 const POLL_MS = 10;
 

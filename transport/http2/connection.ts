@@ -1,4 +1,4 @@
-/** One HTTP/2 connection: its settings, PINGs, time limits and end. Frames of streams go on to streams.ts. */
+/** One HTTP/2 connection: settings, PINGs, header blocks, timeouts and shutdown. Stream frames go to streams.ts. */
 import type { Duplex } from 'node:stream';
 import type { Budget } from './budget.js';
 import type { ServerContext } from './context.js';
@@ -24,10 +24,10 @@ import { Sender, type SenderEvents } from './sender.js';
 import { Streams, type StreamsOwner } from './streams.js';
 import type { Router } from './types.js';
 
-/** All defaults stay, so nothing depends on whether the client has seen them yet. */
+/** The server keeps the default settings, so nothing depends on whether the client has seen its SETTINGS yet. */
 const SETTINGS_ACK = encodeFrame(Type.SETTINGS, Flag.ACK, 0);
 
-/** A lowered limit of streams is announced, so that clients queue their calls. Like etcd, it announces no other. */
+/** Announces a lowered stream limit, so that clients queue their calls. As in etcd, no other setting is announced. */
 function settingsOf({ streams_max }: Http2Limits): Buffer {
   if (streams_max >= http2Limits.streams_max) return encodeFrame(Type.SETTINGS, 0, 0);
   const setting = Buffer.alloc(6);
@@ -170,7 +170,7 @@ export class Connection implements FrameSink, SenderEvents, StreamsOwner {
 
   /* ---- the end ------------------------------------------------------------------------------------------------- */
 
-  /** Calls that are on their way are still served: they arrive before the answer to the PING. */
+  /** Begins a graceful shutdown. Calls in flight are still served, because they arrive before the PING's ACK. */
   shutDown(): void {
     if (this.state !== 'open') return;
     this.state = 'warned';
@@ -186,7 +186,7 @@ export class Connection implements FrameSink, SenderEvents, StreamsOwner {
     this.streams.stopAccepting();
   }
 
-  /** The socket stays until the client has read the last answers and closed it, or the server's grace is over. */
+  /** No stream is left. The socket stays open until the client has read all and closes it, or the grace period ends. */
   emptied(): void {
     if (this.state === 'draining') this.close();
   }

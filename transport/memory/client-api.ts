@@ -133,7 +133,7 @@ export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi 
   /** A request in flight when its service stopped still arrives, with its term, unless the API is closed. */
   private receive(plan: Plan, endpoint: Plan['endpoints'][number], request: MemoryRequest): void {
     if (this.opened === null) return;
-    // This network has no credentials, and believes the subject.
+    // This network has no credentials, so the user in the subject is trusted.
     const user = splitUserSubject(request.subject)?.user;
     const sender = user === undefined ? undefined : userBy('nats', user);
     this.opened.handler.receive({ endpoint, term: plan.term, sender, ...this.messageOf(request) });

@@ -50,7 +50,7 @@ const FEED_SILENCE_MS = 15_000;
 const inboxOf = (self: Self): string => probeSubject(self.cluster_name, self.member.id, 'door', nuid.next());
 
 export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
-  /** Once a long search has found no other cluster, short ones are enough. */
+  /** How long to wait for another cluster of this name. After one long search has found none, short ones are enough. */
   private search_ms = FAR_ANSWERS_WITHIN_MS;
   private cluster: ClusterId | null = null;
   private silent = false;
@@ -162,7 +162,7 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
     if (this.missesLeader) this.checkRoutes();
   }
 
-  /** The other members may be at servers to which this member's server has lost its routes. */
+  /** Looks for the other members at other NATS servers, to which this member's server may have lost its routes. */
   private checkRoutes(): void {
     const { self, link } = this.whenOpen().receiver;
     link.connection.unserved({

@@ -24,15 +24,15 @@ export interface Credentials {
 export interface ConnectionOptions extends Credentials {
   /** May carry `user:password@` or `token@`; `tls://` demands TLS. */
   readonly servers: readonly string[];
-  /** Called before each login. Its result has passed `wrongAccess`, and replaces the credentials of the start. */
+  /** Called before each login. Its result has passed `wrongAccess`, and replaces the initial credentials. */
   readonly currentCredentials?: () => Credentials;
   readonly tls?: TlsFiles | undefined;
   /** Answers come to subjects below it; default `_INBOX`. */
   readonly inbox_prefix?: string | undefined;
   readonly dial_timeout_ms?: number | undefined;
-  /** A server that reloads its configuration refuses the connections that have not logged in yet. Default: 0. */
+  /** Retries of a rejected login (default 0). A server that reloads its configuration rejects logins in progress. */
   readonly refusal_retries?: number;
-  /** Only `servers` are used, and none that they announce. */
+  /** Only `servers` are used, not the servers that they announce. */
   readonly ignores_announced?: boolean | undefined;
 }
 
@@ -95,7 +95,7 @@ export function wrongAccess(options: ConnectionOptions, names: AccessNames): rea
   ];
 }
 
-/** Below `_INBOX` it may have the name of a NATS user. */
+/** Below `_INBOX`, the prefix may contain the name of a NATS user, which allows more characters. */
 const isInboxPrefix = (prefix: string): boolean =>
   /^[\w-]+(\.[\w-]+)*$/.test(prefix) || (prefix.startsWith('_INBOX.') && prefix.split('.').every(isNatsUserName));
 
@@ -171,7 +171,7 @@ function wrongTls({ ca_file, cert_file, key_file }: TlsFiles, names: AccessNames
 
 /* ---- conversion to nats.js options ------------------------------------------------------------------------------ */
 
-/** Also those in the addresses. */
+/** The credentials in `options`, including any in the server URLs. */
 export function credentialsIn(options: ConnectionOptions): Credentials {
   const { user, password, token, nkey_seed, credentials_file } = { ...options, ...secretsIn(options.servers) };
   return { user, password, token, nkey_seed, credentials_file };
@@ -225,7 +225,7 @@ function tlsOptions({ ca_file, cert_file, key_file }: TlsFiles): NonNullable<Nat
     define('ca', authorities);
   }
   if (cert_file !== undefined && key_file !== undefined) {
-    // The two are replaced one after the other, and count only once they match.
+    // Certificate and key are replaced one after the other. The new pair is used only once the two match.
     const pair = renewed(() => ({ cert: pemIn(cert_file), key: pemIn(key_file) }), checkPair);
     define('cert', () => pair().cert);
     define('key', () => pair().key);

@@ -1,4 +1,4 @@
-/** A client's link over a connection of its own, which it may test, leave and move. */
+/** A client's link over a NATS connection that the client dials itself, and so may test, drop or move. */
 import { createInbox, type NatsConnection } from 'nats';
 import type { Server } from '../../machines/nats/connection.machine.js';
 import type { ClientLink, LinkError, LinkMessage } from '../ports/link.js';
@@ -9,7 +9,7 @@ import { DialError, mayPass } from './errors.js';
 import { toNatsHeaders } from './headers.js';
 import { NatsLink, withLink } from './link/nats-link.js';
 
-/** Clients are many, so each dials a server that is not nearer at most once in this time. */
+/** There are many clients, so each redials a server that is not nearer at most once in this time. */
 const GREETING_KEPT_MS = 65_000;
 /** The responses to a single call, and to the client's search for the nearest member, come within this time. */
 const ONE_CALL = { ms: 1_000, round_trips: 10 };
@@ -18,21 +18,21 @@ const TAKES_NO_PROBES = /^\$|\.watch\.[0-9a-f]{24}$/;
 /** No request has these tokens. */
 const ECHO_TOKEN = { awaited: '-', other: '--' };
 
-/** `Required`: it has every member of the port, so none can be forgotten. */
+/** `Required` makes the compiler check that no optional member of the port is missing. */
 export class DialledLink extends NatsLink implements Required<ClientLink> {
   readonly connection: Connection;
   server = '';
   #first: Server | undefined;
-  /** The last subject on which a member answered; on which none did, although one should; of any request. */
+  /** The last subject that a member answered on, that was unexpectedly unserved, and that was requested, in order. */
   #served: string | undefined;
   #missed: string | undefined;
   #asked: string | undefined;
-  /** When the first response came; null once one has come much later. */
+  /** When the first response arrived. Null once a later response shows that the program makes more than one call. */
   #first_ms: number | undefined | null;
   #isAtAnnouncedServer = false;
   #onEcho = (): void => undefined;
 
-  /** `refused` is called for the first refusal, unless a server has let it in before. */
+  /** `refused` is called for the first rejected login, unless a server has accepted a login before. */
   constructor(
     private readonly settings: ConnectionSettings,
     refused?: (error: LinkError) => void,
@@ -45,7 +45,7 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
           this.#first ??= server;
           // The echo before a move has proved that both servers belong to one system.
           this.#isAtAnnouncedServer = !server.isGiven && (!isMove || this.#isAtAnnouncedServer);
-          // A move to another address of the same name must show too.
+          // A move to another address of the same name must change `server` too.
           this.server = server.address === this.#first.address ? server.name : server.address;
           // After a move, the old login goes on receiving at the old inbox.
           this.attach(nats, isMove || this.inbox === '' ? this.#newInbox() : this.inbox);

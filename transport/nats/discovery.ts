@@ -57,7 +57,7 @@ export function findForeignCluster(
   });
 }
 
-/** Whether members of `cluster` answer over the link, but not `self`: the link's server has no route to its own. */
+/** Whether members of `cluster` answer over the link, but not `self`: the link's server has no route to `self`. */
 export async function reachesOnlyOthers(link: ClientLink, self: Self, cluster: ClusterId | null): Promise<boolean> {
   const names = new Set<string | undefined>();
   const searching = discoverMembers(link, ANSWERS_WITHIN_MS, (info) => {

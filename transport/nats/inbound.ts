@@ -1,4 +1,4 @@
-/** Passes on the NATS messages of clients: requests, messages to sessions, and questions of service discovery. */
+/** Passes on the NATS messages of clients: requests, messages to sessions, and service discovery requests. */
 import { randomBytes } from 'node:crypto';
 import { headers as natsHeaders, type Msg, type NatsConnection, nuid } from 'nats';
 import { EMPTY, plainBytes } from '../../common/base/bytes.js';
@@ -63,7 +63,7 @@ const SESSION_NAME = 'x'.repeat(24);
 /** The server remembers each reply subject that crosses an import for minutes, so we send one only this often. */
 const IMPORTED_REPLY_EVERY_MS = 1_000;
 
-/** What a message is for. */
+/** Where an incoming message is addressed, and its sender if the subject proves it. */
 interface Target {
   /** The subject under the cluster's name, even if the message arrived under a user's root. */
   readonly subject: string;
@@ -159,7 +159,7 @@ function serve(receiver: NatsResponder, { plan, endpoints }: Served, message: Ms
     return answerUnserved(receiver, message, target);
   }
   const { endpoint, tally } = served;
-  // A stream ends when NATS reports to its session that nobody listens, so its messages must name that session.
+  // A stream ends when its session gets "no responders", so its messages need the session as their reply subject.
   const isStream = endpoint === 'watch.create' || endpoint === 'inspect.start';
   if (isStream && !line.fits(reply, sessionSubject(root, SESSION_NAME))) {
     const text = `a reply subject of ${reply.length} characters is too long for a stream: with the session subject,`;
@@ -232,7 +232,7 @@ function toSessionMessage(responder: NatsResponder, message: Msg, root: string):
 
 const newSender = (): string => nuid.next();
 
-/** The result does not keep the message in memory. */
+/** Returns a reply function that does not keep the request message in memory. */
 function replyingTo(
   responder: NatsResponder,
   reply: string,
@@ -243,7 +243,7 @@ function replyingTo(
   let state: { replied_ms: number; readonly numbered: ReturnType<typeof pieceNumbering> } | undefined;
   return (body, headers, session) => {
     const { sessionSubject, link, line, clock } = responder;
-    // The bound may have fallen since the request came.
+    // The limit on a protocol line may have fallen since the request arrived.
     if (reply === '' || !line.fits(reply)) return false;
     state ??= { replied_ms: -Infinity, numbered: pieceNumbering(newSender) };
     const given = state.numbered(headers);
@@ -259,7 +259,7 @@ function replyingTo(
   };
 }
 
-/** Empty if the client does not name it. Malformed headers are refused later, with an answer. */
+/** The client's connection name, or empty if it sent none. Malformed headers are rejected later, with a response. */
 function connectionOf(header: SessionMessage['header']): string {
   try {
     return header(headerNames.connection);

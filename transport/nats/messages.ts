@@ -12,8 +12,8 @@ export const NO_RESPONDERS = 503;
 const HEADER_BYTES = 2048;
 
 /**
- * A subscription's callback whose exceptions end the process: nats.js would log one and read nothing more from the
- * connection, and what is thrown here is a broken invariant. A node learns of a refusal from its connection's status.
+ * Wraps a subscription's callback so that an exception, which means a broken invariant, crashes the process. nats.js
+ * would log it and stop reading from the connection. A node learns of a denial from its connection's status.
  */
 export const guarded =
   (receive: (message: Msg) => void, refused?: (error: Error) => void) =>

@@ -1,4 +1,4 @@
-/** Tests what other users of NATS do to a node. It uses only subjects that the node's login is known to allow. */
+/** Detects foreign subscribers and congested routes. It uses only subjects that the node's login is known to allow. */
 import { type NatsConnection, nuid } from 'nats';
 import { EMPTY, fromText, toText } from '../../common/base/bytes.js';
 import { type Clock, orTimeout } from '../../common/base/clock.js';
@@ -9,7 +9,7 @@ import type { Connection } from './connection/connection.js';
 import type { Login } from './dial/login.js';
 import { isNoResponders } from './messages.js';
 
-/** Each costs a login. */
+/** The most servers to test, because each test needs a login. */
 const SERVERS_MAX = 8;
 const TEST_MS = 30_000;
 const STREAM_ACK_MS = 1_000;
@@ -20,7 +20,7 @@ export interface TestSubjects {
   readonly own: string;
   /** The node may publish and subscribe below it, and nothing of Quorate subscribes there. */
   readonly unused: string;
-  /** The same among the clients' subjects, if the node may publish there. */
+  /** An unused subject among the clients' subjects, if the node may publish there. */
   readonly unused_request: string | undefined;
 }
 
@@ -57,7 +57,7 @@ export class NatsNeighbours implements Neighbours {
     });
     const visited = new Set<string>();
     const tests: Promise<readonly string[]>[] = [];
-    // A server that rejects the login counts as visited. If the count stays behind, no server is left.
+    // A server that rejects the login counts as visited. If `visited` did not grow, no server is left.
     for (let count = 0; count === visited.size && count < SERVERS_MAX; count++) {
       const other = await this.connection.visit({ own, visited }).catch(() => undefined);
       if (other !== undefined) tests.push(this.#test(nats, other));
@@ -85,7 +85,7 @@ export class NatsNeighbours implements Neighbours {
     });
     other.publish(this.subjects.own, EMPTY, { reply });
     if (!(await outlastsPings(this.clock, arrival, () => Promise.all([own.flush(), other.flush()])))) return false;
-    // Beside a wildcard subscriber a lost route is silent too, so only a late arrival shows that there is a route.
+    // With a wildcard subscriber, a lost route is silent too. Only a late arrival then proves that the route exists.
     if ((await this.#subscriberOf(other, this.subjects.unused)) === undefined) return true;
     return Promise.race([arrival.then(() => true), other.closed().then(() => false), own.closed().then(() => false)]);
   }

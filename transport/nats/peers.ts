@@ -30,7 +30,7 @@ import { NatsNeighbours } from './neighbours.js';
 /** What a node's NATS adapters are given. */
 export interface NatsSettings {
   readonly connection: ConnectionOptions;
-  /** A connection whose echoes do not return for so long is dialled anew: an election timeout. */
+  /** An election timeout. A connection whose echoes do not return for this long is redialled. */
   readonly silence_ms: number;
   /** The cluster's secret; null: peer frames are not authenticated. */
   readonly peer_key: Uint8Array | null;

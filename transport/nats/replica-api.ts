@@ -1,9 +1,9 @@
 /**
- * A replica's client API on NATS: the members' endpoints below its own root, and its status. It is no NATS service, so
+ * A replica's client API on NATS: the members' endpoints below its root, and its status. It is not a NATS service, so
  * a search for members does not find it.
  *
  * Only one replica serves under a name: the one that took it first, which has the lowest rank. Each replica sends a
- * claim with its rank to the name's status subject, again and again. A replica that serves answers only the claims of
+ * claim with its rank to the name's status subject, periodically. The serving replica answers only the claims of
  * higher ranks, and one whose claim is answered gives the name up.
  */
 import { type Msg, type NatsConnection, nuid, type Subscription } from 'nats';
@@ -26,7 +26,7 @@ import { leaving, stopTakingWrites } from './leaving.js';
 const TICK_MS = 500;
 /** The connection counts as lost after this silence. It is long, because the NATS server may be beyond a slow link. */
 const SILENCE_MS = 10_000;
-/** The wait after NATS denies a subject. A replica for etcd's clients may never get it, and NATS logs each refusal. */
+/** The wait after NATS denies a subject. A replica for etcd clients may never be permitted; NATS logs each denial. */
 const DENIED_WAIT_MS = 60_000;
 /** The pause between two claims, and the wait for an answer to one. */
 const NAME_CHECK_MS = 2_000;
@@ -34,7 +34,7 @@ const NAME_CHECK_MS = 2_000;
 const QUEUE = 'replica';
 /** A claim is a status request whose body is this word and the sender's rank. */
 const CLAIM = 'claim ';
-/** A rank begins with the time at which the replica took its name. One without the name has this rank, the highest. */
+/** A rank begins with the time at which the replica took its name. Without the name, it has this highest rank. */
 const LAST_RANK = '~';
 
 export interface ReplicaApiOptions {
@@ -49,7 +49,7 @@ export interface ReplicaApiOptions {
   cluster(): ClusterId | null;
   /** The answer to a status request. */
   status(): Uint8Array;
-  /** Another replica serves under its name, so this one takes no requests until that one is gone. */
+  /** Another replica serves under its name, so this replica takes no requests until the other is gone. */
   nameTaken(): void;
 }
 

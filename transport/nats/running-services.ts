@@ -13,7 +13,7 @@ import { type Receiver, receiveAtService, receiveDiscovery } from './inbound.js'
 const MEMBER_KEY = planKey({ service: 'quorate', term: null });
 
 export class RunningServices {
-  /** Both by `planKey`. */
+  /** `running` and `subscriptions` are keyed by `planKey`. */
   private readonly running = new Map<string, Service>();
   private readonly subscriptions = new Map<string, readonly Subscription[]>();
   private readonly stopping = new Set<Promise<unknown>>();
@@ -70,7 +70,7 @@ export class RunningServices {
   attach(connection: NatsConnection): void {
     const { cluster_name, member } = this.receiver.self;
     const subject = probeSubject(cluster_name, member.id, 'door', 'spare');
-    // With that for echoes, as many as a leader holds: a limit that is too low shows now, and not after each election.
+    // Briefly holds a leader's number of subscriptions, echoes included. Too low a limit shows now, not at an election.
     const spare = Array.from({ length: SUBSCRIPTIONS_MAX - 1 }, () =>
       connection.subscribe(subject, { callback: () => undefined }),
     );
@@ -80,7 +80,7 @@ export class RunningServices {
     for (const [key, service] of this.running) this.start(key, service);
   }
 
-  /** For a move. The leader's subjects go first, so that the others are unserved as briefly as possible. */
+  /** Leaves `old` for a move. The leader's subjects go first, to keep the gap for the other subjects short. */
   async detach(old: NatsConnection): Promise<void> {
     const { receiver } = this;
     const ofLeader = [...this.running].flatMap(([key, { plan }]) => (plan.term === null ? [] : key));
@@ -103,8 +103,8 @@ export class RunningServices {
   }
 
   /**
-   * The other servers still route to the subscriptions on a frozen one. In the same queue group, those would swallow
-   * half of the leader's requests.
+   * The leader uses a new queue group after each interruption. Other servers still route to its subscriptions on a
+   * frozen server, which would swallow half of the requests in the same group.
    */
   private queueOf({ queue, term }: Plan): string {
     const { interruptions } = this.receiver.link;
@@ -126,7 +126,7 @@ export class RunningServices {
     ]);
   }
 
-  /** None without a login, or on one that is being left. The link notices a refusal, and then counts as silent. */
+  /** Does nothing without a login, or during a move. If NATS denies the subscription, the link counts as silent. */
   private subscribe(subject: string, queue: string, receive: (message: Msg) => void): readonly Subscription[] {
     const { nats, connection } = this.receiver.link;
     if (nats === undefined || nats.isClosed() || connection.isHolding) return [];

@@ -20,7 +20,7 @@ export interface Gossip {
 }
 
 export interface PullRequest {
-  /** Repeated by the answer; never reused within the requester's epoch. */
+  /** The request's id, which the response repeats. Never reused within the requester's epoch. */
   readonly question: number;
   readonly id: string;
   readonly number: number;

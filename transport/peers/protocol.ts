@@ -57,7 +57,7 @@ interface Running {
   readonly pulls: ReturnType<typeof createPendingPulls>;
 }
 
-/** An adapter adds the connections, and carries the bytes. */
+/** A subclass supplies the connections and carries the bytes. */
 export abstract class PeerProtocol implements PeerTransport {
   private running: Running | null = null;
   private isolated_until_ms = 0;
@@ -202,7 +202,7 @@ export abstract class PeerProtocol implements PeerTransport {
     };
   }
 
-  /** Shows the messages to flow control, and returns them as Raft should get them. */
+  /** Passes the messages through flow control, and returns them in the form that Raft should receive. */
   private trackFlow(opened: Opened): Opened {
     if (opened.kind !== 'messages') return opened;
     const messages = opened.messages.map((message) => {
@@ -355,7 +355,7 @@ function createPendingPulls(clock: Clock) {
   const open = new Map<number, PendingPull>();
   let last_number = 0;
   let timer: unknown = null;
-  /** In order, because the leader takes a repeated request to replace those for later pieces. */
+  /** Rejects in request order, because at the leader a repeated request replaces the requests for later pieces. */
   const rejectAll = (errorOf: (pull: PendingPull) => LinkError): void => {
     clock.clearTimeout(timer);
     for (const pull of open.values()) pull.reject(errorOf(pull));

@@ -30,11 +30,11 @@ export type Answer =
 
 export interface EarlierWrites {
   readonly finished: Promise<unknown>;
-  /** One of them ends the lease that the key has now. */
+  /** One of these writes revokes the key's current lease. */
   readonly revokeLease: boolean;
 }
 
-/** How far a request has come in the line of writes. `actors/requests/admission/write-line.ts` explains the stages. */
+/** How far a request has come in the write queue. `actors/requests/admission/write-line.ts` explains the stages. */
 export type Stage =
   | { readonly name: 'hadTurn' }
   /** `earlier`: the state does not yet show what its sender has written to its key. */
@@ -43,10 +43,10 @@ export type Stage =
 
 /**
  * A request from its arrival to its response. A node keeps this one object throughout, and ends it with `respond`.
- * So its sender must not use it a second time.
+ * So the object must not be passed to the node twice.
  */
 export interface PendingRequest<Op extends Operation = Operation> extends TimeLimit {
-  /** Only a new password changes it, when it is replaced by its hash. */
+  /** Changes only when a new password in it is replaced by its hash. */
   request: Request<Op>;
   deadline_ms?: number | undefined;
   /** The node replaces a token by its user, when the request arrives. */
@@ -57,13 +57,13 @@ export interface PendingRequest<Op extends Operation = Operation> extends TimeLi
   readonly sender?: Sender | undefined;
   /** Absent for a request that has just arrived, or that has no position among writes. */
   stage?: Stage | undefined;
-  /** It has no reply subject. */
+  /** The request was published without a reply subject. */
   readonly isPublisher?: boolean | undefined;
   /** The term of the leader endpoint that received it; null for an endpoint that every member has. */
   readonly term: Term | null;
   /** The client has seen the state at this log index, so it must not be answered from an older state. */
   readonly after_index?: number;
-  /** What the store has examined for it. */
+  /** Counts what the store has examined for this request. */
   tally?: Tally | undefined;
   /** When its message was read, if it may have waited since. */
   readonly arrived_ms?: number | undefined;
@@ -102,7 +102,7 @@ export function onFinished(pending: PendingRequest, hook: Hook): void {
  *    - the write leaves the line, so that the requests that wait for it go on (write-line.ts);
  *    - the request is counted for `top`, and logged if it was slow (client-handlers.ts);
  *    - a call of the etcd API is counted in the metrics (node.ts).
- * 2. An error gets its detail. The hooks have seen it without.
+ * 2. An error gets its detail. The hooks saw the error without it.
  * 3. The transport sends the response, and frees the request's memory.
  * 4. The rate gate replaces its estimate by the real cost, which may admit the next request.
  */
@@ -123,7 +123,7 @@ export const subrequest = (of: PendingRequest, request: Request, answer: Hook): 
   afterResponse: undefined,
 });
 
-/** What the request log is told. A request that was rejected early has only some of the fields. */
+/** The input of the request log. A request that was rejected early has only some of the fields. */
 export interface FinishedRequest {
   readonly op: string;
   readonly trace: RequestTrace;
@@ -138,16 +138,16 @@ export interface FinishedRequest {
 
 /** Under a flood, most writes are shed. They cost less if they wait without being decoded. */
 export interface UndecodedWrite extends Job {
-  /** Decodes it, and passes it to `received` in this stage. */
+  /** Decodes the write, and passes it to `received` with this stage. */
   readonly run: (stage?: Stage) => void;
 }
 
 /** One client's stream of watches, as a node sees it. */
 export interface WatchStream {
-  /** It was opened over NATS in the way that every version of our client does. */
+  /** The opening request looks like that of our client: MessagePack, and it takes pieces. */
   readonly mayBeOurClient?: boolean;
   readonly isOpen: boolean;
-  /** So much waits for the NATS server or the link that events should wait in the store. */
+  /** So much is queued for the NATS server or the link that further events should stay in the store. */
   readonly isCongested: boolean;
   /** Returns the bytes sent. 0: the stream now has a gap, or has ended. Throws if it cannot be encoded. */
   send(message: WatchMessage): number;

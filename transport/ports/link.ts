@@ -30,14 +30,14 @@ export interface ClientLink {
   readonly ended?: Promise<LinkError>;
   /** The server asks for neither credentials nor a certificate. */
   readonly isOpenToAll?: boolean;
-  /** The server is one of several, as far as it tells. */
+  /** The server's INFO shows that it is part of a NATS cluster. */
   readonly isClustered?: boolean;
-  /** The server is set up as one of several, and names no other. */
+  /** The server is configured for a NATS cluster, but announces no other server. */
   readonly hasNoRoutes?: boolean;
   /** The server as `host:port`, if the link has dialled it. */
   readonly server?: string | undefined;
   readonly serverVersion?: string;
-  /** It has dialled a server that is none of the given ones, which may be part of another system. */
+  /** The link is at a server that was announced, not configured, and so may belong to another system. */
   readonly isAtAnnouncedServer?: boolean;
   /** The JetStream streams that have stored a request of this link. */
   readonly streams?: ReadonlySet<string>;
@@ -69,12 +69,12 @@ export interface ClientLink {
   /** Leases depend on this link, so it repeats its login more often when it reconnects. */
   markUrgent?(): void;
   /**
-   * Nobody serves a subject that should be served. If that lasts, the link moves to a server where the cluster does.
+   * Reports that nothing serves `subject`. If that lasts, the link moves to a server that reaches the cluster.
    * `cluster_id` is as in the header; if it is empty, any cluster will do. `isSilent` is given if the sign was
    * silence instead of "no responders", and tells whether it lasts.
    */
   unserved?(subject: string, cluster_id: string, isSilent?: () => boolean): void;
-  /** Another cluster answers at an announced server. If that lasts, the link goes to a given one, or its cluster. */
+  /** Reports a foreign cluster at an announced server. If that lasts, the link moves to a given or correct server. */
   misled?(cluster_id: string): void;
   /** Opens a link to another known server, whose address it adds to `visited`. Rejects if none is left. */
   visit?(visited: Set<string>): Promise<ClientLink>;
@@ -86,7 +86,7 @@ export interface ClientLink {
 export class LinkError extends Error {
   override readonly name = 'LinkError';
   constructor(
-    /** `refused`: not let in; `denied`: let in, but not allowed to do this. */
+    /** `refused`: the server rejected the connection. `denied`: the login lacks permission for this action. */
     readonly reason: 'noResponders' | 'timeout' | 'disconnected' | 'tooLarge' | 'closed' | 'refused' | 'denied',
     message: string,
     options?: ErrorOptions,
@@ -95,7 +95,7 @@ export class LinkError extends Error {
   }
 }
 
-/** NATS denies what it has recently allowed. A client treats that as an outage. */
+/** NATS denies a subject that it recently allowed. A client treats that as an outage. */
 export class WithdrawnError extends LinkError {
   constructor(message: string, options?: ErrorOptions) {
     super('denied', message, options);

@@ -23,15 +23,15 @@ export interface NatsConnectionLike {
     readonly closed: Promise<unknown>;
     /** Ends the subscription. */
     unsubscribe(): void;
-    /** Ends it once the messages on their way have arrived. */
+    /** Ends the subscription once the messages in flight have arrived. */
     drain?(): Promise<unknown>;
   };
   /** Yields events such as disconnections. */
   status(): AsyncIterable<{ readonly type: string }>;
   /** Resolves when the server has received all that was sent. */
   flush(): Promise<void>;
-  /** Whether it is closed for good. */
+  /** Whether the connection is closed for good. */
   isClosed(): boolean;
-  /** Whether it is about to close. */
+  /** Whether the connection is draining, and so about to close. */
   isDraining(): boolean;
 }

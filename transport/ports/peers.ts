@@ -44,10 +44,10 @@ export type BootstrapMessage =
 
 export type { ClientAddresses };
 
-/** How far a voter has got, as it tells the other voters. */
+/** A voter's progress, which it reports to the other voters. */
 export interface ProgressReport {
   readonly applied_index: number;
-  /** It cannot apply what is committed. */
+  /** The voter cannot apply committed entries. */
   readonly is_stuck: boolean;
   readonly takes_watchers: boolean;
 }
@@ -94,12 +94,12 @@ export interface PeerHandlers {
 }
 
 /**
- * Reports that NATS denied this node an action or a connection. Refusals of one `kind` tend to repeat. With `trouble`
- * it is no refusal: no server answered a dial, this process read too slowly, or the server `kind` lacks its account.
+ * Reports that NATS denied this node an action or a connection. Reports of one `kind` tend to repeat. `trouble` marks
+ * other causes: no server answered a dial, this process read too slowly, or the server `kind` lacks the node's account.
  */
 export type Refused = (kind: string, reason: string, trouble?: 'unreachable' | 'slow' | 'account') => void;
 
-/** With this, `open` keeps dialling while NATS is unreachable, and reports each failure. A prompt refusal is final. */
+/** If given, `open` keeps dialling while NATS is unreachable, and reports each failure. A prompt rejection is final. */
 export type Waiting = (reason: Error) => void;
 
 /** The counters of one connection to NATS. */
@@ -107,9 +107,9 @@ export interface LinkMeters {
   /** `door` is the clients' connection. Subjects, logs and metric labels have that name. */
   readonly link: 'control' | 'bulk' | 'snapshot' | 'door' | 'feed';
   readonly connected: boolean;
-  /** How often it came back after it was lost. */
+  /** How often the connection was restored after a loss. */
   readonly reconnects: number;
-  /** How often the server reported that it was not read fast enough. */
+  /** How often the server closed the connection while this process was behind in reading. */
   readonly slow_consumers: number;
 }
 
@@ -121,9 +121,9 @@ export interface PeerTraffic {
   unsent: number;
   /** From a heartbeat to its response. */
   readonly round_trip_s: Buckets;
-  /** The same, of the last seconds. */
+  /** The round trip over the last few seconds. */
   readonly roundTrip: Pick<RoundTrip, 'least_ms'>;
-  /** When the last frame from it arrived, by the node's clock; null: never. */
+  /** When the last frame from the peer arrived, by the node's clock; null: never. */
   received_ms: number | null;
 }
 
@@ -134,21 +134,21 @@ export interface PeerMeters {
   readonly links: readonly LinkMeters[];
 }
 
-/** It receives messages on a `subject` that Quorate does not use. */
+/** A subscriber that receives messages on a `subject` that Quorate does not use. */
 export interface ForeignSubscriber {
   readonly subject: string;
   /** The name of a JetStream stream. */
   readonly stream?: string | undefined;
 }
 
-/** Tests for what other users of NATS do to this node. None rejects. */
+/** Detects how other users of NATS affect this node. No method rejects. */
 export interface Neighbours {
   /** Empty without a connection. */
   readonly serverVersion: string;
   /** Sent and received by this process's present connections. */
   readonly transferred_bytes: number;
   findSubscriber(): Promise<ForeignSubscriber | undefined>;
-  /** The other servers whose route to this node's server holds messages back. It logs in at each. */
+  /** The other servers whose route to this node's server holds messages back. Logs in at each server to test it. */
   findCongestedRoutes(): Promise<readonly string[]>;
 }
 
@@ -168,7 +168,7 @@ export interface PeerTransport {
   lead(term: Term | null): void;
   /** Groups the messages into frames by receiver. Control and bulk messages use separate connections. */
   send(envelopes: readonly Outgoing[]): void;
-  /** Sends a frame without messages, which members of every version take in silence. See `noResponders`. */
+  /** Sends a frame without messages, which members of every version accept without responding. See `noResponders`. */
   probeMember(to: MemberId, number: number): void;
   sendBootstrap(toName: string, message: BootstrapMessage): void;
   /** Sends to every other node of this cluster name. Nodes of earlier versions do not receive it. */
@@ -191,11 +191,11 @@ export interface PeerTransport {
    * stream. Rejects if nothing of the snapshot arrives for a while.
    */
   pull(from: MemberId, offer: SnapshotOffer, number: number): Promise<Uint8Array | null>;
-  /** For a drill: no frame comes in or goes out for so long. */
+  /** For a drill: no frame comes in or goes out for `for_ms`. */
   isolate(for_ms: number): void;
   /** Tests each connection with a message to itself. Called every heartbeat. */
   sendEchoes(): void;
-  /** Subscribes anew, for control messages or for all of this process. A message may be lost meanwhile. */
+  /** Renews the subscriptions of the control connection, or of all connections. A message may be lost meanwhile. */
   renewSubscriptions?(which: 'control' | 'all'): void;
   readonly meters: PeerMeters;
   /** The XState actors of all the node's connections to NATS, for the inspector. */

@@ -119,7 +119,7 @@ export abstract class BaseLink implements ClientLink {
     return { close: () => void this.end(token) };
   }
 
-  /** Handles an answer, or a piece of one. False: its request has ended before. */
+  /** Handles an answer, or a piece of one. Returns false if the request has already ended. */
   protected receive(token: string, read: (subject: string) => LinkMessage): boolean {
     const waiting = this.waiting.get(token);
     if (waiting === undefined) return false;

@@ -38,13 +38,13 @@ export const headerNames = {
   mark: 'Quorate-Mark',
   /** `yes`, with a mark: a heartbeat waits at the member. */
   delayed: 'Quorate-Delayed',
-  /** `yes`, with the request to cancel a watcher: its program is not reading. Released members refuse a new field. */
+  /** `yes`, with the request to cancel a watcher: its program is not reading. A new field would fail on old members. */
   paused: 'Quorate-Paused',
   /** The `max_payload` of the client's server, where that is below 1 MiB. */
   maxPayload: 'Quorate-Max-Payload',
   /** Names the client's connection, which the reply subject does not show through an import. */
   connection: 'Quorate-Connection',
-  /** A name. The write keeps its order only with writes that give the same, so it need not wait behind others. */
+  /** Names the sender. A write stays in order only with writes of the same sender, and need not wait behind others. */
   sender: 'Quorate-Sender',
   /** `<name>` or `<name>|<address>`: how `quoratectl top` shows the client. */
   client: 'Quorate-Client',
@@ -56,7 +56,7 @@ export const headerNames = {
   probe: 'Quorate-Probe',
   /** `yes`, with an empty message to a session: the client no longer waits for the responses. */
   declined: 'Quorate-Declined',
-  /** `yes`, with a request for a lock or a leadership: the client never declines without that header. */
+  /** `yes`, with a request for a lock or a leadership: the client always sends `declined` when it declines. */
   marksDeclines: 'Quorate-Marks-Declines',
   /** `yes`, with a probe: the answer comes when the member has a new leader, and then has this header too. */
   nextLeader: 'Quorate-Next-Leader',
@@ -151,7 +151,7 @@ export const decodeAnswer = (op: Operation, body: Uint8Array): Answer =>
 
 /* ---- headers --------------------------------------------------------------------------------------------------- */
 
-/** As answers show it in JSON: decimal. */
+/** Formats a cluster id in decimal, as JSON answers show it. */
 export const formatClusterId = (cluster: ClusterId): string => cluster.toString();
 
 /** The client and number of a `Quorate-Request` header. */
@@ -180,6 +180,6 @@ export function shortened(answer: Answer, op: Operation, error: QuorateError): A
   return { ok: false, error };
 }
 
-/** Refuses a whole message, before any request in it is looked at. */
+/** Encodes the error that rejects a whole message, before any of its requests is read. */
 export const encodeError = (error: QuorateError, encoding: Encoding): ReturnType<typeof encodeAnswer> =>
   encodeAnswer({ ok: false, error }, encoding);

@@ -11,10 +11,10 @@ export type Expected = 'msgpack' | 'json' | 'session' | 'piece' | 'probe' | 'ver
 
 /** A JSON response has one of these fields, unless it is an error, a piece or a message of a stream. */
 const JSON_FIELDS = /"(header|said)":/;
-/** A larger reply is not searched for them. */
+/** A larger reply counts as a member's response without a search for `JSON_FIELDS`. */
 const CONFIRMATION_BYTES_MAX = 1024;
 const OPENING_BRACE = 0x7b;
-/** A member's response to a probe has one of these, since version 0.9.0 always. */
+/** Since version 0.9.0, a member's response to a probe always has one of these headers. */
 const PROBE_HEADERS = [headerNames.probe, headerNames.repeat, headerNames.nextLeader];
 
 export function expectedOf(subject: string, body: Uint8Array, headers: ReadonlyMap<string, string>): Expected {
@@ -27,7 +27,7 @@ export function expectedOf(subject: string, body: Uint8Array, headers: ReadonlyM
   return body[0] === OPENING_BRACE || headers.has(headerNames.clusterId) ? 'json' : 'any';
 }
 
-/** For a reply with a body. `request_body` is what was sent. */
+/** Whether a reply with a body comes from a member. `request_body` is what was sent. */
 export function isExpected(expected: Expected, request_body: Uint8Array, message: LinkMessage): boolean {
   const { body, headers } = message;
   // Only a request names its client, so this reply repeats the request with its headers.
@@ -61,7 +61,7 @@ function isJsonResponse({ body, headers, reply }: LinkMessage): boolean {
   return Boolean(reply) || body.length > CONFIRMATION_BYTES_MAX || JSON_FIELDS.test(toText(body) ?? '');
 }
 
-/** For so long after a foreign empty reply, a link expects more of them. */
+/** For this long after a foreign empty reply, an empty reply without a probe header counts as foreign too. */
 const DISTRUST_MS = 60_000;
 
 /**

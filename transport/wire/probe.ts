@@ -5,7 +5,7 @@ import { type ClientLink, LinkError, type LinkMessage } from '../ports/link.js';
 import { memberSubject } from '../subjects.js';
 import { headerNames, NO_HEADERS } from './codec.js';
 
-/** [safety] A member that does not know the header refuses the field, and does nothing. */
+/** [safety] A member that does not know the header rejects the unknown field, and does nothing. */
 export const PROBE_BODY = fromText('{"probe":true}');
 export const PROBE_HEADERS: ReadonlyMap<string, string> = new Map([[headerNames.probe, 'yes']]);
 
@@ -49,7 +49,7 @@ export async function showsAbsence(
 
 const isTimeout = (error: unknown): boolean => error instanceof LinkError && error.reason === 'timeout';
 
-/** [safety] A member checks the cluster's id, then refuses this body, and does nothing. */
+/** [safety] A member checks the cluster's id, then rejects this body, and does nothing. */
 const UNDECODABLE = fromText('?');
 
 /** Whether the cluster with that id serves the subject, or any cluster if the id is empty. Never rejects. */
@@ -62,7 +62,7 @@ export const isServedBy = (link: Pick<ClientLink, 'request'>, subject: string, c
 /** How often a member answers a probe that asks for repeats. */
 export const PROBE_REPEATS = 4;
 const REPEAT_HEADERS: ReadonlyMap<string, string> = new Map([...PROBE_HEADERS, [headerNames.repeat, 'yes']]);
-/** Each gives the repeats of the earlier ones time to arrive. A lossy link does not lose all of them. */
+/** Each probe gives the responses to the earlier probes time to arrive. A lossy link does not lose all of them. */
 const REPEATED_PROBES = 3;
 const REPEATS_WITHIN_MS = 5_000;
 

@@ -53,8 +53,8 @@ export function openWatch(
 }
 
 /**
- * Whether a malformed message is the reply of another subscriber of the client's inbox. Our client would take an error
- * for the end of its stream. A plain program gets one for each JSON object, which it may have mistyped.
+ * Whether a malformed message comes from another subscriber of the client's inbox. No error is sent then: our client
+ * would end its stream. A plain NATS client gets an error for each JSON object, since it may have mistyped a request.
  */
 function isConfirmation(body: Uint8Array, isOurClient: boolean): boolean {
   if (isOurClient) return !namesWatchRequest(body);
@@ -70,6 +70,6 @@ function decodeLater(
   const { token, ...request } = decodeWatchRequest(body);
   if (request.type === 'create') request.create = { ...request.create, origin: originsIn(later, opening)(0) };
   if (request.type === 'cancel' && later.header(headerNames.paused) === 'yes') request.paused = true;
-  // [safety] The first watcher's token is its own: one stream carries the watchers of many users.
+  // [safety] The first watcher's token is not reused for later ones: one stream carries the watchers of many users.
   return { request, sender: principalIn(opening, token) };
 }

@@ -3,9 +3,9 @@
  * acknowledged too rarely to show anything about the link.
  *
  * So each chunk is followed by a numbered **mark**, which the client returns at once. The first mark follows the
- * stream's first message, and bulk data waits for it: it shows how far the client is, and that NATS lets it answer.
+ * stream's first message, and bulk data waits for it: it measures the round trip, and shows that the client may reply.
  *
- * Messages leave in order, so a heartbeat may have to wait. A mark then goes ahead of it, and says so.
+ * Messages leave in order, so a heartbeat may have to wait. A mark with `Quorate-Delayed` is then sent ahead of it.
  */
 import { CHUNK_BYTES_MIN, type Flight, FlowWindow } from '../../../common/network/flow-window.js';
 import { RoundTrip } from '../../../common/network/round-trip.js';
@@ -18,7 +18,7 @@ import type { LaneUser, Outlets, WatchLane } from './lanes.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 const DELAYED: ReadonlyMap<string, string> = new Map([[headerNames.delayed, 'yes']]);
-/** No queue explains a longer silence: the client would have left the stream. */
+/** A longer silence cannot be due to queueing: the client would have left the stream by then. */
 const SILENT_HEARTBEATS_MAX = 3;
 /** While marks return this quickly, nothing queues on the link, and rarer marks save CPU time. */
 const QUICK = { round_trip_ms: 20, chunk_bytes_min: 8 * CHUNK_BYTES_MIN };
@@ -50,9 +50,9 @@ interface Mark {
 export class WatchOutlet implements LaneUser {
   readonly #roundTrip: RoundTrip;
   readonly #window: FlowWindow;
-  /** `opening` until a mark returns. `unpaced` if none does: the client may not publish to its session. */
+  /** `opening` until a mark returns. `unpaced` if none does: the client lacks permission to publish to its session. */
   #phase: 'opening' | 'paced' | 'unpaced' = 'opening';
-  /** The shortest round trip ever, which a lasting queue cannot raise. It selects the lane. */
+  /** The shortest round trip so far, which a standing queue cannot raise. It selects the lane. */
   #distance_ms = Infinity;
   #lane: WatchLane | undefined;
   #queue: Queued[] = [];
@@ -81,7 +81,7 @@ export class WatchOutlet implements LaneUser {
     return this.#isResponsive;
   }
 
-  /** The stream's first message has left. */
+  /** Called after the stream's first message is sent. */
   begin(): void {
     this.#probe();
   }
@@ -119,7 +119,7 @@ export class WatchOutlet implements LaneUser {
     }
   }
 
-  /** Sends all that waits, whatever the window. */
+  /** Sends all queued messages, ignoring the window. */
   flush(): void {
     while (this.#queue.length > 0 && !this.#hasGap) this.#sendNext(false);
   }
@@ -150,7 +150,7 @@ export class WatchOutlet implements LaneUser {
     return this.parts.outlets.queued_bytes > limits.watch_unsent_bytes_max;
   }
 
-  /** What may wait in all outlets together. */
+  /** The most bytes that may be queued in all outlets together. */
   get #shared_bytes_max(): number {
     const isScarce = this.parts.options.isMemoryScarce?.() === true;
     return isScarce ? limits.watch_unsent_bytes_max : limits.watch_queued_bytes_max;
@@ -185,7 +185,7 @@ export class WatchOutlet implements LaneUser {
     if (this.#lane === undefined) return this.#phase === 'paced';
     if (this.#lane.isWaiting(this)) return false;
     const hasTurn = this.#lane.requestTurn(this);
-    // This client may be frozen, and so may those that fill the lane.
+    // This client may be frozen, and so may the clients that fill the lane.
     if (!hasTurn && this.#marks.length === 0) this.#probe();
     return hasTurn;
   }
@@ -198,9 +198,9 @@ export class WatchOutlet implements LaneUser {
       pieceBytes(opening, options.maxPayload()),
       fitsWindow && isBulk(next) ? this.#chunkBytes(body.length) : Infinity,
     );
-    // There is no size while NATS is not connected, and then the message is lost.
+    // `bytes_max` is not positive while NATS is disconnected. The message is then lost.
     if (headers === undefined && body.length > bytes_max && bytes_max > 0) return this.#cut(body, bytes_max);
-    // A mark ahead of the data shows the round trip without it.
+    // A mark sent ahead of the data measures the round trip of the idle link.
     if (fitsWindow && !this.#isQuick && this.#marks.length === 0 && this.#queue.length > 0) this.#mark(0);
     this.#count(-body.length);
     this.#hasGap = !opening.reply(body, headers ?? NO_HEADERS, session);

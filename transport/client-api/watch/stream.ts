@@ -1,6 +1,6 @@
 /**
  * Sends the messages of a watch stream, as replies to the request that opened it.
- * - Our own client reports what has arrived. Its messages wait in an outlet, which follows the link's speed.
+ * - Our own client reports what has arrived. Its messages wait in an outlet, which adapts to the link's speed.
  * - Any other client gets each message at once.
  * - A revision that is too large for one delivery is a *long response*. It leaves at a fixed rate, for every client.
  */
@@ -92,7 +92,7 @@ export class NatsWatchStream implements WatchStream {
     this.#outlet?.close();
   }
 
-  /** Returns false if the client's message is no mark. */
+  /** Returns false if the client's message is not a mark. */
   receiveMark(message: SessionMessage): boolean {
     const mark = message.header(headerNames.mark);
     if (this.#outlet === undefined || mark === '') return false;
@@ -125,7 +125,7 @@ export class NatsWatchStream implements WatchStream {
     return isSent;
   }
 
-  /** Sends one message in pieces, slowly enough that the NATS server does not cut off its reader. */
+  /** Sends one message in pieces, slowly enough that the NATS server does not drop the client as a slow consumer. */
   async #sendAtFixedRate(encoded: readonly Uint8Array[]): Promise<number> {
     const { opening, options, session } = this.parts;
     const piece_bytes = pieceBytes(opening, options.maxPayload());
@@ -150,7 +150,7 @@ export class NatsWatchStream implements WatchStream {
 class Liveness {
   /** Only a client that is known to answer every heartbeat can time out. Others may stay silent indefinitely. */
   private answers: boolean;
-  /** Earlier versions of our client answer without announcing it. They show it by acknowledging a number again. */
+  /** Earlier versions of our client answer heartbeats without the header. A repeated acknowledgement reveals them. */
   private readonly mayBeOurs: boolean;
   private acknowledged = -1;
   private unanswered = 0;

@@ -1,4 +1,7 @@
-/** Holds calls back until their caller can be passed on. An open stream or a waiting lock counts as use of a token. */
+/**
+ * Login handling around etcd calls. A call waits until its caller's login is ready. An open stream or a waiting lock
+ * counts as use of a token. Health checks pass with a certificate that names no user.
+ */
 import { errorOf, isError, isRefusal } from '../../../common/api/errors.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { toText } from '../../../common/base/bytes.js';
@@ -34,7 +37,7 @@ export function guardLogins(service: Service, started: Promise<void> | undefined
       const { principal } = streaming;
       const listener = method(streaming);
       const login = principal instanceof Login ? principal : null;
-      // Before its node runs, a certificate counts for nothing, and clients do not create a refused watcher again.
+      // A certificate's user is not accepted before the node runs, and clients do not recreate a rejected watcher.
       const ready = principal.type === 'user' && name === 'Watch' ? started : login?.ready;
       const release = login?.hold() ?? (() => undefined);
       if (!ready) return whenClosed(listener, release);
@@ -51,8 +54,8 @@ export function guardLogins(service: Service, started: Promise<void> | undefined
 }
 
 /**
- * The probe reads the key `health`, and takes a denial for success. Other keys keep `user name is empty`, at which a
- * client that also has a password logs in.
+ * `etcdctl endpoint health` reads the key `health`, and treats "permission denied" as success. Other keys still fail
+ * with `user name is empty`, which makes a client that also has a password log in.
  */
 const denyingHealth =
   (range: UnaryMethod): UnaryMethod =>

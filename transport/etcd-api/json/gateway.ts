@@ -19,7 +19,7 @@ import { LineWriter } from './json-lines.js';
 import { createJsonCutter, parse } from './json-stream.js';
 
 export interface HttpSettings extends HttpAccess {
-  /** Without it, only the pages are served. */
+  /** If false, only the paths outside the JSON API are served. */
   readonly servesJson: boolean;
   /** The open streams of one HTTP/2 connection, gRPC and JSON together. */
   readonly streams_max?: number;
@@ -55,7 +55,7 @@ export function createGateway(gateway: Gateway): HttpRoutes {
     if (!isGatewayPath(path)) return answerPage(gateway, request, response);
     const route = byPath.get(path);
     if (route === undefined) return refuse(response, 404, 'Not Found');
-    // A page of another site must not write here with the reader's browser.
+    // Prevents CSRF: a page of another origin must not write here through the user's browser.
     if (isForeignOrigin(http, request)) return refuse(response, 403, 'quorate: origin not allowed by --cors');
     if (request.method !== 'POST') return refuse(response, 405, 'Method Not Allowed');
     const service = gateway.services.find(({ name }) => name === route.service);
@@ -73,7 +73,7 @@ export function createGateway(gateway: Gateway): HttpRoutes {
   };
 }
 
-/** Over HTTP/2 it waits for the end of the request: an earlier response would have to reset the stream. */
+/** Serves a path outside the API. Over HTTP/2 it awaits the request's end: an earlier response would need a reset. */
 function answerPage({ otherwise }: Gateway, request: HttpRequest, response: HttpResponse): void {
   if (request.http2 === undefined) otherwise(request, response);
   else request.resume().once('end', () => otherwise(request, response));
@@ -127,7 +127,7 @@ async function bodyOf(request: HttpRequest, bytes_max: number): Promise<string> 
   return Buffer.concat(parts).toString();
 }
 
-/** Throws if the unfinished requests of the connection, or of all, take too much memory. */
+/** Throws if the unfinished requests of this connection, or of all connections, take too much memory. */
 function hold(request: HttpRequest, bytes: number): void {
   if (request.http2?.hold(bytes) === false) throw errorOf('RequestTooManyRequests');
 }
@@ -137,7 +137,7 @@ function sendJson(response: HttpResponse, code: number, body: unknown): void {
   response.writeHead(code, { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) }).end(text);
 }
 
-/** On a streaming route `error` is an object. The fields beside it are for clients that read every refusal alike. */
+/** On a streaming route `error` is an object. `message` and `code` are for clients that parse all errors alike. */
 function sendError(response: HttpResponse, { code, message }: QuorateError, error: string | object = message): void {
   if (response.destroyed) return;
   sendJson(response, httpStatus[code], { error, message, code: Status[code] });
@@ -273,7 +273,7 @@ const takesMore = (response: HttpResponse): Promise<void> =>
 
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
 
-/** Joined, these are the JSON of the value. */
+/** Yields the JSON of `value` in fragments. */
 export function* textsOf(value: unknown): Generator<string> {
   if (value instanceof LargeBytes) {
     yield '"';

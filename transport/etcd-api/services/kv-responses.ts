@@ -82,7 +82,7 @@ function listsOf({ responses }: TxnResult, lists: (readonly KeyValue[])[] = []):
   return lists;
 }
 
-/** A header inside a transaction carries only the revision. That of a nested transaction is empty. */
+/** A header inside a transaction carries only the revision. A nested transaction's header is empty. */
 function writeOperation(result: OperationResult): Message {
   if ('range' in result) return { response_range: writeRange(within(result.range), result.range) };
   if ('put' in result) return { response_put: writePut(within(result.put), result.put) };

@@ -27,7 +27,7 @@ interface TimeToLiveMessage extends LeaseMessage {
 }
 
 const SECOND_MS = 1_000;
-/** Renewals of one stream that wait for their answers; more are read when some have come. */
+/** The most pending renewals of one stream. At this limit, the stream is not read until some are answered. */
 const RENEWALS_MAX = 1_024;
 
 export const leaseService = (context: ServiceContext): Service => ({
@@ -73,7 +73,7 @@ function readTtl(seconds: Int64): number {
   return Math.max(1, toCount(seconds) * SECOND_MS);
 }
 
-/** Renewals run concurrently, so those of one turn share a message, but they are answered in order. */
+/** Renewals run concurrently, so that they can share a message to the cluster. Responses are sent in request order. */
 function keepAlive(context: ServiceContext, streaming: Streaming): StreamListener {
   const turns: Turn[] = [];
   let open = 0;
@@ -86,7 +86,7 @@ function keepAlive(context: ServiceContext, streaming: Streaming): StreamListene
   const renew = async ({ ID }: LeaseMessage): Promise<Message> => {
     const answered = await context.request({ op: 'lease.keepalive', body: { ids: [toId(ID)] } }, streaming);
     const [lease] = resultOf(answered, 'lease.keepalive').leases;
-    // 0: there is no such lease, and that is no error.
+    // 0: there is no such lease, which is not an error.
     return { header: context.header(answered.header), ID, TTL: grantedSeconds(lease?.ttl_ms ?? 0) };
   };
   const endIfDone = (): void => {

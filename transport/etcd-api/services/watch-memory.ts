@@ -1,6 +1,6 @@
 /**
  * The large revisions that a server holds for its watchers. etcd's clients need a revision in one message, or in
- * fragments with nothing between them, so it is held whole: encoded, and once for all watchers that get the same.
+ * fragments with nothing between them, so it is held whole. Watchers of the same events share one encoded copy.
  */
 import { limits } from '../../../common/limits.js';
 import type { WatchEvent } from '../../../common/api/watch-types.js';

@@ -196,7 +196,7 @@ class Listener implements WatcherCallbacks {
     // The cluster was replaced by a new one, whose revisions start again.
     if (isError(end.error, 'ClusterIDMismatch')) stream.sent_revision = 0;
     sendEnd(stream, watcher, end);
-    // If it was also cancelled, that needs no second response.
+    // If the client has also cancelled the watcher, no second response is needed.
     watcher.cancelled?.end();
     endIfDone(stream);
   }
@@ -258,7 +258,7 @@ interface CreateMessage {
 
 const FILTERS = ['noput', 'nodelete'] as const;
 
-/** A view would keep all that was read with it in memory for as long as the watcher lives. */
+/** Copies, because a view would keep the whole read buffer in memory for as long as the watcher lives. */
 const copyOr = (bytes: FieldBytes, ifEmpty: Uint8Array): Uint8Array =>
   bytes.length === 0 ? ifEmpty : Uint8Array.from(bytes);
 

@@ -1,9 +1,10 @@
 /**
- * Makes sure that the other NATS servers have a node's subscriptions. A server drops those of an account that it does
- * not know, and gets them no more once it does. Nothing tells the node, and the cluster may work without that server.
+ * Makes sure that the other NATS servers have a node's subscriptions. A server drops the subscriptions of an account
+ * that it does not know, and does not get them again when it learns of the account. The node is not notified, and the
+ * cluster may work without that server.
  *
  * So the node logs in at each other server once, and sends an echo from there. A server that rejects the login, or does
- * not pass the echo on, is tried again. When it passes at last, the process makes all its subscriptions anew.
+ * not pass the echo on, is tried again. When that server finally passes, the process renews all its subscriptions.
  */
 import { type NatsConnection, nuid, type ServerInfo, type Subscription } from 'nats';
 import { type Clock, orTimeout } from '../../../common/base/clock.js';
@@ -19,22 +20,22 @@ import { isLoginRejected, isLoss } from '../errors.js';
 import { rest } from './checks.js';
 import type { Connection } from './connection.js';
 
-/** For a new subscription to reach the other server, and for an echo to come from there. */
+/** The time allowed for a new subscription to reach the other server, and for an echo to arrive from there. */
 const CROSSING_MS = 1_000;
 
 interface Parts {
   readonly connection: Connection;
   readonly clock: Clock;
   readonly refused: Refused;
-  /** For the echoes. */
+  /** The subject of the echoes. */
   readonly subject: string;
 }
 
-/** Belongs to one login. */
+/** Each login has a separate instance. */
 export class AccountCheck {
-  /** By server id, which changes at each restart. */
+  /** The ids of the servers that passed. A server's id changes at each restart. */
   readonly #passed = new Set<string>();
-  /** By address. */
+  /** The addresses of the servers that failed. */
   readonly #failed = new Set<string>();
   #running = new AbortController();
   #subscription: Subscription | undefined;
@@ -75,7 +76,7 @@ export class AccountCheck {
     }
   }
 
-  /** Returns whether the server must be tried again. One that is down gets all subscriptions when it is back. */
+  /** Returns whether the server must be tried again. A stopped server gets all subscriptions on its return. */
   async #check(server: Server, signal: AbortSignal): Promise<boolean> {
     const id = await this.#identify(server, signal);
     if (id === undefined) return this.#failed.has(server.address);
@@ -91,7 +92,7 @@ export class AccountCheck {
     return false;
   }
 
-  /** [safety] Undefined unless it is another server of this NATS cluster: no other system gets the credentials. */
+  /** [safety] The server's id, or undefined unless it is another server of this cluster: no other may get the login. */
   async #identify(server: Server, signal: AbortSignal): Promise<string | undefined> {
     const { dialler } = this.parts.connection;
     const dial = dialler.dialWith(childOf(signal, GREETING_TIMEOUT_MS).signal);
@@ -113,7 +114,7 @@ export class AccountCheck {
       );
       const hasArrived = await this.#echo(nats);
       if (hasArrived) return true;
-      // Only the echo's subscription is made anew at first, because the server may merely have lost its routes.
+      // Only the echo's subscription is renewed at first, because the server may merely have lost its routes.
       this.#failed.add(server.address);
       this.#subscribe();
       await rest({ clock, signal }, CROSSING_MS);

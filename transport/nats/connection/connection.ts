@@ -1,5 +1,6 @@
 /**
- * A connection to NATS that outlasts its logins, for nodes and clients alike. It runs the chart in
+ * A reconnecting NATS connection, for nodes and clients. A *login* is one authenticated socket to one server, and a
+ * *move* replaces a working login with a login at another server. The connection runs the chart in
  * machines/nats/connection.machine.ts: this file has its actions, and checks.ts and nearest.ts have its operations.
  */
 import { randomInt } from 'node:crypto';
@@ -32,13 +33,13 @@ export interface Owner {
   attach?(login: Login, isMove: boolean): void;
   /** The login is gone, and what was sent last may be lost. */
   lost?(isByServer: boolean): void;
-  /** A dial has failed, and each server has had its turn. */
+  /** A dial has failed, and every server has been tried. */
   failed?(error: LinkError): void;
-  /** Without it, the connection never moves. */
+  /** Tests that a message from another login arrives here. Without it, the connection never moves. */
   readonly echo?: Echo;
-  /** False while its echo cannot work. */
+  /** False while `echo` cannot work. */
   mayMove?(): boolean;
-  /** False while a nearer server is not worth dialling the others for. */
+  /** False while finding a nearer server is not worth dialling the other servers. */
   maySearch?(): boolean;
   /** A move begins. From now on, the owner's messages are held. */
   readonly leave?: ((old: NatsConnection) => Leaving) | undefined;
@@ -54,11 +55,11 @@ export interface Leaving {
 export interface ConnectionSettings extends Partial<Pick<ConnectionInput, 'patience' | 'denied_ms'>> {
   readonly options: ConnectionOptions;
   readonly name: string;
-  /** Its name in the inspector. */
+  /** The chart's name in the inspector. */
   readonly id?: string;
   readonly clock: Clock;
   readonly random?: Pick<Random, 'below'>;
-  /** A comparison dials no server that has greeted so recently. */
+  /** A search for a nearer server reuses a greeting up to this age instead of dialling again. */
   readonly greeting_kept_ms?: number;
 }
 
@@ -69,7 +70,7 @@ const RETIRE_CHECK_MS = 250;
 export class Connection implements PoolUser {
   readonly chart: Actor<typeof connectionMachine>;
   readonly #established = deferred<void>();
-  /** The login in use; the one that an operation has made for the chart to take. */
+  /** `#current` is the login in use. `#next` is a new login that the chart has not switched to yet. */
   #current: (Login & { readonly pings: Pings }) | undefined;
   #next: Login | undefined;
   #leaving: Leaving | undefined;
@@ -77,7 +78,7 @@ export class Connection implements PoolUser {
   #held: (() => void)[] | null = null;
   #failure: LinkError | undefined;
   #onFailure: (error: LinkError) => void = () => undefined;
-  /** What was last reported as unserved, if that was after the last route test began. */
+  /** The argument of the last `unserved` call. Cleared when a route test begins. */
   #search: RouteSearch | undefined;
   readonly #visited = new Set<string>();
   readonly #closed = new AbortController();
@@ -112,7 +113,7 @@ export class Connection implements PoolUser {
 
   async close(): Promise<void> {
     const nats = this.nats;
-    // Unlike a login that is dropped, this one first writes what it has been given.
+    // Unlike `drop`, closing first writes the pending output.
     this.#current?.pings.stop();
     this.#current = undefined;
     this.#closing ??= nats?.close();
@@ -162,7 +163,7 @@ export class Connection implements PoolUser {
     this.#current?.pings.suspect();
   }
 
-  /** The route tests go on for as long as this is called again. */
+  /** Reports that nothing serves a subject. Routes are tested for as long as these calls keep coming. */
   unserved(search: RouteSearch): void {
     this.#search = search;
     if (this.chart.getSnapshot().can({ type: 'unserved' })) this.send({ type: 'unserved' });
@@ -173,7 +174,7 @@ export class Connection implements PoolUser {
     if (this.chart.getSnapshot().status === 'active') this.chart.send(event);
   }
 
-  /** Only another server can have dropped them. */
+  /** Does nothing outside a NATS cluster, because only another server can have dropped the subscriptions. */
   renewSubscriptions(): void {
     const { nats } = this;
     if (nats?.info?.cluster !== undefined && !nats.isClosed()) resubscribe(nats);
@@ -209,7 +210,7 @@ export class Connection implements PoolUser {
         return testRoute(tested(signal), search, this.#visited);
       }),
       compare: operation(async (signal) => {
-        // One connection compares for all that are at its server.
+        // Of the pool's connections at this server, only one searches for a nearer server.
         const movable = this.#neighbours().filter(({ mayMove }) => mayMove);
         const first = movable.find(({ maySearch }) => maySearch) ?? movable[0];
         const budget = { maySearch: this.maySearch, greeting_kept_ms: settings.greeting_kept_ms ?? 0 };

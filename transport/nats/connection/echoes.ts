@@ -27,7 +27,7 @@ const PROGRESS_BYTES = 32 * 1024;
 /** TCP needs about so many round trips to deliver a lost packet. */
 const RECOVERY_ROUND_TRIPS = 3;
 
-/** The shortest of several round trips shows the distance to the server. A few may all have met a busy process. */
+/** The shortest of several round trips shows the distance to the server. A busy process may delay a few in a row. */
 const SAMPLES = { min: 8, max: 24 };
 
 /** An echo carries the count of published bytes, and its own number. */
@@ -42,10 +42,10 @@ export class Echoes {
   private published = 0;
   private echoed = 0;
   private passed = 0;
-  /** For each echo that is not back: how much had been received when it left, or when the stall before it ended. */
+  /** The echoes in flight. `received`: the bytes read when the echo was sent, or when the stall before it ended. */
   private in_flight: { readonly number: number; readonly sent_ms: number; readonly received: number }[] = [];
   private last_number = 0;
-  /** How much had been received when this process went on after a stall, until the next echo leaves. */
+  /** The bytes read when this process resumed after a stall. Reset when the next echo is sent. */
   private resumed_at = Infinity;
   private returned_ms: number;
   /** How much had been received at the last return of an echo, or the last progress. */
@@ -111,7 +111,7 @@ export class Echoes {
     return this.samples_ms.length < SAMPLES.min ? 0 : Math.min(...this.samples_ms);
   }
 
-  /** True: an echo should follow. */
+  /** Counts published bytes. Returns true if an extra echo is due. */
   sent(bytes: number): boolean {
     this.published += bytes;
     return this.published - this.echoed > BYTES_BEFORE_ECHO;
@@ -135,7 +135,7 @@ export class Echoes {
     this.resumed_at = Math.min(this.resumed_at, this.received());
   }
 
-  /** Echoes return in order, so the earlier ones that are not back are lost. A repeated one is ignored. */
+  /** Echoes return in order, so earlier echoes that are still in flight are lost. A duplicate is ignored. */
   returned(bytes: Uint8Array): void {
     if (bytes.length !== ECHO_BYTES) return;
     const view = new DataView(bytes.buffer, bytes.byteOffset);
@@ -155,7 +155,7 @@ export class Echoes {
     if (this.samples_ms.length > SAMPLES.max) this.samples_ms.shift();
   }
 
-  /** Partial messages included. */
+  /** The bytes read from the socket, including partial messages. */
   private received(): number {
     return this.socket.bytesRead;
   }

@@ -28,7 +28,7 @@ export interface NodeSettings extends ConnectionSettings, Pick<Owner, 'leave'> {
 export class NodeConnection {
   readonly connection: Connection;
   readonly #deniedSubjects: DeniedSubjects;
-  /** Those of the last login. While there is none, the silence goes on. */
+  /** The echoes of the last login. Kept while disconnected, so that the silence goes on being measured. */
   #echoes: Echoes | undefined;
   #accountCheck: AccountCheck | undefined;
   #isSilent = false;
@@ -87,7 +87,7 @@ export class NodeConnection {
     return this.connection.server?.name ?? '';
   }
 
-  /** Of the server that it is connected to now; 0 without one. */
+  /** The limit of the current server; 0 while disconnected. */
   get max_payload(): number {
     return this.nats?.info?.max_payload ?? 0;
   }
@@ -97,12 +97,12 @@ export class NodeConnection {
     return this.#echoes?.unsent_bytes ?? 0;
   }
 
-  /** To its server; 0 while that is not known. */
+  /** The round trip to the current server; 0 while unknown. */
   get round_trip_ms(): number {
     return this.#echoes?.round_trip_ms ?? 0;
   }
 
-  /** How often it broke or moved: the server may be another, and what was published just before may be lost. */
+  /** Counts lost logins and moves. After each, the server may differ, and the last published messages may be lost. */
   get interruptions(): number {
     return this.#interruptions;
   }
@@ -114,8 +114,8 @@ export class NodeConnection {
   }
 
   /**
-   * False, and nothing is sent, while disconnected. `received_on` is the login on which the request arrived that this
-   * answers: with `allow_responses`, NATS takes the response on no other.
+   * Returns false and sends nothing while disconnected. For a response, `received_on` is the login on which the request
+   * arrived: with `allow_responses`, NATS accepts the response only on that login.
    */
   publish(subject: string, bytes: Uint8Array, options?: PublishOptions, received_on?: NatsConnection): boolean {
     const { connection } = this;
@@ -172,7 +172,7 @@ export class NodeConnection {
     this.#sendEcho();
   }
 
-  /** A login without credentials is in an account that every server has, as a rule. */
+  /** Skipped for a login without credentials, because every server normally has its account. */
   #checkAccount(login: Login): void {
     const { account_subject: subject, options, clock, refused } = this.settings;
     this.#accountCheck?.stop();
@@ -203,7 +203,7 @@ export class NodeConnection {
     this.settings.state?.('heard');
   }
 
-  /** Echoes are also late while a server holds up their sender, so only a login that the server has ended counts. */
+  /** Counts a slow consumer only if the server closed the login: echoes are also late while it stalls their sender. */
   #lose(isByServer: boolean): void {
     const { name, refused } = this.settings;
     this.#interruptions++;

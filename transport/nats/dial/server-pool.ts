@@ -1,7 +1,7 @@
 /**
- * The NATS servers that a node or a client knows, and the order in which it tries them: the one in use, the given ones,
- * then the announced ones. All its connections share one pool, so they use one server: the failure of another then does
- * not touch it.
+ * The NATS servers that a node or a client knows, and the order in which it tries them: the server in use, the
+ * configured ("given") servers, then the announced servers. All its connections share one pool, so they use one server,
+ * and the failure of any other server does not affect them. A *greeting* is a server's INFO message.
  */
 import type { NatsConnection } from 'nats';
 import { randomInt } from 'node:crypto';
@@ -50,9 +50,9 @@ export interface PoolUser {
   readonly chart: object;
   readonly nats: Pick<NatsConnection, 'stats'> | undefined;
   readonly server: Server | undefined;
-  /** It can test a nearer server. */
+  /** Whether the connection can test a nearer server. */
   readonly mayMove: boolean;
-  /** It may dial servers only to measure them. */
+  /** Whether the connection may dial servers just to measure the round trip. */
   readonly maySearch: boolean;
   /** Closes its socket, so that it dials again. */
   drop(): void;
@@ -63,12 +63,12 @@ export interface PoolUser {
 /** A server that does not greet is probably down. */
 export const GREETING_TIMEOUT_MS = 2_000;
 const RANDOM_RANKS = 2 ** 30;
-/** Announced addresses come and go. The ranks and certificates of so many are kept. */
+/** Announced addresses come and go. The ranks and certificates of at most this many are kept. */
 const REMEMBERED_MAX = 1024;
 const ANNOUNCED_MAX = 32;
 /** A name that takes longer to resolve is left out of the first dial's race. */
 const RACE_LOOKUP_MS = 50;
-/** About the pause between dials if no address keeps them waiting. */
+/** The pause before the given servers are dialled again: about the pause between two dials that fail at once. */
 const GIVEN_AGAIN_MS = 100;
 /** NATS makes up a name of this form for a cluster that has none. It changes when servers restart. */
 const GENERATED_NAME = /^[0-9A-Za-z]{22}$/;
@@ -86,25 +86,25 @@ export function poolOf(urls: readonly string[]): ServerPool {
 }
 
 export class ServerPool {
-  /** To the servers that were dialled, whether or not they greeted. */
+  /** The round trip to the servers that were dialled, whether or not they greeted. */
   readonly roundTrip = new RoundTrip({ now_ms: () => performance.now() });
   readonly users = new Set<PoolUser>();
   readonly #given: readonly string[];
   #announced: readonly string[] = [];
-  /** Also the earlier ones, the latest first: a server that loses its routes stops naming the others. */
+  /** Includes earlier announcements, newest first: a server that loses its routes stops announcing the others. */
   #everAnnounced: readonly string[] = [];
   /** The name of the NATS cluster that has announced them. */
   #cluster: string | undefined;
   /** The name of the server in use. */
   #preferred: string | undefined;
-  /** Of names and addresses; the lowest is tried first. */
+  /** The rank of each name and address. The lowest is tried first. */
   readonly #ranks = new Map<string, number>();
   #reorderings = RANDOM_RANKS;
   /** By address, since the servers last changed. */
   readonly #looks = new Map<string, Look>();
   /** By address, the oldest handshake first. */
   readonly #certificates = new Map<string, readonly Expiry[]>();
-  /** Also if they are ignored, because they show when a given server is back. */
+  /** The last announcement. Kept even if announcements are ignored, because it shows when a given server is back. */
   #lastAnnounced: readonly string[] | undefined;
   #hasChanged = false;
   /** The host name by which a server was last reached. */
@@ -132,7 +132,7 @@ export class ServerPool {
     return [...this.#looks.values()].filter(({ at_ms }) => performance.now() - at_ms < age_ms_max);
   }
 
-  /** When the certificate that each address showed last expires. */
+  /** For each address, when the certificate that it last presented expires. */
   get certificates(): ReadonlyMap<string, readonly Expiry[]> {
     return this.#certificates;
   }
@@ -141,7 +141,7 @@ export class ServerPool {
     for (const address of this.#certificates.keys()) if (isGone(address)) this.#certificates.delete(address);
   }
 
-  /** Takes the servers that the one in use announces. Returns whether one has joined. */
+  /** Records the servers that the server in use announces. Returns whether a server has joined. */
   announce({ connect_urls, cluster }: Partial<ServerInfo>, isIgnored = false): boolean {
     const before = this.#lastAnnounced;
     const names = connect_urls?.filter(isAddress) ?? before ?? [];
@@ -160,7 +160,7 @@ export class ServerPool {
     this.#looks.clear();
   }
 
-  /** Resolves with the first server that greets. Those that were tried in vain go last. */
+  /** Resolves with the first server that greets. The servers that were tried before it move to the end. */
   async dial(dial: Dial): Promise<Reached> {
     while (this.#firstDial !== undefined) await this.#firstDial;
     const dialling = this.#dialInOrder(dial);
@@ -186,15 +186,15 @@ export class ServerPool {
       this.prefer(reached.server);
       return reached;
     } catch (error) {
-      // The time ran out, perhaps before each had its turn.
+      // The time ran out, perhaps before every server was tried.
       if (dial.signal.aborted) for (const server of tried) this.tryLast(server);
       throw mostTelling(error);
     }
   }
 
   /**
-   * The attempts of one dial. While announced addresses keep it waiting, the given ones are dialled again, so that no
-   * number of them delays the return to a given server.
+   * The attempts of one dial. While dials of announced addresses are pending, the given servers are dialled again, so
+   * that announced addresses never delay the return to a given server.
    */
   #inOrder(announced: readonly string[], greet: Greet, except: readonly string[]): readonly Attempt[] {
     const first = [...new Set([this.#preferred ?? [], this.#sorted(this.#given)].flat())];
@@ -262,7 +262,7 @@ export class ServerPool {
     try {
       await this.#lookAt(server, dial);
     } catch (error) {
-      // It costs a server nothing while it is down.
+      // A refused dial is not cached: redialling costs a stopped server nothing.
       if (isRefused(error as NodeJS.ErrnoException)) this.#looks.delete(server.address);
     }
     return this.#looks.get(server.address)?.greeting;
@@ -282,7 +282,7 @@ export class ServerPool {
       .flatMap(({ server }) => (server.address === own.address ? [] : server));
   }
 
-  /** Has every connection to `own` dial again, `other` first. */
+  /** Drops every connection to `own`, so that each dials again and tries `other` first. */
   leave(own: Server, other: Server): void {
     this.tryLast(own);
     this.prefer(other);
@@ -322,7 +322,7 @@ export class ServerPool {
     this.#looks.set(server.address, { server, at_ms: performance.now(), greeting });
   }
 
-  /** Reads a greeting, and hangs up. Only a first look times that, so a false hint costs no more than one dial. */
+  /** Reads a greeting and hangs up. Only the first look times the hang-up, so a false hint costs at most one dial. */
   async #lookAt(server: Server, dial: Dial, accepted?: Accepted<Server>): Promise<void> {
     const isFirst = !this.#looks.has(server.address);
     const attempt = childOf(dial.signal, GREETING_TIMEOUT_MS + HELD_MS_MAX.otherwise);
@@ -338,7 +338,7 @@ export class ServerPool {
     void timeHangUp(socket, infoIn(greeting)).then((hangUp_ms) => (look.hangUp_ms = hangUp_ms));
   }
 
-  /** Without a winner it rejects with no reason, which the dials by name then find. */
+  /** Dials all given servers at once. If none accepts, it rejects without a reason; the dials by name then find it. */
   async #raceGiven(dial: Dial, greet: (...given: [...Parameters<Greet>, Opened]) => Promise<Reached>) {
     const { signal } = dial;
     const late = delay(RACE_LOOKUP_MS, [], { ref: false });
@@ -351,7 +351,7 @@ export class ServerPool {
     return greet(winner.server, signal, winner);
   }
 
-  /** NATS logs an error if a connection ends before its TLS handshake. The greeting spares a comparison its dial. */
+  /** Greets a race's loser, or NATS would log an unfinished TLS handshake. That also saves a comparison its dial. */
   #dismiss(loser: Accepted<Server>, { tls }: Dial): void {
     loser.socket.unref();
     this.#lookAt(loser.server, { tls, signal: new AbortController().signal }, loser).catch(loser.abort);
@@ -375,7 +375,7 @@ export class ServerPool {
     return servers.filter((server) => server === servers.find(({ address }) => address === server.address));
   }
 
-  /** What has no rank yet gets a random one, which spreads nodes and clients over the servers. */
+  /** Sorts by rank. A key without a rank gets a random one, which spreads nodes and clients over the servers. */
   #sorted(keys: readonly string[]): readonly string[] {
     for (const key of keys)
       if (!this.#ranks.has(key)) setNewest(this.#ranks, key, randomInt(RANDOM_RANKS), REMEMBERED_MAX);

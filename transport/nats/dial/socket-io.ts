@@ -1,6 +1,7 @@
 /**
  * Connects nats.js's parser and its output buffer straight to the socket of a login. Its own transport passes each read
  * through an asynchronous generator, and gives each message two new ArrayBuffers and each write a promise.
+ * `resubscribe` is here too, because it also uses nats.js's private protocol object.
  */
 import type { Socket } from 'node:net';
 import type { NatsConnection, Subscription, SubscriptionOptions } from 'nats';
@@ -30,7 +31,7 @@ export function useSocketDirectly(nats: NatsConnection, socket: Socket): void {
       socket.destroy(error as Error);
     }
   });
-  // Small Buffers share a pool.
+  // Encodes with Buffer.from, because small Buffers share a pool and need no new ArrayBuffer.
   const sendCommand = protocol.sendCommand.bind(protocol);
   protocol.sendCommand = (command, ...payloads) =>
     sendCommand(typeof command === 'string' ? Buffer.from(command) : command, ...payloads);
@@ -42,10 +43,10 @@ export function useSocketDirectly(nats: NatsConnection, socket: Socket): void {
 }
 
 /**
- * Has the server announce each subscription to the other servers again.
+ * Makes the server announce each subscription to the other servers again.
  *
  * A queue group is announced whenever its size changes, so a second member joins it for a moment, and nothing is lost.
- * Requests to the leader arrive there, and nobody would repeat a published one. A plain subscription must be ended and
+ * That matters for the leader: a request without a reply subject is never retried. A plain subscription is ended and
  * made again. It keeps its id, and with that the messages on their way to this process. But a message that reaches the
  * server in between is lost.
  */
@@ -56,7 +57,7 @@ export function resubscribe(nats: NatsConnection): void {
   if (first === undefined || nats.isDraining()) return;
   const unsub = (each: Subscribed): string => `UNSUB ${each.getID()}\r\n`;
   const sub = (each: Subscribed): string => `SUB ${each.getSubject()} ${each.queue ?? ''} ${each.getID()}\r\n`;
-  // The first, which is for echoes, makes room: the connection may be at its limit of subscriptions.
+  // Ending the first subscription (for echoes) frees a slot: the connection may be at its subscription limit.
   protocol.sendCommand(unsub(first));
   for (const each of others) {
     const { queue, callback } = each;

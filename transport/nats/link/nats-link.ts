@@ -18,7 +18,7 @@ type Statuses = ReturnType<NatsConnectionLike['status']> & { stop?(): void };
 
 export const uniqueToken = (): string => toHex(crypto.getRandomValues(new Uint8Array(11)));
 
-/** A member limits what is under way to one connection, so the links that share one give the same name. */
+/** A member limits the bytes in flight per connection, so links that share a connection send the same name. */
 const names = new WeakMap<NatsConnectionLike, string>();
 
 /** A renewal of the inbox's subscription can lose a response, so it waits until a subject has been silent this long. */
@@ -48,7 +48,7 @@ export class NatsLink extends BaseLink {
   private isInboxRefused = false;
   /** A message has reached the inbox since it was last subscribed, so the server has taken the subscription. */
   private isInboxProven = false;
-  /** Where a large answer was last acknowledged; null: the server refuses that. */
+  /** The subject to which a large answer was last acknowledged; null if NATS denies acknowledgements. */
   private acknowledged: string | null = '';
   /** Since when each subject has been known to be silent. */
   private readonly silences = new Map<string, number>();
@@ -58,7 +58,7 @@ export class NatsLink extends BaseLink {
   /** The server's latest refusal, until the next reconnect. */
   trouble: LinkError | undefined;
 
-  /** It `owns` nothing of the program's connection, the one login of a visit, or a connection that dials again. */
+  /** `owns`: `nothing` on the program's connection, `login` for a `visit`, `connection` for a `DialledLink`. */
   constructor(
     clock: Clock,
     private readonly owns: 'nothing' | 'login' | 'connection' = 'nothing',
@@ -110,7 +110,7 @@ export class NatsLink extends BaseLink {
     await this.admitted();
   }
 
-  /** Responses are lost if their member's server has dropped the inbox's subscription before it knew the account. */
+  /** Renews the inbox subscription after a silence: a server may have dropped it before it knew the account. */
   unserved(subject: string, _cluster_id: string, isSilent?: () => boolean): void {
     const { nats, answers } = this;
     if (isSilent === undefined || nats?.info?.cluster === undefined || !this.connected) return;
@@ -205,7 +205,7 @@ export class NatsLink extends BaseLink {
     }
   }
 
-  /** Adds what a member must know of this connection to send it pieces, to name it, and to give it its turns. */
+  /** Adds the headers that a member needs to send pieces to this connection, to name it, and to queue it fairly. */
   private requestHeaders(given: ReadonlyMap<string, string>): MsgHdrs {
     const { max_payload } = this;
     const headers = toNatsHeaders(given);
@@ -318,7 +318,7 @@ export class NatsLink extends BaseLink {
   }
 }
 
-/** Asks a question over a second login, which stays open. */
+/** Runs `ask` with a temporary link over `nats`. The connection itself stays open. */
 export async function withLink<Result>(
   nats: NatsConnectionLike,
   inbox: string,
