@@ -27,8 +27,8 @@ export interface StreamPool extends StreamSource {
 }
 
 /**
- * When a member accepts a watcher that was rejected for lack of memory, each stream retries this many more. So the
- * retries grow with each round trip, until the members are full again.
+ * When a member accepts a watcher that was rejected for lack of memory, each stream retries this many waiting watchers.
+ * So the number of retries grows with each round trip, until the members are full again.
  */
 const RETRIES_PER_ACCEPTED = 2;
 

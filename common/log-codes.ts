@@ -1,9 +1,9 @@
 /** The `code` field of the log lines that programs recognise. A line's text may change, but its code never does. */
 
 /**
- * - `event`: it is over when it is logged. It is not kept as a warning, so it cannot push out a problem that lasts.
- * - `passing`: a problem that is common while a member starts or restarts. A rule of `doctor` sees whether it lasts.
- * - `lasting`: a problem whose line `doctor` prints while it is recent.
+ * - `event`: something that is over once logged. It is not kept as a warning, so it cannot displace a lasting problem.
+ * - `passing`: a problem that is common while a member starts or restarts. A `doctor` rule checks whether it persists.
+ * - `lasting`: a problem whose log line `doctor` prints while the line is recent.
  */
 type LogKind = 'event' | 'passing' | 'lasting';
 
@@ -27,7 +27,7 @@ const LOG_CODES = {
   /** Logged by the new leader, and by each member that follows it. */
   'leader-elected': 'event',
   'leader-lost': 'passing',
-  /** The leader gives way, or was replaced, while it is in contact. */
+  /** The leader hands over, or was replaced, while it is still reachable. */
   'leader-handover': 'event',
   /** Logged by the leader. */
   'membership-changed': 'event',
@@ -69,7 +69,7 @@ const LOG_CODES = {
   'assertion-failed': 'lasting',
   'log-lines-dropped': 'lasting',
   'disk-slow': 'passing',
-  /** One sync of the Raft log, on a disk that is not slow as a rule. */
+  /** A single slow sync of the Raft log, on a disk that is usually fast. */
   'slow-sync': 'event',
   'quota-full': 'passing',
   'memory-low': 'passing',
@@ -88,6 +88,6 @@ export type BootstrapConflict = Extract<
   'cluster-exists' | 'restored-beside-cluster' | 'restored-states-differ' | 'member-lists-differ' | 'duplicate-name'
 >;
 
-/** A line without a code, or with that of a later version, counts as a lasting problem. */
+/** A line without a code, or with a code from a later version, counts as a lasting problem. */
 export const logKind = (code: string): LogKind =>
   Object.hasOwn(LOG_CODES, code) ? LOG_CODES[code as LogCode] : 'lasting';

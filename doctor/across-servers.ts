@@ -11,14 +11,14 @@ import { failedFor, Questions } from './questions.js';
 import { RouteTest } from './route-test.js';
 import type { Examination } from './rules/examination.js';
 
-/** Each costs a login. */
+/** The most other servers to visit. Each visit costs a login. */
 const OTHERS_MAX = 8;
 /** While the cluster serves, servers that are slow or unreachable get this much more time. */
 const OTHERS_WITHIN_MS = 300;
 /** The routes are tested only if the examination takes longer. */
 const SLOW_MS = 300;
 const PROBE_MS = 1_000;
-/** Longer than news of a subscription takes from one server to the next. */
+/** Longer than a subscription takes to propagate from one server to the next. */
 const BETWEEN_PROBES_MS = 100;
 
 export async function examineAcrossServers(link: ClientLink, options: ExamineOptions): Promise<Examination> {
@@ -26,7 +26,7 @@ export async function examineAcrossServers(link: ClientLink, options: ExamineOpt
   return { ...examination, dead_servers };
 }
 
-/** A silent server may only be far away. The members wait longer for theirs. */
+/** A silent server does not count as dead: it may only be far away, and the members wait longer than this check. */
 async function deadAmong(list: string): Promise<readonly string[]> {
   const servers = list.split(',').filter(isAddress);
   if (servers.length < 2) return [];
@@ -75,7 +75,7 @@ function visitOthers(link: ClientLink) {
   };
   let isClosed = false;
   const visitAll = async (): Promise<void> => {
-    // A server that refuses the login counts as visited. If the count stays behind, no server is left.
+    // A server that rejects the login counts as visited. If `visited` did not grow, no server is left.
     for (let count = 0; count === visited.size && count < OTHERS_MAX && !isClosed; count++) {
       const other = await link.visit?.(visited).catch(noteRejection);
       if (isClosed) await other?.close();
@@ -114,7 +114,7 @@ interface Probe {
 
 const isMissed = (probe: Probe | undefined): boolean => probe?.outcome === 'unserved' || probe?.outcome === 'silent';
 
-/** Asks for a status, which no other program's reply can pass for. */
+/** Requests a status, because another program's response cannot be mistaken for one. */
 async function probeAt(link: ClientLink, root: string, subject: string): Promise<Probe> {
   const questions = new Questions(link);
   try {

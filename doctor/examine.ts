@@ -1,4 +1,4 @@
-/** Asks NATS and every member that can be found for what the doctor's rules need. It takes no leader or quorum. */
+/** Collects the facts for the doctor's rules from NATS and every reachable member. Needs no leader or quorum. */
 import type { Clock } from '../common/base/clock.js';
 import type { Examination } from './rules/examination.js';
 import { readAddress } from '../transport/nats/server-urls.js';
@@ -14,9 +14,9 @@ import { Survey, type SurveyOptions } from './survey.js';
 export interface ExamineOptions extends SurveyOptions {
   /** The NATS addresses without secrets, with commas between them. */
   readonly servers: string;
-  /** How long it waits for members that do not answer. */
+  /** How long to wait for members that do not respond. */
   readonly timeout_ms?: number | undefined;
-  /** The time for a second examination, if the first was unfinished. Without it there is none. */
+  /** The timeout of a second examination, which runs if the first is unfinished. Undefined: no second examination. */
   readonly busy_ms?: number | undefined;
   /** Also tries the clients' subjects and the members' logins. NATS logs refusals, so this is not for repeated use. */
   readonly probes?: boolean;
@@ -31,7 +31,7 @@ const PROBED = [
 ] as const;
 
 const EXAMINATION_MS = 1_800;
-/** The share of the time for which service discovery is awaited if no member list says who there is. */
+/** The share of the timeout spent waiting for service discovery, if no member list is available. */
 const DISCOVERY_PART = 0.25;
 /** The same for replicas, which may be far away. Where there are none, NATS says so at once. */
 const REPLICAS_PART = 0.5;
@@ -45,7 +45,7 @@ export async function examine(link: ClientLink, options: ExamineOptions, clock =
 
 async function examineOnce(link: ClientLink, options: ExamineOptions, clock: Clock): Promise<Examination> {
   const { servers, timeout_ms = EXAMINATION_MS } = options;
-  // NATS denies in order, so these are decided before the survey has its first answer.
+  // NATS reports denials in order, so the probes' denials arrive before the survey's first response.
   const probing = new Questions(link);
   const probed = (options.probes ? PROBED : []).map(({ endpoint, ...use }) => ({
     subject: clusterSubject(options.root ?? options.cluster, endpoint),
@@ -91,7 +91,7 @@ async function examineOnce(link: ClientLink, options: ExamineOptions, clock: Clo
 
 export const versionAt = ({ server = '', serverVersion = '' }: ClientLink) => ({ server, version: serverVersion });
 
-/** Those of the needed subjects on which NATS passes on only the first response. */
+/** The needed subjects on which NATS delivers only the first response. */
 async function oneResponseSubjects(
   link: ClientLink,
   probes: NonNullable<Examination['probes']>,

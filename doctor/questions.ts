@@ -1,4 +1,4 @@
-/** The requests of one examination. Each is sent once, and all that are still open end together. */
+/** The requests of one examination. Each is sent once, and `end` fails all that are still open. */
 import { errorOf, isError } from '../common/api/errors.js';
 import type { RequestBody, ResultBody } from '../common/operations/registry.js';
 import type { Header } from '../common/api/store-types.js';
@@ -15,7 +15,7 @@ export type Reply<Op extends Operation> =
 
 export interface Addressed {
   readonly subject: string;
-  /** In decimal. Members of other clusters under the same subject are then not listened to. */
+  /** In decimal. If it is set, responses from other clusters on the same subject are ignored. */
   readonly cluster_id?: string | undefined;
   readonly token?: string;
 }
@@ -53,7 +53,7 @@ export class Questions {
     return reply instanceof LinkError ? { error: reply } : reply;
   }
 
-  /** Calls `found` for each member of any cluster. Resolves when no more can answer. It carries no token. */
+  /** Calls `found` for each member of any cluster. Resolves when no more responses can arrive. Sends no token. */
   discover(found: (info: MemberInfo) => void): Promise<LinkError> {
     return this.send<never>(DISCOVERY_SUBJECT, EMPTY, new Map(), (answer) => {
       found(readMemberInfo(answer));
@@ -70,14 +70,14 @@ export class Questions {
     const sending = this.send<never>(subject, EMPTY, new Map(), () => undefined).then((error) => (failure = error));
     const pong = this.link.check?.().then(() => true);
     const hasPong = await Promise.race([sending.then(() => false), ...(pong ? [pong.catch(() => false)] : [])]);
-    // A denial takes a longer way through nats.js than a pong.
+    // nats.js takes longer to deliver a denial than a pong.
     if (hasPong) await nextTurn();
     this.denied.delete(subject);
     if (failure !== undefined && !failedFor(failure, 'timeout')) return 'none';
     return hasPong ? 'subscribed' : 'unknown';
   }
 
-  /** Tries whether NATS lets this client publish there. A member answers a probe without reading it. */
+  /** Tests whether NATS lets this client publish to the subject. A member responds to a probe without decoding it. */
   probe(subject: string): void {
     void this.send(subject, EMPTY, new Map([[headerNames.probe, '1']]), () => true);
   }
@@ -88,7 +88,7 @@ export class Questions {
     for (const fail of this.open) fail(this.ended);
   }
 
-  /** Resolves with the first answer of which `read` makes something. */
+  /** Resolves with the first result of `read` that is not undefined, or with the link's error. */
   private send<T>(
     subject: string,
     body: Uint8Array,

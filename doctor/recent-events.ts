@@ -6,7 +6,7 @@ import type { PastEvent } from './rules/examination.js';
 
 const LINES_MAX = 20;
 
-/** Oldest first. If there are too many, the least important go. So does a line that is among the `printed` warnings. */
+/** Oldest first. Drops the least important incidents if there are too many, and lines already `printed` as warnings. */
 export function recentEventLines(events: readonly PastEvent[], printed: readonly string[]): readonly string[] {
   const isPrinted = (incident: Incident): boolean =>
     incident.weight === WEIGHT.other &&

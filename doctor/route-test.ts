@@ -7,7 +7,10 @@ import { Questions } from './questions.js';
 import type { CongestedRoute } from './rules/examination.js';
 import { runningMembers } from './running-members.js';
 
-/** Asks each member through each server. A member that responds promptly through one is not what delays the others. */
+/**
+ * Queries each member through each server. If a member responds promptly through one server, the member is not the
+ * cause of a delay through another.
+ */
 export class RouteTest {
   readonly congested: CongestedRoute[] = [];
   readonly #questions: ReadonlyMap<ClientLink, Questions>;
@@ -40,7 +43,7 @@ export class RouteTest {
     const { nats_server, via } = await Promise.any(this.links.map((each) => this.#status(member, each)));
     const pingBothEnds = () => Promise.all([this.#status(member, via), link.check?.()]);
     if (!(await outlastsPings(realClock, arrival, pingBothEnds))) return;
-    // Beside a wildcard subscriber a lost route is silent too, so only a late arrival shows that there is a route.
+    // With a wildcard subscriber, a lost route is silent too, so only a late response proves that the route exists.
     if ((await this.#questions.get(link)?.findSubscriber(nobodySubject(this.root))) !== 'none') await arrival;
     this.congested.push({ member, from: link.server ?? '', to: nats_server?.address ?? via.server ?? '' });
   }

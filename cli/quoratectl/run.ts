@@ -28,7 +28,7 @@ export interface RunOptions {
 
 /** The hidden command that completion scripts call. */
 const COMPLETING = '__complete';
-/** For a command that has lost its connections because the cluster is absent. */
+/** How long a command gets to finish after its connections were closed, as when the cluster is absent. */
 const CLEAN_UP_MS = 1_000;
 
 export async function runCommandLine(words: readonly string[], surroundings: RunOptions): Promise<number> {

@@ -118,8 +118,8 @@ function backupsFor({ backups }: ArchiveSurvey, changes: readonly AuthChange[], 
 }
 
 /**
- * The users and roles at the target, and notes for the operator. `changes` are all changes of users that the archive
- * has, and its whole copies of the users.
+ * The users and roles at the target, and notes for the operator. `changes` holds every archived change to the users,
+ * and the archive's full copies of the users (`COPY_INDEX`).
  */
 function pastAccounts(
   { damaged_after }: ArchiveSurvey,
@@ -132,7 +132,7 @@ function pastAccounts(
   const auth = accountsAt(history, target);
   const earlier = changes.filter((change) => precedes(change, target));
   const copies = earlier.filter(({ index }) => index === COPY_INDEX);
-  // Version 0.2.0 has archived only the text of a change. Such a change is lost, unless the backup or a copy has it.
+  // Version 0.2.0 archived only the text of a change. Such a change is lost, unless the backup or a copy has it.
   const lacking = earlier.filter(
     (change) =>
       change.accounts === undefined &&

@@ -24,13 +24,13 @@ export async function warnOfLowerRevision(
   const isMove = revision === file_revision;
   let highest = { revision, path: directory };
   for (const path of await movedAside(directory)) {
-    // A move needs a complete salvage, whose revision is exact.
+    // A planned move needs a complete salvage, so the salvaged directory's revision is exact and needs no check.
     if (isMove && salvaged !== undefined && resolve(salvaged) === path) continue;
     try {
       if (!mayHaveServed(path, target)) continue;
       const { likely, possible, isStoreLost } = await findLastRevision(path, () => signal.throwIfAborted());
       if (isStoreLost) warnOfDoubt(path, 'its store is empty or damaged');
-      // A planned move keeps the revision, so an estimate from above would always warn of it.
+      // A planned move keeps the revision, so the upper bound `possible` would always cause a warning.
       const last = isMove ? likely : possible;
       if (last > highest.revision) highest = { revision: last, path };
     } catch (error) {
@@ -57,7 +57,7 @@ function warnOfDoubt(path: string, reason: string): void {
   );
 }
 
-/** Such as n1.old or n1-before for n1, but not n10. */
+/** The sibling directories whose names add a suffix: n1.old or n1-before for n1, but not n10. */
 async function movedAside(directory: string): Promise<readonly string[]> {
   const parent = dirname(directory);
   const own = basename(directory);

@@ -1,4 +1,4 @@
-/** `quorate restore`: makes the data directory of one member of a new cluster from a backup, or from an old one. */
+/** `quorate restore`: creates a data directory for a member of a new cluster, from a backup or an old directory. */
 import { existsSync } from 'node:fs';
 import { readdir, rmdir, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
@@ -76,14 +76,14 @@ export async function restore(given: Given, paths: readonly string[]): Promise<n
 
 const isBackupFile = (name: string): boolean => Boolean(parseBackupName(name) ?? parseArchiveName(name));
 
-/** The only path, if it is a member's data directory. One that also holds backups counts as a backup directory. */
+/** The only path, if it is a member's data directory. A directory with backups in it counts as a backup directory. */
 async function dataDirectory([path, ...others]: readonly string[]): Promise<string | undefined> {
   if (path === undefined || others.length > 0 || !(await statOf(path)).isDirectory()) return undefined;
   const names = await readdir(path);
   return (names.includes('store') || names.includes('log')) && !names.some(isBackupFile) ? path : undefined;
 }
 
-/** Undefined if all paths are directories of backups. */
+/** The snapshot file to restore. Undefined if all paths are backup directories. */
 async function singleFile(paths: readonly string[], values: RestoreValues): Promise<string | undefined> {
   for (const path of paths) {
     const names = (await statOf(path)).isDirectory() ? await readdir(path) : undefined;
@@ -97,7 +97,7 @@ async function singleFile(paths: readonly string[], values: RestoreValues): Prom
   return undefined;
 }
 
-/** After a failure, removes the directories that it made. */
+/** Runs `work` under the data directory's lock. After a failure, removes the directories that it created. */
 async function whileLocked<T>(directory: string, { disk }: RestoreTarget, work: () => Promise<T>): Promise<T> {
   await requireEmpty(disk);
   const missing: string[] = [];

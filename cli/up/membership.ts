@@ -37,19 +37,19 @@ const ANSWER_WITHIN_MS = 5_000;
 const LEADER_ATTEMPT_MS = 1_000;
 const LEADER_RETRY_MS = 20;
 const LOOK_EVERY_MS = 500;
-/** A node that claims an announced member is listed under that id a moment before its directory has it. */
+/** A node that claims an announced member is listed under that id shortly before its data directory stores the id. */
 const LOOKS_BEFORE_REPLACING = 4;
 
 /**
- * Resolves once a linearizable read is answered, however long that takes. Credentials that may not read, such as a
- * node's, end the wait.
+ * Resolves once a linearizable read gets a response, however long that takes. Also resolves if NATS denies the read, as
+ * it may with a node's credentials.
  */
 export async function awaitLeader(address: ClusterAddress): Promise<void> {
   const { clusterName, access } = address;
   const subject = clusterSubject(clusterName, 'kv.range');
   const isAnswered = (link: ClientLink): Promise<boolean> =>
     requestAsRoot(link, address, subject, { key: 'quorate', count_only: true }, LEADER_ATTEMPT_MS).then(
-      // Another cluster of this name refuses the token for good.
+      // Another cluster with the same name would never accept the token, so the wait ends.
       ({ error }) => error === undefined || error.message === errors.InvalidAuthToken.message,
       (error: unknown) => {
         // A missing responder or connection is waited out.
@@ -68,13 +68,13 @@ export async function awaitLeader(address: ClusterAddress): Promise<void> {
   }
 }
 
-/** The names of the started members; none if the cluster does not say. */
+/** The names of the started members. Empty if the cluster does not respond. */
 export async function memberNames(address: ClusterAddress): Promise<readonly string[]> {
   const members = await withLink(address, (link) => listMembers(link, address));
   return (members ?? []).map(({ name }) => name).filter((name) => name !== '');
 }
 
-/** Follows a node that was started without data, until it is in the cluster or `isRunning` turns false. */
+/** Replaces the old member of a node that started without data. Polls until the node has joined or stops running. */
 export async function replaceIfWiped(address: ClusterAddress, name: string, isRunning: () => boolean): Promise<void> {
   let looks = 0;
   let reported = '';
@@ -93,7 +93,7 @@ export async function replaceIfWiped(address: ClusterAddress, name: string, isRu
   }
 }
 
-/** The member that has this node's name but another id, and runs nowhere. */
+/** The member that has this node's name but another id, and is not running. */
 async function lostMember(link: ClientLink, address: ClusterAddress, name: string): Promise<Listed | undefined> {
   const [member, successor] = (await listMembers(link, address)).filter((each) => each.name === name);
   const { id } = readNode(address.directory, name);
@@ -107,8 +107,8 @@ async function lostMember(link: ClientLink, address: ClusterAddress, name: strin
 async function replace(link: ClientLink, address: ClusterAddress, { id }: Listed): Promise<Answer> {
   const { clusterName } = address;
   const answer = await requestAsRoot(link, address, clusterSubject(clusterName, 'cluster.replace'), { id });
-  // A cluster's first change needs the version of every other member, which a second lost one never reports.
-  // A removal does not, and frees the name for the node to join under.
+  // A cluster's first replacement needs the version of every other member, and a second lost member never reports its
+  // version. A removal needs no versions, and frees the name so that the node can join.
   const lacksVersions = answer.error?.message.startsWith(errorOf('NotCapable').message) === true;
   return lacksVersions ? requestAsRoot(link, address, clusterSubject(clusterName, 'cluster.remove'), { id }) : answer;
 }
@@ -126,7 +126,7 @@ async function listMembers(link: ClientLink, address: ClusterAddress): Promise<r
 
 const hexOf = (id: string): string => hex16(BigInt(id));
 
-/** Signs a token with the nodes' peer key, but only once the cluster has asked for a user. */
+/** If the cluster requires a user, repeats the request with a root token that is signed with the nodes' peer key. */
 async function requestAsRoot(
   link: ClientLink,
   address: ClusterAddress,

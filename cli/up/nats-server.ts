@@ -1,6 +1,4 @@
-/**
- * The NATS servers that `quorate up` starts for itself: one, or three that are a cluster, on the loopback interface.
- */
+/** The NATS servers that `quorate up` starts on the loopback interface: a single server, or a cluster of three. */
 import type { ChildProcess } from 'node:child_process';
 import { appendFile, readFile, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
@@ -28,13 +26,13 @@ export interface NatsServer {
   readonly command: string;
   readonly log: string;
   readonly process: ChildProcess;
-  /** Starts it again as it was; nothing waits until it listens. */
+  /** Restarts the server with the same configuration. Does not wait until it listens. */
   readonly launch: () => ChildProcess;
 }
 
 /**
- * Starts `count` servers on ports from `port` on, their files in `directory`, for requests of so many bytes; without a
- * port, on the usual one or the next that is free. Throws ConfigError where it cannot be.
+ * Starts `count` servers on consecutive ports, with their files in `directory`. The first port is `port`. Without it,
+ * the search for free ports begins at `NATS_PORT`. Throws ConfigError if a server cannot start.
  */
 export async function startNatsServers(
   directory: string,
@@ -47,7 +45,7 @@ export async function startNatsServers(
   for (let index = 0; index < count; index++) {
     const files = filesOf(directory, index);
     await endLeftover(files.pid, files.config);
-    // The server could not tell us that these files are another user's.
+    // Fails here if these files belong to another user, because the server could not report that.
     await rm(files.pid, { force: true });
     await appendFile(files.log, '', { mode: 0o640 });
   }
@@ -57,7 +55,7 @@ export async function startNatsServers(
     return launchServers(program, directory, ports, request_bytes_max);
   }
   for (;;) {
-    // From the usual port on, so that it is the same one at the next start.
+    // Searches upwards from the default port, so that the next start gets the same ports.
     let first = NATS_PORT - 1;
     const ports = await findFreePorts(count, () => {
       first += 1;

@@ -77,13 +77,13 @@ function flagsTo(
   ];
 }
 
-/** How one of our programs is called in that shell: by its name, by npx in a project that has it, or by its path. */
+/** The command that runs one of our programs in the user's shell: its name, `npx` with its name, or its path. */
 export function callOf(name: string, shell: Shell): string {
   const file = join(dirname(program), name);
   const ours = [file, join(dirname(program), 'npm', name)].filter(existsSync).map((each) => realpathSync(each));
   const isOurs = (path: string | undefined): boolean => path !== undefined && ours.includes(realpathSync(path));
   const { folder, environment } = shell;
-  // npm adds folders for what it runs, which the user's own shell does not have.
+  // npm adds these folders to PATH for its scripts. The user's own shell does not have them.
   const folders = (environment['PATH'] ?? '')
     .split(delimiter)
     .filter((each) => !/[/\\](\.bin|node-gyp-bin)$/.test(each));

@@ -62,10 +62,10 @@ export const upOptions = {
 } satisfies Options;
 type UpValues = Values<typeof upOptions>;
 
-/** Runs until everything has ended, and returns the exit code. */
+/** Runs until all nodes and servers have exited, and returns the exit code. */
 export async function up(given: Given): Promise<number> {
   const values = resolveOptions(upOptions, given);
-  // An invalid file is refused once, and not by every node.
+  // An invalid file is rejected once here, instead of by every node.
   if (values['limits-file']) readLimitsFile(values['limits-file']);
   checkAccess(values);
   const directory = resolve(values['data-dir']);
@@ -209,7 +209,7 @@ function forwardedTexts(given: Given): ReadonlyMap<string, string> {
   return new Map(texts.map(([flag, { text }]) => [flag, text]));
 }
 
-/** A power cut could leave the key of an earlier version empty, or as zeros. No stored data depend on the key. */
+/** Also replaces an empty or zeroed key, left by a power cut in an earlier version. No stored data depends on it. */
 async function makePeerKey(directory: string): Promise<string> {
   const file = join(directory, 'peer.key');
   const stored = await readFile(file).catch(ignoreMissing);

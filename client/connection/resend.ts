@@ -1,4 +1,4 @@
-/** Handles the failures of attempts: retry-policy.ts decides what one means for a call, and this file does it. */
+/** Handles failed attempts. retry-policy.ts decides what a failure means for a call, and this file carries that out. */
 import { isAnyError } from '../../common/base/realms.js';
 import { LinkError } from '../../transport/ports/link.js';
 import { clusterSubject } from '../../transport/subjects.js';
@@ -46,7 +46,7 @@ function factsOf(state: ConnectionState, attempt: Attempt, call: Call): Facts {
   };
 }
 
-/** Clients that prefer the nearest member would otherwise share its limits, while the others are idle. */
+/** Another member for a rate-limited read. Otherwise clients would all share the nearest member's limits. */
 function spareMemberFor(state: ConnectionState, { queue, member }: Attempt, call: Call): string | undefined {
   const { members, discovery, clock } = state;
   if (queue.destination.type !== 'anyMember' || member === undefined || !discovery.seeksNearest) return undefined;
@@ -100,13 +100,13 @@ function noteSilence(state: ConnectionState, attempt: Attempt): void {
   if (mustBeServed(state, attempt)) state.link.unserved?.(subject, state.identity.header, () => queue.isSilent);
 }
 
-/** Whether a cluster with a leader serves the attempt's subject, whichever of its members run. */
+/** Whether the attempt's subject always has a subscriber while the cluster has a leader. */
 const mustBeServed = ({ discovery }: ConnectionState, { member, queue, calls }: Attempt): boolean =>
   member === undefined && !namesMember(queue.destination) && !discovery.isOptional(calls[0]);
 
 /**
- * Resends the open calls of an attempt without a pause. [safety] They keep their request ids, and the attempt still
- * counts as possibly delivered: the sign that it is lost came with another message.
+ * Resends the open calls of an attempt without a pause. [safety] The calls keep their request ids. The attempt still
+ * counts as possibly delivered, because the evidence of its loss came from another message.
  */
 export function resendAttempt(state: ConnectionState, attempt: Attempt): void {
   attempt.noteFailure();
@@ -125,8 +125,8 @@ export function resendSentBefore(state: ConnectionState, subject: string, sent_m
 }
 
 /**
- * Where to probe for the open calls of an attempt: on a subject that the client has used, so that it needs no further
- * NATS permission. Undefined if there are none, or if they may block, as a lock does.
+ * The subject on which to probe for an attempt's open calls. The client has used it before, so the probe needs no
+ * further NATS permission. Undefined if no call is open, or if the calls may block, as a lock does.
  */
 export function probeSubjectOf(
   { queues, cluster }: Pick<ConnectionState, 'queues' | 'cluster'>,

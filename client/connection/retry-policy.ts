@@ -30,11 +30,11 @@ export interface Facts {
   /** The member that the client itself chose for that attempt. */
   readonly member: string | undefined;
   readonly isViaReplica: boolean;
-  /** The call is in that attempt. Otherwise it has been queued again already. */
+  /** The failed attempt is the call's latest. Otherwise the call has already been queued again. */
   readonly isNewest: boolean;
-  /** The call has the token of the client's login, and has not been rejected after too many logins. */
+  /** The call uses the token of the client's login, and has not used up its retries with a new login. */
   readonly mayLogIn: boolean;
-  /** Of the client's own calls: one that the client can do without, or the read of a log index for writes. */
+  /** Marks an internal call. `optional`: the client can do without it. `indexRead`: it reads a log index for writes. */
   readonly role: 'optional' | 'indexRead' | undefined;
   /** For a serializable read: another member that is worth a try after a rate limit has rejected it. */
   readonly spareMember: string | undefined;
@@ -72,7 +72,7 @@ const mayBeDelivered = (step: Step): Decision => ({ isUndelivered: false, step }
 
 const fail = (error: QuorateError): Step => ({ type: 'fail', error });
 
-/** Only a failure of the newest attempt causes a resend. The leader takes over from a near member. */
+/** Only a failure of the newest attempt causes a resend. A call to a near member is resent to the leader. */
 function resend({ isNewest, destination }: Facts, after: Preparation, to = destination): Step {
   return isNewest ? { type: 'resend', to: to.type === 'near' ? TO_LEADER : to, after } : { type: 'wait' };
 }
@@ -100,14 +100,14 @@ function decideRejected(error: QuorateError, facts: Facts): Decision {
 /** [safety] The call keeps its request id, because an earlier attempt may have been applied. */
 function decideRejectedToken(error: QuorateError, facts: Facts): Decision {
   const { call, mayLogIn, isNewest } = facts;
-  // Adding a user without a name gets the same error as a missing token, and no login mends it.
+  // Adding a user without a name gets the same error as a missing token, but a login would not help.
   const addsUserWithoutName = call.request.op === 'auth.useradd' && call.request.body.name === '';
   if (!mayLogIn || addsUserWithoutName)
     return mayBeDelivered(fail(outcomeError(call, errorFor(call.principal, error))));
   return { isUndelivered: isNewest && !error.maybe_applied, step: resend(facts, 'login') };
 }
 
-/** The leader has rejected the only copy of a write, whose `since` came from a member that lags far behind. */
+/** The leader has rejected a write's only delivery, because its log index `since` came from a lagging member. */
 const hadStaleIndex = (error: QuorateError, { call, isNewest }: Facts): boolean =>
   isError(error, 'RequestExpired') && call.hasNearIndex && isNewest && call.possibleDeliveries === 1;
 
@@ -117,7 +117,7 @@ function isNearMemberUnfit(error: QuorateError, { destination }: Facts): boolean
   return destination.type === 'near' && (isShortOfMemory || isError(error, 'NotSupportedForLearner'));
 }
 
-/** A replica has already waited through an election, and says whether it passed this attempt on. */
+/** The replica has already waited through an election. `maybe_applied` says whether it forwarded this attempt. */
 function decideCutOffReplica(error: QuorateError, facts: Facts): Decision {
   const isUndelivered = !error.maybe_applied;
   const deliveries = deliveriesAfter(facts, isUndelivered);
@@ -158,7 +158,7 @@ function afterNoResponders(facts: Facts): Step {
 /** A read-only NATS user may not send batches, since they can carry writes. Its reads are then sent one by one. */
 function afterDenial(error: LinkError, facts: Facts): Step {
   const { call, destination, member, role } = facts;
-  // The client chose this member itself, and goes on without it.
+  // The client chose this member itself, so it can retry at another.
   if (member !== undefined) return resend(facts, 'backoff');
   const unbatched = role === 'indexRead' ? destination : unbatchedDestination(call.request.op, destination);
   if (unbatched !== destination) return resend(facts, 'backoff', unbatched);

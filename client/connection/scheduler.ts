@@ -1,6 +1,6 @@
 /**
- * Decides when a connection works. It sends once at the end of a turn of the event loop, so that the calls of that turn
- * share a message. While calls are open, one timer runs a sweep over all of them, so that no call needs its own.
+ * Schedules a connection's sends and timeouts. It sends once at the end of an event loop turn, so that the calls of
+ * that turn share a message. While calls are open, one timer runs a *sweep* over them, so no call needs a timer.
  */
 import { isError, QuorateError } from '../../common/api/errors.js';
 import { stallMeter } from '../../common/base/clock.js';
@@ -17,7 +17,7 @@ import { sendWaiting } from './send/send.js';
 import type { ConnectionState } from './state.js';
 
 const SWEEP_MS = 10;
-/** After a longer wait for a sweep, the responses that have arrived are read before their calls count as overdue. */
+/** If a sweep is this late, the responses that have arrived are read first, before any call counts as overdue. */
 const STALL_MS = 100;
 
 /** Looks for one reason why calls get no response. It runs with each sweep while the connection is up. */
@@ -29,7 +29,7 @@ export class Scheduler {
   readonly #state: ConnectionState;
   readonly #checks: readonly Check[];
   #isSendScheduled = false;
-  /** That of the next sweep, until the sweep begins. */
+  /** The timer of the next sweep. Null once that sweep begins. */
   #timer: unknown = null;
 
   constructor(state: ConnectionState) {
@@ -59,7 +59,7 @@ export class Scheduler {
     }, SWEEP_MS);
   }
 
-  /** The last call has ended. Most calls end before their first sweep, which would wake the process in vain. */
+  /** Called when the last call has ended. Most calls end before their first sweep, which would be a wasted wake-up. */
   cancelSweep(): void {
     if (this.#timer !== null) this.#state.clock.clearTimeout(this.#timer);
     this.#timer = null;

@@ -43,7 +43,7 @@ export function submit(state: ConnectionState, submission: Submission): Call {
 
 const abortError = (call: Call, reason: unknown): QuorateError => noOutcomeError(call, errorOf('Canceled'), reason);
 
-/* ---- sizes, a little too large rather than too small ----------------------------------------------------------- */
+/* ---- size estimates, rounded up -------------------------------------------------------------------------------- */
 
 const LEASE_BYTES = 24;
 

@@ -1,4 +1,4 @@
-/** The difference between two values. It is pure, and uses nothing of Node.js. */
+/** Compares two values as JSON, as text or as bytes. It is pure, and uses no Node.js API. */
 import { compareBytes, EMPTY, toText } from '../../common/base/bytes.js';
 import type { Bytes } from '../base-types.js';
 import { toBytes } from '../convert/requests.js';
@@ -59,10 +59,10 @@ const linesOf = (text: string): string[] => text.match(/[^\n]+\n?|\n/g) ?? [];
 
 /* ---- binary values, in one pass ---------------------------------------------------------------------------------- */
 
-/** Changes with fewer equal bytes between them are reported as one. */
+/** Two changes with fewer than this many equal bytes between them are reported as one. */
 const GAP_BYTES = 16;
 
-/** For values of one length, each run that differs. Otherwise all between their common beginning and end. */
+/** Equal lengths: each run of bytes that differs. Otherwise one change, between the common prefix and suffix. */
 export function diffBytes(before: Uint8Array, after: Uint8Array): ByteChange[] {
   if (before.length === after.length) return changedRuns(before, after);
   const shorter = Math.min(before.length, after.length);
@@ -88,6 +88,8 @@ function changedRuns(before: Uint8Array, after: Uint8Array): ByteChange[] {
   }
   return changes;
 }
+
+/* ---- JSON by field ----------------------------------------------------------------------------------------------- */
 
 /** Every path repeats the names above it, so all paths together could be far larger than the values. */
 const PATH_CHARACTERS_MAX = 4_000_000;

@@ -35,9 +35,8 @@ const writeSize = (step: Write): number => WRITE_OVERHEAD_BYTES + pairBytes(step
 const prefixText = (prefix: Uint8Array): string => new TextDecoder().decode(prefix);
 
 /**
- * Describes the first limit that the writes would exceed, as in "adds 9 bytes, …". Undefined if they fit, or if that
- * cannot be found out. The leader enforces the limits, so its figures count. `writes` is called for each pass over
- * them.
+ * Describes the first limit that the writes would exceed, as in "adds 9 bytes, …". Undefined if they fit, or if the
+ * usage is unknown. The figures come from the leader, which enforces the limits. `writes` is called once per pass.
  */
 export async function findShortage(
   client: CapacityClient,

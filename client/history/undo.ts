@@ -1,4 +1,4 @@
-/** Makes a key or a prefix what it was at an earlier revision: first a plan, then guarded writes. */
+/** Reverts a key or a prefix to an earlier revision: first a plan, then guarded writes. */
 import {
   badRequest,
   detailedError,
@@ -69,7 +69,7 @@ export async function planUndo(
   };
 }
 
-/** `kv.undo`: a key that is skipped is an error here. */
+/** `kv.undo`, for a single key. Throws where a plan would skip the key. */
 export async function undo(client: UndoClient, key: Bytes, options: UndoOptions & CallOptions): Promise<UndoResponse> {
   checkOptions('kv.undo', options, OPTIONS);
   // [safety] An unknown option causes only a warning, and must not widen the undo.
@@ -132,7 +132,7 @@ async function checkKeyUnchanged({ client: { kv }, key, options }: Scope, seen: 
   if (newest !== undefined && newest.modRevision > seen) throw changedError(seen);
 }
 
-/** A put shows in a key's revision, and a deletion in the number of keys. */
+/** Detects a put by a key's mod revision, and a deletion by the number of keys. */
 async function checkPrefixUnchanged(scope: Scope, seen: number): Promise<void> {
   const { client, key, rangeEnd, options } = scope;
   const get = (more: GetOptions) => paced(scope, () => client.kv.get(key, { ...options, rangeEnd, ...more }));
@@ -152,7 +152,7 @@ const changedError = (seen: number): QuorateError =>
   new QuorateError('Aborted', `${CHANGED} ${seen}; nothing was written, read its history again`);
 
 /**
- * Whether `kv.undo` failed because the key has changed. The code does not tell: an expired request is `Aborted` too.
+ * Whether `kv.undo` failed because the key has changed. The code is not enough: an expired request is `Aborted` too.
  */
 export const isChangedError = (error: unknown): boolean =>
   error instanceof QuorateError && error.message.startsWith(CHANGED);

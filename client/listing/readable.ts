@@ -1,4 +1,4 @@
-/** Narrows the range reads of a listing to what its user may read. A cluster denies a range unless all is readable. */
+/** Narrows a listing's range reads to what its user may read. The cluster denies a range with any unreadable key. */
 import type { CallOptions, Client, GetOptions, GetResponse, KeyValue } from '../types.js';
 import { isError } from '../../common/api/errors.js';
 import { fromName, normalize, type Span, spanOf } from '../../common/api/ranges.js';
@@ -16,13 +16,13 @@ export class Readable {
   /** The key ranges that the user may read, in order. Null: all keys. Undefined: not known yet. */
   #spans: readonly Span[] | null | undefined;
 
-  /** `user` gives the name that the client is logged in with, if it is. */
+  /** `user` returns the name that the client is logged in with, if any. */
   constructor(
     private readonly client: Pick<Client, 'auth' | 'kv'>,
     private readonly user: () => string | undefined,
   ) {}
 
-  /** Reads the user's permissions again. This needs a leader; until there is one, the last ones count. */
+  /** Reloads the user's permissions. This needs a leader. Until there is one, the last known permissions apply. */
   async refresh(timeoutMs?: number): Promise<void> {
     const name = this.user();
     const { auth } = this.client;

@@ -1,6 +1,6 @@
 /**
- * Software transactional memory: a function that reads and writes keys is run until its writes commit, with what it
- * read unchanged. etcd's four isolation levels.
+ * Software transactional memory with etcd's four isolation levels. A function reads and writes keys, and is run again
+ * until its writes commit without a conflict.
  */
 import { isAnyError } from '../../common/base/realms.js';
 import { toHex } from '../../common/base/bytes.js';
@@ -73,7 +73,7 @@ export async function transact<T>(
         if (response.succeeded) return withJson({ result, response });
         known = attempt.readsAfterConflict(response);
       } catch (error) {
-        // The revision that it reads was compacted meanwhile.
+        // If the revision being read was compacted meanwhile, start again.
         if (!isAnyError(error) || error.message !== errors.Compacted.message) throw error;
         known = new Map();
       }
@@ -118,16 +118,13 @@ function readsOf(keys: readonly Bytes[], responses: TxnResponse['responses']): R
   return new Map(reads.map((read) => [keyName(read.key), read]));
 }
 
-/**
- * One run of the caller's function: it records the reads and collects the writes. `known` has keys that are read
- * already.
- */
+/** One run of the caller's function. Records the reads and collects the writes. `known` holds the keys already read. */
 function newAttempt(client: Client, isolation: Isolation, known: Reads, signal: AbortSignal) {
   const reads = new Map<string, Read>();
   const writes = new Map<string, Write>();
   const atOneRevision = isolation === 'serializableSnapshot' || isolation === 'serializable';
   const [firstKnown] = known.values();
-  /** With `atOneRevision`, that of the prefetched keys, or else of the first read. 0 reads the latest. */
+  /** With `atOneRevision`: the revision of the `known` keys, or else of the first read. 0 reads the latest. */
   let readRevision = atOneRevision ? (firstKnown?.revision ?? 0) : 0;
   const read = async (key: Bytes): Promise<Read> => {
     const name = keyName(key);

@@ -6,9 +6,9 @@ import { isCompacted, orPolling } from '../watch/watcher.js';
 import { clockOf } from '../clock.js';
 
 /**
- * The key must exist just before `startRevision`. Resolves to the cause of its deletion. Undefined when the watch ends
- * without an event, as after a compaction or at the limit of watchers. The caller must then read again, which fails if
- * the client was closed.
+ * Waits for the key's deletion, and resolves to its cause. The key must exist just before `startRevision`. Resolves to
+ * undefined if the watch ends without an event, as after a compaction or at the limit of watchers. The caller must then
+ * read again, which fails if the client was closed.
  */
 export function awaitDeletion(
   client: Client,
@@ -19,7 +19,7 @@ export function awaitDeletion(
   return firstEvent(client, key, { startRevision, filters: ['noput'], signal });
 }
 
-/** Like `awaitDeletion`, but for a put, to the key or to any that begins with it. */
+/** Like `awaitDeletion`, but waits for a put. With `prefix`, a put to any key under `key` counts. */
 export async function awaitPut(
   client: Client,
   key: Bytes,

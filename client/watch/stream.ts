@@ -263,7 +263,7 @@ class Stream implements SubscribedStream {
     }
     const denied = new QuorateError('PermissionDenied', error.message, false, { cause: error });
     if (!(error instanceof WithdrawnError)) return this.endAll(denied);
-    // Running watchers outlast it, like an outage.
+    // NATS has withdrawn a permission. Watchers that were accepted before wait for its return, as in an outage.
     this.#nameDenial = undefined;
     for (const each of [...watchers.all.values()]) if (!each.wasAccepted) each.end(denied);
     if (watchers.all.size > 0) warnOnce('withdrawn', `watchers are paused: ${error.message.replace('quorate: ', '')}`);
@@ -298,7 +298,7 @@ function createParts(
 
 const rejectWatchers = (watchers: StreamWatchers): void => endAll(watchers, oneResponseError('a watch'));
 
-/** Stands in for a link while NATS is known to pass on only one response. */
+/** A dummy link that fails the watchers. Used while NATS is known to deliver only one response per request. */
 function rejectSoon(stream: StreamState): LinkStream {
   const link: LinkStream = { close: () => undefined };
   stream.connection.clock.soon(() => {
@@ -334,7 +334,7 @@ const anyMemberSubject = (connection: ConnectionState): string =>
   clusterSubject(subjectPrefixOf(connection, { type: 'anyMember' }), 'watch.create');
 
 function backOff({ connection, watchers, timeouts, send }: StreamState): void {
-  // The lost link had only paused watchers, and they need no other.
+  // The lost link had only paused watchers, which need no new link.
   if (watchers.isEmpty) return send({ type: 'emptied' });
   connection.lifecycle.setTimer(() => send({ type: 'due' }), timeouts.nextBackoff());
 }

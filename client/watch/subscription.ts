@@ -19,10 +19,10 @@ export interface SubscribedStream {
   readonly requireLeader: boolean;
   readonly hasCapacity: boolean;
   readonly isEmpty: boolean;
-  /** The member that it is connected or connecting to, if that is known. */
+  /** The member that the stream is connected or connecting to, if known. */
   readonly member: string | undefined;
   add(subscription: Subscription): void;
-  /** `paused`: it leaves because its buffer is full. */
+  /** `paused`: the subscription leaves because its buffer is full. */
   remove(subscription: Subscription, paused: boolean): void;
   /** Tells the member that the watcher that had this id is no longer paused. */
   endPause(id: number): void;
@@ -42,7 +42,7 @@ export interface StreamSource {
   noteFreeMemory(): void;
 }
 
-/** So many watchers get a response of their own. A copy for each of thousands would take too much memory. */
+/** The first this many watchers each get a copy of a response. The rest share one copy, to save memory. */
 const COPIES_MAX = 32;
 
 /** A response for several watchers. */
@@ -85,15 +85,15 @@ export class Subscription {
   position: ResumePosition = firstPosition;
   /** Assigned by the stream on each `attach`. */
   id = 0;
-  /** The number of completed logins when its token was first rejected, or -1. Reset when a member accepts it. */
+  /** The count of completed logins when the watcher's token was first rejected, or -1. Reset on acceptance. */
   loginsBefore = -1;
-  /** While it looks for a member with free memory: the members that it has tried. */
+  /** The members already tried, while the watcher looks for a member with free memory. */
   fullMembers: readonly string[] | null = null;
-  /** Its owner can poll instead, so it never waits for a member's memory. */
+  /** The caller can poll instead, so the watcher fails rather than wait for a member to have memory. */
   canPoll = false;
   /** Null while detached. */
   private stream: SubscribedStream | null = null;
-  /** The stream that it left with a full buffer. */
+  /** The stream that the subscription left because its buffer was full. */
   private pausedOn: SubscribedStream | null = null;
   private isAcceptedOnce = false;
   /** The subscriber holds the beginning of a response whose rest has not come yet. */
@@ -103,11 +103,11 @@ export class Subscription {
   /** No progress below this revision is reported. */
   private progressFrom: number;
   private isEnded = false;
-  /** It is at a replica that cannot reach the cluster. */
+  /** The stream is connected to a replica that cannot reach the cluster. */
   private isCutOff = false;
-  /** [safety] How often the history had been lost at the start. After a further loss the position means nothing. */
+  /** [safety] `history.losses` at the watcher's creation. After a further loss of history, the position is invalid. */
   private readonly lossesAtStart: number;
-  /** How often the history had been too old to check when a member first accepted the watcher. See `isExpired`. */
+  /** `history.expiries` (how often the history was too old to check) at the first acceptance. See `isExpired`. */
   private expiriesAtAccept = 0;
 
   constructor(
@@ -124,7 +124,7 @@ export class Subscription {
 
   /* ---- called by the subscriber --------------------------------------------------------------------------------- */
 
-  /** Joins a stream, unless it is on one or has ended. */
+  /** Joins a stream, unless the subscription is already attached or has ended. */
   attach(takeStream = this.takeStream): void {
     if (this.stream !== null || this.isEnded) return;
     // Work that was under way when the connection closed may still get here.
@@ -186,7 +186,7 @@ export class Subscription {
     return this.isAcceptedOnce;
   }
 
-  /** Its position is too old to tell whether it is part of the cluster's history. */
+  /** The position is too old to check whether it is part of the cluster's history. */
   get isExpired(): boolean {
     return this.isAcceptedOnce && this.expiriesAtAccept !== this.connection.history.expiries;
   }
@@ -291,7 +291,7 @@ function afterMark(position: ResumePosition, revision: number): ResumePosition {
   return revision > position.upTo ? positionAt(revision) : position;
 }
 
-/** The last position made. The watchers of a stream mostly reach the same one, and share the object. */
+/** The last position created. Most watchers of a stream reach the same revision, so they share this object. */
 let latest: ResumePosition = { upTo: 0, initial: null };
 
 function positionAt(revision: number): ResumePosition {

@@ -61,7 +61,7 @@ class WatcherState implements Subscriber, BufferOwner {
   readonly buffer: WatchBuffer;
   /** One of the `DATA_EVENTS` events has a listener. */
   private hasDataListener = false;
-  /** The parts so far of a response that the member sends in several. */
+  /** The fragments received so far of a response that the member has split. */
   private fragments: WatchResponse[] | null = null;
   /** The program has asked for the iterator. */
   isIterated = false;

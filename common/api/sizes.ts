@@ -1,4 +1,4 @@
-/** The bytes of keys and values in pairs, ranges and transactions, for limits, buffers and the quota. */
+/** Sizes of pairs, ranges and transactions, for limits, buffers and the quota. Also splits lists by size. */
 import type { KeyValue, PutRequest, TxnOperation, TxnRequest } from './store-types.js';
 import type { KeyRange, WatchEvent } from './watch-types.js';
 

@@ -1,6 +1,6 @@
 /**
- * Assertions that do not end the process, unlike an `invariant`. A failure is a bug of the program and not of one
- * object, so the process keeps one list. A node logs it, and it fails every test and simulation.
+ * Assertions that do not stop the process, unlike an `invariant`. A failure is a bug in the program, not in one object,
+ * so the process keeps a single list. A node logs each failure. In a test or simulation, it fails the run.
  */
 import { InvariantError } from './invariant.js';
 

@@ -3,12 +3,12 @@ import type { Clock } from './clock.js';
 
 /** A shorter delay is normal. */
 const DELAY_MS_MIN = 20;
-/** Of each kind. They cover 20 s or more, which is longer than a log line is held back. */
+/** The spans kept of each kind. They cover 20 s or more, which is longer than a log line is held back. */
 const SPANS_MAX = 1_024;
 
 export type Write = 'log_sync' | 'store_write';
 
-/** In milliseconds: how late the event loop was in all, and the longest write of each kind. */
+/** In milliseconds: the total delay of the event loop, and the longest write of each kind. */
 export type Delays = Readonly<Record<'event_loop_delay' | Write, number>>;
 
 interface Span {
@@ -30,7 +30,7 @@ export class DelayHistory {
 
   constructor(private readonly clock: Pick<Clock, 'now_ms' | 'soon'>) {}
 
-  /** The event loop runs now, and the next call is due within this time. */
+  /** Records that the event loop is running. The next call is due within `next_ms`, and counts as a stall if late. */
   noteRun(next_ms: number): void {
     const { clock } = this;
     const from_ms = this.#due_ms;
@@ -77,7 +77,7 @@ export class DelayHistory {
     };
   }
 
-  /** The stalls that have ended since that time, and were at least so long. */
+  /** The stalls that ended after `from_ms` and lasted at least `length_ms_min`. */
   stallsSince(from_ms: number, length_ms_min: number): readonly Span[] {
     // After a pause, messages are read before the timer that would report it runs.
     const unreported = { from_ms: this.#due_ms, to_ms: this.clock.now_ms() };
@@ -88,7 +88,7 @@ export class DelayHistory {
     return totalLength(within(period, this.stallsSince(period.from_ms, DELAY_MS_MIN)));
   }
 
-  /** Of the syncs of the Raft log that have ended since that time. */
+  /** The duration of the longest Raft log sync that ended after `from_ms`. */
   longestSyncSince(from_ms: number): number {
     return this.#longestOf(this.#writes.log_sync.filter(({ to_ms }) => to_ms > from_ms));
   }

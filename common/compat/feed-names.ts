@@ -1,4 +1,4 @@
-/** The names under which the inspection feed was released, where the running chart has others. */
+/** Maps internal message names to the names in the released inspection feed, and back. */
 import type { RaftEventType } from '../raft-types.js';
 
 interface Message {
@@ -23,7 +23,7 @@ export const releasedMessages = {
   readIndex: { type: 'readIndex.asked' },
   readIndexResponse: { type: 'readIndex.answered' },
   timeoutNow: { type: 'campaign.asked' },
-  // These two stay within a member. The page needs them to trace a put through a released one.
+  // These two are internal to a member. The inspector needs them to trace a put through a member of a released version.
   propose: { type: 'proposed' },
   'log.persisted': { type: 'log.kept', lastLog: 'end' },
 } as const satisfies Partial<Record<RaftEventType, Names>>;

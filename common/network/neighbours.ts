@@ -1,7 +1,7 @@
-/** How a node and `doctor` recognise what other users of NATS do to the cluster, and what both advise. */
+/** Detects interference from other users of a shared NATS system, and holds the advice. For nodes and `doctor`. */
 import { type Clock, orTimeout } from '../base/clock.js';
 
-/** Together they take longer than a round trip of 600 ms, for which the fixed timers suffice. */
+/** Together the pings take longer than 600 ms, a round trip that the fixed timeouts still tolerate. */
 const PINGS = 7;
 const BETWEEN_PINGS_MS = 100;
 
@@ -15,8 +15,8 @@ export const ADVICE = {
 } as const;
 
 /**
- * Whether a message waits on a route: it is still under way after both ends have responded to several pings in a row.
- * A paused process or a slow link to a server delays the pings too. Rejects if a ping does.
+ * Whether a message is stuck on a route: it has still not arrived after both ends have responded to several pings in a
+ * row. A paused process or a slow link to a server would delay the pings too. Rejects if a ping fails.
  */
 export async function outlastsPings(
   clock: Clock,

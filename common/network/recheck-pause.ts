@@ -1,4 +1,4 @@
-/** How often a node looks again whether the other NATS servers have its account and its subscriptions. */
+/** How often a node rechecks whether the other NATS servers have its account and its subscriptions. */
 
 const PAUSE_MS = { min: 2_000, max: 60_000 };
 const PAUSE_SHARE = 1 / 4;

@@ -20,7 +20,7 @@ const hashOf = ({ hashed_password }: { readonly hashed_password: string }): stri
 
 const token = {
   token: text,
-  /** It is valid for so long, and at a member that receives it for so long after each use. */
+  /** The token's lifetime. A member that receives the token restarts this time with each use. */
   ttl_ms: field.integer,
 };
 
@@ -36,7 +36,7 @@ export const authOperations = [
     ...administrative,
     attempt_ms: 5_000,
   }),
-  // A new token for the caller's valid one. It is empty while auth is disabled, with JWTs, and for a NATS user.
+  // Returns a new token for a valid token. It is empty while auth is disabled, with JWTs, and for a NATS user.
   operation('auth.renew', {
     request: {},
     response: token,

@@ -6,7 +6,7 @@ import { administrative, operation } from './operation.js';
 const member = field.map('member', {
   id: field.memberId,
   name: field.text,
-  /** The URLs it was added with, or else the NATS subject on which its peers reach it. */
+  /** The URLs that the member was added with, or else the NATS subject on which its peers reach it. */
   peer_urls: field.texts,
   /** The addresses of its etcd API. */
   client_urls: field.texts,
@@ -15,7 +15,7 @@ const member = field.map('member', {
   state: field.oneOf(['voter', 'learner', 'joining', 'unstarted']),
   /** The name that an unstarted member was announced with. */
   announced_name: field.text,
-  /** The member whose place it is about to take, or 0. */
+  /** The id of the member that this member is about to replace, or 0. */
   replaces: field.memberId,
   /** How far a started learner has caught up. */
   progress: field.optionalMap('progress', {
@@ -33,7 +33,7 @@ const name = checked(field.text, (given) => {
 /** A member is given by its id or by its name. */
 const target = { id: field.memberId, name };
 
-/** A leader waits ten heartbeats before it refuses a change. A second attempt before that would leave it in doubt. */
+/** A leader waits ten heartbeats before it rejects a change. An earlier retry would leave the outcome unknown. */
 const change = {
   ...administrative,
   servedBy: 'leader',

@@ -17,7 +17,7 @@ export type CommandBody<Type extends CommandType = CommandType> = {
   [Each in Type]: { readonly type: Each } & ReturnType<ByType[Each]['tuple']['fromTuple']>;
 }[Type];
 
-/** A principal as the log has it. */
+/** A principal as stored in the log. */
 export type Author = { readonly type: 'member' } | UserPrincipal;
 
 export interface Command {
@@ -46,9 +46,9 @@ export type CommandResponse<Type extends CommandType> = { readonly revision: Rev
 
 export type CommandResult =
   | { [Type in CommandType]: { readonly type: Type; readonly body: CommandResponse<Type> } }[CommandType]
-  /** It had no effect, and a repeated request gets the error again. */
+  /** The command had no effect. A retry of the request gets the same error. */
   | { readonly type: 'error'; readonly error: ErrorName; readonly revision: Revision }
-  /** It was applied at `revision`, but its result is too large to keep. */
+  /** The command was applied at `revision`, but its result is too large to keep. */
   | { readonly type: 'truncated'; readonly revision: Revision };
 
 const byType = new Map<CommandType, CommandDeclaration>(commandDeclarations.map((each) => [each.type, each]));

@@ -1,4 +1,4 @@
-/** Puts, deletes, ranges and transactions as tuples, with enumerations and flags as small numbers. */
+/** Encodes key-value operations as tuples, with enumerations and flags as small numbers, and computes their digests. */
 import type {
   Compare,
   CompareResult,
@@ -56,7 +56,7 @@ export const txnTuple: TupleCodec<{ readonly txn: TxnRequest }> = {
   fromTuple: (values) => ({ txn: txnFromTuple(values, 1) }),
 };
 
-/** A put that makes its own lease has a sixth value; all others are as they were in version 1. */
+/** A put that creates its own lease has `ttl_ms` as a sixth value. Other puts keep the five values of version 1. */
 function putToTuple({ key, value, lease, ttl_ms, prev_kv, ignore_value, ignore_lease, ...rest }: PutRequest): Tuple {
   rest satisfies NoMoreFields;
   const flags = bit(prev_kv, 1) | bit(ignore_value, 2) | bit(ignore_lease, 4);

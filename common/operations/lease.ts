@@ -25,7 +25,7 @@ const chargedAsRead = { ...noKeys, chargedAs: () => asRead(single(EMPTY)) };
 export const leaseOperations = [
   operation('lease.grant', {
     request: {
-      /** 0: the leader draws one. */
+      /** 0: the leader generates a random id. */
       id: field.leaseId,
       ttl_ms: requestedTtl,
     },
@@ -42,7 +42,7 @@ export const leaseOperations = [
     request: { id: always(field.leaseId) },
     response: { revision: field.headerRevision },
     ...loggedWrite,
-    // Only the state knows the keys of a lease. The order of writes and the replica's router look them up.
+    // Only the state knows a lease's keys. The leader's write ordering and the replica's router look them up there.
     keys: noKeys,
     size: small,
     toCommand: ({ id }) => ({ type: 'lease.revoke', id, expired: false }),

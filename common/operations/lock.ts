@@ -26,7 +26,7 @@ const revision = field.headerRevision;
 /** Proves leadership. `rev` is the create revision of the key, and serves as fencing token. */
 const leaderKey = field.map('leader', { name: field.bytes, key, rev: field.integer, lease });
 
-/** etcd has its own error for a missing leader. Clients send it back, so it is always checked as a request. */
+/** A missing `leader` gets etcd's own error. Clients send the field back, so it is always checked as a request. */
 const leader: typeof leaderKey = {
   ...leaderKey,
   read: (scope, fields, name) => {
@@ -39,7 +39,7 @@ const leader: typeof leaderKey = {
 /** A campaign's value is read and written after its TTL, but listed before it. */
 const campaignProperties = propertiesOf({ name: key, lease, value, ttl_ms: requestedTtl });
 
-/** A contender's key is named after its lease, so no renewal reads it ahead. */
+/** A contender's key is named after its lease, so no renewal has to wait for this request: `orderedAs` is empty. */
 const joinsQueue: Keys<{ readonly name: Uint8Array; readonly value?: Uint8Array }> = {
   ...noKeys,
   writes: ({ name }) => [contenders(name)],
@@ -56,12 +56,12 @@ const writesLeader: Keys<{ readonly leader: { readonly key: Uint8Array } }> = {
   writes: ({ leader }) => [single(leader.key)],
 };
 
-/** The lock service takes each step as the caller, so the steps are checked too. */
+/** The lock service runs each step as the caller, so each step's permissions are checked too. */
 const writes = { servedBy: 'leader', route: 'delegate', effect: 'write', needs: 'user', size: small } as const;
 const queues = { ...writes, needs: mayQueue, keys: joinsQueue } as const;
 const reads = { ...writes, effect: 'read', needs: mayReadQueue } as const;
 
-/** Only the last step uses the lease. Without the right to it, the contender would have waited for nothing. */
+/** Only the last step uses the lease. Its permission is checked first, so that the contender does not wait in vain. */
 function mayQueue(contender: { readonly name: Uint8Array; readonly lease: bigint }, rights: Rights): boolean {
   return mayReadQueue(contender, rights) && rights.hasLease('write', contender.lease);
 }

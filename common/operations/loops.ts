@@ -69,14 +69,14 @@ const mayLeave = (named: NamedContender, { has }: Rights): boolean => has('write
 const mayHold = (named: NamedContender, rights: Rights): boolean =>
   rights.has('read', contenders(named.name)) && mayLeave(named, rights);
 
-/** These requests are free, because they usually only renew a lease. A write that follows is charged itself. */
+/** Rate limits ignore these requests, which usually only renew a lease. A resulting write is charged separately. */
 const holderKeys: Keys<NamedContender> = {
   ...noKeys,
   writes: ({ name }) => [contenders(name)],
   orderedAs: (named) => [single(placeOf(named).key)],
 };
 
-/** The lock service takes each step as the caller, so the steps are checked too. */
+/** The lock service runs each step as the caller, so each step's permissions are checked too. */
 const atLeader = { servedBy: 'leader', route: 'delegate', effect: 'idempotent' } as const;
 const renewing = { ...atLeader, urgent: 'prepares' } as const;
 

@@ -1,4 +1,4 @@
-/** The maintenance operations: a member's status, its hash, releasing its free space, and transferring leadership. */
+/** The maintenance operations: status, reports, usage, hash, defragmentation, profiling and leadership transfer. */
 import { badRequest } from '../api/errors.js';
 import { limits } from '../limits.js';
 import { checked, field } from '../fields/field.js';
@@ -33,12 +33,12 @@ const natsServer = field.optionalMap('NATS server', {
   address: field.text,
   /** Its `server_name`; empty if it has none. */
   name: field.text,
-  /** The shortest of the last seconds. 0 for the first seconds on this server. */
+  /** The minimum over the last few seconds. 0 during the first seconds on this server. */
   round_trip_ms: field.number,
 });
 
 const queue = field.optionalMap('request queue', {
-  /** More requests arrive than it can serve, so it rejects some. */
+  /** More requests arrive than the member can serve, so it rejects some. */
   overloaded: field.flag,
   /** Requests have had to wait for long in the last minute. */
   was_busy: field.flag,
@@ -46,14 +46,14 @@ const queue = field.optionalMap('request queue', {
   waiting: field.integer,
   clients: field.integer,
   delay_ms: field.number,
-  /** The requests that it has rejected since the start. */
+  /** The number of requests rejected since the member started. */
   shed: field.integer,
 });
 
 const peer = field.map('peer', {
   id: field.memberId,
   name: field.text,
-  /** Of a heartbeat, through the NATS servers of both members: the shortest of the last seconds. */
+  /** A heartbeat's round trip through the NATS servers of both members: the minimum over the last few seconds. */
   round_trip_ms: field.number,
 });
 
@@ -66,16 +66,16 @@ const status = message('status', {
   db_size_in_use: field.integer,
   /** 0 if the member knows no leader. */
   leader: field.uint64,
-  /** Not in etcd: it knows no leader, but has had one since it started. False from members of earlier versions. */
+  /** Not in etcd: the member knows no leader, but has had one since it started. False from earlier versions. */
   leader_lost: field.flag,
   raft_index: field.integer,
   raft_term: field.integer,
   raft_applied_index: field.integer,
   is_learner: field.flag,
   errors: field.texts,
-  /** Not in etcd: why its last scheduled backup failed. It is not among `errors`, which make a member unhealthy. */
+  /** Not in etcd: why the last scheduled backup failed. Not in `errors`, because those make a member unhealthy. */
   backup_error: field.text,
-  /** Not in etcd: it runs a NATS server of its own, so its peer URLs are dialled. */
+  /** Not in etcd: the member runs its own NATS server, so its peer URLs are dialled. */
   own_nats: field.flag,
   /** Not in etcd: its cluster began with a restore or `--force-new-cluster`. False from 0.2.0 and earlier. */
   is_successor: field.flag,
@@ -100,7 +100,7 @@ const profileDuration = checked(field.integer, (value) => {
   throw badRequest(`profile: duration_ms is ${value}; it must be from 0 to ${limits.profile_ms_max}`);
 });
 
-/** The member that a request names answers from what it knows itself. */
+/** Operations that are sent to a named member, which responds from its local state. */
 const aboutMember = { ...administrative, request: {}, servedBy: 'named', route: 'local', effect: 'read' } as const;
 
 export const maintenanceOperations = [
@@ -156,7 +156,7 @@ export const maintenanceOperations = [
   operation('maintenance.profile', {
     ...aboutMember,
     request: {
-      /** The caller chooses it. */
+      /** The profile's id, chosen by the caller. */
       id: field.text,
       /** 0 only asks for the profile, and never starts one. */
       duration_ms: profileDuration,

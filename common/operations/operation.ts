@@ -1,4 +1,4 @@
-/** The declaration of an operation: all that the layers need to know. See README.md in this folder. */
+/** The declaration of an operation: what each layer needs to know about it. See README.md in this folder. */
 import type { ErrorName } from '../api/errors.js';
 import { message, type RequestCodec, type ResponseCodec, type Shape, type TypeOf } from '../fields/message.js';
 import type { Random } from '../base/clock.js';
@@ -47,13 +47,13 @@ export interface GrpcMethod {
 /** The keys that a request touches. */
 export interface Keys<Body> {
   reads(body: Body): readonly KeyRange[];
-  /** All that it may change. A replica responds only once its copy of these is current. */
+  /** All keys that the request may change. A replica responds only once its copy of them is current. */
   writes(body: Body): readonly KeyRange[];
-  /** What the rate limits count it as, or null if it is free. With an empty key, it counts only for the user. */
+  /** The operation that rate limits charge for, or null if the request is free. An empty key charges only the user. */
   chargedAs(body: Body): TxnOperation | null;
-  /** The keys whose renewals must wait for it, if those are fewer than `writes`. */
+  /** The keys whose renewals must wait for this request, if they are fewer than `writes`. */
   orderedAs?(body: Body): readonly KeyRange[];
-  /** What the log and `top` show, if that is not its first write, or else its first read. */
+  /** The keys that the log and `top` show. The default is the first write, or else the first read. */
   shownAs?(body: Body): KeyRange | undefined;
 }
 
@@ -65,16 +65,16 @@ export interface Size<Body, Result> {
   resultBytes(result: Result): number;
   /** The pairs, events or other items. A result with many is encoded in slices. */
   rows(result: Result): number;
-  /** Released versions counted no rows for it. So only the log does, and no client meets a limit sooner. */
+  /** Rows count only in the log, not against limits. Released versions counted none, and no limit may get stricter. */
   readonly hasFreeRows?: true;
-  /** A prefix's rate limit is charged for those that are below the prefix. */
+  /** The pairs in the result. A prefix's rate limit is charged for the pairs below that prefix. */
   pairs(result: Result): PairLists;
 }
 
 interface Behaviour<Body, Result, Command> {
   readonly keys: Keys<Body>;
   readonly size: Size<Body, Result>;
-  /** It has no subject of its own: a request to that operation's subject selects it by having one of these fields. */
+  /** A variant has no subject of its own. A request to `name` selects the variant by having a `selectedBy` field. */
   readonly variantOf?: { readonly name: string; readonly selectedBy: readonly string[] };
   /** Which members subscribe to `<cluster>.<name>`: the leader, all that know a leader, or none (`named`). */
   readonly servedBy: 'leader' | 'member' | 'named';
@@ -83,22 +83,22 @@ interface Behaviour<Body, Result, Command> {
    * changes something, but is safe to repeat. Only a `read` is allowed in `batch.read`.
    */
   readonly effect: 'read' | 'idempotent' | 'write';
-  /** The right that it takes. `command`: its command's rule is checked when that is applied. */
+  /** The required permission. `command`: the command's own rule is checked when the command is applied. */
   readonly needs: Rule<Body> | 'command';
   /** The client sends it in a batch, in order with its other calls, and not on the operation's own subject. */
   readonly batched?: true;
   /**
-   * It keeps a lease or a cluster going, or shows what is wrong. In the request queue it goes before the others.
-   * One that `prepares` may write a key afterwards, and keeps a place among its sender's writes for that.
+   * The operation keeps a lease or the cluster alive, or diagnoses problems, so it goes first in the request queue.
+   * `prepares`: it may write a key afterwards, so it reserves a position among its sender's writes.
    */
   readonly urgent?: true | 'prepares';
   /** How long the client awaits an answer before it sends the request again, if the usual time is too short. */
   readonly attempt_ms?: number;
   /** The error in a request that can be seen without any state. */
   validate?(body: Body, settings: ValidationSettings): ErrorName | null;
-  /** The command that is logged for it on the route `propose`. */
+  /** The command that is logged for a request on the route `propose`. */
   toCommand?(body: Body, leader: LeaderChoices): Command;
-  /** The bytes that it counts for against the storage quota (B-75). */
+  /** The bytes that the request counts against the storage quota (B-75). */
   quotaCost?(body: Body): number;
   /** The `type` label of its request metrics, if etcd has one. The default is the operation's name. */
   readonly metric?: string;

@@ -8,7 +8,7 @@ const byteCount = (name: string) =>
     if (value < 0) throw badRequest(`read: ${name} is ${value}; it must be 0 or more`);
   });
 
-/** None is a `read`: a copy takes disk space and time, which a client that may only read must not claim. */
+/** No step counts as a `read`: a snapshot takes disk space and time, which a read-only client must not use up. */
 const step = { ...administrative, servedBy: 'member', effect: 'idempotent', needs: 'root' } as const;
 
 export const snapshotOperations = [

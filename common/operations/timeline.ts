@@ -23,7 +23,7 @@ export const timelineOperations = [
   operation('kv.timeline', {
     request: { timeline: field.integer, revision: field.integer },
     response: { revision: field.headerRevision, verdict: field.oneOf(VERDICTS) },
-    // [safety] A member that lags would take a position that it has not reached for lost.
+    // [safety] The read is linearizable, because a lagging member would report a position ahead of it as lost.
     ...linearizableRead,
     needs: 'nothing',
     keys: noKeys,

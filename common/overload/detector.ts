@@ -1,10 +1,10 @@
 /**
  * Tells an overload from a burst, by looking at the queue once a second.
  *
- * A long queue alone proves nothing. After a burst it shrinks, and callers that each wait for their response keep it at
- * one length. Both get every request served. But callers that give up and ask again make it grow without end, or, if
- * they have named their timeouts, make requests expire in it. A second in which either happens is a *bad* one.
- * An overload begins after several, once jobs are lost or their wait nears their callers' timeouts.
+ * A long queue alone proves nothing. After a burst it shrinks, and callers that each wait for their response keep its
+ * length constant. In both cases every request is served. But callers that give up and retry make the queue grow
+ * without limit or, if they send their timeouts, make requests expire in it. A second in which either happens is *bad*.
+ * An overload begins after several bad seconds, once jobs are lost or their wait nears their callers' timeouts.
  */
 import type { Backlog } from './lane-queue.js';
 
@@ -26,7 +26,7 @@ const CALM_MS = 5_000;
 /** Clients take turns once the queue has been long for this many seconds: early enough for a timeout of 5 s. */
 const LONG_SECONDS_MAX = 3;
 
-/** As long as a member remembers the times of its syncs. */
+/** How long `wasBusy` stays true. A member remembers the times of its syncs for as long. */
 const BUSY_MEMORY_MS = 60_000;
 
 /** One second of a queue, with the backlog at its end. */
@@ -39,7 +39,7 @@ interface Sample extends Backlog {
 export class OverloadDetector {
   #peak = 0;
   #badSeconds = 0;
-  /** For how many seconds in a row the queue has moved, and was more than a buffer. */
+  /** The consecutive seconds in which jobs were started and the queue was more than a buffer. */
   #longSeconds = 0;
   /** When the last bad second ended. */
   #bad_ms = -Infinity;
@@ -65,7 +65,7 @@ export class OverloadDetector {
   }
 
   add({ waiting, delay_ms, isLate, busiest, started, lost }: Sample, now_ms: number): void {
-    // A queue that stands still waits for a disk or a leader.
+    // A queue that starts no jobs is waiting for a disk or a leader, which is not an overload.
     if (started === 0) return;
     const isLosing = lost >= LOST_SHARE * started;
     if (!isLosing && delay_ms < BUFFER_MS) return this.forgetBacklog();

@@ -8,7 +8,7 @@ export type LaneKind = 'urgent' | 'write' | 'read';
 /** A queue for the requests that wait for the same step, such as decoding or proposing. */
 export interface Lane {
   readonly kind: LaneKind;
-  /** While this is false, none of its jobs starts. Call the queue's `resume` when that may have changed. */
+  /** While this is false, no job of the lane starts. Call `RequestQueue.resume` when it may have changed. */
   hasCapacity?(): boolean;
 }
 
@@ -37,7 +37,7 @@ export interface Job extends Caller {
   readonly reject: (error: QuorateError) => void;
 }
 
-/** A reserved position in a lane. Until it is filled or left, the later jobs of its client wait. */
+/** A reserved position in a lane. It is *open* until it is filled or left, and its client's later jobs wait for it. */
 export interface Place {
   /** False if the place is no longer open. */
   fill(job: Job): boolean;

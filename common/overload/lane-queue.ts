@@ -1,10 +1,10 @@
 /**
- * The jobs of one lane, and the order in which they start.
+ * The jobs of one lane: the order in which they start, and which of them are shed. Also sums up the backlog.
  *
- * [safety] The rule of order is `#mayStart`: no write starts before an earlier one that may be of the same sender.
+ * [safety] `#mayStart` keeps the order: no write starts before an earlier write that may be from the same sender.
  *
- * A message does not prove its connection, so the writes of unnamed senders form a single line unless the queue stays
- * long. Named senders and the clients of the etcd API always take turns.
+ * A message does not prove which connection sent it. So the writes of unnamed senders (api/origin.ts) form a single
+ * FIFO line, unless the queue stays long. Named senders and the clients of the etcd API always take turns.
  *
  * Within these rules, the lane alternates between its oldest job and the job of the client whose turn it is. So a job
  * waits at most twice as long as in a single line, which suits a program that sends many at once. It also waits at most
@@ -19,7 +19,7 @@ import { type Caller, EXPIRED, type Job, OVERLOADED, timeLeft } from './job.js';
 
 type Shed = (job: Job, queued_ms: number, error: QuorateError) => void;
 
-/** An overload spares the clients with a single request, unless there are more of them: then they are its cause. */
+/** An overload spares clients with a single request. If there are more than this many, they are its cause. */
 const SINGLES_SPARED_MAX = 32;
 
 /** The writes of one connection share a queue, whatever names they give. */
@@ -32,7 +32,7 @@ export class LaneQueue {
   /** The queues that have never had a second entry. */
   readonly #singles = new Set<ClientQueue>();
   #arrivals = 0;
-  /** The highest numbers that have started: of the single line, and of `ANY_SENDER` in it. Only for assertions. */
+  /** Only for assertions: the highest entry number started for any unnamed sender, and for `ANY_SENDER`. */
   readonly #started = { inLine: 0, ofAny: 0 };
   #prefersOldest = false;
   #isBlocked = false;
@@ -50,7 +50,7 @@ export class LaneQueue {
     return this.#byAge.first;
   }
 
-  /** All of its jobs wait behind open places. */
+  /** All jobs of the lane wait behind open places (see `Place`). */
   get isBlocked(): boolean {
     return this.#isBlocked;
   }
@@ -143,7 +143,7 @@ export class LaneQueue {
     return entry.number < (this.#byClient.get(ANY_SENDER)?.oldest?.number ?? Infinity);
   }
 
-  /** Checks the outcome of `#mayStart` from the other side: nothing has passed this entry that had to wait for it. */
+  /** Asserts the order that `#mayStart` should keep: no entry that had to wait for this entry has started before it. */
   #checkOrder(entry: Entry): void {
     const { caller, number, queue } = entry;
     check(entry === queue.oldest && entry.job !== null, "a client's jobs start in their order");
@@ -197,7 +197,7 @@ export interface Backlog {
   readonly waiting: number;
   /** The wait of the oldest job. */
   readonly delay_ms: number;
-  /** The oldest job of a lane has waited for half as long as its caller does. */
+  /** The oldest job of some lane has waited for half of its caller's timeout. */
   readonly isLate: boolean;
   /** The clients that have jobs waiting, and the one that has the most. */
   readonly clients: number;
@@ -229,14 +229,14 @@ export function backlogOf(lanes: Iterable<LaneQueue>, now_ms: number): Backlog {
   return { waiting, delay_ms, isLate, clients: jobsByClient.size, busiest };
 }
 
-/** A client whose queue is empty this often gets its share, and loses nothing to an overload. */
+/** A client's queue is *standing* once it has been non-empty for this long. An overload sheds only from such queues. */
 const STANDING_MS = 1_000;
 /** A client that has had this many jobs waiting, and has added none for this long, has sent a burst and now waits. */
 const BURST = { jobs: 32, quiet_ms: 500 };
 /** Under overload, a job should wait for at most this share of its timeout, or for SHORT_WAIT_MS if that is longer. */
 const SHARE_OF_TIMEOUT = 1 / 8;
 const SHORT_WAIT_MS = 100;
-/** A job that was taken may wait for this many times as long. */
+/** A job that is already queued may wait this many times as long before it is shed. */
 const TOLERANCE = 3;
 
 const wantedWaitOf = (caller: Caller, queued_ms: number): number =>
@@ -250,7 +250,7 @@ export interface Situation {
   readonly isOverloaded: boolean;
   /** When the last overload began. */
   readonly overloaded_ms: number;
-  /** The lane has started nothing for as long as a request's default timeout. That timeout then holds. */
+  /** The lane has started no job for the default timeout. Jobs without a deadline then expire after that timeout. */
   readonly isStuck?: boolean;
 }
 
@@ -260,7 +260,7 @@ export interface Entry {
   /** Null while it is an open place. */
   job: Job | null;
   readonly queued_ms: number;
-  /** Rises with the order of arrival. */
+  /** Increases in the order of arrival. */
   readonly number: number;
   readonly queue: ClientQueue;
   /** Both are null once it has left the lane. */
@@ -272,8 +272,8 @@ export interface Entry {
  * One client's jobs in one lane, and which of them are shed. They start in order. An empty queue is deleted.
  *
  * Normally only a job whose timeout has passed is shed. Under overload, the queue is also kept short, so that it serves
- * callers that still wait: it takes no job that would wait too long, and sheds those that have. Serving the newest job
- * first would do that too, but could apply an old write after a newer one.
+ * callers that still wait. It rejects a job that would wait too long, and sheds a job that has waited too long. Serving
+ * the newest job first would have the same effect, but could apply an old write after a newer one.
  */
 class ClientQueue {
   readonly #entries = new Chain<Entry>();
@@ -323,8 +323,8 @@ class ClientQueue {
   }
 
   /**
-   * A queue whose burst has ended only shrinks, so an overload sheds nothing of it. Before the overload, a short queue
-   * may only have waited in line behind others, so that time does not count against it.
+   * Whether the overload may shed from this queue. A queue whose burst has ended only shrinks, so it is spared. For a
+   * short queue, time before the overload does not count: it may only have waited in line behind other clients.
    */
   #isStanding({ now_ms, isOverloaded, overloaded_ms }: Situation): boolean {
     const since_ms = this.size < BURST.jobs ? Math.max(this.since_ms, overloaded_ms) : this.since_ms;

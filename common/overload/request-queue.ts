@@ -1,8 +1,8 @@
 /**
  * Where clients' requests wait while a process has more of them than it can serve.
  *
- * Some steps of a request cost much: decoding a read, running and encoding it, and proposing or forwarding a write.
- * Before each, its owner asks `mayStart`. If the answer is no, it adds the step as a job to that step's lane.
+ * Some steps of a request are expensive: decoding a read, running and encoding it, and proposing or forwarding a write.
+ * Before each step, the caller asks `mayStart`. If that returns false, it adds the step as a job to the step's lane.
  *
  * - Clients' work gets a *slice* of each turn of the event loop. The slice is measured in time, so it fits cheap and
  *   expensive requests alike, and Raft's messages and ticks never wait long (slices.ts).
@@ -50,12 +50,11 @@ export interface QueueStatus extends Backlog {
 const isOpen = ({ job, inLane }: Entry): boolean => job === null && inLane !== null;
 
 export class RequestQueue {
-  /** Also for the owners of its lanes. */
   /** Only the lanes that have jobs, in the order of their turns. */
   readonly #lanes = new Map<Lane, LaneQueue>();
   readonly #rejections = new Rejections();
   readonly #detector = new OverloadDetector();
-  /** For reading messages, for the steps that are taken at once, and for those that wait. */
+  /** Three time budgets: for reading messages, for steps that start at once, and for queued jobs. */
   readonly #reading: Slice;
   readonly #slice: Slice;
   readonly #slices: BacklogSlices;
@@ -63,7 +62,7 @@ export class RequestQueue {
   #size = 0;
   #bytes = 0;
   #shed = 0;
-  /** Since the last slice of jobs. */
+  /** The bytes of the messages read since queued jobs last ran. */
   #read_bytes = 0;
   /** The client whose job is running. */
   #runningClient: Origin | undefined;
@@ -71,7 +70,7 @@ export class RequestQueue {
   /** The counts of the current second. Null while nothing waits. */
   #second: { readonly began_ms: number; started: number; lost: number } | null = null;
 
-  /** `memory_bytes`: what requests may take of a small heap. */
+  /** `memory_bytes`: the memory that queued requests may use, if the heap is small. */
   constructor(
     private readonly clock: Clock,
     memory_bytes = Infinity,
@@ -104,12 +103,12 @@ export class RequestQueue {
     return hasTime;
   }
 
-  /** Whether a step may be taken at once. Name the `client` for a step that may follow another of the same request. */
+  /** Whether a step may start at once. Pass `client` if the step may follow another step of the same request. */
   mayStart(lane: Lane, client?: Origin): boolean {
     if (lane.hasCapacity?.() === false) return false;
     const queues = this.#lanes.get(lane);
     if (client === undefined || client !== this.#runningClient) return queues === undefined && this.#slice.hasTime();
-    // The next step of a job that has just had its turn does not wait for another.
+    // The next step of the running job does not wait for another turn.
     this.#runningClient = undefined;
     return queues?.of({ client, deadline_ms: undefined }) === undefined;
   }
@@ -207,7 +206,7 @@ export class RequestQueue {
 
   /* ---- running --------------------------------------------------------------------------------------------------- */
 
-  /** The last part of each slice is first for the ordinary lanes, so that a flood of renewals starves nobody. */
+  /** Urgent lanes go first, except in the last part of a slice, so that a flood of renewals cannot starve others. */
   #step(isLastPart: boolean): boolean {
     this.#read_bytes = 0;
     const lane = this.#nextLane(!isLastPart) ?? this.#nextLane(isLastPart);
@@ -295,14 +294,14 @@ export class RequestQueue {
 
 /** The time from a job's arrival to its error. It varies, or the callers would come back in waves. */
 const DELAY_MS = { least: 2_000, most: 4_000 };
-/** The same as a share of the caller's timeout, if that gives less. */
+/** The same delay as a share of the caller's timeout. The shorter of the two applies. */
 const SHARE_OF_TIMEOUT = { least: 0.7, most: 0.95 };
 /** The multiples of the golden ratio spread evenly between 0 and 1. */
 const SPREAD_STEP = 0.618_034;
 const PERIOD_MS = 20;
 /** Several requests may be shed for each that is served. */
 const PER_STEP = 4;
-/** What a rejection takes beside its request. */
+/** The memory that a delayed rejection uses in addition to its request. */
 const OVERHEAD_BYTES = 512;
 /** Beyond this, errors are not delayed. */
 const BYTES_MAX = 64 * 1024 * 1024;
@@ -371,7 +370,7 @@ class Rejections {
   }
 }
 
-/** Calls `start` at once, or when its turn has come. Rejects without calling it if it is shed. */
+/** Calls `start` at once, or when the job's turn comes. If the job is shed, rejects without calling `start`. */
 export function inTurn<Result>(
   queue: RequestQueue,
   lane: Lane,

@@ -1,6 +1,7 @@
 /**
- * How many writes may be on their way. While the process is busy, more would not raise the throughput, and would only
- * wait where none is shed. But while it is idle, it waits for a disk or a distance, and larger batches do serve more.
+ * Limits the writes in flight. While the process is busy, more writes would not raise the throughput. They would only
+ * wait past the request queue, where they cannot be shed. While the process is idle, it is waiting for the disk or the
+ * network, and larger batches do raise the throughput. So the window grows with idle time.
  */
 import type { ProcessClock } from '../base/clock.js';
 import { limits } from '../limits.js';
@@ -11,7 +12,7 @@ const BYTES_PER_MS = 100 * 1024;
 
 export class WriteWindow {
   #term = 0;
-  /** Of the whole term. A recent minimum would grow with the window, because a larger batch takes longer. */
+  /** The shortest round trip of the term. A recent minimum would grow with the window, as large batches take longer. */
   #quickest_ms = 0;
   /** `#spare_ms` when the last round trip ended. */
   #spareBefore_ms: number;

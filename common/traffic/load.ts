@@ -21,14 +21,14 @@ export function addLoad(sum: Load, load: Load, factor = 1): Load {
 
 export const totalOf = (loads: readonly Load[]): Load => loads.reduce((sum, load) => addLoad(sum, load), noLoad());
 
-/** The largest part, from 0 to 1, that a load has of any figure of the total. */
+/** The load's largest share, from 0 to 1, of any figure of the total. */
 export const shareOf = (load: Load, total: Load): number =>
   FIGURES.reduce((most, figure) => Math.max(most, load[figure] / (total[figure] || 1)), 0);
 
 /** The bytes that a load makes the members store, send and examine. The limits of bytes per second count the same. */
 export const totalBytes = (load: Load): number => load.bytes_in + load.bytes_out + load.bytes_scanned;
 
-/** One number by which unlike loads are ranked: a read counts 1, a write 2, and so do 8 kB or 20 watchers. */
+/** A single number for ranking loads. A read counts 1. A write, 8 kB or 20 watchers each count 2. */
 export const costOf = (load: Load): number =>
   load.reads + 2 * load.writes + totalBytes(load) / 4_000 + load.watchers / 10;
 

@@ -1,18 +1,18 @@
 /**
- * Joins the events of each change of leader, and words it.
+ * Groups the events of each leader change into an election, and describes it.
  *
- * Events are matched by their terms, and by their order in one member's log, so clocks that differ mix up no two
- * elections. The cause is what the former leader said of itself. If it said nothing, the cause is how its run ended,
- * and otherwise what the followers saw.
+ * Events are matched by their terms and by their order in one member's log, so clock skew cannot mix up two elections.
+ * The cause is the reason that the former leader logged. If it logged none, the cause is how its process exited, or
+ * else what the followers saw.
  */
 import { listed } from '../../common/text/amounts.js';
 import type { PastEvent } from '../rules/examination.js';
 import { eventIn, fieldOf, isPlanned, lastedOf, lengthText, reasonOf, SLACK_MS } from './problems.js';
 import { type Span, spanOf, type Problem, problemText } from './problems.js';
 
-/** A member that finds the leader later than this took no part in its election. A fault takes as long to show. */
+/** A member that finds the leader later than this took no part in its election. A fault may take as long to show. */
 const NEAR_MS = 3_000;
-/** A leader that hands over first finishes its writes. An older request to do so has failed. */
+/** A leader finishes its writes before it hands over. A handover request older than this has failed. */
 const HANDOVER_MS = 15_000;
 /** The members of a cluster that was down start within this time of each other. */
 const START_MS = 60_000;
@@ -29,7 +29,7 @@ const isElected = ({ code }: PastEvent): boolean => code === 'leader-elected';
 const isReport = (event: PastEvent): boolean => fieldOf(event, 'reported_by') !== '';
 const isDeparture = (event: PastEvent): boolean => fieldOf(event, 'former_leader') !== '' && termOf(event) > 0;
 
-/** One member's lines about leaders, cut after each leader that it has found. `led` is the term of the one before. */
+/** Splits a member's leadership events at each leader found and each restart. `led`: the previous leader's term. */
 function episodesOf(events: readonly PastEvent[], member: string): { led?: number; lines: PastEvent[] }[] {
   const episodes: { led?: number; lines: PastEvent[] }[] = [{ lines: [] }];
   for (const event of events.filter((each) => each.member === member && !isReport(each))) {
@@ -51,7 +51,7 @@ export function electionsIn(events: readonly PastEvent[]): readonly Election[] {
     const term = Math.min(...[...wins.keys()].filter((each) => each > led));
     byTerm.set(term, [...(byTerm.get(term) ?? []), ...lines]);
   };
-  /** A departure names the term that has ended, or any later one. */
+  /** The term that a departure ended. The event itself may carry that term or any later one. */
   const endedBy = (departure: PastEvent): number => {
     const terms = [...wins].filter(([, win]) => fieldOf(win, 'leader') === fieldOf(departure, 'former_leader'));
     const led = terms.map(([term]) => term).filter((term) => term <= termOf(departure));
@@ -84,7 +84,7 @@ function electionOf(events: readonly PastEvent[], won: PastEvent | undefined): E
   const to_ms = won?.at_ms ?? Infinity;
   const departures = events.filter(isDeparture);
   const former = fieldOf(departures[0], 'former_leader');
-  // Any other member may have been cut off long before the leader went.
+  // Members other than the former leader and the winner may have been cut off long before the leader was lost.
   const seen = departures.filter((each) => !isReport(each) && each.at_ms <= to_ms);
   const [own, winners] = [former, won?.member].map((name) => seen.find(({ member }) => member === name));
   const first = own ?? winners ?? seen.at(-1) ?? won ?? events[0];
@@ -96,16 +96,16 @@ function electionOf(events: readonly PastEvent[], won: PastEvent | undefined): E
 interface Cause {
   /** Begins with "it" or "its", which is the former leader. Empty if the cause is unknown. */
   readonly clause: string;
-  /** The problem that the clause tells. */
+  /** The problem that the clause describes. */
   readonly problem?: Problem | undefined;
-  /** It may lie with other members. */
+  /** The cause may lie with other members. */
   readonly isShared?: boolean;
   readonly isPlanned?: boolean;
   /** The clause says only what the others saw. */
   readonly isUnknown?: boolean;
 }
 
-/** What the former leader said of itself. */
+/** The cause that the former leader logged itself. */
 function ownCause(why: string, away: Problem | undefined, disk: Problem | undefined): Cause | undefined {
   if (/disk took/.test(why)) {
     const stood_ms = disk === undefined ? 0 : lastedOf(disk);
@@ -165,11 +165,11 @@ function textOf({ former, won, events, from_ms, to_ms }: Election, { clause, isU
   return `${loss}${unknown}. ${listed(members)} ${members.length > 1 ? 'have' : 'has'} had no leader since.`;
 }
 
-/** Tells an election, and picks the problems that are part of it. `untold` are those that its text leaves out. */
+/** Describes an election, and picks the problems that belong to it. `untold`: the picked problems that `text` omits. */
 export function explain(election: Election, problems: readonly Problem[]) {
   const { former, from_ms, to_ms } = election;
   const near = problems.filter((each) => {
-    // Nothing shows when a member was killed, if it was back before it was missed.
+    // The time of a kill is unknown if the member was back before another member missed it.
     const began_ms = each.from_ms - (reasonOf(each) === 'restart' ? NEAR_MS : 0);
     const isDuring = began_ms <= to_ms + SLACK_MS && (each.isOpen || each.to_ms >= from_ms - SLACK_MS);
     // The members know of no former leader, so they have all been restarted.

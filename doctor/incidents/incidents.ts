@@ -1,8 +1,8 @@
 /**
- * Groups the members' events into incidents, each told in a sentence or a few. `doctor` and the inspector show them.
+ * Groups the members' events into incidents, each described in a few sentences, for `doctor` and the inspector.
  *
- * An incident is an election with the problems that led to it, or a problem without an election. It also takes the
- * symptoms that its members had meanwhile. Any other event is told by itself, together with its repeats.
+ * An incident is an election with the problems that led to it, or a problem without an election. It includes the
+ * symptoms that its members logged meanwhile. Any other event forms its own incident, together with its repeats.
  */
 import { listed } from '../../common/text/amounts.js';
 import { DAY_MS, MINUTE_MS } from '../../common/text/durations.js';
@@ -11,12 +11,12 @@ import { type Election, electionsIn, explain } from './elections.js';
 import { fieldOf, hasSnapshot, isPlanned, lastedOf, lengthOf, lengthText, longestOf, overlap } from './problems.js';
 import { reasonOf, type Span, spanOf, stallText, type Problem, problemsIn, problemText } from './problems.js';
 
-/** Problems of several members that begin this close together are one. A member takes as long to find its leader. */
+/** Problems of several members that begin within this time are one incident. Finding the leader takes as long. */
 const TOGETHER_MS = 3_000;
 const SAME_LENGTH_MS = 500;
 const QUEUEING_MS = 5_000;
 const REPEAT_MS = 10 * MINUTE_MS;
-/** The code and text of the lines that another problem causes. An expensive request is slow by its own fault. */
+/** Matches the code and text of lines that another problem causes. A request for a lot of data is slow by itself. */
 const SYMPTOMS = [
   /^(slow-request (?!.*a lot of data)|slow-sync|event-loop-stalled)/,
   /^(role-|leader-|waiting-|nats-slow-consumer|recovered NATS|other drill requested)/,
@@ -24,7 +24,7 @@ const SYMPTOMS = [
 const ROUTINE =
   /^(nats-version-old|role-changed|leader-elected|recovered|peer-unreachable|waiting-.*|first-inspection)$/;
 
-/** What is left out last has the highest weight. */
+/** An incident's importance. When a list is too long, the lowest weights are dropped first. */
 export const WEIGHT = { routine: 0, slow: 1, other: 2, disruption: 3, loss: 4 } as const;
 
 export interface Incident {
@@ -32,9 +32,9 @@ export interface Incident {
   readonly at_ms: number;
   readonly text: string;
   readonly isWarning: boolean;
-  /** It has not ended. */
+  /** The incident has not ended. */
   readonly isOpen: boolean;
-  /** It is an election or a problem, as opposed to a line that stands by itself. */
+  /** The incident is an election or a problem, not a standalone log line. */
   readonly isDisruption: boolean;
   readonly weight: number;
   /** Oldest first. Each event is in exactly one incident. */
@@ -93,7 +93,7 @@ function belongsTo(group: Group, problem: Problem): boolean {
   const reason = reasonOf(problem);
   if (reason === 'behind') return hadProblem(group, problem.member, { ...problem, to_ms: problem.from_ms });
   if (group.election !== undefined || reason === 'restart' || reason === 'disk') return false;
-  // Stalls share a sentence, and so a length.
+  // Grouped stalls are described with one duration, so they must overlap and be about equally long.
   const differs = (each: Problem): boolean => Math.abs(lastedOf(each) - lastedOf(problem)) > SAME_LENGTH_MS;
   if (reason === 'stall' && group.problems.some((each) => differs(each) || !overlap(each, problem))) return false;
   const isAlike = (each: Problem): boolean => reasonOf(each) === reason && each.member !== problem.member;
@@ -108,7 +108,7 @@ function isSymptom(group: Group, event: PastEvent): boolean {
   if (event.code === 'peer-unreachable') return problems.some((each) => hadProblem(group, each.member, span));
   if (!SYMPTOMS.some((line) => line.test(`${event.code} ${event.text}`))) return false;
   if (election === undefined && missesLeader(group, event)) return true;
-  // Only one member may be without a leader, if no winner is known.
+  // If no winner is known, the other members may still have a leader, so only members with election events count.
   const hadNoLeader = election?.won !== undefined || election?.events.some(({ member }) => member === event.member);
   return (
     (election !== undefined && hadNoLeader === true && overlap(election, span)) || hadProblem(group, event.member, span)
@@ -179,7 +179,7 @@ function sentencesOf(problems: readonly Problem[], isUnknown: boolean): readonly
   });
 }
 
-/** Undefined unless one member missed all the others that were missed, and was missed itself. */
+/** Describes one member that is cut off: it alone reported the others as unreachable, and was unreachable itself. */
 function partitionText(problems: readonly Problem[]): string | undefined {
   if (problems.length < 3 || problems.some((each) => reasonOf(each) !== 'silence')) return undefined;
   const isMissedOnlyBy = (name: string) => (each: Problem) => each.events.every(({ member }) => member === name);

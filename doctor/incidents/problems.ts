@@ -1,19 +1,19 @@
-/** Joins the events about one problem of one member, finds its beginning and its end, and words it. */
+/** Groups the events about one problem of one member, finds when the problem began and ended, and describes it. */
 import { listed } from '../../common/text/amounts.js';
 import { durationText } from '../../common/text/durations.js';
 import type { PastEvent } from '../rules/examination.js';
 
-/** Things that are this close in time overlap. It allows for lines that wait for a tick, and for errors of clocks. */
+/** Spans this close count as overlapping. This allows for log lines that wait for a tick, and for clock skew. */
 export const SLACK_MS = 1_000;
 /** A shorter stall or sync is common on a busy machine, and is no problem by itself. */
 const LONG_MS = 1_500;
-/** A node logs the end of some problems only after they have been absent for so long. */
+/** A node logs the end of some problems only after they have been absent for this long. */
 const CALM_MS = 5_000;
 const THROTTLE_MS = 10_000;
-/** A member that restarts this soon after it was last missed has been down since. */
+/** A member that restarts within this time after it was last reported silent counts as down in between. */
 const RESTART_MS = 30_000;
 
-/** `away`: the member is down, stands still, or is cut off. */
+/** `away`: the member is down, stalled or cut off. */
 type Kind = 'away' | 'disk' | 'behind' | 'overload' | 'quota' | 'memory';
 
 export interface Span {
@@ -24,7 +24,7 @@ export interface Span {
 export interface Problem extends Span {
   readonly kind: Kind;
   readonly member: string;
-  /** It has not ended. `to_ms` is then the time of its last event. */
+  /** The problem has not ended. `to_ms` is then the time of its last event. */
   readonly isOpen: boolean;
   readonly events: readonly PastEvent[];
 }
@@ -54,7 +54,7 @@ export const overlap = (a: Span, b: Span): boolean =>
 export const lengthText = (ms: number): string =>
   ms >= 1_000 && ms < 10_000 ? `${Number((ms / 1_000).toFixed(1))} s` : durationText(ms);
 
-/** How long the thing took that the event reports, by the clock of its member alone. 0 if it does not say. */
+/** The duration that the event reports, measured only by its member's clock. 0 if it reports none. */
 export function lengthOf(event: PastEvent): number {
   const down_ms = event.at_ms + (event.clock_offset_ms ?? 0) - Date.parse(fieldOf(event, 'ended_at'));
   const names = ['stalled_ms', 'took_ms', 'lasted_ms', 'silent_ms', 'after_ms', 'log_sync_under_way_ms'];
@@ -64,11 +64,11 @@ export function lengthOf(event: PastEvent): number {
 export const longestOf = (events: readonly PastEvent[]): PastEvent | undefined =>
   events.toSorted((a, b) => lengthOf(a) - lengthOf(b)).at(-1);
 
-/** When the thing happened that the event reports. */
+/** The time span that the event reports on. */
 export function spanOf(event: PastEvent): Span {
   const isCalm = event.code === 'recovered' && fieldOf(event, 'lasted_ms') !== '' && !/watchers/.test(event.text);
   const to_ms = event.at_ms - (isCalm ? CALM_MS : Number(fieldOf(event, 'ago_ms')) || 0);
-  // A member logs each connection that NATS dropped during its stall, all but the first one late.
+  // A member logs each connection that NATS dropped during its stall. Throttling delays all lines but the first.
   const late_ms = event.code === 'nats-slow-consumer' ? THROTTLE_MS : 0;
   return { from_ms: to_ms - lengthOf(event) - late_ms, to_ms };
 }
@@ -90,13 +90,13 @@ function continues(problem: Problem, next: Problem): boolean {
   if (eventIn(next, 'previous-run') && eventIn(problem, 'previous-run')) return false;
   const isStillMissed = problem.events.at(-1)?.code === 'member-silent';
   if (isStillMissed && eventIn(next, 'previous-run') && next.to_ms - problem.to_ms < RESTART_MS) {
-    // A run whose end was recorded may have outlasted the silence.
+    // If the exit time was recorded, the process may have run on after the silence, so the overlap decides.
     if (fieldOf(next.events[0], 'ended_at') === '') return true;
   }
   return overlap(problem.isOpen ? { ...problem, to_ms: Infinity } : problem, next);
 }
 
-/** Whether the event ends an open problem whose own last line will never come. */
+/** Whether the event ends an open problem whose own recovery line will never be logged. */
 function cutsShort(event: PastEvent, { kind, member, events }: Problem): boolean {
   if (kind !== 'away') return event.code === 'previous-run' && event.member === member;
   // A member that follows a leader no longer watches the others.
@@ -129,7 +129,7 @@ export function problemsIn(events: readonly PastEvent[]): readonly Problem[] {
   return problems;
 }
 
-/** Why a member was away, as far as its own events say. `silence`: they say nothing. */
+/** The problem's kind or, for `away`, the reason that the member's own events give. `silence`: they give none. */
 export function reasonOf(problem: Problem): Kind | 'restart' | 'stall' | 'nats' | 'silence' {
   if (problem.kind !== 'away') return problem.kind;
   if (eventIn(problem, 'previous-run')) return 'restart';
@@ -143,7 +143,7 @@ export const isPlanned = (problem: Problem): boolean => eventIn(problem, 'previo
 
 export const hasSnapshot = ({ events }: Problem): boolean => events.some(({ text }) => text === 'snapshot received');
 
-/** 0 if that is unknown. */
+/** How long the problem lasted. 0 if that is unknown. */
 export function lastedOf(problem: Problem): number {
   if (problem.isOpen) return 0;
   const reason = reasonOf(problem);
@@ -152,7 +152,7 @@ export function lastedOf(problem: Problem): number {
   return Math.max(...measured.map(lengthOf));
 }
 
-/** What happened to `who`, without a full stop. That may be several members which had this same problem. */
+/** Describes the problem, without a full stop. `who` may list several members that had the same problem. */
 export function problemText(problem: Problem, who: readonly string[], lasted_ms = lastedOf(problem)): string {
   const names = listed(who);
   const [is, was] = who.length > 1 ? ['are', 'were'] : ['is', 'was'];

@@ -1,4 +1,4 @@
-/** Rules about the way to the cluster: NATS, the cluster's name, permissions, and who else could get in. */
+/** Rules about access to the cluster: NATS, the cluster's name, permissions, exposure to others, and certificates. */
 import { isWarningDue } from '../../common/auth/expiry.js';
 import { hex16 } from '../../common/base/bytes.js';
 import { listed } from '../../common/text/amounts.js';
@@ -8,7 +8,7 @@ import { type ClusterView, down, isCallersTrouble, namesOf, type Rule, warning }
 import { DIAGNOSE_NODE, LONGER_TIMEOUTS, noConnection, OVERLOADED } from './connection-rules.js';
 import { stoppedNode, waitingNode } from './node-rules.js';
 
-/** For when no member has answered, and no other rule has anything to go by. It always finds something. */
+/** The rule for when no member has responded, so the other rules have no data. It always returns a finding. */
 export const unreached: Rule = (view) => [...stoppedNode(view), ...whyUnreached(view), ...refusedPeer(view)];
 
 const whyUnreached: Rule = (view) => {
@@ -82,7 +82,7 @@ const permissionFor = (denied: readonly string[]) => ({
   ],
 });
 
-/** Denials that look meant: of all writes and no read, as for the `reader` of docs/access.md, or of nothing needed. */
+/** Describes denials that look intended: all writes but no read (the `reader` of docs/access.md), or nothing needed. */
 export function restrictionOf({ probes = [] }: ClusterView): readonly string[] {
   const denied = probes.filter(({ is_denied }) => is_denied);
   if (denied.length === 0) return [];
@@ -120,7 +120,7 @@ const loginFailed: Rule = ({ login_failure, local }) => {
   return warning('login-failed', 'Login failed, so some checks were skipped.', { evidence: [login_failure], remedy });
 };
 
-/** A member that gives no status is judged by whether the leader hears it. */
+/** Warns of non-members that return no status. A member without a status is judged by its contact with the leader. */
 const muteNodes: Rule = (view) => {
   const { unresponsive, members, answers } = view;
   const refused = refusedByNats(view).flatMap((finding) => finding.members);
@@ -150,7 +150,7 @@ const strangers: Rule = ({ strangers: others, own }) =>
     }),
   );
 
-/** On one machine a single server is no further risk. */
+/** No warning if NATS runs on this machine, where a single server adds no risk. */
 const oneServer: Rule = ({ nats, voters, own }) =>
   nats.is_clustered || nats.is_local || voters.length < 2 || own.some(({ status }) => status.own_nats)
     ? []

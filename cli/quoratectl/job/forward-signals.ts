@@ -1,4 +1,4 @@
-/** Runs a program that holds no lock. It needs no guard, but should not go on when this process is told to end. */
+/** Runs a program that holds no lock, so it needs no guard process. Forwards termination signals to it. */
 import { interruption, isCtrlC, receiveSignals } from '../../../server/process/command-signals.js';
 import type { ChildEnd, ChildRun } from '../terminal/child-process.js';
 import type { Terminal } from '../terminal/terminal.js';

@@ -1,4 +1,4 @@
-/** A job: a program and all that it starts, none of which may outlast a deadline or this process. */
+/** A job is a program and its descendants. None of them may outlive a deadline or this process (see guard.ts). */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -12,20 +12,20 @@ import { ownProcess } from '../../../server/process/process-table.js';
 import { machineTimeMs, MARK_DESCRIPTOR, scan, signalAll, untilEnded } from './process-tree.js';
 import type { ProcessTree } from './process-tree.js';
 
-/** Children that drop both marks are found only while their parent runs. */
+/** A child that drops both `Marks` (process-tree.ts) is found only while its parent runs, so scans are repeated. */
 const SCAN_MS = 2_000;
-/** What the program leaves behind may end by itself for so long, as a `tee` of its output does. */
+/** How long leftover processes, such as a `tee` of the output, get to exit by themselves after the program. */
 const LINGER_MS = 1_000;
 
 export interface JobTimes {
-  /** When the job is killed unless `extend` moves that, in `machineTimeMs`. */
+  /** When the job is killed, in `machineTimeMs`. `extend` moves the deadline. */
   readonly deadline_ms: number;
   /** From a signal until the job is killed. */
   readonly grace_ms: number;
 }
 
 export class Job {
-  /** Resolves with the program's end, once all processes have ended. */
+  /** Resolves with the program's exit status, once all processes of the job have exited. */
   readonly ended: Promise<ChildEnd>;
   private readonly tree: ProcessTree;
   private signal: NodeJS.Signals | undefined;
@@ -45,7 +45,7 @@ export class Job {
     program: ChildRun,
     private times: JobTimes,
   ) {
-    // Any file will do that no other process has open.
+    // The mark can be any file that no other process has open.
     const marks = { variable: `_QUORATE_JOB_${randomBytes(8).toString('hex')}`, file: `/proc/${guard.pid}/statm` };
     this.tree = { marks, since: ownProcess()?.started ?? 0, known: [] };
     guard.stdin.on('error', () => undefined); // this process goes on without a guard that was killed
@@ -103,7 +103,7 @@ export class Job {
   }
 }
 
-/** In a session of its own, where no signal to this process's group reaches it. */
+/** The guard runs in its own session, so signals to this process's group do not reach it. */
 const startGuard = () =>
   spawn(process.execPath, [fileURLToPath(new URL('./guard.js', import.meta.url))], {
     detached: true,

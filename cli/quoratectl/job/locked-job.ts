@@ -1,4 +1,4 @@
-/** Runs the command of `lock` as a job that has ended before the lock's lease can. */
+/** Runs the command of `quoratectl lock` as a job that is killed before the lock's lease can expire. */
 import { realClock } from '../../../server/process/clock.js';
 import { isCtrlC, keepExitCode } from '../../../server/process/command-signals.js';
 import type { Held } from '../cluster/lock-session.js';
@@ -7,21 +7,21 @@ import type { Terminal } from '../terminal/terminal.js';
 import { Job } from './job.js';
 import { machineTimeMs } from './process-tree.js';
 
-/** The time to end for a job whose lock may have another holder already. */
+/** The grace period of a job whose lock may already have another holder. */
 const LOST_GRACE_MS = 500;
 const RETRY_MS = 100;
-/** With this exit code, a program says that Ctrl-C has ended it. */
+/** The exit code of a program that was interrupted by Ctrl-C. */
 const INTERRUPTED_CODE = 130;
 
 /** In `machineTimeMs`. */
 interface LeaseTimes {
   readonly renew_ms: number;
-  /** Without a renewal the job gets SIGTERM then, and SIGKILL at `kill_ms`. */
+  /** Without a renewal, the job gets SIGTERM at this time, and SIGKILL at `kill_ms`. */
   readonly stop_ms: number;
   readonly kill_ms: number;
 }
 
-/** Renewals are twice as frequent as the session's, which makes up for stopping before the lease ends. */
+/** Renews twice as often as the session does, because the job is stopped some time before the lease expires. */
 async function renew(held: Held): Promise<LeaseTimes> {
   const sent_ms = machineTimeMs();
   const ttl_ms = await held.renew();
@@ -35,7 +35,7 @@ async function renew(held: Held): Promise<LeaseTimes> {
 export async function runLocked(terminal: Terminal, held: Held, words: readonly string[], grace_ms: number) {
   const environment = { ETCD_LOCK_KEY: held.key, ETCD_LOCK_REV: String(held.revision) };
   let times = await renew(held);
-  // [safety] A late answer does not show that the lease still lasts.
+  // [safety] A late response does not prove that the lease is still alive.
   while (machineTimeMs() >= times.stop_ms) times = await renew(held);
   const job = await Job.start(terminal, { words, environment }, { deadline_ms: times.kill_ms, grace_ms });
   let state: 'running' | 'lost' | 'ended' = 'running';
@@ -86,7 +86,7 @@ export async function runLocked(terminal: Terminal, held: Held, words: readonly 
   if (error !== '') throw new CommandFailure(code, error);
 }
 
-/** Ctrl-C has reached the command too, and the command decides whether that ends it. */
+/** Ctrl-C is not forwarded: the terminal has sent it to the command too, which decides whether to exit. */
 function forwardInterruption(interruption: AbortSignal, job: Job): void {
   if (interruption.aborted) return job.stop('SIGTERM');
   interruption.addEventListener('abort', () => {

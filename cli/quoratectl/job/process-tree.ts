@@ -1,6 +1,6 @@
 /**
- * Finds and ends a program and all that it has started. A process group would not do: children can leave it, and
- * Node.js makes one only with a new session, in which the program would lose the terminal.
+ * Finds and signals a program and all its descendants. A process group would not do: children can leave it, and Node.js
+ * creates a group only with a new session, in which the program would lose the terminal.
  */
 import { pause } from '../../../server/process/clock.js';
 import { listProcesses, openFileOf } from '../../../server/process/process-table.js';
@@ -12,20 +12,20 @@ const POLL_MS = 25;
 /** A monotonic time that is the same in all processes of this machine. */
 export const machineTimeMs = (): number => Number(process.hrtime.bigint() / 1_000_000n);
 
-/** What children inherit, and by which they are found once their parent has ended. Few drop both. */
+/** Inherited marks that identify a descendant after its parent has exited. Few programs drop both. */
 export interface Marks {
-  /** The name of a variable. */
+  /** The name of an environment variable. */
   readonly variable: string;
   /** The file that is open as `MARK_DESCRIPTOR`. */
   readonly file: string;
 }
 
-/** Plain data, so that another process can take over. */
+/** Plain data, so that the guard process can take over. */
 export interface ProcessTree {
   readonly marks?: Marks;
   /** No process of the tree was started before this. */
   readonly since: number;
-  /** The start of each process that was found last, by pid, parents first. Null: any start. */
+  /** The pid and start time of each process that the last scan found, parents first. Null matches any start time. */
   known: (readonly [pid: number, started: number | null])[];
 }
 
@@ -57,7 +57,7 @@ export function signalAll(pids: readonly number[], signal: NodeJS.Signals): void
   }
 }
 
-/** Resolves once no process is left. `meanwhile` gets those that are, again and again. */
+/** Resolves once no process is left. Until then, each poll calls `meanwhile` with the remaining pids. */
 export async function untilEnded(tree: ProcessTree, meanwhile: (pids: readonly number[]) => void): Promise<void> {
   for (;;) {
     // One scan misses a child that is started during it, by a parent that ends at once.

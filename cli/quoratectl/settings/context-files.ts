@@ -27,11 +27,11 @@ export interface Contexts {
   requireValid(name: string): void;
   /** Throws like `requireValid`. */
   read(name: string): Settings;
-  /** The same, but a file that was emptied is returned too. */
+  /** Like `read`, but also accepts a file that no longer says where its cluster is. */
   readAsItIs(name: string): Settings;
   save(name: string, settings: Settings): Promise<void>;
   remove(name: string): void;
-  /** Undefined: none. */
+  /** Undefined clears the selection. */
   select(name: string | undefined): Promise<void>;
 }
 
@@ -70,7 +70,7 @@ export function savedContexts(environment: Environment): Contexts {
     requireExisting,
     requireValid: (name) => void read(name),
     save: (name, settings) => {
-      // Where the cluster is comes first, so that a file that is cut off still has it.
+      // The cluster's address comes first, so that a truncated file still has it.
       const ordered = Object.fromEntries(keys().map((key) => [key, settings.get(key)]));
       return writePrivately(fileOf(name), loadYaml().stringify(ordered));
     },

@@ -1,6 +1,6 @@
 /**
  * Global settings from outside the command line. A flag overrides its variable, which overrides the context. The
- * context is the one that is named nearest to the command.
+ * context is chosen in the same order: by a flag, else by a variable, else by `context select`.
  */
 import { existsSync } from 'node:fs';
 import type { Command, Option } from 'commander';
@@ -66,7 +66,7 @@ export function settingsBeside(
   return new Map([...contextSettings(program, environment, flags, variables, readDirectory), ...variables]);
 }
 
-/** `doctor` also takes the directory of a node that has no server of its own, or has never got it started. */
+/** `doctor` also accepts the data directory of a node that uses external NATS servers, or that failed to start. */
 function readAnyNode(directory: string, given: Settings): Settings {
   const run = readLastRun(directory);
   if (run?.servers) return new Map(Object.entries({ servers: run.servers, 'cluster-name': run.cluster_name }));
@@ -108,7 +108,10 @@ function contextSettings(
   return name === '' ? settings : settings.set('context', name);
 }
 
-/** Empty: none. Naming servers overrides a context that was chosen farther away, and its credentials. */
+/**
+ * The context's name, or empty for none. A flag or variable that names servers disables a context chosen with lower
+ * precedence, including its credentials.
+ */
 function nameNearest(flags: Settings, variables: Settings, selected: () => string | undefined): string {
   for (const settings of [flags, variables]) {
     const name = settings.get('context');

@@ -1,7 +1,7 @@
 /**
  * The NATS credentials in the variables of `quorate`, such as QUORATE_NATS_PASSWORD. They may be meant for a node on
- * the same machine, so they count only where quoratectl's own settings do not get it in, and go to no server that is
- * known to be another than theirs.
+ * the same machine. So quoratectl uses them only if it cannot log in with its own settings, and never sends them to a
+ * server that is known to be a different one.
  */
 import { notOverridden, namesIn, type Environment, type Settings } from '../../../server/config/client-settings.js';
 import { hostAndPort, readAddress } from '../../../transport/nats/server-urls.js';
@@ -39,7 +39,7 @@ function areMeantFor({ flags, settings }: CommandLine, servers: string, user: st
     const theirs = namesIn(servers).map(placeOf);
     return namesIn(globals.servers).every((server) => theirs.includes(placeOf(server)));
   }
-  // A context can be for any cluster. One that names a user may have left out only the password.
+  // A context can be for any cluster. But a context that names a user may lack only the password.
   const hasContext = globals.context !== '' || settings.has('nats-context');
   return !hasContext || globals.natsUser !== '';
 }

@@ -11,7 +11,7 @@ export interface ChildRun {
   readonly words: readonly string[];
   /** Added to this process's variables. */
   readonly environment: Readonly<Record<string, string>>;
-  /** Open files that it inherits, by the number that each has there. */
+  /** The open files that the program inherits, by their descriptor number in the child. */
   readonly descriptors?: Readonly<Record<number, number>>;
   readonly onStart?: (pid: number) => void;
   /** Hands over the terminal, as an editor needs it. */

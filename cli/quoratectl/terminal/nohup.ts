@@ -4,8 +4,8 @@ import { delimiter, join } from 'node:path';
 import { isatty } from 'node:tty';
 
 /**
- * `nohup` fails on macOS without a console, and takes a terminal away. But the `sh` of Debian drops variables with
- * unusual names.
+ * `nohup` fails on macOS without a console, and redirects output away from a terminal. It is still used where it works,
+ * because Debian's `sh` drops variables with unusual names.
  */
 const WRAPPER =
   process.platform === 'linux' && !isatty(1) && !isatty(2)

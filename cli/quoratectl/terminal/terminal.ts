@@ -14,7 +14,7 @@ const WRITE_OVERHEAD_BYTES = 256;
 export interface Terminal extends Input {
   out(chunk: string | Uint8Array): void;
   readonly complain: (text: string) => void;
-  /** Reads a line, which a terminal does not show. A prompt goes to the output, as in etcdctl; it may be empty. */
+  /** Reads a line without echo. The prompt may be empty. It goes to standard output, as in etcdctl. */
   readSecret(prompt: string): Promise<string>;
   /** From now on, prompts go to standard error, so that they do not spoil an output that is data. */
   promptOnStderr(): void;
@@ -29,16 +29,16 @@ export interface Terminal extends Input {
   /** A person can see the output, and answer a question. */
   isInteractive(): boolean;
   /**
-   * For a command that would print for long or for ever: ends the process once the output's reader has gone, as `head`
-   * does. Other commands then finish their work unseen, so that their exit code is true.
+   * For a long-running command: exits the process once the reader, such as `head`, closes the output. Other commands
+   * finish their work without output, so that their exit code is accurate.
    */
   exitWhenOutputCloses(exitCode: number): void;
   /**
-   * Aborts on `SIGINT`, `SIGTERM` or `SIGHUP`, which is its reason. Until this is first called, a signal ends the
-   * process at once.
+   * Aborts on `SIGINT`, `SIGTERM` or `SIGHUP`, with the signal's name as the reason. Before the first call, a signal
+   * terminates the process at once.
    */
   interruption(): AbortSignal;
-  /** Runs a program whose output is ours. Resolves when it has ended. */
+  /** Runs a program that shares this process's output. Resolves when the program has exited. */
   run(child: ChildRun): Promise<ChildEnd>;
 }
 
@@ -160,12 +160,12 @@ function hiddenInput(stdin: ReadStream, next: () => Promise<Buffer | undefined>)
   };
 }
 
-/** Sends the signal that raw mode has kept from this process, and from the script around it. */
+/** Raw mode stops Ctrl-C from raising SIGINT, so this sends it to the process group, including a calling script. */
 function interrupt(): never {
   if (ownProcess()?.isForeground === true) {
     process.stdin.setRawMode(false);
     process.kill(0, 'SIGINT');
-    // The command would end before the event loop delivers it.
+    // The command would finish before the event loop delivers the signal.
     process.emit('SIGINT', 'SIGINT');
   }
   throw new SilentFailure(exitCodes.interrupted);

@@ -1,6 +1,6 @@
 /**
- * Explains "no leader" to a client that no member has ever responded to: its cluster name may be wrong. That cannot be
- * told from a cluster that is wholly down, so the error keeps its code and the start of its text.
+ * Explains "no leader" to a client that no member has ever responded to: its cluster name may be wrong. A wrong name
+ * looks the same as a cluster that is down, so the error keeps its code and the start of its text.
  */
 import { isError, QuorateError } from '../../../common/api/errors.js';
 import { listed } from '../../../common/base/suggestions.js';
@@ -18,11 +18,11 @@ export class ClusterSearch {
   readonly #identity: ClusterIdentity;
   readonly #queues: SendQueues;
   readonly #replica: string | undefined;
-  /** The name of the client's cluster. Undefined: there is no search. */
+  /** The name of the client's cluster. Undefined while the search is disabled. */
   #name: string | undefined;
   /** The clusters that NATS's service discovery has shown. */
   #found: ReadonlySet<string> = new Set();
-  /** The last search has waited in vain for its whole time. */
+  /** The last search timed out without finding the cluster. */
   #hasSearched = false;
   #next_ms = 0;
 

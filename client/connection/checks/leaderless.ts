@@ -2,8 +2,8 @@
  * Fails calls early when the cluster has lost its leader. Calls are retried through an election or a restart, but not
  * once a member reports that there has been no leader for longer than an election takes.
  *
- * That needs "no responders" too. After mere silence, the leader may be slow and only that member cut off. So the calls
- * then wait until their deadline, and the report decides only which error they get.
+ * Failing early also needs "no responders" from NATS. If requests only go unanswered, the leader may be slow and the
+ * reporting member cut off. The calls then wait until their deadline, and the report only decides their error.
  */
 import { errorOf } from '../../../common/api/errors.js';
 import type { StatusResult } from '../../../common/operations/status.js';
@@ -21,9 +21,7 @@ const RETRY_MS = 200;
 type StatusParts = Pick<ConnectionState, 'link' | 'cluster' | 'identity' | 'queues'>;
 type LeaderLossParts = StatusParts & Pick<ConnectionState, 'clock' | 'members' | 'attempts'>;
 
-/**
- * The status of a member that has had no leader for longer than an election takes. Null or rejects if there is none.
- */
+/** The status of a member that has been leaderless for longer than an election. Without one: null, or a rejection. */
 export async function requestLeaderlessStatus({
   link,
   cluster,
@@ -49,7 +47,7 @@ export class LeaderLossCheck {
     this.#parts = parts;
   }
 
-  /** While calls wait for a leader, asks whether a member has been without one for long. One request at a time. */
+  /** While calls wait for a leader, asks whether a member has long been leaderless. One request at a time. */
   run(now_ms: number): void {
     const { queues, clock } = this.#parts;
     if (this.#next_ms > now_ms) return;

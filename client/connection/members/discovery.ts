@@ -1,4 +1,4 @@
-/** Fetches the names of the cluster's voters in the background, and measures how far they are. */
+/** Fetches the names of the cluster's voters in the background, and measures the round trip to each. */
 import type { QuorateError } from '../../../common/api/errors.js';
 import type { Principal } from '../../../common/api/principal.js';
 import type { Clock } from '../../../common/base/clock.js';
@@ -36,7 +36,7 @@ export class MemberDiscovery {
   /** The NATS server from which the distances were measured. */
   #server: string | undefined;
   #call: Call | undefined;
-  /** How many lists in a row have failed. */
+  /** How many `cluster.list` requests in a row have failed. */
   #failures = 0;
   /** How often the distances were measured. */
   #measurements = 0;

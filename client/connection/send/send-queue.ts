@@ -9,8 +9,9 @@ import { ChunkedRequests } from './chunked-requests.js';
 import { WaitingCalls } from './waiting-calls.js';
 
 /**
- * A queue has one message in flight, and calls made meanwhile share the next, because a message costs every member
- * about as much as dozens of the calls in it. A second message is sent early if both are small, or if it is large.
+ * A queue has one message in flight, and calls made meanwhile share the next message. A message costs every member
+ * about as much as dozens of calls. A second message is sent early if the two together have at most SMALL_CALLS calls,
+ * or if LARGE_CALLS calls are waiting.
  */
 const SMALL_CALLS = 16;
 const LARGE_CALLS = 128;
@@ -31,7 +32,7 @@ export class SendQueues {
     this.#clock = clock;
   }
 
-  /** What to add to a timeout for the distance to the cluster: a response from the leader rarely takes longer. */
+  /** The allowance for network distance in a timeout. A round trip to the leader rarely takes longer. */
   get round_trip_timeout_ms(): number {
     return Math.ceil(this.#byName.get('leader')?.roundTrip.timeout_ms ?? 0);
   }
@@ -115,14 +116,14 @@ export class SendQueue {
     this.roundTrip = new RoundTrip(clock);
   }
 
-  /** When the next message to a far destination may leave without a response. Infinity for a near or busy one. */
+  /** When the next message may be sent without waiting for a response. Infinity unless the destination is far. */
   get overlap_ms(): number {
     return (this.#awaited.at(-1)?.sent_ms ?? 0) + this.roundTrip.batch_gap_ms;
   }
 
   /**
-   * An attempt is overdue, and none has had a response since. Where another subscriber receives the requests too, this
-   * takes the place of "no responders". But the attempts may have been delivered.
+   * An attempt is overdue, and no attempt has had a response since. If another subscriber receives the requests too,
+   * silence replaces "no responders". Unlike with "no responders", the attempts may have been delivered.
    */
   get isSilent(): boolean {
     return this.#silence !== 'none';

@@ -32,7 +32,7 @@ import { type Uplink, Upload } from './uplink.js';
 const ATTEMPT_MS = 1_000;
 /** Added for each full message of a large request, which is slow to replicate and expensive to resend. */
 const ATTEMPT_MS_PER_MESSAGE = 250;
-/** The same for a read that another member can serve as well. */
+/** Replaces ATTEMPT_MS for a read that another member can serve as well. */
 const ANY_MEMBER_ATTEMPT_MS = 300;
 /**
  * A frozen NATS server swallows a share of the requests to the members' queue group, until the other servers drop
@@ -73,7 +73,7 @@ function sendAfterGap(state: ConnectionState, queue: SendQueue, now_ms: number):
   state.lifecycle.setTimer(ended, Math.ceil(left_ms));
 }
 
-/** Bulk data is under way, so only a few small calls may leave. */
+/** Whether bulk data is being sent. Only a few small calls may then pass it (`PassingLane`). */
 const isBlocked = (uplink: Uplink, queue: SendQueue): boolean => queue.chunked.isSending || !uplink.window.isOpen;
 
 /** Whether the client can choose a member for this destination, and so needs the members' names. */
@@ -101,7 +101,7 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   let lane = isBlocked(uplink, queue) ? new PassingLane(queue, state.unordered) : undefined;
   queue.isThrottled = false;
   for (const call of queue.waiting.take()) {
-    // Once a call finds no space in the window or the trial, no later one does. A renewal needs none in the window.
+    // After the first call that does not fit the window or the trial, no later call fits. Renewals bypass the window.
     const hasSpace = calls.inFlight.admits(call, batch.length, bytes) || renewals.mayPass(call.request);
     isTrialFull ||= queue.backoff.isUnserved && batch.length > 0 && bytes + call.bytes > TRIAL_BYTES;
     const awaitsIndex = lacksIndex && call.since < 0 && call !== queue.indexRead;
@@ -131,9 +131,9 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
 }
 
 /**
- * Chooses the few small calls that may leave while bulk data holds the queue back. It is given the calls in the order
- * issued. Once one has to wait, later ones wait too, with two exceptions: the queue's index read, and the small calls
- * of an `unordered` connection.
+ * Chooses the few small calls that may be sent while bulk data blocks the queue. `admits` gets the calls in the order
+ * issued. Once a call has to wait, later calls wait too, with two exceptions: the queue's index read, and the small
+ * calls of an `unordered` connection.
  */
 class PassingLane {
   readonly #queue: SendQueue;
@@ -228,7 +228,7 @@ function encode(clientId: Uint8Array, queue: SendQueue, calls: readonly Call[], 
 }
 
 function batchRequestOf(call: Call, sharedToken: string | null): BatchRequest {
-  // A write that is passed on travels under the number and `since` that its first client gave it.
+  // A forwarded write keeps the number and `since` that its original client gave it.
   const { number, since } = call.passedId ?? call;
   return { number, since, request: call.request, token: sharedToken === null ? tokenToSend(call.principal) : '' };
 }
@@ -241,7 +241,7 @@ function splitBatch(state: ConnectionState, queue: SendQueue, calls: readonly Ca
   else sendBatch(state, queue, calls.slice(half), now_ms);
 }
 
-/** How long the next attempt may be silent, beyond the round trip: well under the call's timeout, and growing. */
+/** How long the next attempt waits beyond the round trip. It grows with each retry, well under the call's timeout. */
 function attemptTimeout(call: Call): number {
   if (WAITING_OPERATIONS.has(call.request.op)) return call.budget_ms;
   if ('wait_ms' in call.request.body) return call.request.body.wait_ms + ATTEMPT_MS;
@@ -258,8 +258,8 @@ function attemptTimeout(call: Call): number {
 }
 
 /**
- * A renewal may pass its client's earlier requests that wait, unless one of them grants or revokes its lease.
- * It is given the requests in the order issued.
+ * A lease renewal may overtake its client's waiting requests, unless one of them grants or revokes that lease. The
+ * methods must be called with the requests in the order issued.
  */
 class PassingRenewals {
   #waitingLeases: Set<bigint> | undefined;

@@ -78,8 +78,8 @@ function takeAnnounced(
 }
 
 /**
- * Sends the message that gets the responses: the whole request, or its last chunk. A probe behind it shows when it has
- * arrived, which frees its share of the window. While most of the window is free, that is not worth a probe.
+ * Sends the message that gets the responses: the whole request, or its last chunk. A probe sent after it shows when the
+ * message has arrived, which frees its share of the window. No probe is sent while most of the window is free.
  */
 function sendLast(state: ConnectionState, attempt: Attempt, last: Outgoing, timeout_ms: number): Promise<void> {
   const { link, uplink } = state;
@@ -116,7 +116,7 @@ function requestHeaders(
   const fields = new Map<string, string>([
     [headerNames.timeoutMs, String(timeout_ms)],
     [headerNames.pieces, 'yes'],
-    // A member cuts the responses that are acknowledged into small chunks.
+    // If the client acknowledges responses, the member splits them into small chunks.
     [requestsOneResponse ? headerNames.oneResponse : headerNames.acknowledges, 'yes'],
   ]);
   identity.addTo(fields);

@@ -97,7 +97,7 @@ export async function exclusively<T>(client: Client, name: string, work: Work<T>
     try {
       await once();
     } catch (error) {
-      // A call of the work may learn of a restore before the lock does.
+      // A request made by the work may notice a cluster restore before the lock does.
       const isLost = error instanceof LockLostError || isForeign(error);
       if (!isLost && !isWithdrawn(error) && !isAbortOf(signal, error)) throw error;
     }
@@ -113,7 +113,7 @@ const isAbortOf = (signal: AbortSignal | undefined, error: unknown): boolean =>
 /** For how many milliseconds the work may go on without a further renewal. */
 const safeTimeLeft = ({ session, remaining_ms }: TimedSession): number => remaining_ms() - session.ttlMs * STOP_MARGIN;
 
-/** Queues again on a new lease whenever one is lost, or is in doubt when its turn comes. */
+/** Waits for the lock. Queues again on a new lease if the lease is lost, or is close to expiry when the lock is won. */
 function awaitHold(client: Client, name: string, options: ExclusivelyOptions): Promise<Hold> {
   const clock = clockOf(client);
   const { timeoutMs } = options;
@@ -125,8 +125,8 @@ function awaitHold(client: Client, name: string, options: ExclusivelyOptions): P
 }
 
 /**
- * Opens a session and waits for the lock. If the lease is lost or in doubt, it rejects with `Unavailable`, to be
- * retried.
+ * Opens a session and waits for the lock. Rejects with the retryable `Unavailable` if the lease is lost or close to
+ * expiry.
  */
 async function queueOnce(client: Client, name: string, options: ExclusivelyOptions, wait: WaitOptions): Promise<Hold> {
   const { ttlMs = DEFAULT_TTL_MS, repeat } = options;
@@ -220,7 +220,7 @@ function createGuard(hold: Hold, caller: AbortSignal | undefined) {
       const isRevoked = lease !== undefined && lease.ttlMs < 0 && hold.remaining_ms() > 0;
       throw new LockLostError(held.key, whyDeleted(isRevoked ? 'lease revoked' : undefined));
     },
-    /** The loss, if there was one, with the work's error as its cause unless it has one. */
+    /** The `LockLostError`, if the lock was lost. The work's error becomes its cause, unless it already has a cause. */
     explainByLoss(error: unknown): LockLostError | undefined {
       if (lost === undefined || lost.cause !== undefined) return lost;
       const isCausedByLoss = error === lost || isAbortOf(workAborter.signal, error);

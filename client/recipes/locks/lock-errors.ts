@@ -1,12 +1,12 @@
-/** The errors of a lock that another holds, and of one that ended before its holder released it. */
+/** The errors for a lock that is held by someone else, and for a lock that was lost before its release. */
 import { isError, QuorateError } from '../../../common/api/errors.js';
 import { brandClass } from '../../../common/base/copies.js';
 import { withStall } from '../../connection/stalls.js';
 import type { EventCause } from '../../watch-types.js';
 
 /**
- * Another holds the lock or leads the election, and the call was not to wait. Its `code` is `DeadlineExceeded` after
- * `timeoutMs: 0`, and `Unknown` after `tryLock`, as in etcd.
+ * Another contender holds the lock or leads the election, and the call was asked not to wait. The `code` is
+ * `DeadlineExceeded` after `timeoutMs: 0`, and `Unknown` after `tryLock`, as in etcd.
  */
 export class LockHeldError extends QuorateError {
   static {
@@ -30,19 +30,19 @@ export class LockLostError extends QuorateError {
   }
 }
 
-/** Why a lock is lost whose key is gone. */
+/** The reason in a `LockLostError` when the lock's key was deleted. */
 export function whyDeleted(cause: EventCause | undefined): string {
   if (cause === 'lease revoked') return 'its key was deleted, because its lease was revoked';
   return cause === 'lease expired' ? 'its key was deleted, because its lease expired' : 'its key was deleted';
 }
 
-/** Why a lock is lost whose session has ended for this reason. */
+/** The reason in a `LockLostError` when the lock's session has ended. */
 export function whySessionEnded(reason: Error | undefined): string {
   const ended = 'its session has ended';
   if (reason instanceof QuorateError && (reason.code === 'PermissionDenied' || reason.code === 'Unauthenticated')) {
     return `${ended}; the renewal of its lease was denied: ${reason.message}`;
   }
-  // The renewals give a cause if the lease may have expired.
+  // The keep-alive loop sets a cause if the lease may have expired. Without a cause, the lease was revoked.
   if (isError(reason, 'LeaseNotFound') && reason?.cause === undefined) return `${ended}; its lease was revoked`;
   return withStall(ended, reason?.cause);
 }

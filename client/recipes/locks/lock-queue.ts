@@ -40,7 +40,7 @@ export const isStill = ({ key, revision }: AnyPosition): Comparison => compare.c
 /** Whether a key under the prefix is a contender's. By default all are, as in etcd. */
 export type IsContender = (kv: KeyValue) => boolean;
 
-/** The lease that a queued key is attached to, and the client that sends the requests. A session is one. */
+/** The lease that a queued key is attached to, and the client that sends the requests. A `Session` fits this type. */
 export interface Claimant {
   readonly client: Client;
   readonly lease: bigint;
@@ -170,14 +170,14 @@ export async function awaitTurn(
 }
 
 /**
- * A response that took longer is too old to grant a lock. Two round trips between continents take less. [safety] So a
- * winner's knowledge is no older than a holder's between two renewals: a third of the TTL, by default at least 2 s.
+ * A response that took longer is too old to grant a lock. Two intercontinental round trips take less. [safety] So a
+ * winner's information is no older than a holder's between two renewals: a third of the TTL, by default at least 2 s.
  */
 const LATE_MS = 650;
 
 /**
- * [safety] Whether a win that was requested at `sent_ms` still stands. A late response may be a stored one from
- * before the lease ended, so the key is read again. Each read may take twice as long, so that a slow link gets through.
+ * [safety] Whether a win that was requested at `sent_ms` still stands. A late response may be a result that was stored
+ * before the lease ended, so the key is read again. The time limit doubles with each read, to allow for a slow link.
  */
 export async function stillHolds(
   client: Client,
@@ -209,9 +209,9 @@ export async function currentClaim(
  * True once the key is the oldest under `queue`, false if it is gone. Each waiter watches only the key before its own,
  * so a release wakes one waiter.
  *
- * [safety] The key may have expired with its lease during the wait, as Jepsen showed. It needs no read of its own: one
- * linearizable read shows that it exists and that none is older, both at the same revision. An event alone never grants
- * the lock, because it may be of any age.
+ * [safety] The key may have expired with its lease during the wait, as Jepsen showed. One linearizable read therefore
+ * shows both that the key exists and that no key is older, at the same revision. A watch event alone never grants the
+ * lock, because the event may be of any age.
  */
 async function awaitOldest(
   claimant: Claimant,

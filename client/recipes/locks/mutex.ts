@@ -55,15 +55,15 @@ export interface Lock extends Closing {
    */
   readonly held: boolean;
   /**
-   * Waits for the lock, and resolves to a hold of its own. Each call takes its turn, so concurrent requests can share
-   * one `Lock`; a holder that calls it again waits for itself. The other members describe only `lock` and `tryLock`.
+   * Waits for the lock, and resolves to a separate hold. Each call takes its turn, so concurrent requests can share one
+   * `Lock`. A holder that calls it again waits for itself. The other properties and methods ignore these holds.
    */
   acquire(options?: WaitOptions): Promise<HeldLock>;
   /**
    * Waits in the queue for the lock, and resolves to the fencing token. If this object holds it, it resolves at once.
    */
   lock(options?: WaitOptions): Promise<number>;
-  /** Rejects with `LockHeldError` if another `Lock` holds it or waits, also one of this session. */
+  /** Rejects with `LockHeldError` if another `Lock` holds the lock or waits for it, even in the same session. */
   tryLock(options?: WaitOptions): Promise<number>;
   /** Rejects with `mutex: lock has already been released` when there is nothing to release. */
   unlock(): Promise<void>;

@@ -8,11 +8,9 @@ import { namespacePrefixOf } from '../../namespace.js';
 import { asBytes } from '../reads.js';
 import type { Client } from '../../types.js';
 
-/**
- * A contender, as the others of its session see it. Copies of the package share it, so its members keep their names.
- */
+/** A contender, as seen by the others of its session. Other package copies call these methods: keep their names. */
 export interface TurnTaker {
-  /** False while it only withdraws its key. */
+  /** False while the contender is only withdrawing its key. */
   isWanted(): boolean;
   /** Called when this contender has become the first of its session. */
   begin(): void;
@@ -23,14 +21,14 @@ export interface TurnTaker {
 export interface Turns {
   /** Whether another contender of the session holds the key or waits for it. */
   isContested(taker: TurnTaker): boolean;
-  /** Joins the end, unless it has joined already. True if it is first. */
+  /** Adds the contender at the end, unless it is already queued. True if it is first. */
   join(taker: TurnTaker): boolean;
   /** Goes to the front, with a position that is already won. */
   takeOver(taker: TurnTaker, position: QueuePosition): void;
   leave(taker: TurnTaker): void;
 }
 
-/** On the session, where another copy of this package finds it too. */
+/** The session's property that holds its queues. Other copies of this package find it by the registered symbol. */
 const TURNS = Symbol.for('quorate.turns');
 
 /** The contenders of one session, by the full key of their lock. A key without contenders has no entry. */
