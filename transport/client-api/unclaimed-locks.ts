@@ -5,7 +5,7 @@
 import { limits } from '../../common/limits.js';
 import type { Answer, PendingRequest } from '../ports/client-api.js';
 import { headerNames } from '../wire/codec.js';
-import { mayBeOurClient } from './headers.js';
+import { acknowledges, mayBeOurClient } from './headers.js';
 import { openSession, provesGone, type Sessions } from './sessions.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 
@@ -49,7 +49,8 @@ export function releasingUnclaimed(
     ]);
   };
   // Up to 0.8.0, our client declines with a bare empty message. The session has then waited for an acknowledgement.
-  const isOldClient = mayBeOurClient(message) && message.header(headerNames.marksDeclines) === '';
+  const marksDeclines = message.header(headerNames.marksDeclines) !== '';
+  const isOldClient = mayBeOurClient(message) && acknowledges(message) && !marksDeclines;
   // [safety] Any other caller may hold the lock unless it is certainly gone. Without that proof, the lease must expire.
   const gone = (notice?: SessionMessage): void =>
     isOldClient || (notice !== undefined && provesGone(notice)) ? release() : end();

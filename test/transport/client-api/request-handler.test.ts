@@ -243,13 +243,15 @@ test('[safety] a lock whose answer our client turns down is released, unless it 
     await clock.pass(limits.request_timeout_ms);
     return pending.some(({ request }) => request.op === 'lease.revoke');
   };
-  const old = { [headerNames.pieces]: 'yes' };
+  const neverAcknowledges = { [headerNames.pieces]: 'yes' };
+  const old = { ...neverAcknowledges, [headerNames.acknowledges]: 'yes' };
   const current = { ...old, [headerNames.marksDeclines]: 'yes' };
   assert.equal(await isReleased(current, DECLINED, EMPTY), true);
   assert.equal(await isReleased(current, DECLINED, pack({}), EMPTY), false);
   // Without the header, it is another subscriber's confirmation, or comes from a client of 0.8.0.
   assert.equal(await isReleased(current, NO_HEADERS, EMPTY), false);
   assert.equal(await isReleased({}, NO_HEADERS, EMPTY), false);
+  assert.equal(await isReleased(neverAcknowledges, NO_HEADERS, EMPTY), false);
   assert.equal(await isReleased(old, NO_HEADERS, EMPTY), true);
   assert.equal(await isReleased(old, NO_HEADERS, EMPTY, pack({})), false);
 });
