@@ -79,6 +79,7 @@ export class NatsProblems {
   tick(): void {
     this.#refusalLog.tick();
     this.#slowLog.tick();
+    this.#accountLog.tick();
     if (this.#silent.size === 0 || this.refusals().length > 0) return;
     const silent_ms = this.clock.now_ms() - Math.min(...this.#silent.values());
     if (silent_ms >= SILENT_MAX_MS) this.#beginOutage('this node is not receiving its own test messages');
