@@ -1,5 +1,5 @@
 # Three members of Quorate, beside your NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest cfc51814c49c.
+# Rendered by `npm run manifests` from sources with the digest cd3970950b27.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1
