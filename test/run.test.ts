@@ -33,6 +33,7 @@ function run(names: string | string[], source: string, TEST_SKIPS?: string, ...a
       JSON.stringify({ version: 3, sources: [`../../../test/${name}.test.ts`], mappings: 'AAEA,CAAA;' }),
     );
   }
+  write('dist/test/support/failed-assertions.js', '');
   for (const file of ['test/run.mjs', 'test/selection.mjs', 'test/skips.mjs', 'scripts/setup', 'tsconfig.json'])
     cpSync(file, join(root, file), { recursive: true });
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined, TEST_SKIPS };
