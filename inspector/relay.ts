@@ -29,6 +29,7 @@ export interface Relay {
 const LOOK_EVERY_MS = 1_000;
 const TICK_EVERY_MS = 500;
 const ANSWERS_WITHIN_MS = 500;
+const TURN_MS = 250;
 const SILENT_AFTER_MS = 1_500;
 const INSPECT_FOR_MS = 600_000;
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
@@ -85,7 +86,7 @@ export function openRelay(
       .catch((error: unknown) => reportTrouble(watch, denialOf(watch, error) ?? { text: errorText(error) }))
       .then(() => {
         if (watch.closed) return;
-        if (watch.watched) for (const tracked of watch.trackedMembers.values()) keepInspecting(watch, tracked);
+        inspectInTurns(watch);
         looking = clock.setTimeout(look, LOOK_EVERY_MS);
       });
   };
@@ -99,10 +100,8 @@ export function openRelay(
     watched: (anybody) => {
       watch.watched = anybody;
       examiner.setWatched(anybody);
-      for (const tracked of watch.trackedMembers.values()) {
-        if (anybody) keepInspecting(watch, tracked);
-        else forget(tracked);
-      }
+      if (anybody) inspectInTurns(watch);
+      else for (const tracked of watch.trackedMembers.values()) forget(tracked);
     },
     known: () => [
       membersOf(watch),
@@ -191,6 +190,15 @@ async function findMembers(watch: Watch): Promise<void> {
     return reportTrouble(watch, { text: `no member of cluster ${JSON.stringify(cluster)} responds` });
   reportTrouble(watch, firstRefusal(watch));
   if (trackedMembers.size > before) watch.broadcast(membersOf(watch));
+}
+
+/** An inspection's start costs its member CPU time. If all members began at once, no quorum would be free for writes. */
+function inspectInTurns(watch: Watch): void {
+  for (const [turn, tracked] of [...watch.trackedMembers.values()].entries()) {
+    watch.clock.setTimeout(() => {
+      if (watch.watched && !watch.closed) keepInspecting(watch, tracked);
+    }, turn * TURN_MS);
+  }
 }
 
 /** Keeps one inspection per member: a new one starts when the last has ended or fallen silent. */
