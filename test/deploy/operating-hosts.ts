@@ -137,6 +137,8 @@ const sentences: readonly (readonly [RegExp, () => Promise<void>])[] = [
 
 const CERTIFICATES = '--cert certs/{name}.crt --key certs/{name}.key';
 const unfollowed = new Set(tasks.keys());
+// These hosts have no second account. test/cli/init/accounts.test.ts takes those steps.
+unfollowed.delete("Keep an application's connection");
 
 /** `flags` are what the page says to add to `quorate init` if NATS verifies clients. */
 async function follow(heading: string, flags = ''): Promise<void> {
