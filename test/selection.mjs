@@ -42,7 +42,7 @@ const standard = [
 /** These lie in the folders above, but are left to `npm run test:all`. */
 const needsAnotherProgram = ['store/engine/rocks-engine.'];
 /** The set-up may find NATS 2.9, whose routes have bugs. `.ci/run` runs these on the server that Quorate packages. */
-const opensRoutes = ['transport/nats/server-pool.', 'transport/nats/connection/nearest.'];
+const opensRoutes = ['transport/nats/server-pool.', 'transport/nats/connection/nearest.', 'transport/nats/renewals.'];
 /** Each takes some seconds of CPU time, which add up to too much for a first run. */
 const slow = [
   'actors/bounds.',
