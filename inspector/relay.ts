@@ -192,7 +192,7 @@ async function findMembers(watch: Watch): Promise<void> {
   if (trackedMembers.size > before) watch.broadcast(membersOf(watch));
 }
 
-/** An inspection's start costs its member CPU time. If all members began at once, no quorum would be free for writes. */
+/** An inspection's start costs its member CPU time. If all began at once, no quorum would be free for writes. */
 function inspectInTurns(watch: Watch): void {
   for (const [turn, tracked] of [...watch.trackedMembers.values()].entries()) {
     watch.clock.setTimeout(() => {

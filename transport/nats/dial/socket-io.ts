@@ -60,12 +60,12 @@ export function resubscribe(nats: NatsConnection): void {
   // Ending the first subscription (for echoes) frees a slot: the connection may be at its subscription limit.
   protocol.sendCommand(unsub(first));
   for (const each of others) {
-    const { queue, callback } = each;
+    const { queue } = each;
     if (queue === undefined) {
       protocol.sendCommand(unsub(each) + sub(each));
       continue;
     }
-    const second = nats.subscribe(each.getSubject(), { queue, callback });
+    const second = nats.subscribe(each.getSubject(), { queue, callback: each.callback.bind(each) });
     second.drain().catch(() => undefined);
   }
   protocol.sendCommand(sub(first));
