@@ -32,6 +32,7 @@ type response struct {
 
 var (
 	app     = readApp()
+	sender  = nats.NewInbox() // a random name: under load, named senders take turns
 	token   atomic.Value
 	noLease time.Time
 )
@@ -39,7 +40,7 @@ var (
 // send makes one attempt. An error of the cluster is part of the response.
 func send(nc *nats.Conn, subject string, request fields, token string) (r response, err error) {
 	body, _ := json.Marshal(request)
-	header := nats.Header{"Quorate-Timeout-Ms": {"3000"}}
+	header := nats.Header{"Quorate-Timeout-Ms": {"3000"}, "Quorate-Sender": {sender}}
 	if token != "" {
 		header.Set("Quorate-Token", token)
 	}

@@ -28,11 +28,12 @@ def read_app():
 APP = read_app()
 CLUSTER = APP.get("clusterName", "quorate")
 PREFIX = f"/{APP['username'].split('.')[0]}/" if "username" in APP else ""  # the keys that it may use
+SENDER = uuid.uuid4().hex  # under load, named senders take turns
 token = ""
 
 
 async def send(nc, subject, request, token=""):
-    headers = {"Quorate-Timeout-Ms": "3000"}
+    headers = {"Quorate-Timeout-Ms": "3000", "Quorate-Sender": SENDER}
     if token:
         headers["Quorate-Token"] = token
     pending = nc.request(f"{CLUSTER}.{subject}", json.dumps(request).encode(), timeout=3, headers=headers)

@@ -103,7 +103,13 @@ async function runOnFullStore(t: TestContext, program: string, ...args: string[]
   await cluster.start('n1');
   const spy = await cluster.connectNats();
   const timeouts = new Set<string | undefined>();
-  spy.subscribe('quorate.kv.put', { callback: (_, { headers }) => timeouts.add(headers?.get('Quorate-Timeout-Ms')) });
+  const senders = new Set<string | undefined>();
+  spy.subscribe('quorate.kv.put', {
+    callback: (_, { headers }) => {
+      timeouts.add(headers?.get('Quorate-Timeout-Ms'));
+      senders.add(headers?.get('Quorate-Sender'));
+    },
+  });
   await spy.flush();
 
   const env = { ...pythonEnvironment, QUORATE_SERVERS: cluster.servers.join() };
@@ -118,6 +124,7 @@ async function runOnFullStore(t: TestContext, program: string, ...args: string[]
   await running.printed(/leading with token/);
   await until('it is registered', async () => (await client.kv.get('services/a')).count === 1);
   assert.deepEqual([...timeouts], ['3000']);
+  assert.match([...senders].join(' '), /^\S{22,}$/);
 }
 
 test('Python', withPython, (t) => runThroughFaults(t, 'python3', python));
