@@ -45,10 +45,10 @@ export const refusedByNats: Rule = (view) => {
 function cureOfRefusedPeer(refusals: readonly Logged[]): readonly string[] {
   const text = refusals.map(lineOf).join();
   if (/expired|not yet valid/.test(text)) {
-    return ['Renew the expired peer certificate, and send its node SIGHUP. If none has expired, check the clocks.'];
+    return ['Renew the expired peer certificate; its node reloads it. If none has expired, check the clocks.'];
   }
   if (/valid for|IP SANs/.test(text)) {
-    return ['Give each member a --peer-cert-file that names the host of its peer URL, and send it SIGHUP.'];
+    return ['Give each member a --peer-cert-file that names the host of its peer URL.'];
   }
   return adviceIn(refusals);
 }
