@@ -7,6 +7,7 @@ const targets = {
   'moving-from-etcd.html': 'from-etcd.html#move-the-data',
   'own-connection.html': 'client-in-production.html#your-own-connection',
   'reference/adding-an-operation.html': 'source/common/operations/README.html',
+  'reference/benchmark.html': 'reference/benchmark-results.html#method',
   'reference/failover.html': 'failover.html',
   'systemd.html': 'operating.html#the-systemd-unit',
 };

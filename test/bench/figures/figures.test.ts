@@ -34,8 +34,8 @@ test('the README has a column for each disk, and marks only clear wins', () => {
   const { records } = record({ slowDisk: { rows: { [ETCD]: [...slow(2, 1.1), ...slow(8, 0.9)] }, cases: {} } });
   const readme = figurePages({ ...readRecorded(), ...recordRows(allRows), ...records })[0]?.shouldBe ?? '';
   assert.ok(readme.includes('| 1.00 ms | 2 ms, emulated | 8 ms, emulated |'));
-  assert.ok(readme.includes('| 50 puts a second: latency | 1.55 | 0.80 | **0.80** |'));
-  assert.ok(readme.includes('| 100 callers: puts a second | **1.55** | 0.80 | 0.80 |'));
+  assert.ok(readme.includes('| one put, at 50 a second | 777 vs 500 ms | 777 vs 500 ms | **777 vs 500 ms** |'));
+  assert.ok(readme.includes('| puts a second, 100 callers | **777 vs 500** | 777 vs 500 | 777 vs 500 |'));
   assert.doesNotMatch(readme, /no reliable figure/);
 });
 
@@ -44,7 +44,7 @@ test('a refused figure is on no page, and a run with only refused figures is not
   const records = recordRows([...refused.slice(0, 1), ...allRows.slice(1)]);
   assert.doesNotMatch(JSON.stringify(records), /98765/);
   for (const { shouldBe } of figurePages({ ...readRecorded(), ...records }).slice(0, 2)) {
-    assert.match(shouldBe, /^\| 50 puts a second: latency.*no reliable figure/m);
+    assert.match(shouldBe, /^\| (one put, at 50 a second|50 puts a second: latency).*no reliable figure/m);
   }
   assert.deepEqual(recordRows(refused), {});
 });

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { goals, partOf } from '../goals.js';
 import { ETCD, type HeadlineRow, headlineTable, NO_FIGURE } from '../headline/ratios.js';
-import { table } from '../markdown.js';
+import { inShort, table } from '../markdown.js';
 import { goalCells, goalHead } from '../report.js';
 import { type PartRecord, parts, type Records } from './records.js';
 
@@ -18,32 +18,39 @@ function recordOf(records: Records, part: string): PartRecord {
   return record;
 }
 
-/** All are measured with etcd's client. */
 const README_ROWS = [
-  '50 puts a second: latency, ms',
-  '500 puts a second: latency, ms',
-  'a lock and its unlock, ms',
-  '100 callers: puts a second',
+  { title: 'one put, at 50 a second', work: '50 puts a second: latency, ms', client: "etcd's" },
+  { title: 'one put, at 500 a second', work: '500 puts a second: latency, ms', client: "etcd's" },
+  { title: 'lock and unlock', work: 'a lock and its unlock, ms', client: "etcd's" },
+  { title: 'puts a second, 100 callers', work: '100 callers: puts a second', client: "etcd's" },
+  { title: "the same, with Quorate's client", work: '100 callers: puts a second', client: "each store's own" },
 ];
 
 const rowsOf = (records: Records, part: string): readonly HeadlineRow[] => recordOf(records, part).rows ?? [];
 
-/** Only the ratios, with a column for each disk. */
+/** Quorate's figure and etcd's, in bold if the whole range of their ratios favours Quorate. */
+function sideBySide(row: HeadlineRow | undefined): string {
+  if (row === undefined) return 'not measured';
+  if (row.figures === undefined) return NO_FIGURE;
+  const { quorate, other, low, high } = row.figures;
+  const isTime = row.work.endsWith(', ms');
+  const text = `${inShort(quorate)} vs ${inShort(other)}${isTime ? ' ms' : ''}`;
+  const isWin = isTime ? high < 1 : low > 1;
+  return isWin ? `**${text}**` : text;
+}
+
+/** The README's table, with a column for each disk. */
 function summary(records: Records): string {
   const { machine, versions } = recordOf(records, 'headline');
   const rows = [...rowsOf(records, 'headline'), ...rowsOf(records, 'slow-disk')];
   const disks = [...new Set(rows.map(({ sync_ms }) => sync_ms))];
-  const ratio = (work: string, sync_ms: number | undefined): string => {
-    const row = rows.find((each) => each.work === work && each.sync_ms === sync_ms && each.client === "etcd's");
-    if (row?.figures === undefined) return NO_FIGURE;
-    const isWin = work.endsWith(', ms') ? row.figures.high < 1 : row.figures.low > 1;
-    const text = row.figures.ratio.toFixed(2);
-    return isWin ? `**${text}**` : text;
-  };
   const real = /synced in (.+)$/.exec(machine)?.[1] ?? '';
   const head = disks.map((sync_ms) => (sync_ms === undefined ? real : `${sync_ms} ms, emulated`));
-  const cells = README_ROWS.map((work) => [work.replace(/, ms$/, ''), ...disks.map((disk) => ratio(work, disk))]);
-  return `${table(['Quorate ÷ etcd, if a sync takes', ...head], 1, cells)}\n\nMeasured with ${versions}.`;
+  const cells = README_ROWS.map(({ title, work, client }) => {
+    const measured = rows.filter((row) => row.work === work && row.client === client);
+    return [title, ...disks.map((disk) => sideBySide(measured.find((row) => row.sync_ms === disk)))];
+  });
+  return `${table(['if a disk sync takes', ...head], 1, cells)}\n\nMeasured with ${versions}.`;
 }
 
 /**
@@ -109,11 +116,13 @@ function appendix(records: Records): string {
 
 /** Each page as it is, and with the blocks between its marks written from `records`. */
 export function figurePages(records: Records): readonly { page: string; is: string; shouldBe: string }[] {
+  // The time of a sync only checks the emulated disk.
+  const slowDiskRows = rowsOf(records, 'slow-disk').filter(({ work }) => !work.includes('time of a sync'));
   const pages: Record<string, Record<string, string>> = {
     'README.md': { headlines: summary(records) },
     'docs/performance.md': {
       headlines: headlineTable(rowsOf(records, 'headline'), ETCD),
-      'slow disks': headlineTable(rowsOf(records, 'slow-disk'), ETCD),
+      'slow disks': headlineTable(slowDiskRows, ETCD),
     },
     'docs/reference/benchmark-results.md': { parts: appendix(records) },
   };

@@ -1,4 +1,4 @@
-/** Everyday calls across three zones or regions, beside etcd: round trips at the leader's site and a follower's. */
+/** Everyday calls across three zones or regions, beside etcd: their times at the leader's site and a follower's. */
 import { join } from 'node:path';
 import { pause, within } from '../../../server/process/clock.js';
 import { clientAddress, natsUrl, SiteCluster } from '../../process/sites/cluster.js';
@@ -75,9 +75,7 @@ export async function benchThreeSites(systems: readonly System[]): Promise<strin
   if (reason) throw new Error(reason);
   const goLoad = await buildGoLoad();
   if (goLoad === undefined) throw new Error("it needs the sources of etcd's Go client");
-  const blocks = [
-    "Each cell has the median round trips at the leader's site / at a follower's site, and then the milliseconds.",
-  ];
+  const blocks = ["Each cell has the median milliseconds at the leader's site / at a follower's site."];
   for (const round_trip_ms of ROUND_TRIPS_MS) {
     const columns: Column[] = [];
     for (const { layout, names } of clusters) {
@@ -174,10 +172,8 @@ async function bytesOfPut(network: SiteNetwork, callers: readonly Caller[]): Pro
 function asTable(rows: readonly Row[], columns: readonly Column[]): string {
   const inUnits = (figures: readonly number[], unit: number): string =>
     figures.map((figure) => (figure / unit).toFixed(1)).join(' / ');
-  const cell = (times_ms: readonly number[], link_ms: number): string =>
-    times_ms.length === 0 ? '' : `**${inUnits(times_ms, link_ms)}** (${inUnits(times_ms, 1)})`;
   return table(['call', ...columns.map(({ name }) => name)], 1, [
-    ...rows.map(({ work }, at) => [work, ...columns.map((each) => cell(each.medians_ms[at] ?? [], each.link_ms))]),
+    ...rows.map(({ work }, at) => [work, ...columns.map((each) => inUnits(each.medians_ms[at] ?? [], 1))]),
     ['kB between sites for a put', ...columns.map(({ put_bytes }) => inUnits(put_bytes, 1_000))],
     ['measured round trip of a link, ms', ...columns.map(({ link_ms }) => link_ms.toFixed(1))],
   ]);
