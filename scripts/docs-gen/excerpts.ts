@@ -1,6 +1,6 @@
 /**
- * Copies code and the output of Raft's scenarios into a document. A mark names a file and its functions, methods or
- * transitions, or a file of test/scenarios/ and the numbers of its blocks. A bare name is a file of machines/raft/.
+ * Copies code and the output of Raft's scenarios into a document. A mark names a file and its functions, methods,
+ * states or transitions, or a file of test/scenarios/ and the numbers of its blocks. A bare name is in machines/raft/.
  *
  *   <!-- excerpt: election.ts hasVoteFor mayVote --> <!-- end -->
  *   <!-- excerpt: actors/log/log.ts handle --> <!-- end -->
@@ -22,9 +22,9 @@ export function withExcerpts(text: string): string {
   });
 }
 
-/** A function, a method or a list of transitions, without its comment. Its indentation shows where it ends. */
+/** A function, a method, a state or a list of transitions, without its comment. Its indentation shows where it ends. */
 export function declaration(path: string, name: string): string {
-  const indented = `${name}: \\[|${name}\\(.*\\{$|const ${name} = \\(`;
+  const indented = `${name}: [[{]|${name}\\(.*\\{$|const ${name} = \\(`;
   const first = `^(?:(?:export )?(?:const|function) ${name}\\b|( +)(?:${indented})).*`;
   const [found, ...others] = read(path).matchAll(new RegExp(`${first}(?:\\n+\\1[ )}\\]].*)*`, 'gm'));
   if (found === undefined || others.length > 0) throw new Error(`${path} must declare ${name} exactly once`);
