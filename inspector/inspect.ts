@@ -117,6 +117,8 @@ export async function inspect(given: Given): Promise<number> {
   });
   const relay = openRelay(link, cluster, realClock, examiner, aliases, broadcast);
   page.open(relay);
+  // Whoever reads the address may send a signal at once.
+  const stopped = new Promise<string>(onStop);
   const address = keys.token === undefined ? page.url : `${page.url}/#cluster?token=${keys.token}`;
   const purpose = keys.mode === 'off' ? '' : ' to watch it and browse its keys';
   process.stdout.write(`inspecting cluster ${cluster}: open ${address}${purpose}\n`);
@@ -124,7 +126,7 @@ export async function inspect(given: Given): Promise<number> {
     const query = new URLSearchParams({ inspector: values.stately });
     process.stdout.write(`in the Stately inspector: open ${page.url}/stately.html?${query.toString()}\n`);
   }
-  await new Promise<string>(onStop);
+  await stopped;
   relay.close();
   await page.close();
   await client.close();

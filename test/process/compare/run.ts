@@ -5,6 +5,7 @@ import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync, writ
 import { basename, join } from 'node:path';
 import { pause } from '../../../server/process/clock.js';
 import { commandLineOf, hasEnded } from '../../../server/process/process-control.js';
+import { processFile } from '../../../server/process/process-table.js';
 import { temporaryDirectory } from '../../support/directories.js';
 import { Program } from '../../support/programs.js';
 import { inTime, until } from '../../support/until.js';
@@ -137,6 +138,8 @@ export class Run implements Controls {
     if (begun === undefined) return;
     if (this.situation.losesOutput) await until('it ends or holds', () => this.#read('code') !== '' || this.#holds());
     else await this.#shell.printed(begun, 'stdout').catch((error: Error) => assert.fail(error.message + this.errors));
+    // A release may print its line just before it listens for signals.
+    await happens(() => !/^State:\s+[RD]/m.test(processFile(Number(this.#read('pid')), 'status')), SHORT_MS);
   }
 
   #ends(max_ms: number): Promise<boolean> {
