@@ -28,7 +28,7 @@ let receive: ((signal: NodeJS.Signals) => void) | undefined;
 let ends: Ending = 'at once';
 let hangup: ReturnType<typeof hangupAtStart> = 'default';
 let hadTerminal = false;
-let askWitness: (() => Promise<boolean>) | undefined;
+let askWitness: ReturnType<typeof startCtrlCWitness> | undefined;
 let asking: Promise<void> | undefined;
 let isCtrlCPending = false;
 let outputFailureCode: number | undefined;
@@ -52,7 +52,8 @@ export function handleSignals(interruptedCode?: number): void {
     if (signal === 'SIGHUP' && (hangup !== 'default' || stop.signal.aborted)) return;
     if (signal !== 'SIGINT' || askWitness === undefined) return react(signal);
     asking = askWitness().then((hasSeenIt) => {
-      isCtrlCPending = hasSeenIt;
+      // In doubt it was Ctrl-C, after which a script must not go on.
+      isCtrlCPending = hasSeenIt !== 'no';
       react(signal);
     });
   };
@@ -127,8 +128,10 @@ export async function exit(code: number): Promise<never> {
   // [safety] An exit would swallow a signal that came during the last stretch of work.
   await receiveSignals();
   if (hadTerminal) process.removeAllListeners('SIGINT');
-  // An orphaned witness would stay as a zombie in a container whose first process reaps none.
-  await askWitness?.();
+  // Always end the witness: as an orphan, it would stay a zombie in a container whose first process reaps none.
+  const hasSeenCtrlC = (await askWitness?.()) === 'yes';
+  // [safety] Our own SIGINT comes late if the kernel has given it to a thread that still waits for a core.
+  if (hasSeenCtrlC && asking === undefined) isCtrlCPending = true;
   return exitNow(outputFailureCode || code);
 }
 

@@ -7,7 +7,8 @@ import { isatty } from 'node:tty';
 import { within } from './clock.js';
 import { ownProcess, processFile } from './process-table.js';
 
-const WITNESS_WAIT_MS = 1_000;
+/** Only a witness that was stopped needs so long to end. */
+const WITNESS_WAIT_MS = 5_000;
 
 /** The launchers in deploy/bin/ set it to `ignored` or `default`. It is deleted, so that no child inherits it. */
 const launcherSays = process.env['_QUORATE_SIGHUP'];
@@ -40,16 +41,15 @@ export function hasControllingTerminal(): boolean {
 
 /**
  * Ctrl-C signals the whole process group, but `kill` signals only this process. So this starts an idle child, which
- * only Ctrl-C kills. The returned function ends the child, and tells whether a SIGINT came from Ctrl-C. In doubt it
- * says yes, because a script must not go on after Ctrl-C.
+ * only Ctrl-C kills. The returned function ends the child, and tells whether it has seen Ctrl-C.
  */
-export function startCtrlCWitness(): () => Promise<boolean> {
+export function startCtrlCWitness(): () => Promise<'yes' | 'no' | 'unknown'> {
   const isForeground = (): boolean => ownProcess()?.isForeground !== false;
   let witness: ChildProcess;
   try {
     witness = spawn('cat', { stdio: ['pipe', 'ignore', 'ignore'] });
   } catch {
-    return () => Promise.resolve(isForeground());
+    return () => Promise.resolve(isForeground() ? 'unknown' : 'no');
   }
   const ended = once(witness, 'exit').catch(() => undefined);
   const input = witness.stdin as Socket | undefined;
@@ -58,6 +58,7 @@ export function startCtrlCWitness(): () => Promise<boolean> {
   return async () => {
     input?.destroy();
     const end = await within(WITNESS_WAIT_MS, ended);
-    return end?.[0] !== 0 && isForeground();
+    if (end?.[0] === 0 || !isForeground()) return 'no';
+    return end?.[1] === 'SIGINT' ? 'yes' : 'unknown';
   };
 }

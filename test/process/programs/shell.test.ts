@@ -111,6 +111,14 @@ describe('on Linux', { skip: noScript }, () => {
     assert.equal((await terminal.ended).stdout.trim(), '');
   });
 
+  test('Ctrl-C stops the script even if the command ends before it has received the signal', async () => {
+    const signalOnlyChild = `require('diagnostics_channel').subscribe('child_process', ({ process: child }) =>
+      child.on('spawn', () => child.kill('SIGINT')));`;
+    writeFileSync(join(cwd, 'late.cjs'), signalOnlyChild);
+    const terminal = atTerminal(`NODE_OPTIONS='-r ./late.cjs' quoratectl get small >saved\necho $?`);
+    assert.equal((await terminal.ended).stdout.trim(), '130');
+  });
+
   test('a command at a terminal leaves no child for the first process of a container to reap', async () => {
     const reportChildren = `require('diagnostics_channel').subscribe('child_process', ({ process: child }) =>
       process.on('exit', () => require('fs').writeSync(1, 'child: ' + child.exitCode)));`;
