@@ -1,4 +1,4 @@
-/** The guide to Raft links to scenarios that exist, and each scenario in its table runs the functions beside it. */
+/** The guide to Raft links to scenarios that exist, and each scenario of figure 2 runs the functions beside it. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';
@@ -9,6 +9,7 @@ import { declaration, withExcerpts } from '../../scripts/docs-gen/excerpts.js';
 import { readScenario, scenarioNames } from './files.js';
 
 const guide = readFileSync('docs/raft-step-by-step.md', 'utf8');
+const figure2 = readFileSync('machines/README.md', 'utf8');
 const scenariosIn = (text: string): string[] =>
   [...text.matchAll(/\?scenario=([^)]+)/g)].map(([, name]) => `${name}.txt`);
 
@@ -28,11 +29,11 @@ test('the linked scenarios exist', () => {
 });
 
 test("each rule of figure 2 names its functions' files, and a scenario that reaches its actions and guards", () => {
-  const rows = guide.split('\n').filter((line) => line.startsWith('|') && scenariosIn(line).length > 0);
+  const rows = figure2.split('\n').filter((line) => line.startsWith('|') && scenariosIn(line).length > 0);
   assert.ok(rows.length > 20);
   for (const row of rows) {
-    const charts = [...row.matchAll(/\[`(\w+)`\]\(\.\.\/(.+?)\)/g)].flatMap(([, name = '', path = '']) => {
-      assert.ok(declaration(path, name));
+    const charts = [...row.matchAll(/\[`(\w+)`\]\((.+?)\)/g)].flatMap(([, name = '', path = '']) => {
+      assert.ok(declaration(`machines/${path}`, name));
       return throwingAt(name) ?? [];
     });
     assert.ok(charts.length > 0, row);
