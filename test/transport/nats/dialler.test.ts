@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { blockThread } from '../../../server/process/clock.js';
 import { Dialler } from '../../../transport/nats/dial/dialler.js';
 import { withNatsServer } from '../../process/support/nats-server.js';
 import { withListener } from '../../support/listener.js';
@@ -17,6 +18,18 @@ test('a dial that times out closes its socket', { timeout: 30_000 }, async (t) =
     /cannot connect to NATS at \S+: no answer in time$/,
   );
   await closed;
+});
+
+test('a dial notices a server that hangs up just as the wait for its greeting ends', async (t) => {
+  const { address } = await withListener(t, (socket) =>
+    setImmediate(() => {
+      socket.destroy();
+      // The next turn of the event loop then has both the end of the wait and the hang-up.
+      blockThread(200);
+    }),
+  );
+  const dialler = new Dialler({ servers: [`tls://${address}`], tls: {}, dial_timeout_ms: 20_000 }, 'test');
+  await assert.rejects(dialler.dial(t.signal), (error: Error) => !/no answer in time/.test(error.message));
 });
 
 test('a connection that is closed just after a write to an ended socket throws no error at the process', async (t) => {

@@ -112,14 +112,20 @@ export class Dialler {
       certificateError = error;
     };
     const timeout_ms = this.options.dial_timeout_ms ?? GREETING_TIMEOUT_MS;
-    const late = delay(timeout_ms, undefined, { signal, ref: false }).then(async () => {
+    const waiting = childOf(signal);
+    // This timer keeps the process alive, so that a dial ends with an error even if it has no socket left.
+    const late = delay(timeout_ms, undefined, { signal: waiting.signal }).then(async () => {
       // After a stall, the greeting may not have been read yet.
       await nextTurn();
       throw NatsError.errorForCode(ErrorCode.Timeout);
     });
-    return Promise.race([reach({ ...this.dialWith(signal), guessFailed }), late]).catch((error: unknown) => {
+    try {
+      return await Promise.race([reach({ ...this.dialWith(signal), guessFailed }), late]);
+    } catch (error) {
       throw certificateError ?? error;
-    });
+    } finally {
+      waiting.abort();
+    }
   }
 
   /** A server that rejects the credentials is dialled again with the next. The first rejection is the one reported. */

@@ -182,7 +182,7 @@ async function secure(plain: Socket, { identities, tls, shown }: Target): Promis
   let expiries: readonly Expiry[] = [];
   // Node.js closes a socket whose certificate it rejects before it reports that.
   socket.prependOnceListener('secure', () => (expiries = expiriesOf(chainShownTo(socket))));
-  await once(socket, 'secureConnect').catch((error: NodeJS.ErrnoException) => {
+  await secured(socket).catch((error: NodeJS.ErrnoException) => {
     const [expiry] = expiries;
     if (error.code !== 'CERT_HAS_EXPIRED' || expiry === undefined) throw error;
     shown?.(expiries);
@@ -191,6 +191,13 @@ async function secure(plain: Socket, { identities, tls, shown }: Target): Promis
   if (expiries.length > 0) shown?.(expiries);
   return socket;
 }
+
+/** If the server has hung up just before the handshake, the socket closes without an error. */
+const secured = (socket: Socket): Promise<void> =>
+  new Promise((resolve, reject) => {
+    socket.once('secureConnect', resolve).once('error', reject);
+    socket.once('close', () => reject(NatsError.errorForCode(ErrorCode.ConnectionRefused)));
+  });
 
 const plainSockets = new WeakMap<Socket, Socket>();
 
