@@ -6,6 +6,9 @@ import { processTerminal } from './terminal/terminal.js';
 
 /* A command that is left with nothing to wait for, and so never finishes, must not report success. */
 process.exitCode = exitCodes.error;
+process.once('beforeExit', () => {
+  process.stderr.write('Error: internal error: the command stopped before it had finished\n');
+});
 
 const terminal = processTerminal();
 // No top-level await: the bundle is CommonJS.
