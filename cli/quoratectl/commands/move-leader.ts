@@ -1,20 +1,24 @@
 /** `move-leader`: transfers leadership to another member. */
 import type { Command } from 'commander';
-import { parseHexUint64 } from '../go-format/numbers.js';
+import { isError } from '../../../common/api/errors.js';
+import { ParseError, parseHexUint64 } from '../go-format/numbers.js';
 import type { Output } from '../output/printer.js';
 import { defineCommand } from '../command-context.js';
-import type { Run } from '../command-context.js';
+import type { CommandContext, Run } from '../command-context.js';
 import { badArguments, usageWithExample } from '../command-error.js';
+import { findMemberId } from './member/arguments.js';
+
+const TAKES = 'a name or an ID from member list';
 
 export const moveLeaderCommand = (): Command =>
-  defineCommand('move-leader', 'Make another member the leader', moveLeader, ['memberIds']).usage('<member-id>');
+  defineCommand('move-leader', 'Make another member the leader', moveLeader, ['voters']).usage('<name|id>');
 
 const moveLeader: Run<unknown> = async (context, words) => {
-  const target = memberArgument(words);
+  const [word = ''] = words;
+  if (words.length !== 1) throw usageWithExample('move-leader command needs 1 argument', TAKES, 'move-leader n2');
   const client = await context.client();
   const { leader } = await client.maintenance.status();
-  await client.maintenance.moveLeader(target);
-  await context.print(output, { from: leader, to: target });
+  await context.print(output, { from: leader, to: await moveTo(context, word) });
 };
 
 /** etcd's response is empty, without even a header. */
@@ -24,16 +28,25 @@ const output: Output<{ readonly from: bigint; readonly to: bigint }> = {
   protobuf: () => ['MoveLeaderResponse', {}],
 };
 
-const takesId = 'a member ID from member list';
-
-function memberArgument(words: readonly string[]): bigint {
-  const [word] = words;
-  if (word === undefined || words.length > 1) {
-    throw usageWithExample('move-leader command needs 1 argument', takesId, 'move-leader 8211f1d0f64f3269');
-  }
+/**
+ * An ID needs no member list, so the word is first tried as one. A name such as `db1` is a valid ID too, and is looked
+ * up when the cluster has rejected that. Errors begin with etcdctl's text, and have its exit codes.
+ */
+async function moveTo(context: CommandContext, word: string): Promise<bigint> {
+  const { maintenance } = await context.client();
+  let asId: Error;
   try {
-    return parseHexUint64(word);
+    const id = parseHexUint64(word);
+    await maintenance.moveLeader(id);
+    return id;
   } catch (error) {
-    throw badArguments(`${(error as Error).message}; it takes ${takesId}`);
+    if (!(error instanceof ParseError) && !isError(error, 'BadLeaderTransferee')) throw error;
+    asId = error as Error;
   }
+  const id = await findMemberId(context, word).catch((error: unknown) => {
+    if (!isError(error, 'MemberNotFound')) throw error;
+    throw asId instanceof ParseError ? badArguments(`${asId.message}; it takes ${TAKES}`) : asId;
+  });
+  await maintenance.moveLeader(id);
+  return id;
 }

@@ -133,9 +133,9 @@ async function candidatesOf(
     case 'leases':
       return plain((await (await sources.client()).lease.list()).leases.map(leaseHex));
     case 'members':
-    case 'memberIds':
-      return memberCandidates(source, typed, await sources.client());
+      return memberCandidates(typed, await sources.client());
     case 'anyMember':
+    case 'voters':
     case 'learners':
       return changeCandidates(source, typed, await sources.client());
   }
@@ -143,13 +143,13 @@ async function candidatesOf(
 
 /** Offers names. An id is offered where the name is not unique, or where the typed text fits only the id. */
 async function changeCandidates(
-  source: 'anyMember' | 'learners',
+  source: 'anyMember' | 'voters' | 'learners',
   typed: string,
   client: Client,
 ): Promise<readonly Candidate[]> {
   const { members } = await client.cluster.memberList({ linearizable: false });
   return members
-    .filter(({ isLearner }) => isLearner || source === 'anyMember')
+    .filter(({ isLearner }) => source === 'anyMember' || source === (isLearner ? 'learners' : 'voters'))
     .map((member) => {
       const word = nameOrId(member, members);
       const id = member.id.toString(16);
@@ -160,13 +160,8 @@ async function changeCandidates(
 }
 
 /** `--members` takes several names with commas: the last one is being typed. */
-async function memberCandidates(
-  source: 'members' | 'memberIds',
-  typed: string,
-  client: Client,
-): Promise<readonly Candidate[]> {
+async function memberCandidates(typed: string, client: Client): Promise<readonly Candidate[]> {
   const members = (await client.cluster.memberList({ linearizable: false })).members.filter(({ name }) => name !== '');
-  if (source === 'memberIds') return members.map(({ id, name }) => ({ text: id.toString(16), description: name }));
   const before = typed.slice(0, typed.lastIndexOf(',') + 1);
   const given = namesIn(before);
   return plain(members.filter(({ name }) => !given.includes(name)).map(({ name }) => `${before}${name}`));

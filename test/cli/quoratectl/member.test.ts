@@ -161,5 +161,6 @@ test('completion offers the words that the command accepts', async () => {
   assert.deepEqual(await offered('member remove '), ['n1', 'a2', 'b2', 'n4']);
   assert.deepEqual(await offered('member replace a'), ['a1', 'a2', 'a4']);
   assert.deepEqual(await offered('member promote '), ['n4']);
+  assert.deepEqual(await offered('move-leader n'), ['n1']);
   assert.deepEqual(await offered('endpoint status --members '), ['n1', 'n2', 'n4']);
 });

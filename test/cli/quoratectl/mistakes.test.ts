@@ -87,7 +87,11 @@ const mistakes: Readonly<Record<string, readonly Mistake[]>> = {
       128,
     ],
     ['watch', 'bad number of arguments; it takes a key, for example: quoratectl watch foo', 128],
-    ['move-leader n2', 'strconv.ParseUint: parsing "n2": invalid syntax; it takes a member ID from member list', 128],
+    [
+      'move-leader n9',
+      'strconv.ParseUint: parsing "n9": invalid syntax; it takes a name or an ID from member list',
+      128,
+    ],
     [
       'context select',
       'context select needs 1 argument; it takes the name of a context, for example: quoratectl context select prod',

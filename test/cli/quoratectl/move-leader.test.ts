@@ -17,6 +17,24 @@ test('it prints the old and the new leader, with ids as they are in the member l
   assert.deepEqual([stderr, code, requests], ['', 0, [0xfedcba987654321n]]);
 });
 
+test('it takes a name, also one of hex digits, but an ID wins and needs no member list', async () => {
+  const named = { n1: 0xan, a: 0xbn, db1: 0xcn };
+  const members = Object.entries(named).map(([name, id]) => ({
+    id,
+    name,
+    peerUrls: [],
+    clientUrls: [],
+    isLearner: false,
+  }));
+  const moveLeader = async (id: bigint) =>
+    Object.values(named).includes(id) ? { header } : Promise.reject(errorOf('BadLeaderTransferee'));
+  const targetOf = async (word: string, memberList = async () => ({ header, members })) =>
+    (await runCtl(['move-leader', word], { cluster: { moveLeader, memberList } })).stdout.split(' ').at(-1);
+  assert.equal(await targetOf('n1'), 'a\n');
+  assert.equal(await targetOf('db1'), 'c\n');
+  assert.equal(await targetOf('a', () => assert.fail('asked for the members')), 'a\n');
+});
+
 test('as JSON and protobuf it prints the empty message of etcd; the other formats have no form for it', async () => {
   const { cluster } = moving();
   const printed = async (format: string) => {
@@ -30,17 +48,17 @@ test('as JSON and protobuf it prints the empty message of etcd; the other format
   }
 });
 
-test('wrong words are refused before anything is asked', async () => {
+test('words that name no member are refused', async () => {
   const cases: readonly (readonly [readonly string[], string])[] = [
     [[], 'move-leader command needs 1 argument'],
     [['1', '2'], 'move-leader command needs 1 argument'],
-    [['n1'], 'strconv.ParseUint: parsing "n1": invalid syntax'],
+    [['n9'], 'strconv.ParseUint: parsing "n9": invalid syntax'],
     [['--', '-1'], 'strconv.ParseUint: parsing "-1": invalid syntax'],
     [['fffffffffffffffff'], 'strconv.ParseUint: parsing "fffffffffffffffff": value out of range'],
   ];
   for (const [words, message] of cases) {
     const { stdout, stderr, code } = await runCtl(['move-leader', ...words]);
-    assert.ok(stderr.startsWith(`Error: ${message}; it takes a member ID`), stderr);
+    assert.ok(stderr.startsWith(`Error: ${message}; it takes a name or an ID`), stderr);
     assert.deepEqual([stdout, code], ['', 128]);
   }
 });
