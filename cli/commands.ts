@@ -46,6 +46,7 @@ export const commands: Readonly<Record<string, Subcommand>> = {
       ],
       ['Later, add an application', 'prod --add-app billing'],
       ['Give it a new password, and keep the old one valid for now', 'prod --new-password billing'],
+      ['Keep every change for a week, for point-in-time restore', 'prod --archive 7d'],
       ['Renew the certificates for NATS', 'prod --cert certs/{name}.crt --key certs/{name}.key'],
     ],
     essential: ['initial-members', 'servers', 'initial-cluster', 'apps', 'operator'],
@@ -95,7 +96,7 @@ export const commands: Readonly<Record<string, Subcommand>> = {
       ['Restore a snapshot file; repeat this for n2 and n3', 'backup.db --name n1 --initial-members n1,n2,n3'],
       [
         'Restore to a point in time, from one or more backup directories',
-        '/backups --to-time 2026-12-25T14:05:00Z --name n1',
+        '/var/backups/quorate --to-time 2026-12-25T14:05:00Z --name n1',
       ],
       ['Salvage a damaged data directory', 'n1.damaged --name n1 --data-dir n1.quorate'],
       ['Migrate from a stopped etcd', 'default.etcd/member/snap/db --skip-hash-check --bump-revision 0 --name n1'],

@@ -57,6 +57,7 @@ function nodeFlags(plan: Plan, name: string): Flags {
     'initial-cluster-state': 'new',
     'data-dir': join(directories.data, name),
     'backup-dir': directories.backups,
+    ...(plan.archive !== undefined && { archive: plan.archive }),
     'auto-compaction-retention': '1h',
     'listen-metrics-urls': `http://127.0.0.1:${ports.metrics}`,
   };

@@ -1,6 +1,7 @@
 /** The flags of `quorate init`. Most are those of `quorate serve`, and go into the file of each node. */
 import type { Options, Values } from '../../server/config/config.js';
 import { type Kind, listOf, memberName, size, textSuchAs, token, yesOrNo } from '../../server/config/flag-types.js';
+import { bare } from '../../server/config/spellings.js';
 import { serveOptions } from '../../server/options/node-options.js';
 
 /** As in the systemd unit, which lets a node write nowhere else. */
@@ -32,6 +33,18 @@ const withHelp = <Flag extends keyof typeof serveOptions>(flag: Flag, help: stri
   kind: serveOptions[flag].kind as (typeof serveOptions)[Flag]['kind'],
 });
 
+export const ARCHIVE_OFF = 'off';
+
+/** The value stays a text, because it goes into the nodes' files. */
+const archiveTime: Kind<string> = {
+  ...serveOptions.archive.kind,
+  takes: `${serveOptions.archive.kind.takes}, or ${ARCHIVE_OFF}`,
+  read: (text) => {
+    if (bare(text).toLowerCase() === ARCHIVE_OFF) return ARCHIVE_OFF;
+    return serveOptions.archive.kind.read(text) === undefined ? undefined : bare(text);
+  },
+};
+
 /** These describe the whole cluster. */
 export const planOptions = {
   'initial-members': withHelp('initial-members', 'Names of the members, for NATS servers that you run'),
@@ -39,6 +52,11 @@ export const planOptions = {
   'initial-cluster': withHelp('initial-cluster', 'Members and their peer URLs, for nodes with their own NATS servers'),
   'cluster-name': serveOptions['cluster-name'],
   apps: { help: 'Applications that each get a user, and the keys below /NAME/', kind: names },
+  archive: {
+    help: `Keep every change in ${directories.backups} this long, or off; also changes an existing folder`,
+    kind: archiveTime,
+    ignoresInvalidVariable: true,
+  },
   operator: { help: 'NATS runs in operator mode: print nsc commands for its users', kind: yesOrNo, preset: false },
 } satisfies Options;
 
@@ -121,7 +139,9 @@ export const checkOptions = {
   'install-step': { help: "Read a node's file for install.sh, which runs this", kind: textSuchAs('step', 'a step') },
 } satisfies Options;
 
-export type ChangeValues = Values<typeof changeOptions & typeof appOptions & Pick<typeof planOptions, 'servers'>> & {
+export type ChangeValues = Values<
+  typeof changeOptions & typeof appOptions & Pick<typeof planOptions, 'servers' | 'archive'>
+> & {
   readonly skipsCheck: boolean;
 };
 

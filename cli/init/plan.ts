@@ -8,7 +8,15 @@ import { listenAddressOf } from '../../server/process/listen.js';
 import { secretsIn } from '../../transport/nats/server-urls.js';
 import { defaultSpace } from './limits.js';
 import { checkAppNames, type ClientLogin, type Login, newClient, newLogin, newPeerKey, NODE } from './logins.js';
-import { type AppAccounts, appOptions, LOCAL_ETCD_URL, perNodeOptions, planOptions, ports } from './options.js';
+import {
+  type AppAccounts,
+  appOptions,
+  ARCHIVE_OFF,
+  LOCAL_ETCD_URL,
+  perNodeOptions,
+  planOptions,
+  ports,
+} from './options.js';
 
 /** The values of flags as text, by flag name. */
 export type Flags = Readonly<Record<string, string>>;
@@ -42,6 +50,8 @@ export interface Plan extends Cluster {
   readonly appAccounts: AppAccounts | undefined;
   /** What each application may store. Without applications there is no limit, unless one is given. */
   readonly space_bytes: number | undefined;
+  /** How long the nodes keep their archive, if they have one. */
+  readonly archive: string | undefined;
   readonly flagsFor: FlagsFor;
 }
 
@@ -74,6 +84,7 @@ export function makePlan(given: Given, folder: string): Plan {
     apps: apps.map((app) => newClient(name, app)),
     appAccounts: values['app-account'],
     space_bytes: values['app-space'] ?? (apps.length > 0 ? defaultSpace(apps.length) : undefined),
+    archive: values.archive === ARCHIVE_OFF ? undefined : values.archive,
     flagsFor,
   };
 }

@@ -33,6 +33,11 @@ export const installStep = (cluster: Cluster, text: string, members: readonly st
   ),
 ];
 
+export const restartStep = (text: string, members: readonly string[]): Step => [
+  text,
+  ...members.map((name) => `ssh root@HOST systemctl restart quorate@${name}`),
+];
+
 export const reloadStep = (cluster: Cluster): Step => [
   `Copy the users to each NATS server, and reload it. If you have pasted them, paste them again.\n${OLD_NATS}`,
   `${initCommand(cluster, '--check')} && scp ${inFolder(cluster, USERS_FILE)} root@HOST:/etc/nats/`,

@@ -23,6 +23,7 @@ import { initCommand, stepsText } from '../steps.js';
 import { warn, warnOfCase } from '../warnings.js';
 import { changeAccounts } from './accounts.js';
 import { addApps, removeApps } from './apps.js';
+import { changeArchive } from './archive.js';
 import { renewCertificates } from './certificates.js';
 import { addMember, removeMember } from './members.js';
 import type { Outcome } from './outcome.js';
@@ -54,6 +55,7 @@ const changes: readonly Change[] = [
   { chosenBy: ['new-password', 'drop-old-password'], alsoTakes: CLIENT_TLS_FLAGS, make: changePasswords },
   { chosenBy: ['new-peer-key'], leavesLogins: true, make: replacePeerKey },
   { chosenBy: ['app-space'], leavesLogins: true, make: changeSpace },
+  { chosenBy: ['archive'], leavesLogins: true, make: changeArchive },
   { chosenBy: ['servers'], alsoTakes: CLIENT_TLS_FLAGS, make: changeServers },
   { chosenBy: ['check'], make: () => ({ notes: [], steps: [] }) },
   { chosenBy: [...TLS_FLAGS, 'drop-old-ca'], leavesLogins: true, make: renewCertificates },
@@ -74,12 +76,13 @@ export async function change(given: Given, folder: string): Promise<Omit<Run, 'i
   }
   const earlier = [...bringUpToDate(cluster), ...(await addMissingNatsUsers(cluster))];
   const onlyFlags = { flags: given.flags, environment: {} };
-  const { servers } = resolveOptions(planOptions, onlyFlags);
+  const { servers, archive } = resolveOptions(planOptions, onlyFlags);
   const natsContext = editsOfNatsContext(cluster);
   const { 'skip-check': skipsCheck = false } = resolveOptions(checkOptions, given);
   if (!skipsCheck) await requireCurrent(cluster, chosen, values);
   if (values.check) return { files: [], output: '' };
-  const { notes, steps } = await chosen.make(cluster, { ...values, servers, skipsCheck }, perNodeFlags(onlyFlags));
+  const changeValues = { ...values, servers, archive, skipsCheck };
+  const { notes, steps } = await chosen.make(cluster, changeValues, perNodeFlags(onlyFlags));
   for (const file of natsContextFiles(folder, cluster.context.flags, natsContext)) draft.write(file);
   const added = values['add-member'] === undefined ? [] : [values['add-member'].name];
   if (added.length > 0 || values['add-app']) warnOfCase([...cluster.members, ...added], cluster.apps);

@@ -10,7 +10,7 @@ import { ADMIN } from '../logins.js';
 import { USERS_FILE } from '../nats-users.js';
 import { type ChangeValues, directories, tlsFileNames } from '../options.js';
 import { type FlagsFor, requireNoSecrets } from '../plan.js';
-import { setupStep } from '../steps.js';
+import { restartStep, setupStep } from '../steps.js';
 import { changedNodesSteps, deploySteps, type Outcome } from './outcome.js';
 import { givenPem, requirePairs } from './pem.js';
 import { holdersOf, holdersWithPaths } from './tls-holders.js';
@@ -40,10 +40,7 @@ export function changeServers(cluster: ExistingCluster, { servers = [] }: Change
       [`Start each new NATS server${cluster.usersFile ? `, with ${draft.shown(USERS_FILE)}` : ''}.`],
       setupStep(cluster, 'Try the servers, and save them in your context'),
       ...changedNodesSteps(cluster, "Install the addresses on each member's machine."),
-      [
-        'Restart the nodes, one at a time:',
-        ...cluster.members.map((name) => `ssh root@HOST systemctl restart quorate@${name}`),
-      ],
+      restartStep('Restart the nodes, one at a time:', cluster.members),
       ...deploySteps(cluster, apps),
     ],
   };

@@ -7,7 +7,7 @@ import type { NodeFolder } from '../folder/node-folder.js';
 import { YamlFile } from '../folder/yaml-file.js';
 import { ALL_APPS, limitsFileName, limitsText, requireRoom, ruleFor, spaceNote } from '../limits.js';
 import { type ChangeValues, directories } from '../options.js';
-import type { Step } from '../steps.js';
+import { restartStep } from '../steps.js';
 import { changedNodesSteps, type Outcome } from './outcome.js';
 
 /** A rule for the application overrides the one for all. Infinity: there is no limit in the folder. */
@@ -41,10 +41,10 @@ export function changeSpace(cluster: ExistingCluster, { 'app-space': space_bytes
     changeLimitsFile(cluster, node, space_bytes);
   }
   checkRoom(cluster);
-  const restart: Step = [
+  const restart = restartStep(
     'These nodes have had no limits file, so restart them, one at a time:',
-    ...unlimited.map(({ name }) => `ssh root@HOST systemctl restart quorate@${name}`),
-  ];
+    unlimited.map(({ name }) => name),
+  );
   const installing = changedNodesSteps(
     cluster,
     "Install the limits file on each member's machine. It replaces the file there.",

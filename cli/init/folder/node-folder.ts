@@ -44,6 +44,12 @@ export class NodeFolder {
     this.#note(`setting ${flag}`);
   }
 
+  /** Unlike `set`, this reaches the machine even if the folder has the value already. An empty value is none. */
+  enforce(flag: string, value: string): void {
+    if ((this.config.flags[flag] ?? '') !== value) this.config.set(flag, value);
+    this.#note(`setting ${flag}`);
+  }
+
   /** Its NATS login, which may be part of the servers' addresses. */
   get login(): { readonly user: string | undefined; readonly password: string | undefined } {
     const { 'nats-user': user, 'nats-password': password, servers = '' } = this.config.flags;

@@ -4,6 +4,7 @@ import { cpSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect as connectRaw } from 'nats';
+import { Installation } from '../../../cli/init/machine/installation.js';
 import { connect } from '../../../client/index.js';
 import { newAuthority, writeCertificates } from '../../access/certificates.js';
 import { root } from '../../access/guide-shell.js';
@@ -29,6 +30,7 @@ test('a change that cannot be made leaves the folder as it is', async (t) => {
     ['--add-app a,b,c,d --cert orders.crt --key orders.key', /use --app-space 400MiB or less/],
     ['--new-password root,ordres', /no application "ordres".*orders/],
     ['--drop-old-password orders', /First run: quorate init prod --new-password orders/],
+    ['--archive 0', /at least 1s.*or off/],
     ['--add-member n2', /exists already/],
     ['--add-member n4', /n4 needs its own certificates: add --cert, --key/],
     ['--cert n1.crt', /certificate of admin does not match its key/],
@@ -39,6 +41,21 @@ test('a change that cannot be made leaves the folder as it is', async (t) => {
   for (const [flags, stderr] of refusals)
     await assert.rejects(shell(`quorate init prod ${flags}`), { code: 2, stderr });
   assert.deepEqual(contentsOf(join(cwd, 'prod')), before);
+});
+
+test('the archive is turned on, changed and turned off, also over edits on the machine', async (t) => {
+  const { cwd, shell, read, write, flagsOf } = workplace(t);
+  await shell(`quorate init prod ${MEMBERS} --archive 7d; cp -r prod/nodes/n1 etc`);
+  assert.equal(flagsOf('n3')['archive'], '7d');
+  const newSettings = () => new Installation(join(cwd, 'prod/nodes/n1/n1.yaml'), join(cwd, 'etc')).newSettings;
+  write('prod/nodes/n1/n1.yaml', read('prod/nodes/n1/n1.yaml').replace('7d', '30d\narchive-bytes: 1GiB'));
+  // The variable is meant for a node.
+  await shell('QUORATE_ARCHIVE=1d quorate init prod --add-member n4');
+  assert.equal(flagsOf('n4')['archive'], '30d');
+  await shell('quorate init prod --archive 30d');
+  assert.deepEqual([flagsOf('n2')['archive'], newSettings()['archive']], ['30d', '30d']);
+  await shell('quorate init prod --archive off');
+  assert.deepEqual([newSettings()['archive'], newSettings()['archive-bytes']], ['', '']);
 });
 
 test("changes keep the operator's edits, and a new member or password inherits them", async (t) => {

@@ -22,7 +22,11 @@ export async function openArchive(
   const wrong = directories.find((path) => !statSync(path, { throwIfNoEntry: false })?.isDirectory());
   if (wrong !== undefined || directories.length === 0) {
     const problem = wrong === undefined ? 'needs a directory' : `cannot find the directory ${quoteText(wrong)}`;
-    throw usageWithExample(`archive ${command} ${problem}`, "the members' --backup-dir", `archive ${command} /backups`);
+    throw usageWithExample(
+      `archive ${command} ${problem}`,
+      "the members' --backup-dir",
+      `archive ${command} /var/backups/quorate`,
+    );
   }
   if (!/^[0-9a-f]{0,16}$/i.test(id)) throw badArguments(`--cluster-id takes up to 16 hex digits, not ${quoteText(id)}`);
   const archive = new Archive(new FileDisk('.'), directories);
