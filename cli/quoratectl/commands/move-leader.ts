@@ -1,6 +1,6 @@
 /** `move-leader`: transfers leadership to another member. */
 import type { Command } from 'commander';
-import { isError } from '../../../common/api/errors.js';
+import { isError, QuorateError, withoutDetail } from '../../../common/api/errors.js';
 import { ParseError, parseHexUint64 } from '../go-format/numbers.js';
 import type { Output } from '../output/printer.js';
 import { defineCommand } from '../command-context.js';
@@ -44,7 +44,8 @@ async function moveTo(context: CommandContext, word: string): Promise<bigint> {
     asId = error as Error;
   }
   const id = await findMemberId(context, word).catch((error: unknown) => {
-    if (!isError(error, 'MemberNotFound')) throw error;
+    const isUnknown = error instanceof QuorateError && isError(withoutDetail(error), 'MemberNotFound');
+    if (!isUnknown) throw error;
     throw asId instanceof ParseError ? badArguments(`${asId.message}; it takes ${TAKES}`) : asId;
   });
   await maintenance.moveLeader(id);
