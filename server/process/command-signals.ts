@@ -38,8 +38,8 @@ let exiting: Promise<never> | undefined;
  * `interruptedCode` is the exit code after SIGINT from a program, and after a second signal. Without one, the
  * signal itself ends the process.
  */
-export function handleSignals(interruptedCode?: number): void {
-  hangup = hangupAtStart();
+export function handleSignals(interruptedCode?: number, { isBrief = false } = {}): void {
+  hangup = hangupAtStart(isBrief);
   hadTerminal = hasControllingTerminal();
   const react = (signal: NodeJS.Signals): void => {
     const isRepeated = stop.signal.aborted;

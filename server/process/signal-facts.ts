@@ -3,19 +3,27 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import type { Socket } from 'node:net';
+import { constants as system } from 'node:os';
 import { isatty } from 'node:tty';
 import { within } from './clock.js';
+import { loadLibc } from './libc.js';
 import { ownProcess, processFile } from './process-table.js';
 
 /** Only a witness that was stopped needs so long to end. */
 const WITNESS_WAIT_MS = 5_000;
 
+/** The layout of `struct sigaction` on Linux with 64 bits. */
+const SIGACTION = { bytes: 152, flagsAt: 136 };
+
 /** The launchers in deploy/bin/ set it to `ignored` or `default`. It is deleted, so that no child inherits it. */
 const launcherSays = process.env['_QUORATE_SIGHUP'];
 delete process.env['_QUORATE_SIGHUP'];
 
-/** How SIGHUP was handled at the start. Without a launcher, as under `node FILE`, it looks for signs of `nohup`. */
-export function hangupAtStart(): 'ignored' | 'default' | 'unknown' {
+/**
+ * How SIGHUP was handled at the start. Without a launcher, as under `node FILE`, it looks for signs of `nohup`.
+ * A brief command skips the sign that takes time to read. Call it before listening to SIGHUP.
+ */
+export function hangupAtStart(isBrief: boolean): 'ignored' | 'default' | 'unknown' {
   if (launcherSays === 'ignored' || launcherSays === 'default') return launcherSays;
   // `nohup` redirects outputs that are terminals. On Linux, it redirects standard input too.
   if (isatty(1) || isatty(2) || (isatty(0) && process.platform === 'linux')) return 'default';
@@ -26,8 +34,31 @@ export function hangupAtStart(): 'ignored' | 'default' | 'unknown' {
   // Bash and zsh name the program that they start in `_`. Other parents only pass it on.
   const isNamed = process.env['_']?.endsWith('/nohup') === true;
   if (isNamed && !processFile(process.ppid, 'environ').includes('/nohup\0')) return 'ignored';
-  const outputs = [fstatSync(1), fstatSync(2)];
-  return outputs.every((output) => output.isFIFO() || output.isSocket()) ? 'default' : 'unknown';
+  const wasIgnored = isBrief ? undefined : wasHangupReset();
+  if (wasIgnored === true) return 'ignored';
+  // Output to a file suggests `nohup npm start`, where npm has reset SIGHUP for us.
+  const isPiped = [fstatSync(1), fstatSync(2)].every((output) => output.isFIFO() || output.isSocket());
+  return isPiped && (wasIgnored === false || hasControllingTerminal()) ? 'default' : 'unknown';
+}
+
+/**
+ * At its start, Node.js resets just the signals that are ignored. On x64, Linux's C libraries add a flag to each action
+ * that they set, so the reset leaves a trace. Undefined where it does not: then SIGPIPE, which Node.js always sets,
+ * looks like SIGVTALRM, which it never sets.
+ */
+function wasHangupReset(): boolean | undefined {
+  try {
+    const call = loadLibc();
+    const flagsOf = (signal: NodeJS.Signals): number => {
+      const action = Buffer.alloc(SIGACTION.bytes);
+      call('int sigaction(int, void *, void *)', system.signals[signal], null, action);
+      return action.readUInt32LE(SIGACTION.flagsAt);
+    };
+    if (flagsOf('SIGPIPE') === flagsOf('SIGVTALRM')) return undefined;
+    return flagsOf('SIGHUP') === flagsOf('SIGPIPE');
+  } catch {
+    return undefined; // the package koffi is optional
+  }
 }
 
 export function hasControllingTerminal(): boolean {

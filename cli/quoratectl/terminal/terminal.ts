@@ -42,9 +42,15 @@ export interface Terminal extends Input {
   run(child: ChildRun): Promise<ChildEnd>;
 }
 
+/** Scripts call these in loops. The line is not parsed yet, and a wrong guess only leaves a sign of `nohup` unread. */
+function isBriefCommand(words: readonly string[]): boolean {
+  const name = words.find((word) => ['get', 'put', 'del', 'txn', 'lock', 'watch'].includes(word));
+  return name !== undefined && name !== 'lock' && name !== 'watch';
+}
+
 export function processTerminal(): Terminal {
   shareStandardStreams();
-  handleSignals(exitCodes.interrupted);
+  handleSignals(exitCodes.interrupted, { isBrief: isBriefCommand(process.argv) });
   const stdin = standardInput();
   const next = async (): Promise<Buffer | undefined> => (await stdin.next()).value;
   const input = createInput(next);

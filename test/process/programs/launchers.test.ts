@@ -43,6 +43,7 @@ const ignoresHangup = {
   'node "$0" $words 2>log; :': false,
   'nohup node "$0" $words; :': true,
   'trap "" HUP; node "$0" $words; :': true,
+  'env nohup node "$0" $words; :': process.arch === 'x64',
 };
 for (const [script, expected] of Object.entries(ignoresHangup)) {
   test(`without a launcher, a child ${expected ? 'ignores' : 'gets'} SIGHUP: ${script}`, { skip }, async () => {
@@ -51,12 +52,14 @@ for (const [script, expected] of Object.entries(ignoresHangup)) {
   });
 }
 
-test('without a launcher, a lock whose output is a file outlives SIGHUP', async () => {
-  const script = `exec nohup node "$0" lock unknown -- sh -c 'kill -HUP $PPID; quoratectl get unknown/ --prefix' 2>log`;
-  const { code, stdout } = await shell(script).ended;
-  assert.match(stdout, /^unknown\//);
-  assert.equal(code, 0);
-});
+for (const [output, redirection] of Object.entries({ file: '2>log', pipe: '' })) {
+  test(`without a launcher, nohup protects a lock whose output is a ${output}`, async () => {
+    const command = `sh -c 'kill -HUP $PPID; quoratectl get ${output}/ --prefix'`;
+    const { code, stdout } = await shell(`exec env nohup node "$0" lock ${output} -- ${command} ${redirection}`).ended;
+    assert.ok(stdout.startsWith(`${output}/`), stdout);
+    assert.equal(code, 0);
+  });
+}
 
 for (const [kind, redirection] of Object.entries({ socket: '', pipe: '< <(cat)' })) {
   test(`a ${kind} as standard input holds no thread that the output needs`, async () => {
