@@ -1,10 +1,7 @@
 /** `doctor`: what is wrong with the cluster, and what to do about it. */
 import type { Command } from 'commander';
 import type { Settings } from '../../../server/config/client-settings.js';
-import { ageOf, incidentsIn } from '../../../doctor/incidents/incidents.js';
-import { recentEventLines } from '../../../doctor/recent-events.js';
-import type { Diagnosis, Finding } from '../../../doctor/rules/examination.js';
-import { type Output, unsupportedFormat } from '../output/printer.js';
+import { unsupportedFormat } from '../output/printer.js';
 import { defineCommand, type Run } from '../command-context.js';
 import { SilentFailure, usageWithExample } from '../command-error.js';
 import { flagValues } from '../command-line/arguments.js';
@@ -46,43 +43,13 @@ const doctor: Run<unknown> = async (context, words) => {
   const globals = { ...globalsWith(nodeSettings), ...login };
   const { diagnoseCluster } = await import('../cluster/diagnose-cluster.js');
   const diagnosis = await diagnoseCluster(globals, context.settings);
+  const { diagnosisOutput } = await import('./diagnostics/diagnosis-output.js');
   const sameFlags = [...context.settings.keys()].some(isAboutConnection) ? [SAME_FLAGS] : [];
   await context.print(diagnosisOutput(nodeSettings.size > 0 ? [OWN_LOGIN] : sameFlags), diagnosis);
   if (diagnosis.health !== 'healthy') throw new SilentFailure(exitCodeOf[diagnosis.health]);
 };
 
 const isAboutConnection = (flag: string): boolean => !['write-out', 'hex', 'debug'].includes(flag);
-
-const findingLines = ({ severity, kind, what, evidence, remedy }: Finding): readonly string[] => [
-  '',
-  `${severity.toUpperCase()}: ${what} [${kind}]`,
-  ...evidence.map((line) => `  - ${line}`),
-  '  What to do:',
-  ...remedy.map((step, index) => `    ${index + 1}. ${step}`),
-];
-
-/** `howToRun` is shown if a remedy has a command. */
-const diagnosisOutput = (howToRun: readonly string[]): Output<Diagnosis> => ({
-  simple: ({ verdict, findings, notes = [], facts, logged = [], events = [] }) => {
-    const shown = [...findings, ...notes];
-    const hasCommand = shown.some(({ remedy }) => remedy.some((line) => line.includes('quoratectl ')));
-    const details = [...logged, ...facts, ...(hasCommand ? howToRun : [])];
-    const gap = shown.length > 0 && details.length > 0 ? [''] : [];
-    return [verdict, ...shown.flatMap(findingLines), ...gap, ...details, ...recentEventLines(events, logged)];
-  },
-  json: ({ notes = [], events = [], ...diagnosis }) => ({
-    ...diagnosis,
-    findings: diagnosis.findings.map((finding) => ({ ...finding })),
-    notes: notes.map((note) => ({ ...note })),
-    events: events.map((event) => ({ ...event })),
-    incidents: incidentsIn(events).map((each) => ({
-      at_ms: Math.round(each.at_ms),
-      age_ms: Math.round(ageOf(each)),
-      level: each.isWarning ? 'warn' : 'info',
-      text: each.text,
-    })),
-  }),
-});
 
 const SAME_FLAGS = 'Run the suggested commands with the same connection flags as this one.';
 const OWN_LOGIN = "Only doctor uses the node's credentials. Run the suggested commands with your context or login.";
