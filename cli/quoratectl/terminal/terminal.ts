@@ -2,12 +2,15 @@
 import { isatty, type ReadStream } from 'node:tty';
 import { drained, handleSignals, interruption, onOutputFailure } from '../../../server/process/command-signals.js';
 import { shareStandardStreams, standardInput } from '../../../server/process/command-streams.js';
+import { memorySizeBytes } from '../../../server/process/memory-size.js';
 import { ownProcess } from '../../../server/process/process-table.js';
 import { exitCodes, SilentFailure } from '../command-error.js';
 import { type ChildEnd, type ChildRun, runChild } from './child-process.js';
 import { createInput, type Input, readText } from './input.js';
 
 const BACKLOG_BYTES_MAX = 256 * 1024 * 1024;
+/** In a small container, the backlog takes at most this share of the memory. */
+const BACKLOG_SHARE_MAX = 1 / 4;
 /** The memory that a waiting write takes beside its bytes. */
 const WRITE_OVERHEAD_BYTES = 256;
 
@@ -41,6 +44,10 @@ export interface Terminal extends Input {
   /** Runs a program that shares this process's output. Resolves when the program has exited. */
   run(child: ChildRun): Promise<ChildEnd>;
 }
+
+let backlog_bytes_max: number | undefined;
+const backlogLimit = (): number =>
+  (backlog_bytes_max ??= Math.min(BACKLOG_BYTES_MAX, memorySizeBytes() * BACKLOG_SHARE_MAX));
 
 /** Scripts call these in loops. The line is not parsed yet, and a wrong guess only leaves a sign of `nohup` unread. */
 function isBriefCommand(words: readonly string[]): boolean {
@@ -81,7 +88,7 @@ export function processTerminal(): Terminal {
       flush();
       return drained();
     },
-    isBacklogged: (bytes_max = BACKLOG_BYTES_MAX) =>
+    isBacklogged: (bytes_max = backlogLimit()) =>
       process.stdout.writableLength + waitingWrites * WRITE_OVERHEAD_BYTES > bytes_max,
     columns: process.stdout.columns,
     isInteractive: () => [0, 1, 2].every((descriptor) => isatty(descriptor)),
