@@ -1,6 +1,6 @@
 /** Installs the npm packages, unless node_modules is complete and fits this machine. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, readdirSync, renameSync } from 'node:fs';
+import { cpSync, existsSync, lstatSync, mkdirSync, readdirSync, renameSync, unlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { bindPrebuilds } from '../bind-locally.mjs';
 import { fail, report, run } from './commands.mjs';
@@ -10,8 +10,10 @@ import { findManager, installByHand, installSystemPackages, which } from './syst
 export const bindingFolder = inRoot('node_modules', 'rocksdb');
 /** npm writes its list of the installed packages last. */
 const npmList = 'node_modules/.package-lock.json';
+/** npm replaces a link with a folder, and so does the set-up: the link's target may belong to another clone. */
+const isLinked = () => lstatSync(inRoot('node_modules'), { throwIfNoEntry: false })?.isSymbolicLink() === true;
 /** Where npm installs. It is inside node_modules, because that may be a mount point. */
-const staging = 'node_modules/.staged';
+const stagingFolder = () => (isLinked() ? '.cache/staged' : 'node_modules/.staged');
 /** These need binaries. npm silently leaves out a binary that does not fit the machine or the Node.js that installs. */
 const nativePackages = ['vite', 'lightningcss', '@node-rs/crc32'];
 
@@ -82,7 +84,10 @@ async function install() {
   if (manager !== undefined) fail(`${manager} cannot install from package-lock.json: use npm, as in "npm start".`);
   report('installing packages (npm ci)');
   // `npm ci` begins by deleting all packages, so it runs in a folder of its own.
+  const staging = stagingFolder();
   remove(staging);
+  // A failed installation must not keep the space, which may have run out.
+  process.prependOnceListener('exit', () => remove(staging));
   for (const name of ['package.json', 'package-lock.json', '.npmrc', 'scripts/node-gyp']) {
     if (existsSync(inRoot(name))) cpSync(inRoot(name), inRoot(staging, name), { recursive: true, dereference: true });
   }
@@ -99,15 +104,19 @@ async function install() {
   if (existsSync(bindingFolder) && !existsSync(inRoot(staging, 'node_modules/rocksdb'))) {
     fail('npm could not get the package rocksdb. Check the network, and try again.');
   }
-  replacePackages();
+  replacePackages(staging);
   const broken = nativePackages.find((name) => !loads(name));
   if (broken === undefined) return;
   fail(`npm got no binary of ${broken} for ${process.platform}-${process.arch}. Check the network, and try again.`);
 }
 
 /** npm's list goes first and comes last, so that the next set-up sees an interruption. */
-function replacePackages() {
+function replacePackages(staging) {
   const entriesOf = (folder) => readdirSync(inRoot(folder, 'node_modules')).map((name) => join('node_modules', name));
+  if (isLinked()) {
+    unlinkSync(inRoot('node_modules'));
+    mkdirSync(inRoot('node_modules'));
+  }
   remove(npmList, ...entriesOf('.').filter((path) => path !== staging));
   const packages = entriesOf(staging).filter((path) => path !== npmList);
   for (const path of [...packages, npmList]) renameSync(inRoot(staging, path), inRoot(path));

@@ -105,8 +105,18 @@ test('an installation that fails, or lacks RocksDB, leaves the packages as they 
   for (const env of [{ offline: 'yes' }, {}]) {
     const { status, steps } = setUp('--all', env);
     assert.deepEqual([status, steps], [1, [ci]]);
+    assert.ok(!fs.existsSync(join(root, 'node_modules/.staged')));
     assert.deepEqual(setUp('--programs'), { status: 0, stderr: '', steps: [] });
   }
+});
+
+test('an installation replaces a linked node_modules, and leaves its target alone', () => {
+  remove('node_modules/typescript');
+  fs.renameSync(join(root, 'node_modules'), join(root, '../shared'));
+  fs.symlinkSync('../shared', join(root, 'node_modules'));
+  assert.equal(setUp('--dependencies').status, 0);
+  assert.ok(fs.existsSync(join(root, 'node_modules/typescript')));
+  assert.ok(!fs.existsSync(join(root, '../shared/typescript')));
 });
 
 for (const signal of ['SIGINT', 'SIGKILL'] as const) {
