@@ -94,7 +94,7 @@ export class RaftLog implements LogStore {
   }
 
   bootstrap(bootstrap: Bootstrap): Promise<LogState> {
-    return this.#inTurn('bear', async () => {
+    return this.#inTurn('bootstrap', async () => {
       const { cluster, start, hardState } = this.#content;
       const isEmpty = cluster === null && this.last === 0 && start.index === 0;
       invariant(isEmpty, 'a cluster is bootstrapped into an empty log', { cluster });
@@ -218,7 +218,7 @@ export class RaftLog implements LogStore {
     this.#allocated = zerosFrom + ahead_bytes;
     await file.allocate(this.#allocated, zerosFrom);
     const wanted_bytes = needed_bytes + holeAhead(bytes.length, this.options);
-    if (wanted_bytes > file.size) await file.truncate(wanted_bytes);
+    if (wanted_bytes > file.size) await addHole(file, wanted_bytes);
     await file.sync();
   }
 
@@ -242,7 +242,7 @@ export class RaftLog implements LogStore {
     await file.write(head, 0);
     await file.allocate(head.length + spaceAhead(0, this.options));
     this.#allocated = file.size;
-    if (hole_bytes > 0) await file.truncate(this.#allocated + hole_bytes);
+    if (hole_bytes > 0) await addHole(file, this.#allocated + hole_bytes);
     await file.sync();
     await this.disk.syncDirectory(LOG_DIRECTORY);
     this.#position = head.length;
@@ -284,6 +284,15 @@ export class RaftLog implements LogStore {
   #requireFile(): DiskFile {
     invariant(this.#file !== null, 'the log is open');
     return this.#file;
+  }
+}
+
+/** The hole only saves a sync, so the log goes on without it if the file may not be that large. */
+async function addHole(file: DiskFile, size: number): Promise<void> {
+  try {
+    await file.truncate(size);
+  } catch (error) {
+    if ((error as { readonly code?: unknown }).code !== 'EFBIG') throw error;
   }
 }
 

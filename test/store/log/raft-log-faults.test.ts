@@ -23,6 +23,20 @@ async function stepsOfTwoWrites(bytes: number): Promise<(string | undefined)[]> 
   return disk.journal.map((line) => line.split(' ')[0]);
 }
 
+test('a large batch is written although a limit on the file size leaves no room for a hole after it', async () => {
+  const disk = memoryDisk();
+  const open = async (path: string): Promise<DiskFile> => {
+    const file = await disk.open(path);
+    const truncate = file.truncate.bind(file);
+    const tooLarge = Object.assign(new Error('file too large'), { code: 'EFBIG' });
+    file.truncate = (size) => (size > 20_000 ? Promise.reject(tooLarge) : truncate(size));
+    return file;
+  };
+  const { log } = await openLog({ ...disk, open }, { segment_bytes: 1 << 20, allocation_bytes: 512 });
+  await log.write({ hardState: hardState(1), entries: [entry(1, 1, 'x'.repeat(10_000))] });
+  assert.equal(held((await openLog(disk)).log), '1@1');
+});
+
 describe('segments', () => {
   test('one whose making was cut short is made anew, wherever it was cut', async () => {
     const whole = memoryDisk();
