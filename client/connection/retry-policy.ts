@@ -172,19 +172,13 @@ interface DeadlineFacts {
   readonly isConnected: boolean;
   /** The last attempt of the call's queue got "no responders". */
   readonly isUnserved: boolean;
-  /** The queue gets no responses, and a member has reported that there is no leader. */
-  readonly isLeaderless?: boolean;
   readonly cause: Error | undefined;
 }
 
 /** [safety] A write is certainly unapplied only if it was never sent, or no attempt was delivered. */
-export function deadlineError(
-  call: Call,
-  { isConnected, isUnserved, isLeaderless, cause }: DeadlineFacts,
-): QuorateError {
+export function deadlineError(call: Call, { isConnected, isUnserved, cause }: DeadlineFacts): QuorateError {
   const { write, attempts, possibleDeliveries, destination } = call;
   if (isForeign(cause)) return noOutcomeError(call, errorOf('ClusterIDMismatch'));
-  if (isLeaderless && isConnected) return noOutcomeError(call, errorOf('NoLeader'), cause);
   // All but one of a read's attempts got "no responders". Retries are so quick that the last may still be open.
   const isUnservedRead = !write && isUnserved && attempts > 1 && possibleDeliveries === 1;
   if (possibleDeliveries > 0 && !isUnservedRead) return withMaybeApplied(call, errorOf('Timeout'), true, cause);

@@ -2,7 +2,7 @@
  * Schedules a connection's sends and timeouts. It sends once at the end of an event loop turn, so that the calls of
  * that turn share a message. While calls are open, one timer runs a *sweep* over them, so no call needs a timer.
  */
-import { isError, QuorateError } from '../../common/api/errors.js';
+import { errorOf, isError, QuorateError } from '../../common/api/errors.js';
 import { stallMeter } from '../../common/base/clock.js';
 import { LinkError, WithdrawnError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
@@ -98,13 +98,14 @@ export function timeoutError(state: ConnectionState, call: Call): QuorateError {
   const lastError = call.lastError ?? indexRead?.lastError;
   if (lastError instanceof WithdrawnError && !backoff.isUnserved) return deniedError(call, lastError);
   const cause = lastError ?? link.trouble;
-  const facts = { isConnected: lifecycle.isPublishing, isUnserved: backoff.isUnserved, isLeaderless, cause };
+  const facts = { isConnected: lifecycle.isPublishing, isUnserved: backoff.isUnserved, cause };
   const error = deadlineError(call, facts);
   const isTimeout = isError(error, 'Timeout') || isError(error, 'TimeoutDueToConnectionLost');
   if (!isTimeout || denialIn(error) !== undefined) return search.explain(error);
   const stall = stalls.between(call.deadline_ms - call.budget_ms, call.deadline_ms, cause);
   const isUnexplained = cause === undefined || (cause instanceof LinkError && cause.reason === 'timeout');
-  const absence = isUnexplained ? search.causeOfTimeout() : undefined;
+  const noLeader = isLeaderless ? errorOf('NoLeader') : undefined;
+  const absence = isUnexplained ? (noLeader ?? search.causeOfTimeout()) : undefined;
   return causedBy(error, stall ?? absence ?? cause ?? backlogError(state, call));
 }
 

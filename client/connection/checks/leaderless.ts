@@ -3,7 +3,7 @@
  * once a member reports that there has been no leader for longer than an election takes.
  *
  * Failing early also needs "no responders" from NATS. If requests only go unanswered, the leader may be slow and the
- * reporting member cut off. The calls then wait until their deadline, and the report only decides their error.
+ * reporting member cut off. The calls then time out, and the report is only the error's cause.
  */
 import { errorOf } from '../../../common/api/errors.js';
 import type { StatusResult } from '../../../common/operations/status.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from 'nats';
-import type { QuorateError } from '../../../common/api/errors.js';
+import { isError, type QuorateError } from '../../../common/api/errors.js';
 import { until } from '../../support/until.js';
 import { startNatsCluster } from '../support/nats-server.js';
 import { type ScopedCluster, withCluster } from '../support/with-cluster.js';
@@ -28,16 +28,16 @@ test('a client leaves a server that has lost its routes', async (t) => {
   });
 });
 
-test('a call fails with "no leader" when the quorum is lost', async (t) => {
+test('a call times out, with "no leader" as the cause, when the quorum is lost', async (t) => {
   const cluster = await withCluster({ nodes: 2 }, t);
   const client = await cluster.connect();
   await client.text.put('a', '', { timeoutMs: 20_000 });
   await tap(cluster, cluster.servers[0] ?? '');
   await cluster.kill(cluster.names[0] ?? '');
-  await until('a put fails with "no leader"', () =>
+  await until('a timeout is caused by "no leader"', () =>
     client.text.put('a', '', { timeoutMs: 4_000 }).then(
       () => assert.fail('there is no quorum'),
-      ({ message }: QuorateError) => message === 'etcdserver: no leader',
+      (error: QuorateError) => isError(error, 'Timeout') && isError(error.cause, 'NoLeader'),
     ),
   );
 });
