@@ -7,6 +7,7 @@ import type { ForeignSubscriber, Neighbours } from '../ports/peers.js';
 import { acknowledgingStream } from '../wire/jetstream-ack.js';
 import type { Connection } from './connection/connection.js';
 import type { Login } from './dial/login.js';
+import { isLoginRejected } from './errors.js';
 import { isNoResponders } from './messages.js';
 
 /** The most servers to test, because each test needs a login. */
@@ -25,6 +26,9 @@ export interface TestSubjects {
 }
 
 export class NatsNeighbours implements Neighbours {
+  /** The addresses that have rejected the login. They are not tried again, which could lock the user out. */
+  readonly #rejecting = new Set<string>();
+
   constructor(
     private readonly connection: Connection,
     private readonly subjects: TestSubjects,
@@ -55,11 +59,14 @@ export class NatsNeighbours implements Neighbours {
         if (error === null && message.reply?.startsWith(this.subjects.unused)) message.respond(fromText(RESPONSE));
       },
     });
-    const visited = new Set<string>();
+    const visited = new Set(this.#rejecting);
     const tests: Promise<readonly string[]>[] = [];
     // A server that rejects the login counts as visited. If `visited` did not grow, no server is left.
-    for (let count = 0; count === visited.size && count < SERVERS_MAX; count++) {
-      const other = await this.connection.visit({ own, visited }).catch(() => undefined);
+    for (let count = visited.size; count === visited.size && count < SERVERS_MAX; count++) {
+      const other = await this.connection.visit({ own, visited }).catch((error: unknown) => {
+        if (isLoginRejected(error)) this.#rejecting.add([...visited].at(-1) ?? '');
+        return undefined;
+      });
       if (other !== undefined) tests.push(this.#test(nats, other));
     }
     const congested = await Promise.all(tests);

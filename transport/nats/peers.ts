@@ -90,8 +90,9 @@ export class NatsPeers extends PeerProtocol {
   }
 
   renewSubscriptions(which: 'control' | 'all'): void {
-    if (which === 'all') poolOf(this.settings.connection.servers).renewSubscriptions();
-    else this.connections?.control.connection.renewSubscriptions();
+    if (which === 'all') return poolOf(this.settings.connection.servers).renewSubscriptions();
+    this.connections?.control.connection.renewSubscriptions();
+    this.connections?.control.checkAccount();
   }
 
   /** The control connection counts as up since the first call after its last reconnect. */

@@ -75,7 +75,6 @@ export class NatsReplicaApi {
       patience: 'endless',
       name,
       echo_subject,
-      account_subject: `${root}.probe.${nuid.next()}`,
       silence_ms: SILENCE_MS,
       denied_ms: DENIED_WAIT_MS,
       clock,

@@ -12,7 +12,8 @@ const REFUSALS_MAX = 16;
 const SILENT_MAX_MS = 3_000;
 
 const ADD_ACCOUNT =
-  "add the account and its users to that server's configuration, and reload it; no node needs a restart";
+  "add the account and its users to that server's configuration, and reload it; " +
+  'if its clients then get no response, restart the nodes one by one';
 
 type Link = LinkMeters['link'];
 

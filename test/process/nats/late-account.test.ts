@@ -25,10 +25,12 @@ async function withLateServer(t: TestContext, isUnadvertised: boolean) {
   return { first, late, addAccount };
 }
 
-test('a healthy member names the server that lacks its account, and is later reached from there', async (t) => {
+test('a node that misses a member names the server that lacks its account, and is later reached there', async (t) => {
   const { first, late, addAccount } = await withLateServer(t, false);
-  const cluster = await withCluster({ nodes: 1, servers: [first], flags: LOGIN, steadyLeader: true }, t);
-  await cluster.logged(cluster.names[0] ?? '', new RegExp(`nats-account-missing.*${new URL(late).port}`));
+  const cluster = await withCluster({ nodes: 3, servers: [first], flags: LOGIN }, t);
+  await cluster.kill('n3');
+  const warning = new RegExp(`nats-account-missing.*${new URL(late).port}`);
+  await cluster.untilOutput(() => cluster.names.some((name) => warning.test(cluster.output(name))));
   await addAccount();
   const plain = await connect({ servers: late, user: 'q', pass: 'q' });
   cluster.beforeStop(() => plain.close());

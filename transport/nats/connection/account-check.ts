@@ -3,12 +3,12 @@
  * that it does not know, and does not get them again when it learns of the account. The node is not notified, and the
  * cluster may work without that server.
  *
- * So the node logs in at each other server once, and sends an echo from there. A server that rejects the login, or does
- * not pass the echo on, is tried again. When that server finally passes, the process renews all its subscriptions.
+ * So a node that misses a member logs in at each other server, and sends an echo from there. A server that rejects the
+ * login, or does not pass the echo on, is tried a few more times. If it then passes, the process renews all its
+ * subscriptions.
  */
 import { type NatsConnection, nuid, type ServerInfo, type Subscription } from 'nats';
 import { type Clock, orTimeout } from '../../../common/base/clock.js';
-import { recheckPause_ms } from '../../../common/network/recheck-pause.js';
 import type { Server } from '../../../machines/nats/connection.machine.js';
 import type { Refused } from '../../ports/peers.js';
 import { childOf } from '../dial/attempts.js';
@@ -22,6 +22,8 @@ import type { Connection } from './connection.js';
 
 /** The time allowed for a new subscription to reach the other server, and for an echo to arrive from there. */
 const CROSSING_MS = 1_000;
+/** The pause before each attempt. They are few, because a server logs each rejection, and may lock the user out. */
+const PAUSES_MS = [0, 4_000, 30_000, 120_000, 600_000];
 
 interface Parts {
   readonly connection: Connection;
@@ -37,7 +39,7 @@ export class AccountCheck {
   readonly #passed = new Set<string>();
   /** The addresses of the servers that failed. */
   readonly #failed = new Set<string>();
-  #running = new AbortController();
+  #running: AbortController | undefined;
   #subscription: Subscription | undefined;
   #onEcho = (): void => undefined;
 
@@ -48,9 +50,9 @@ export class AccountCheck {
     this.#subscribe();
   }
 
-  /** Called at first, and whenever the NATS cluster has changed. */
+  /** Only the first call has an effect. */
   start(): void {
-    this.stop();
+    if (this.#running !== undefined) return;
     this.#running = new AbortController();
     const { signal } = this.#running;
     this.#run(signal).catch((error: unknown) => {
@@ -59,20 +61,19 @@ export class AccountCheck {
   }
 
   stop(): void {
-    this.#running.abort();
+    this.#running?.abort();
   }
 
   async #run(signal: AbortSignal): Promise<void> {
     const { clock, connection } = this.parts;
-    const began_ms = clock.now_ms();
-    let isDone = false;
-    while (!isDone) {
-      await rest({ clock, signal }, recheckPause_ms(clock.now_ms() - began_ms));
-      isDone = true;
+    for (const pause_ms of PAUSES_MS) {
+      await rest({ clock, signal }, pause_ms);
+      let isDone = true;
       for (const server of await connection.dialler.pool.others(this.login.server, signal)) {
         const mustRetry = await this.#check(server, signal);
         if (mustRetry) isDone = false;
       }
+      if (isDone) return;
     }
   }
 

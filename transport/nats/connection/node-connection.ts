@@ -1,5 +1,5 @@
 /** A connection of a node or a replica. It sends echoes to itself, and counts as silent when they do not return. */
-import { Events, type NatsConnection, type PublishOptions, type Status } from 'nats';
+import type { NatsConnection, PublishOptions, Status } from 'nats';
 import type { LinkError } from '../../ports/link.js';
 import type { LinkMeters, Refused, Waiting } from '../../ports/peers.js';
 import { hasCredentials } from '../credentials.js';
@@ -149,6 +149,11 @@ export class NodeConnection {
     });
   }
 
+  /** Tests, once for each login, whether the other servers have this account and its subscriptions. */
+  checkAccount(): void {
+    if (this.connected) this.#accountCheck?.start();
+  }
+
   #sendEcho(): void {
     this.#echoes?.send((count) => put(this.nats, this.settings.echo_subject, count));
   }
@@ -166,20 +171,19 @@ export class NodeConnection {
         if (error === null && this.#echoes === echoes) this.#receive(echoes, data);
       },
     });
-    this.#checkAccount(login);
+    this.#prepareAccountCheck(login);
     settings.attach?.(nats);
     void this.#followStatus(nats);
     this.#sendEcho();
   }
 
   /** Skipped for a login without credentials, because every server normally has its account. */
-  #checkAccount(login: Login): void {
+  #prepareAccountCheck(login: Login): void {
     const { account_subject: subject, options, clock, refused } = this.settings;
     this.#accountCheck?.stop();
     this.#accountCheck = undefined;
     if (subject === undefined || !hasCredentials(options) || login.nats.info?.cluster === undefined) return;
     this.#accountCheck = new AccountCheck(login, { connection: this.connection, clock, refused, subject });
-    this.#accountCheck.start();
   }
 
   #receive(echoes: Echoes, count: Uint8Array): void {
@@ -222,10 +226,7 @@ export class NodeConnection {
   }
 
   async #followStatus(nats: NatsConnection): Promise<void> {
-    for await (const status of nats.status()) {
-      if (status.type === Events.Update && nats === this.nats) this.#accountCheck?.start();
-      this.#handleRefusal(nats, status);
-    }
+    for await (const status of nats.status()) this.#handleRefusal(nats, status);
   }
 
   #handleRefusal(nats: NatsConnection, status: Status): void {
