@@ -99,7 +99,13 @@ async function install() {
   // npm would warn of packages that only a newer Node loads, and of outdated ones that only tests use.
   flags.push('--no-audit', '--no-fund', '--loglevel=error');
   await npm(['ci', ...flags], inRoot(staging));
-  if (!existsSync(inRoot(staging, npmList))) fail(`npm ci left no ${npmList}: is this really npm 7 or newer?`);
+  // npm also exits with 0 on a full disk.
+  if (!existsSync(inRoot(staging, npmList))) {
+    fail(
+      `npm ci left no ${npmList}: the disk is full, or npm is older than 7.\n` +
+        'The old packages stay until the new ones are there. If there is no room for both, delete node_modules.',
+    );
+  }
   // npm silently leaves out an optional package that it cannot download.
   if (existsSync(bindingFolder) && !existsSync(inRoot(staging, 'node_modules/rocksdb'))) {
     fail('npm could not get the package rocksdb. Check the network, and try again.');
