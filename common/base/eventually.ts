@@ -19,3 +19,17 @@ export function mapInOrder<T, R>(
   }
   return results;
 }
+
+/** Stops at the first item for which `holds` is false. */
+export function everyInOrder<T>(
+  items: readonly T[],
+  holds: (item: T) => Eventually<boolean>,
+  first = 0,
+): Eventually<boolean> {
+  for (let n = first; n < items.length; n++) {
+    const held = holds(items[n] as T);
+    if (held instanceof Promise) return held.then((value) => value && everyInOrder(items, holds, n + 1));
+    if (!held) return false;
+  }
+  return true;
+}

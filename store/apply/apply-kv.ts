@@ -22,7 +22,8 @@ import type { StateOverlay } from '../state/state-overlay.js';
 import { keyRange } from '../state/key-index.js';
 import { toLatin1 } from '../rows/bytes.js';
 import { allHold } from '../read/compare.js';
-import { locateOne, type Reading, scanKeys } from '../read/locate.js';
+import { locateOne, type Reading, visitKeys } from '../read/locate.js';
+import type { Located } from '../read/range.js';
 import { errorInRevision } from '../read/reads.js';
 import { readRecords } from '../read/records.js';
 
@@ -76,21 +77,23 @@ function executePut(applying: Applying, put: PutRequest): Eventually<PutResult> 
   );
 }
 
-export async function applyDelete(applying: Applying, request: DeleteRequest): Promise<DeleteResult> {
-  const { state, answer } = applying;
+export function applyDelete(applying: Applying, request: DeleteRequest): Eventually<DeleteResult> {
+  const { state, answer, pace } = applying;
   const { overlay } = state;
-  const range = keyRange(request.key, request.range_end);
   const first = overlay.changes.length;
   const prev_kvs: KeyValue[] = [];
-  for await (const some of scanKeys(applying, range, { revision: overlay.visibleRevision })) {
-    if (request.prev_kv) for (const kv of await answer.previous(some)) prev_kvs.push(kv);
-    await overlay.delete(
-      some.map(({ key }) => key),
-      'user',
-      applying.pace,
-    );
-  }
-  return { revision: overlay.visibleRevision as Revision, deleted: overlay.changes.length - first, prev_kvs };
+  const deleteSlice = (some: readonly Located[]): Eventually<void> =>
+    after(request.prev_kv ? answer.previous(some) : [], (kvs) => {
+      for (const kv of kvs) prev_kvs.push(kv);
+      const keys = some.map(({ key }) => key);
+      return overlay.delete(keys, 'user', pace);
+    });
+  const done = visitKeys(applying, keyRange(request.key, request.range_end), overlay.visibleRevision, deleteSlice);
+  return after(done, () => ({
+    revision: overlay.visibleRevision as Revision,
+    deleted: overlay.changes.length - first,
+    prev_kvs,
+  }));
 }
 
 /* ---- transactions --------------------------------------------------------------------------------------------- */
@@ -144,6 +147,6 @@ function executePath(applying: Applying, { succeeded, steps }: Path): Eventually
 function executeStep(applying: Applying, step: Step): Eventually<OperationResult> {
   if ('path' in step) return after(executePath(applying, step.path), (txn) => ({ txn }));
   if ('put' in step) return after(executePut(applying, step.put), (put) => ({ put }));
-  if ('delete' in step) return applyDelete(applying, step.delete).then((result) => ({ delete: result }));
+  if ('delete' in step) return after(applyDelete(applying, step.delete), (result) => ({ delete: result }));
   return applying.answer.range(step.range).then((range) => ({ range }));
 }

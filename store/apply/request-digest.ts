@@ -1,8 +1,7 @@
 /** A 53-bit digest of a command, which detects a request id reused for another. [safety] It is replicated state. */
-import { crc32c } from '@node-rs/crc32';
 import { type Author, type CommandBody, commandOf } from '../../common/operations/commands.js';
 import type { Digest } from '../../common/operations/command.js';
-import { shortCrc } from '../engine/short-crc.js';
+import { shortCrc, shortTextCrc } from '../engine/short-crc.js';
 
 const UINT32 = 2 ** 32;
 
@@ -33,7 +32,7 @@ class Lanes implements Digest {
   }
 
   text(value: string): this {
-    return this.#mix(value.length).#mix(crc32c(value) | 0);
+    return this.#mix(value.length).#mix(shortTextCrc(value) | 0);
   }
 
   #mix(word: number): this {

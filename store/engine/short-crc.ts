@@ -27,3 +27,15 @@ export function shortCrc(bytes: Uint8Array, before = 0): number {
   for (; at < length; at++) crc = (crc >>> 8) ^ (table[(crc ^ (bytes[at] as number)) & 0xff] as number);
   return ~crc >>> 0;
 }
+
+/** Of the text as UTF-8. */
+export function shortTextCrc(text: string): number {
+  if (text.length > SHORT_BYTES_MAX) return crc32c(text);
+  let crc = ~0;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code > 0x7f) return crc32c(text);
+    crc = (crc >>> 8) ^ (table[(crc ^ code) & 0xff] as number);
+  }
+  return ~crc >>> 0;
+}

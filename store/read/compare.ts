@@ -1,6 +1,7 @@
 /** Evaluates the comparisons of a transaction against the state before it (B-11, B-19). */
 import { compareBytes, EMPTY } from '../../common/base/bytes.js';
 import type { Compare, CompareResult, KeyValue } from '../../common/api/store-types.js';
+import { after, type Eventually, everyInOrder } from '../../common/base/eventually.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { RECORD_WORK } from '../../common/base/time-slices.js';
 import { keyRange } from '../state/key-index.js';
@@ -22,25 +23,23 @@ const withoutKeeping = (share: Share): Share => ({
   reserve: (bytes) => share.reserve(bytes),
 });
 
-export async function allHold(given: Reading, compares: readonly Compare[], revision: number): Promise<boolean> {
+export function allHold(given: Reading, compares: readonly Compare[], revision: number): Eventually<boolean> {
   const reading = given.share === UNCOUNTED ? given : { ...given, share: withoutKeeping(given.share) };
-  for (const compare of compares) {
-    await reading.pace(RECORD_WORK);
-    if (!(await holds(reading, compare, revision))) return false;
-  }
-  return true;
+  return everyInOrder(compares, (compare) => after(reading.pace(RECORD_WORK), () => holds(reading, compare, revision)));
 }
 
 /** Whether the comparison holds for every key in its range. */
-async function holds(reading: Reading, compare: Compare, revision: number): Promise<boolean> {
+function holds(reading: Reading, compare: Compare, revision: number): Eventually<boolean> {
   const range = keyRange(compare.key, compare.range_end);
   const withMetadata = compare.target !== 'mod' && compare.target !== 'value';
-  if (range.single) {
-    const located = locateOne(reading.state, range.from, revision, withMetadata);
-    return located === undefined ? holdsForMissing(compare) : holdsForAll(reading, compare, [located]);
-  }
+  if (!range.single) return holdsInRange(reading, compare, scanKeys(reading, range, { revision, withMetadata }));
+  const located = locateOne(reading.state, range.from, revision, withMetadata);
+  return located === undefined ? holdsForMissing(compare) : holdsForAll(reading, compare, [located]);
+}
+
+async function holdsInRange(reading: Reading, compare: Compare, scan: AsyncIterable<readonly Located[]>) {
   let isEmpty = true;
-  for await (const some of scanKeys(reading, range, { revision, withMetadata })) {
+  for await (const some of scan) {
     if (!(await holdsForAll(reading, compare, some))) return false;
     isEmpty = false;
   }
@@ -51,15 +50,15 @@ async function holds(reading: Reading, compare: Compare, revision: number): Prom
 const holdsForMissing = (compare: Compare): boolean =>
   compare.target !== 'value' && matches(compare.result, signOf(compare, ZEROS));
 
-async function holdsForAll(reading: Reading, compare: Compare, located: readonly Located[]): Promise<boolean> {
+function holdsForAll(reading: Reading, compare: Compare, located: readonly Located[]): Eventually<boolean> {
   const { target, result, mod_revision } = compare;
   // A key's location is its mod revision, so no record has to be read.
   if (target === 'mod') return located.every(({ location }) => matches(result, location.main - mod_revision));
   let all = true;
-  await visitRecords(reading, located, target === 'value', (kv) => {
+  const visited = visitRecords(reading, located, target === 'value', (kv) => {
     all &&= matches(result, signOf(compare, kv));
   });
-  return all;
+  return after(visited, () => all);
 }
 
 /** Negative, zero or positive if the stored field is less than, equal to or greater than the given one. */

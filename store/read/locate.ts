@@ -3,6 +3,7 @@
  * index. Entries that are applied or flushed between two slices do not affect the result.
  */
 import type { RangeRequest } from '../../common/api/store-types.js';
+import type { Eventually } from '../../common/base/eventually.js';
 import { limits } from '../../common/limits.js';
 import type { Pace } from '../../common/base/time-slices.js';
 import { createOf, isAliveAt, isNewestAt, type KeyHistory, locationAt, versionOf } from '../state/key-history.js';
@@ -74,7 +75,7 @@ export async function* scanKeys(
     const some: Located[] = [];
     const take = (key: string, history?: KeyHistory): void => {
       const located = locateIn(state, key, history, revision, withMetadata);
-      tally.examined_bytes += located === undefined ? DELETED_KEY_COST_BYTES : KEY_COST_BYTES + key.length;
+      tally.examined_bytes += costOf(located);
       if (located === undefined) deleted++;
       else some.push(located);
     };
@@ -101,8 +102,35 @@ export async function* scanKeys(
   }
 }
 
+/** Visits the keys that a command changes, in slices. One key needs no scan, which would sort the unflushed keys. */
+export function visitKeys(
+  reading: Reading,
+  range: KeyRange,
+  revision: number,
+  visit: (some: readonly Located[]) => Eventually<void>,
+): Eventually<void> {
+  if (!range.single) return visitSlices(scanKeys(reading, range, { revision }), visit);
+  const { state, tally } = reading;
+  const one = locateOne(state, range.from, revision);
+  const isKnown = one !== undefined || state.overlay.has(range.from) || state.index.has(range.from);
+  if (isKnown) tally.examined_bytes += costOf(one);
+  return one === undefined ? undefined : visit([one]);
+}
+
+async function visitSlices<Slice>(
+  slices: AsyncIterable<Slice>,
+  visit: (slice: Slice) => Eventually<void>,
+): Promise<void> {
+  for await (const slice of slices) await visit(slice);
+}
+
+/** What it costs to look at a key, which may be deleted. */
+const costOf = (located: Located | undefined): number =>
+  located === undefined ? DELETED_KEY_COST_BYTES : KEY_COST_BYTES + located.key.length;
+
 /** Cuts a range off after its first `count` unflushed keys, so that a step stays short however many there are. */
 function firstPart(changed: SortedKeys, from: string, to: string, count: number, backward: boolean) {
+  if (changed.size < count) return { from, to };
   let seen = 0;
   for (const [key] of backward ? changed.entriesReversed(to, undefined, true) : changed.entries(from)) {
     if (key < from || key >= to) break;
@@ -125,7 +153,7 @@ export async function locate(reading: Reading, request: RangeRequest, revision: 
     const one = locateOne(reading.state, range.from, revision, withMetadata);
     if (one === undefined || keys_max === 0) return { count: Number(one !== undefined), located: [] };
     reading.share.takeKeys(1, one.key.length);
-    reading.tally.examined_bytes += KEY_COST_BYTES + one.key.length;
+    reading.tally.examined_bytes += costOf(one);
     return { count: 1, located: [one] };
   }
   const located: Located[] = [];

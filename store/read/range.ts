@@ -57,7 +57,7 @@ export function finishRange(
   const total = isFiltered(request) ? kvs.length : count;
   if (isByKeyDescending(request)) kvs.reverse();
   else if (!isInKeyOrder(request)) kvs.sort(orderOf(request));
-  return { revision, ...cut(request, kvs, total), count };
+  return cut(request, revision, count, kvs, total);
 }
 
 /** Like `finishRange`, but yields after about every `slice` rows. */
@@ -77,13 +77,19 @@ export function* finishLongRange(
   const total = isFiltered(request) ? kvs.length : count;
   if (isByKeyDescending(request)) kvs.reverse();
   else if (!isInKeyOrder(request)) kvs = yield* sortInSlices(kvs, orderOf(request), slice);
-  return { revision, ...cut(request, kvs, total), count };
+  return cut(request, revision, count, kvs, total);
 }
 
-function cut(request: RangeRequest, rows: readonly KeyValue[], total: number): Pick<RangeResult, 'kvs' | 'more'> {
+function cut(
+  request: RangeRequest,
+  revision: Revision,
+  count: number,
+  rows: readonly KeyValue[],
+  total: number,
+): RangeResult {
   const some = request.limit > 0 && rows.length > request.limit ? rows.slice(0, request.limit) : rows;
   const kvs = request.keys_only ? some.map((kv) => (kv.value.length === 0 ? kv : { ...kv, value: EMPTY })) : some;
-  return { kvs, more: kvs.length < total };
+  return { revision, kvs, more: kvs.length < total, count };
 }
 
 /** A stable merge sort: sorts runs of `slice` items, then merges them in pairs. */

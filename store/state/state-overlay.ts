@@ -5,6 +5,7 @@
 import SortedBTree from 'sorted-btree';
 import type { DeleteCause, KeyValue, StoreEvent } from '../../common/api/store-types.js';
 import { memoryCosts, newKeyBytes } from '../../common/api/memory.js';
+import type { Eventually } from '../../common/base/eventually.js';
 import { invariant } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { type Pace, RECORD_WORK } from '../../common/base/time-slices.js';
@@ -68,12 +69,13 @@ export class StateOverlay {
   }
 
   /** The keys with unflushed changes up to `revision`. It may also contain keys of later or just flushed changes. */
-  async sortedKeys(revision: number, pace: Pace): Promise<SortedKeys> {
+  sortedKeys(revision: number, pace: Pace): Eventually<SortedKeys> {
     while ((this.unflushed[this.#sorted_count]?.main ?? Infinity) <= revision) {
       const some = this.unflushed.slice(this.#sorted_count, this.#sorted_count + SLICE_KEYS);
       for (const { key } of some) this.#sorted.set(key, undefined);
       this.#sorted_count += some.length;
-      await pace(some.length);
+      const turn = pace(some.length);
+      if (turn !== undefined) return turn.then(() => this.sortedKeys(revision, pace));
     }
     return this.#sorted;
   }
@@ -83,11 +85,11 @@ export class StateOverlay {
   }
 
   /** Deletes one slice of keys. */
-  async delete(keys: readonly string[], cause: DeleteCause, pace: Pace): Promise<void> {
+  delete(keys: readonly string[], cause: DeleteCause, pace: Pace): Eventually<void> {
     for (const [n, bytes] of manyFromLatin1(keys).entries()) {
       this.#add(keys[n] as string, tombstoneOf(bytes, this.revision + 1), cause);
     }
-    await pace(keys.length * RECORD_WORK);
+    return pace(keys.length * RECORD_WORK);
   }
 
   /** Also moves the key to its new lease, if that differs, and records the move in the change (B-51). */

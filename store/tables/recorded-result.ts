@@ -21,7 +21,10 @@ export function recordResult(result: CommandResult): RecordedResult {
   const { type, body } = result;
   const format = commandOf(type).result;
   if (format !== undefined && format.weightOf(body) > limits.outcome_bytes_max) return pack(truncated(result), slab);
-  return pack({ type, [shortName(type)]: format?.toPlain(body) ?? body }, slab);
+  // V8 builds a literal with a computed name in its runtime, which is slow.
+  const stored: Record<string, unknown> = { type };
+  stored[shortName(type)] = format?.toPlain(body) ?? body;
+  return pack(stored, slab);
 }
 
 export function readResult(recorded: RecordedResult): CommandResult {
