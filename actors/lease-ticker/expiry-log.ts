@@ -44,7 +44,7 @@ export class ExpiryLog {
         (expiry, times, _, ago_ms) => logger.info(text, { ...fieldsOf(expiry), ...repeatFields(times, ago_ms) }),
         bounds,
       );
-    this.#locks = throttled('lease of a lock expired', { quiet_ms: 10_000, kinds_max: 32 });
+    this.#locks = throttled('lease expired, and a lock was lost', { quiet_ms: 10_000, kinds_max: 32 });
     this.#lost = throttled('lease expired', { quiet_ms: 10_000, kinds_max: 8 });
     this.#unrenewed = throttled('lease expired after its first TTL', { quiet_ms: 10_000, kinds_max: 1 });
   }

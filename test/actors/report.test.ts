@@ -173,7 +173,10 @@ test('the lock of a dead holder is logged among expiring keys, but not the key o
   await ask(leader.name, 'kv.put', { ...putRequest('a key', ''), lease: 8n });
   for (const lease of [8n, 9n]) await ask(leader.name, 'kv.put', { ...putRequest(`nightly/${lease}`, ''), lease });
   await cluster.advance(20_000);
-  assert.match(logged(/lock/).join(), /^\S+ lease of a lock expired[^}]*"key":"nightly\/8","lock":"nightly"}$/);
+  assert.match(
+    logged(/lock/).join(),
+    /^\S+ lease expired, and a lock was lost[^}]*"key":"nightly\/8","lock":"nightly"}$/,
+  );
 });
 
 test('a lock that another client takes away is logged, and one that its holder releases is not', async (t) => {

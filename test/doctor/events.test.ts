@@ -96,7 +96,7 @@ test('doctor keeps a crash and a lost lock before slow requests, and says how mu
   });
   const n1 = reportOf(
     [20 * HOUR_MS, 'restarted after the previous run failed', { code: 'previous-run', exit_code: 1 }],
-    [19 * HOUR_MS, 'lease of a lock expired', { code: 'lease-expired', lock: 'nightly' }],
+    [19 * HOUR_MS, 'lease expired, and a lock was lost', { code: 'lease-expired', lock: 'nightly' }],
     ...slow,
   );
   const { events = [] } = diagnose(examined({ reports: { n1 } }));
