@@ -86,7 +86,7 @@ export function bundle() {
 
 export function buildPage() {
   return runIfOutdated("the inspector's page", 'scripts/build-page.mjs', {
-    inputs: [...['inspector', 'doctor/rules', 'machines', 'common'].flatMap(filesIn), 'scripts/build-page.mjs'],
+    inputs: [...['inspector', 'doctor', 'machines', 'common'].flatMap(filesIn), 'scripts/build-page.mjs'],
     output: 'dist/inspector/page/index.html',
     stamp: stamps.page,
   });
