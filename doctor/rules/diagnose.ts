@@ -52,6 +52,16 @@ export function diagnose(examination: Examination): Diagnosis {
   return { health, verdict, findings, notes, facts, logged, is_unreached, ...past };
 }
 
+/** Version 0.8.0 released these notes as warnings, so scripts look for them in `findings`. */
+const RELEASED_AS_WARNINGS = ['cannot-reconnect', 'dead-nats-server'];
+
+/** The diagnosis as `doctor -w json` prints it. `health` and the verdict do not count the notes that are moved. */
+export function withReleasedFindings({ notes = [], ...diagnosis }: Diagnosis): Diagnosis {
+  const isMoved = ({ kind }: Finding): boolean => RELEASED_AS_WARNINGS.includes(kind);
+  const moved = notes.filter(isMoved).map((note): Finding => ({ ...note, severity: 'warning' }));
+  return { ...diagnosis, findings: [...diagnosis.findings, ...moved], notes: notes.filter((note) => !isMoved(note)) };
+}
+
 const isProblem = (finding: Finding): finding is Finding & { severity: 'down' | 'warning' } =>
   finding.severity !== 'note';
 

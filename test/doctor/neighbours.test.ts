@@ -1,7 +1,7 @@
 /** What other users of NATS do is a warning only while the cluster suffers from it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { diagnose } from '../../doctor/rules/diagnose.js';
+import { diagnose, withReleasedFindings } from '../../doctor/rules/diagnose.js';
 import { type Changes, examined } from './examined.js';
 
 function kindsOf(changes: Changes) {
@@ -34,4 +34,15 @@ test('a logged congestion explains a slow leader only while it is fresh', () => 
   assert.deepEqual(kindsOf({ reports: logged(2_000) }), { findings: [], notes: ['congested-route'] });
   assert.deepEqual(kindsOf({ reports: logged(2_000), top }), { findings: ['congested-route'], notes: [] });
   assert.deepEqual(kindsOf({ reports: logged(60_000), top }).findings, ['busy-client']);
+});
+
+test('the notes that were released as warnings stay in the findings for scripts, and the cluster stays healthy', () => {
+  const logins = [{ member: 'n2', server: 'a:4222', outcome: 'wrong files', reason: 'TLS' }] as const;
+  const top = { logins, dead_servers: ['b:4222'], rejecting_servers: ['c:4222'] };
+  const { health, findings, notes = [] } = withReleasedFindings(diagnose(examined({ top })));
+  assert.equal(health, 'healthy');
+  assert.deepEqual(
+    [findings, notes].map((list) => list.map(({ severity, kind }) => `${severity} ${kind}`)),
+    [['warning cannot-reconnect', 'warning dead-nats-server'], ['note missing-account']],
+  );
 });

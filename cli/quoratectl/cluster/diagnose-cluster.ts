@@ -1,6 +1,6 @@
 /** Connects for `doctor`, and has the cluster examined within the time that is left. Loaded on demand. */
 import { subjectRootOf } from '../../../client/convert/connect-options.js';
-import { diagnose } from '../../../doctor/rules/diagnose.js';
+import { diagnose, withReleasedFindings } from '../../../doctor/rules/diagnose.js';
 import type { Diagnosis, Examination } from '../../../doctor/rules/examination.js';
 import type { ClientLink } from '../../../transport/ports/link.js';
 import { realClock } from '../../../server/process/clock.js';
@@ -9,6 +9,7 @@ import { unconnected, withLocalNode } from '../../../doctor/examine.js';
 import { failedFor } from '../../../doctor/questions.js';
 import { readPath } from '../../../server/config/spellings.js';
 import { type Globals } from '../globals.js';
+import { formatOf } from '../output/printer.js';
 import { loginOf, type Settings, shownServers } from '../../../server/config/client-settings.js';
 import { checkedOptions, dial, dialAtAnyDistance, reasonOf } from './connect.js';
 
@@ -22,7 +23,8 @@ const EXAMINATION_ROUND_TRIPS = 6;
 const BUSY_MS = 8_000;
 
 export async function diagnoseCluster(globals: Globals, settings: Settings): Promise<Diagnosis> {
-  return diagnose(await withLocalNode(await examineCluster(globals, settings), readPath(globals.dataDir)));
+  const diagnosis = diagnose(await withLocalNode(await examineCluster(globals, settings), readPath(globals.dataDir)));
+  return formatOf(globals.writeOut) === 'json' ? withReleasedFindings(diagnosis) : diagnosis;
 }
 
 /** Timeouts that are among the `settings` take the place of its own. */
