@@ -5,7 +5,7 @@ import { applyRecord, emptyContent, type LogContent, requireWhole } from './log-
 import { findFrame, type Frame, FRAME_HEAD, frameAt, isZero, payloadOf, type FramePosition } from './log-frames.js';
 import { decodeRecords, type LogRecord } from './log-records.js';
 import { decodeSegmentHead, LOG_DIRECTORY, type SegmentHead, segmentNumber, segmentPath } from './log-segments.js';
-import { isCutShort, mayBeTorn, writerGrowsFirst } from './log-tail.js';
+import { endOfTorn, isCutShort, mayBeTorn, writerGrowsFirst } from './log-tail.js';
 import { DamagedError, DirectoryError } from '../errors.js';
 import type { Disk } from '../engine/ports.js';
 
@@ -30,8 +30,8 @@ interface LastSegment {
   readonly position: number;
   /** Its creation was interrupted: create it again. */
   readonly unmade: boolean;
-  /** A partial frame follows `position`. */
-  readonly torn: boolean;
+  /** The end of the partial frame that follows `position`, or null if there is none. */
+  readonly tornEnd: number | null;
   /** The offset and the bytes of the last write. */
   readonly lastWrite: { readonly at: number; readonly bytes: Uint8Array };
 }
@@ -39,7 +39,7 @@ interface LastSegment {
 const UNMADE: LastSegment = {
   position: 0,
   unmade: true,
-  torn: false,
+  tornEnd: null,
   lastWrite: { at: 0, bytes: new Uint8Array(0) },
 };
 
@@ -139,7 +139,7 @@ function readFrames(cursor: Cursor, bytes: Buffer, head: SegmentHead, isLast: bo
       if (isLast && growsFirst && isCutShort(bytes, position, frame)) {
         throw new DamagedError(`${path}: the file is cut off at byte ${bytes.length}, so batches may be missing`);
       }
-      return { position, unmade: false, torn, lastWrite };
+      return { position, unmade: false, tornEnd: torn ? endOfTorn(bytes, position, frame) : null, lastWrite };
     }
     const records = replay(cursor, payload, `${path}: batch ${frame.sequence}`);
     growsFirst = writerGrowsFirst(records) ?? growsFirst;

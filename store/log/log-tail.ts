@@ -31,6 +31,13 @@ export function mayBeTorn(bytes: Buffer, position: number, frame: Frame | undefi
 export const isCutShort = (bytes: Buffer, position: number, frame: Frame | undefined): boolean =>
   position + FRAME_HEAD + (frame?.length ?? 0) > bytes.length;
 
+/** Where the torn batch at `position` ends. If its head does not tell, it may reach the end of the file. */
+export function endOfTorn(bytes: Buffer, position: number, frame: Frame | undefined): number {
+  if (frame === undefined) return bytes.length;
+  const end = Math.min(bytes.length, position + FRAME_HEAD + frame.length);
+  return isZero(bytes, end) ? end : bytes.length;
+}
+
 /**
  * Whether the writer of this batch makes the file long enough before each write, so that no crash leaves it cut short.
  * Such versions put the hard state after the entries, and 0.6.0 and earlier put it first. Undefined without entries.

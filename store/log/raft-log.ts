@@ -257,7 +257,7 @@ export class RaftLog implements LogStore {
     const file = await this.disk.open(segmentPath(this.#nextFrame.segment));
     this.#file = file;
     this.#position = reading.position;
-    if (reading.torn) await this.#eraseTail(file, reading.position);
+    if (reading.tornEnd !== null) await this.#eraseTail(file, reading.position, reading.tornEnd);
     await file.write(reading.lastWrite.bytes, reading.lastWrite.at);
     await file.allocate(reading.position + spaceAhead(0, this.options));
     this.#allocated = file.size;
@@ -265,10 +265,13 @@ export class RaftLog implements LogStore {
     await this.disk.syncDirectory(LOG_DIRECTORY);
   }
 
-  /** The torn batch's head is erased last, because it tells recovery which of the following bytes are only payload. */
-  async #eraseTail(file: DiskFile, position: number): Promise<void> {
-    const headEnd = Math.min(file.size, position + FRAME_HEAD);
-    await file.write(new Uint8Array(file.size - headEnd), headEnd);
+  /**
+   * The torn batch's head is erased last, because it tells recovery which of the following bytes are only payload.
+   * The file may have a hole after `end`, which a full disk has no room to fill.
+   */
+  async #eraseTail(file: DiskFile, position: number, end: number): Promise<void> {
+    const headEnd = Math.min(end, position + FRAME_HEAD);
+    await file.write(new Uint8Array(end - headEnd), headEnd);
     await file.sync();
     await file.write(new Uint8Array(headEnd - position), position);
   }

@@ -37,6 +37,24 @@ test('a large batch is written although a limit on the file size leaves no room 
   assert.equal(held((await openLog(disk)).log), '1@1');
 });
 
+test('a torn batch is erased without filling the hole after it, for which a full disk has no room', async () => {
+  const options = { segment_bytes: 1 << 20, allocation_bytes: 512 };
+  const disk = memoryDisk();
+  const { log } = await openLog(disk, options);
+  for (const i of [1, 2]) await log.write({ hardState: hardState(1), entries: [entry(i, 1, 'x'.repeat(10_000))] });
+  bytesOf(disk, PATH).fill(0, 15_000);
+  const open = async (path: string): Promise<DiskFile> => {
+    const file = await disk.open(path);
+    const write = file.write.bind(file);
+    const full = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+    file.write = (bytes, at) => (at + bytes.length > 21_000 ? Promise.reject(full) : write(bytes, at));
+    return file;
+  };
+  const { log: again } = await openLog({ ...disk, open }, options);
+  await again.write({ hardState: hardState(1), entries: [entry(2, 1)] });
+  assert.equal(held((await openLog(disk)).log), '1@1 2@1');
+});
+
 describe('segments', () => {
   test('one whose making was cut short is made anew, wherever it was cut', async () => {
     const whole = memoryDisk();
