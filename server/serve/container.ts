@@ -23,7 +23,7 @@ import { RaftLog } from '../../store/log/raft-log.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { StateDirectories } from '../../store/snapshot/state-directories.js';
 import { NatsClientApi } from '../../transport/nats/client-api.js';
-import { type ConnectionOptions, hasCredentials } from '../../transport/nats/credentials.js';
+import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { NatsPeers, type NatsSettings } from '../../transport/nats/peers.js';
 import type { PeerTransport } from '../../transport/ports/peers.js';
 import { openSecrets } from '../auth/secrets.js';
@@ -163,7 +163,6 @@ const natsSettings = (
   budgets: messageBudgets,
   isMemoryScarce,
   version: settings.version,
-  may_send_requests: !hasCredentials(connection),
 });
 
 /** Blocks the thread instead of stopping the process, which could not resume itself. */

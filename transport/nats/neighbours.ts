@@ -21,8 +21,6 @@ export interface TestSubjects {
   readonly own: string;
   /** The node may publish and subscribe below it, and nothing of Quorate subscribes there. */
   readonly unused: string;
-  /** An unused subject among the clients' subjects, if the node may publish there. */
-  readonly unused_request: string | undefined;
 }
 
 export class NatsNeighbours implements Neighbours {
@@ -46,9 +44,8 @@ export class NatsNeighbours implements Neighbours {
 
   async findSubscriber(): Promise<ForeignSubscriber | undefined> {
     const { nats } = this.connection;
-    const { unused, unused_request = unused } = this.subjects;
     if (nats === undefined) return undefined;
-    return this.#subscriberOf(nats, unused_request).catch(() => undefined);
+    return this.#subscriberOf(nats, this.subjects.unused).catch(() => undefined);
   }
 
   async findCongestedRoutes(): Promise<readonly string[]> {

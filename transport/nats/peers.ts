@@ -15,7 +15,6 @@ import {
   JOIN_ROUTES,
   type JoinRoute,
   joinSubject,
-  nobodySubject,
   peerSubject,
   probeSubject,
 } from '../subjects.js';
@@ -42,8 +41,6 @@ export interface NatsSettings {
   readonly isMemoryScarce?: () => boolean;
   /** Quorate's version, as service discovery shows it. */
   readonly version: string;
-  /** The node's NATS login is known to allow requests to the cluster. */
-  readonly may_send_requests?: boolean;
 }
 
 /** A server that has just started reports "no responders" until its routes are up. */
@@ -73,7 +70,6 @@ export class NatsPeers extends PeerProtocol {
     const subjects = {
       own: `${this.replyPrefix}route`,
       unused: probeSubject(self.cluster_name, self.member.id, 'control', nuid.next()),
-      unused_request: this.settings.may_send_requests ? nobodySubject(self.cluster_name) : undefined,
     };
     this.neighbours = new NatsNeighbours(this.connections.control.connection, subjects, this.clock);
     try {
