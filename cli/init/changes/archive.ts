@@ -6,7 +6,9 @@ import { ARCHIVE_OFF, type ChangeValues, directories } from '../options.js';
 import { restartStep } from '../steps.js';
 import { changedNodesSteps, type Outcome } from './outcome.js';
 
-export function changeArchive(cluster: ExistingCluster, { archive = ARCHIVE_OFF }: ChangeValues): Outcome {
+export function changeArchive(cluster: ExistingCluster, { archive }: ChangeValues): Outcome {
+  // [safety] An unset shell variable must not turn the archive off.
+  if (archive === undefined) throw new ConfigError('--archive: the value is empty: use a duration such as 7d, or off');
   cluster.requireAllNodes();
   return {
     notes: [archive === ARCHIVE_OFF ? turnOff(cluster) : turnOn(cluster, archive)],

@@ -31,6 +31,7 @@ test('a change that cannot be made leaves the folder as it is', async (t) => {
     ['--new-password root,ordres', /no application "ordres".*orders/],
     ['--drop-old-password orders', /First run: quorate init prod --new-password orders/],
     ['--archive 0', /at least 1s.*or off/],
+    ['--archive=', /value is empty.*or off/],
     ['--add-member n2', /exists already/],
     ['--add-member n4', /n4 needs its own certificates: add --cert, --key/],
     ['--cert n1.crt', /certificate of admin does not match its key/],
