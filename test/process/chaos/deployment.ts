@@ -39,6 +39,8 @@ const ACCOUNTS = `accounts {
   shop { users: [{ user: ${NEIGHBOUR.user}, password: ${NEIGHBOUR.pass} }] }
 }
 no_auth_user: quorate
+# With accounts, NATS waits only 2 s for a login by default. One fault delays logins for longer.
+authorization { timeout: 20 }
 `;
 
 /** Each user but root has a role of its own name. */
