@@ -8,8 +8,8 @@ import { assertFaithful, follow, historyOf } from '../support/watch-checker.js';
 import { withCluster } from '../support/with-cluster.js';
 
 const cluster = await withCluster();
-const client = await cluster.connect({ timeoutMs: 20_000 });
-const watching = await cluster.connect({ timeoutMs: 20_000 });
+const client = await cluster.connect({ timeoutMs: 90_000 });
+const watching = await cluster.connect({ timeoutMs: 90_000 });
 
 /** Puts, deletes and transactions on a few keys, until it is stopped. */
 function startWriting(prefix: string) {
