@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { errorText } from '../../../server/process/error-text.js';
 import { directoryOnDisk, projectRoot, temporaryDirectory } from '../../support/directories.js';
-import { run } from '../../support/programs.js';
+import { outputOf, run } from '../../support/programs.js';
 import { log } from '../attempts.js';
 import type { System } from '../system.js';
 
@@ -39,7 +39,7 @@ export async function withSlowDisk<T>(
 async function mount(): Promise<SlowDisk> {
   const program = join(temporaryDirectory(), 'file-system');
   const source = join(projectRoot, 'test/bench/slow-disk/file-system.c');
-  await run('cc', ['-O2', '-o', program, source, '-I/usr/include/fuse3', '-lfuse3', '-pthread']);
+  await outputOf(run('cc', ['-O2', '-o', program, source, '-I/usr/include/fuse3', '-lfuse3', '-pthread']));
 
   const path = temporaryDirectory();
   // Detached, so that it outlives a Ctrl-C, and unmounts.
