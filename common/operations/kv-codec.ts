@@ -132,23 +132,9 @@ function txnOperationFromTuple(value: unknown, depth: number): TxnOperation {
   }
 }
 
-function rangeToTuple(range: RangeRequest): Tuple {
-  const {
-    key,
-    range_end,
-    limit,
-    revision,
-    sort_order,
-    sort_target,
-    serializable,
-    keys_only,
-    count_only,
-    min_mod_revision,
-    max_mod_revision,
-    min_create_revision,
-    max_create_revision,
-    ...rest
-  } = range;
+function rangeToTuple({ key, range_end, limit, revision, sort_order, sort_target, ...options }: RangeRequest): Tuple {
+  const { serializable, keys_only, count_only, ...filters } = options;
+  const { min_mod_revision, max_mod_revision, min_create_revision, max_create_revision, ...rest } = filters;
   rest satisfies NoMoreFields;
   const sorting = [sortOrders.indexOf(sort_order), sortTargets.indexOf(sort_target)];
   const flags = bit(serializable, 1) | bit(keys_only, 2) | bit(count_only, 4);
@@ -230,23 +216,9 @@ export function digestOperation(operation: TxnOperation, digest: Digest): Digest
   return digest;
 }
 
-function digestRange(range: RangeRequest, digest: Digest): Digest {
-  const {
-    key,
-    range_end,
-    limit,
-    revision,
-    sort_order,
-    sort_target,
-    serializable,
-    keys_only,
-    count_only,
-    min_mod_revision,
-    max_mod_revision,
-    min_create_revision,
-    max_create_revision,
-    ...rest
-  } = range;
+function digestRange({ key, range_end, limit, revision, ...options }: RangeRequest, digest: Digest): Digest {
+  const { sort_order, sort_target, serializable, keys_only, count_only, ...filters } = options;
+  const { min_mod_revision, max_mod_revision, min_create_revision, max_create_revision, ...rest } = filters;
   rest satisfies NoMoreFields;
   digest.bytes(key).bytes(range_end).number(limit).number(revision);
   digest.number(min_mod_revision).number(max_mod_revision);
