@@ -19,6 +19,8 @@ const LARGE_CALLS = 128;
 const SLOW_FACTOR = 3;
 const SLOW_MIN_MS = 10;
 const SLOW_MAX_MS = 100;
+/** After "no responders", a message is a *trial*. The queue waits at least this long for its outcome. */
+const TRIAL_MIN_MS = 30;
 /** A round trip counts as at most twice the mean plus this, so that one stalled response delays resends little. */
 const SAMPLE_EXCESS_MS = { first: 250, later: 25 };
 
@@ -95,6 +97,8 @@ export class SendQueue {
   readonly roundTrip: RoundTrip;
   /** Attempts without any response yet. Empty for unbatched calls, which gain nothing by waiting. */
   #awaited: readonly Sent[] = [];
+  /** The newest attempt, if it is a trial. */
+  #trial: Sent | undefined;
   #silence: 'none' | 'unexplained' | 'leaderless' = 'none';
 
   /* ---- written by send.ts ---- */
@@ -142,9 +146,17 @@ export class SendQueue {
     if (this.#silence === 'unexplained') this.#silence = 'leaderless';
   }
 
-  /** Calls wait, and the queue is not backing off. */
+  /** Calls wait, and neither a pause nor a trial holds them back. */
   isDue(now_ms: number): boolean {
-    return this.waiting.size > 0 && this.backoff.isOver(now_ms);
+    return this.waiting.size > 0 && this.backoff.isOver(now_ms) && !this.#awaitsTrial(now_ms);
+  }
+
+  /** A trial may get "no responders" just before a member subscribes. A message behind it would then overtake it. */
+  #awaitsTrial(now_ms: number): boolean {
+    if (this.#trial?.isAwaited !== true) return false;
+    // Only the leader's queue has writes to keep in order, however far away the leader is.
+    const round_trip_ms = this.destination.type === 'leader' ? this.roundTrip.timeout_ms : 0;
+    return now_ms - this.#trial.sent_ms < Math.max(TRIAL_MIN_MS, round_trip_ms);
   }
 
   /** The next message need not wait for attempts that have ended, or that take much longer than usual. */
@@ -163,6 +175,7 @@ export class SendQueue {
   }
 
   noteSent(attempt: Sent): void {
+    this.#trial = this.backoff.isUnserved ? attempt : undefined;
     if (this.destination.type !== 'single') this.#awaited = [...this.#awaited, attempt];
   }
 

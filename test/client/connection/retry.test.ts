@@ -178,6 +178,43 @@ test('after "no responders" only the first calls are resent, and the rest follow
   await Promise.all(calls);
 });
 
+test('a write waits while an earlier one is resent after "no responders", so that it cannot overtake', async () => {
+  const { client, sent, clock } = await benchOf();
+  const earlier = client.kv.put('k', 'earlier');
+  const [first] = await sent();
+  first?.fail('noResponders');
+  await turn();
+  await clock.pass(10);
+  const [trial] = await sent();
+  const later = client.kv.put('k', 'later');
+  await clock.pass(20);
+  assert.deepEqual(await sent(), []);
+  trial?.fail('noResponders');
+  await turn();
+  await clock.pass(10);
+  const [both] = await sent();
+  const [number = 0] = numbersOf(first);
+  assert.deepEqual(numbersOf(both), [number, number + 1]);
+  both?.answerAll();
+  await Promise.all([earlier, later]);
+});
+
+test('a slow response to a call that was resent after "no responders" holds later calls only briefly', async () => {
+  const { client, sent, clock } = await benchOf();
+  const slow = client.kv.compact(3);
+  const [first] = await sent();
+  first?.fail('noResponders');
+  await turn();
+  await clock.pass(10);
+  const [trial] = await sent();
+  const later = client.kv.put('k', 'v');
+  await clock.pass(50);
+  const [next] = await sent();
+  assert.equal(next?.requests[0]?.request.op, 'kv.put');
+  for (const message of [next, trial]) message?.answerAll();
+  await Promise.all([slow, later]);
+});
+
 test('[safety] a write without a response stays in doubt when its retries get "no responders"', async () => {
   const { client, link, clock } = await benchOf();
   let attempts = 0;
