@@ -19,8 +19,9 @@ const LARGE_CALLS = 128;
 const SLOW_FACTOR = 3;
 const SLOW_MIN_MS = 10;
 const SLOW_MAX_MS = 100;
-/** After "no responders", a message is a *trial*. The queue waits at least this long for its outcome. */
+/** After "no responders", a message is a *trial*. The queue waits for its outcome only briefly, as it may be lost. */
 const TRIAL_MIN_MS = 30;
+const TRIAL_MAX_MS = 300;
 /** A round trip counts as at most twice the mean plus this, so that one stalled response delays resends little. */
 const SAMPLE_EXCESS_MS = { first: 250, later: 25 };
 
@@ -148,15 +149,15 @@ export class SendQueue {
 
   /** Calls wait, and neither a pause nor a trial holds them back. */
   isDue(now_ms: number): boolean {
-    return this.waiting.size > 0 && this.backoff.isOver(now_ms) && !this.#awaitsTrial(now_ms);
+    return this.waiting.size > 0 && this.backoff.isOver(now_ms) && !this.awaitsTrial(now_ms);
   }
 
   /** A trial may get "no responders" just before a member subscribes. A message behind it would then overtake it. */
-  #awaitsTrial(now_ms: number): boolean {
+  awaitsTrial(now_ms: number): boolean {
     if (this.#trial?.isAwaited !== true) return false;
-    // Only the leader's queue has writes to keep in order, however far away the leader is.
+    // Only the leader's queue has writes to keep in order, and so allows for the distance.
     const round_trip_ms = this.destination.type === 'leader' ? this.roundTrip.timeout_ms : 0;
-    return now_ms - this.#trial.sent_ms < Math.max(TRIAL_MIN_MS, round_trip_ms);
+    return now_ms - this.#trial.sent_ms < Math.min(TRIAL_MAX_MS, Math.max(TRIAL_MIN_MS, round_trip_ms));
   }
 
   /** The next message need not wait for attempts that have ended, or that take much longer than usual. */

@@ -199,20 +199,45 @@ test('a write waits while an earlier one is resent after "no responders", so tha
   await Promise.all([earlier, later]);
 });
 
-test('a slow response to a call that was resent after "no responders" holds later calls only briefly', async () => {
+test('a lost resend after "no responders" holds later calls only briefly, however slow the old leader was', async () => {
   const { client, sent, clock } = await benchOf();
-  const slow = client.kv.compact(3);
+  for (let count = 0; count < 20; count++) {
+    const slow = client.kv.put('k', 'slow');
+    const [message] = await sent();
+    await clock.pass(900);
+    message?.answerAll();
+    await slow;
+  }
+  const earlier = client.kv.delete('k');
   const [first] = await sent();
   first?.fail('noResponders');
   await turn();
   await clock.pass(10);
   const [trial] = await sent();
   const later = client.kv.put('k', 'v');
-  await clock.pass(50);
+  await clock.pass(320);
   const [next] = await sent();
   assert.equal(next?.requests[0]?.request.op, 'kv.put');
   for (const message of [next, trial]) message?.answerAll();
-  await Promise.all([slow, later]);
+  await Promise.all([earlier, later]);
+});
+
+test('after an outage, a call that waits behind the first one does not fail on the report of a cut-off member', async () => {
+  const { client, link, sent, clock } = await benchOf();
+  link.leaderless = true;
+  link.onSent = (message) => message.fail('noResponders');
+  const failed = errorOfCall(client.kv.get('k'));
+  await clock.pass(1_000);
+  await failed;
+  await sent();
+  link.onSent = undefined;
+  const earlier = client.kv.get('k');
+  const [trial] = await sent();
+  const later = client.kv.get('k');
+  await clock.pass(20);
+  link.onSent = (message) => message.answerAll();
+  trial?.answerAll();
+  await Promise.all([earlier, later]);
 });
 
 test('[safety] a write without a response stays in doubt when its retries get "no responders"', async () => {
