@@ -39,6 +39,8 @@ const runsAlone = /^process\/sites\//;
 const longestFirst = [
   'simulation/',
   'fuzz/',
+  'deploy/',
+  'scripts/',
   'interop/',
   'process/',
   'server/',

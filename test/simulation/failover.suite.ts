@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 import { replace } from '../model/replace.js';
+import { bySize } from '../size.js';
 import type { ClusterMember, ClusterTwist } from './engine/cluster.js';
 import { playCluster, type Stage } from './engine/cluster-script.js';
 import { fairWeather } from './faults/network.js';
@@ -17,7 +18,7 @@ interface Play {
 
 function script(name: string, { voters, twist }: Play, play: (stage: Stage, leader: ClusterMember) => Promise<void>) {
   test(name, async () => {
-    for (const seed of [1, 2, 3, 4, 5]) {
+    for (const seed of bySize([1, 2], [1, 2, 3, 4, 5])) {
       const run = async (stage: Stage): Promise<void> => {
         const leader = await stage.leader(stage.cluster.members);
         await stage.level(stage.cluster.members);

@@ -1,10 +1,11 @@
 /** Bare raft machines in virtual time, under faults from a few fixed seeds. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { bySize } from '../size.js';
 import { playFigureEight } from './variants/figure-eight.js';
 import { runRaft } from './engine/raft-run.js';
 
-const seeds = Array.from({ length: 16 }, (_, i) => i + 1);
+const seeds = Array.from({ length: bySize(8, 16) }, (_, i) => i + 1);
 
 test('bare raft clusters keep what they promise under faults, and make progress afterwards', async () => {
   let committed = 0;

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { bySize } from '../../size.js';
 import { fileSystemNames, type FileSystem, obstacleTo } from './loop-disk.js';
 
 const main = fileURLToPath(new URL('main.js', import.meta.url));
@@ -26,35 +27,37 @@ async function assertPasses(...words: string[]): Promise<void> {
   assert(/: [1-9]\d* passed, 0 failed, 0 missed/.test(output), output);
 }
 
+/** The small size takes every second row. */
+const rows = (...all: string[]): string[] => all.filter((_, index) => index % bySize(2, 1) === 0);
+
+const failedCalls = rows(
+  'start read store/*/*.log EIO once',
+  'start read store/*/MANIFEST-* EIO lasting',
+  'start write store/*/trial/*.sst ENOSPC lasting',
+  'start rename identity.json EIO once',
+  'work sync log/* EIO once',
+  'work sync log/* block',
+  'work sync store/*/*.log EIO once',
+  'work write store/*/*.sst EIO lasting',
+  'replica read store/*/*.log EIO once',
+  'restore sync store/*/*.log EIO once',
+);
 test('a failed call loses no key, and leaves no node hanging', { skip: withoutShim }, () =>
-  assertPasses(
-    'calls',
-    'start read store/*/*.log EIO once',
-    'start read store/*/MANIFEST-* EIO lasting',
-    'start write store/*/trial/*.sst ENOSPC lasting',
-    'start rename identity.json EIO once',
-    'work sync log/* EIO once',
-    'work sync log/* block',
-    'work sync store/*/*.log EIO once',
-    'work write store/*/*.sst EIO lasting',
-    'replica read store/*/*.log EIO once',
-    'restore sync store/*/*.log EIO once',
-  ),
+  assertPasses('calls', ...failedCalls),
 );
 
-test('a damaged file loses no key', { skip: withoutShim }, () =>
-  assertPasses(
-    'damage',
-    'alone killed store/*/CURRENT missing',
-    'alone killed store/*/*.log bit-in-middle',
-    'cluster killed store/*/*.sst missing',
-    'cluster killed log/* zeros-at-end',
-    'cluster unflushed log/* bit-at-end',
-  ),
+const damagedFiles = rows(
+  'alone killed store/*/CURRENT missing',
+  'alone killed store/*/*.log bit-in-middle',
+  'cluster killed store/*/*.sst missing',
+  'cluster killed log/* zeros-at-end',
+  'cluster unflushed log/* bit-at-end',
 );
+test('a damaged file loses no key', { skip: withoutShim }, () => assertPasses('damage', ...damagedFiles));
 
+const delicateMoments = rows('checkpoint alone torn', 'second-cut alone journal', 'up plain', 'init plain');
 test('a power cut at a delicate moment needs no person', { skip: withoutDisk('ext4') }, () =>
-  assertPasses('power', '--fs=ext4', 'checkpoint alone torn', 'second-cut alone journal', 'up plain', 'init plain'),
+  assertPasses('power', '--fs=ext4', ...delicateMoments),
 );
 
 for (const fileSystem of fileSystemNames) {
