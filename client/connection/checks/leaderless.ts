@@ -51,7 +51,7 @@ export class LeaderLossCheck {
   run(now_ms: number): void {
     const { queues, clock } = this.#parts;
     if (this.#next_ms > now_ms) return;
-    if (![...queues.values()].some((queue) => waitsForLeader(queue, now_ms) || this.#isUnexplained(queue))) return;
+    if (![...queues.values()].some((queue) => waitsForLeader(queue) || this.#isUnexplained(queue))) return;
     this.#next_ms = Infinity;
     const allowNext = (): void => {
       this.#next_ms = Math.min(this.#next_ms, clock.now_ms() + RETRY_MS);
@@ -66,14 +66,14 @@ export class LeaderLossCheck {
   }
 
   async #failCallsIfLeaderless(): Promise<void> {
-    const { members, queues, clock } = this.#parts;
+    const { members, queues } = this.#parts;
     const status = await requestLeaderlessStatus(this.#parts);
     if (status === null) return;
     // This member can still serve requests that need no leader.
     members.noteRunning(status.name);
     for (const queue of queues.values()) {
       if (needsLeader(queue)) queue.noteLeaderless();
-      if (!waitsForLeader(queue, clock.now_ms())) continue;
+      if (!waitsForLeader(queue)) continue;
       for (const call of [...queue.waiting.all])
         if (mayFailEarly(call)) call.fail(outcomeError(call, errorOf('NoLeader')));
     }
@@ -83,9 +83,9 @@ export class LeaderLossCheck {
 
 const mayFailEarly = (call: Call): boolean => !call.settled && !call.awaitsOutcome;
 
-/** Whether the queue's calls wait for a leader, and the NATS server says that there is none. A trial may find one. */
-const waitsForLeader = (queue: SendQueue, now_ms: number): boolean =>
-  queue.backoff.isUnserved && !queue.awaitsTrial(now_ms) && queue.waiting.all.some(mayFailEarly) && needsLeader(queue);
+/** Whether the queue's calls wait for a leader, and the NATS server says that there is none. */
+const waitsForLeader = (queue: SendQueue): boolean =>
+  queue.backoff.isUnserved && queue.waiting.all.some(mayFailEarly) && needsLeader(queue);
 
 const needsLeader = ({ destination }: SendQueue): boolean =>
   destination.type === 'leader' || (destination.type === 'single' && destination.member === undefined);

@@ -47,6 +47,11 @@ export class Backoff {
     this.#failures++;
   }
 
+  /** Holds the queue back while a trial batch shows whether the destination is available again. */
+  awaitTrial(now_ms: number): void {
+    this.#end_ms = now_ms + UNSERVED_WAIT_MAX_MS;
+  }
+
   /** Called on a successful response. */
   reset(): void {
     this.#failures = 0;

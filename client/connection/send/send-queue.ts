@@ -19,9 +19,6 @@ const LARGE_CALLS = 128;
 const SLOW_FACTOR = 3;
 const SLOW_MIN_MS = 10;
 const SLOW_MAX_MS = 100;
-/** After "no responders", a message is a *trial*. The queue waits for its outcome only briefly, as it may be lost. */
-const TRIAL_MIN_MS = 30;
-const TRIAL_MAX_MS = 300;
 /** A round trip counts as at most twice the mean plus this, so that one stalled response delays resends little. */
 const SAMPLE_EXCESS_MS = { first: 250, later: 25 };
 
@@ -98,8 +95,6 @@ export class SendQueue {
   readonly roundTrip: RoundTrip;
   /** Attempts without any response yet. Empty for unbatched calls, which gain nothing by waiting. */
   #awaited: readonly Sent[] = [];
-  /** The newest attempt, if it is a trial. */
-  #trial: Sent | undefined;
   #silence: 'none' | 'unexplained' | 'leaderless' = 'none';
 
   /* ---- written by send.ts ---- */
@@ -123,6 +118,7 @@ export class SendQueue {
 
   /** When the next message may be sent without waiting for a response. Infinity unless the destination is far. */
   get overlap_ms(): number {
+    if (this.#awaitsResend) return Infinity;
     return (this.#awaited.at(-1)?.sent_ms ?? 0) + this.roundTrip.batch_gap_ms;
   }
 
@@ -147,17 +143,9 @@ export class SendQueue {
     if (this.#silence === 'unexplained') this.#silence = 'leaderless';
   }
 
-  /** Calls wait, and neither a pause nor a trial holds them back. */
+  /** Calls wait, and the queue is not backing off. */
   isDue(now_ms: number): boolean {
-    return this.waiting.size > 0 && this.backoff.isOver(now_ms) && !this.awaitsTrial(now_ms);
-  }
-
-  /** A trial may get "no responders" just before a member subscribes. A message behind it would then overtake it. */
-  awaitsTrial(now_ms: number): boolean {
-    if (this.#trial?.isAwaited !== true) return false;
-    // Only the leader's queue has writes to keep in order, and so allows for the distance.
-    const round_trip_ms = this.destination.type === 'leader' ? this.roundTrip.timeout_ms : 0;
-    return now_ms - this.#trial.sent_ms < Math.min(TRIAL_MAX_MS, Math.max(TRIAL_MIN_MS, round_trip_ms));
+    return this.waiting.size > 0 && this.backoff.isOver(now_ms);
   }
 
   /** The next message need not wait for attempts that have ended, or that take much longer than usual. */
@@ -171,12 +159,17 @@ export class SendQueue {
   get maySend(): boolean {
     const [first, second] = this.#awaited;
     if (first === undefined) return true;
-    if (second !== undefined) return false;
+    if (second !== undefined || this.#awaitsResend) return false;
     return this.waiting.size >= LARGE_CALLS || first.calls.length + this.waiting.size <= SMALL_CALLS;
   }
 
+  /** Resent writes may get "no responders" again, just before a leader subscribes. The next message would pass them. */
+  get #awaitsResend(): boolean {
+    if (this.destination.type !== 'leader' || !this.backoff.isUnserved) return false;
+    return this.#awaited.some(({ calls }) => calls.some((call) => call.attempts > 1));
+  }
+
   noteSent(attempt: Sent): void {
-    this.#trial = this.backoff.isUnserved ? attempt : undefined;
     if (this.destination.type !== 'single') this.#awaited = [...this.#awaited, attempt];
   }
 

@@ -126,6 +126,7 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
     batch.push(call);
     bytes += call.bytes;
   }
+  if (isTrialFull) queue.backoff.awaitTrial(now_ms);
   if (batch.length > 0) sendBatch(state, queue, batch, now_ms);
 }
 

@@ -185,11 +185,10 @@ test('a write waits while an earlier one is resent after "no responders", so tha
   first?.fail('noResponders');
   await turn();
   await clock.pass(10);
-  const [trial] = await sent();
+  const [resend] = await sent();
   const later = client.kv.put('k', 'later');
-  await clock.pass(20);
   assert.deepEqual(await sent(), []);
-  trial?.fail('noResponders');
+  resend?.fail('noResponders');
   await turn();
   await clock.pass(10);
   const [both] = await sent();
@@ -199,7 +198,7 @@ test('a write waits while an earlier one is resent after "no responders", so tha
   await Promise.all([earlier, later]);
 });
 
-test('a lost resend after "no responders" holds later calls only briefly, however slow the old leader was', async () => {
+test('a lost resend after "no responders" holds later calls only briefly, even after a slow leader', async () => {
   const { client, sent, clock } = await benchOf();
   for (let count = 0; count < 20; count++) {
     const slow = client.kv.put('k', 'slow');
@@ -213,16 +212,16 @@ test('a lost resend after "no responders" holds later calls only briefly, howeve
   first?.fail('noResponders');
   await turn();
   await clock.pass(10);
-  const [trial] = await sent();
+  const [resend] = await sent();
   const later = client.kv.put('k', 'v');
-  await clock.pass(320);
+  await clock.pass(120);
   const [next] = await sent();
   assert.equal(next?.requests[0]?.request.op, 'kv.put');
-  for (const message of [next, trial]) message?.answerAll();
+  for (const message of [next, resend]) message?.answerAll();
   await Promise.all([earlier, later]);
 });
 
-test('after an outage, a call that waits behind the first one does not fail on the report of a cut-off member', async () => {
+test('after an outage, the second call does not fail on the report of a cut-off member', async () => {
   const { client, link, sent, clock } = await benchOf();
   link.leaderless = true;
   link.onSent = (message) => message.fail('noResponders');
@@ -232,11 +231,11 @@ test('after an outage, a call that waits behind the first one does not fail on t
   await sent();
   link.onSent = undefined;
   const earlier = client.kv.get('k');
-  const [trial] = await sent();
+  const [first] = await sent();
   const later = client.kv.get('k');
   await clock.pass(20);
   link.onSent = (message) => message.answerAll();
-  trial?.answerAll();
+  for (const message of [first, ...(await sent())]) message?.answerAll();
   await Promise.all([earlier, later]);
 });
 
