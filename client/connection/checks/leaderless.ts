@@ -72,8 +72,10 @@ export class LeaderLossCheck {
     // This member can still serve requests that need no leader.
     members.noteRunning(status.name);
     for (const queue of queues.values()) {
+      // Calls that waited behind a resend get their own attempt first.
+      const { awaitsResend } = queue;
       if (needsLeader(queue)) queue.noteLeaderless();
-      if (!waitsForLeader(queue)) continue;
+      if (awaitsResend || !waitsForLeader(queue)) continue;
       for (const call of [...queue.waiting.all])
         if (mayFailEarly(call)) call.fail(outcomeError(call, errorOf('NoLeader')));
     }

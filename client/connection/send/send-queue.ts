@@ -96,6 +96,8 @@ export class SendQueue {
   /** Attempts without any response yet. Empty for unbatched calls, which gain nothing by waiting. */
   #awaited: readonly Sent[] = [];
   #silence: 'none' | 'unexplained' | 'leaderless' = 'none';
+  /** Since the last response, a member has reported that there is no leader. */
+  #hasLeaderlessReport = false;
 
   /* ---- written by send.ts ---- */
 
@@ -118,7 +120,7 @@ export class SendQueue {
 
   /** When the next message may be sent without waiting for a response. Infinity unless the destination is far. */
   get overlap_ms(): number {
-    if (this.#awaitsResend) return Infinity;
+    if (this.awaitsResend) return Infinity;
     return (this.#awaited.at(-1)?.sent_ms ?? 0) + this.roundTrip.batch_gap_ms;
   }
 
@@ -140,6 +142,7 @@ export class SendQueue {
   }
 
   noteLeaderless(): void {
+    this.#hasLeaderlessReport = true;
     if (this.#silence === 'unexplained') this.#silence = 'leaderless';
   }
 
@@ -159,13 +162,16 @@ export class SendQueue {
   get maySend(): boolean {
     const [first, second] = this.#awaited;
     if (first === undefined) return true;
-    if (second !== undefined || this.#awaitsResend) return false;
+    if (second !== undefined || this.awaitsResend) return false;
     return this.waiting.size >= LARGE_CALLS || first.calls.length + this.waiting.size <= SMALL_CALLS;
   }
 
-  /** Resent writes may get "no responders" again, just before a leader subscribes. The next message would pass them. */
-  get #awaitsResend(): boolean {
-    if (this.destination.type !== 'leader' || !this.backoff.isUnserved) return false;
+  /**
+   * Resent writes may get "no responders" again, just before a leader subscribes. The next message would pass them.
+   * After a leaderless report no call is held back, because the next report would fail it untried.
+   */
+  get awaitsResend(): boolean {
+    if (this.destination.type !== 'leader' || !this.backoff.isUnserved || this.#hasLeaderlessReport) return false;
     return this.#awaited.some(({ calls }) => calls.some((call) => call.attempts > 1));
   }
 
@@ -175,6 +181,7 @@ export class SendQueue {
 
   noteRoundTrip(elapsed_ms: number): void {
     this.#silence = 'none';
+    this.#hasLeaderlessReport = false;
     const { mean_ms } = this.roundTrip;
     const excess_ms = SAMPLE_EXCESS_MS[mean_ms === 0 ? 'first' : 'later'];
     this.roundTrip.add(Math.min(elapsed_ms, 2 * mean_ms + excess_ms));

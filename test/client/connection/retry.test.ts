@@ -221,6 +221,31 @@ test('a lost resend after "no responders" holds later calls only briefly, even a
   await Promise.all([earlier, later]);
 });
 
+test('a call that waits behind a resend does not fail on a report from before the leader came back', async () => {
+  const { client, link, sent, clock } = await benchOf();
+  let deliverReport = (): void => undefined;
+  const delivered = new Promise<void>((resolve) => (deliverReport = resolve));
+  const { request } = link;
+  link.leaderless = true;
+  link.request = (subject, ...rest) => {
+    const response = request(subject, ...rest);
+    return subject.endsWith('.leaderless') ? delivered.then(() => response) : response;
+  };
+  const earlier = client.kv.put('k', 'earlier');
+  const [first] = await sent();
+  first?.fail('noResponders');
+  await turn();
+  await clock.pass(10);
+  const [resend] = await sent();
+  const later = client.kv.put('k', 'later');
+  await turn();
+  deliverReport();
+  await turn();
+  link.onSent = (message) => message.answerAll();
+  resend?.answerAll();
+  await Promise.all([earlier, later]);
+});
+
 test('after an outage, the second call does not fail on the report of a cut-off member', async () => {
   const { client, link, sent, clock } = await benchOf();
   link.leaderless = true;
