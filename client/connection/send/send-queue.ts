@@ -172,7 +172,7 @@ export class SendQueue {
    */
   get awaitsResend(): boolean {
     if (this.destination.type !== 'leader' || !this.backoff.isUnserved || this.#hasLeaderlessReport) return false;
-    return this.#awaited.some(({ calls }) => calls.some((call) => call.attempts > 1));
+    return this.#awaited.some(({ calls, isAwaited }) => isAwaited && calls.some((call) => call.attempts > 1));
   }
 
   noteSent(attempt: Sent): void {
