@@ -225,7 +225,7 @@ test('a call that waits behind a resend does not fail on a report from before th
   const { client, link, sent, clock } = await benchOf();
   let deliverReport = (): void => undefined;
   const delivered = new Promise<void>((resolve) => (deliverReport = resolve));
-  const { request } = link;
+  const request = link.request.bind(link);
   link.leaderless = true;
   link.request = (subject, ...rest) => {
     const response = request(subject, ...rest);
