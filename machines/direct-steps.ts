@@ -36,7 +36,7 @@ export function withDirectSteps(chart: Chart, isInspected: () => boolean): Chart
     if (snapshot.status !== 'active' || isInspected()) return chart.transition(snapshot, event, scope);
     // XState makes a new list of active states whenever they change. Until then, snapshots differ in context only.
     if (entered?.snapshot._nodes !== snapshot._nodes) entered = { snapshot, choices: choicesIn(chart, snapshot) };
-    // Always copy the first snapshot: V8 is fast at copying the same object, and slow at copying copies.
+    // Each result is a copy of the snapshot that entered this state, because V8 is slow at copying copies.
     const { snapshot: first, choices } = entered;
     const effects: Effect[] = [];
     const context = run(choices, snapshot.context, event, effects);
@@ -85,7 +85,7 @@ const unguarded: Guard = () => true;
 
 function choiceOf({ implementations }: Chart, { guard, target, actions }: AnyTransitionDefinition): Choice {
   const check: unknown = typeof guard === 'string' ? implementations.guards[guard] : (guard ?? unguarded);
-  // XState's combinators, such as `and`, cannot be called.
+  // XState's combinators, such as `and`, have a property `check`. They cannot be called, so XState takes the step.
   if (typeof check !== 'function' || 'check' in check) return { guard: unguarded, handlers: null };
   const handlers = actions.map((name) =>
     typeof name === 'string' ? handlerOf(implementations.actions[name]) : undefined,

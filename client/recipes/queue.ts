@@ -1,4 +1,10 @@
-/** Queues in etcd's key schemes: each item is taken once, by one of many consumers. */
+/**
+ * Queues in etcd's key schemes: each item is taken once, by one of many consumers.
+ *
+ * Consumers race for the items. An attempt is *lost* if others have taken all its items. The next attempt then names
+ * several items, its *candidates*, and their number is its *width*. After many losses, a consumer *hesitates*: it
+ * pauses before it tries. contention.ts explains why.
+ */
 import { badRequest } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
 import { optionsOf } from '../arguments/options.js';
@@ -229,7 +235,7 @@ class Consumer {
     }
   }
 
-  /** Waits until there are items, and other consumers have left some of them while this consumer hesitated. */
+  /** Waits until there are items. After hesitating, it reads again, and may hesitate anew if all of them are gone. */
   async #candidates(): Promise<readonly KeyValue[]> {
     const { client, keys, signal } = this;
     const clock = clockOf(client);
@@ -326,7 +332,7 @@ async function putNext(client: Client, prefix: string, value: Bytes, options?: C
 
 function numberChoice(prefix: string, number: number, value: Bytes, readRevision: number): Choice {
   const key = `${prefix}/${String(number).padStart(16, '0')}`;
-  // The colon follows the digits in ASCII.
+  // The colon follows the digits in ASCII, so the range covers this number and all higher numbers.
   const isLast = compare
     .modRevision(key)
     .less(readRevision + 1)

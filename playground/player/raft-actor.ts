@@ -1,4 +1,4 @@
-/** Runs raft charts and passes on their effects. Each chart is provided once, since that is slow. */
+/** Runs Raft charts, and passes their effects to a listener. */
 import { createActor, StateMachine, type Actor, type SnapshotFrom } from 'xstate';
 import type { Effect } from '../../common/raft-types.js';
 import { guardName, raftCauses } from '../../machines/chart-labels.js';
@@ -9,12 +9,14 @@ export type RaftMachine = typeof raftChart;
 export type RaftSnapshot = SnapshotFrom<RaftMachine>;
 
 const listeners = new WeakMap<object, (effect: Effect) => void>();
+/** The action through which a chart emits its effects. */
 const ready = ({ self }: { self: object }, { effects }: { readonly effects: readonly Effect[] }): void => {
   for (const effect of effects) listeners.get(self)?.(effect);
 };
+/** Each chart's copy with our `ready` action. It is cached, because `machine.provide` is slow. */
 const provided = new WeakMap<RaftMachine, RaftMachine>();
 
-/** Builds a changed chart ready to be played, since providing would build it a second time. */
+/** Builds a chart from a changed config. It has our `ready` action already, so it is cached as its own copy. */
 export function machineOf(config: object, moreActions: Record<string, () => void> = {}): RaftMachine {
   const { implementations } = raftChart;
   const actions = { ...implementations.actions, ...moreActions, ready };
@@ -60,7 +62,7 @@ export interface RoleChange {
   readonly label: string;
 }
 
-/** Inspecting slows a chart down, so only sessions do it. */
+/** Reports each change of role. It uses XState's inspection, which slows the chart down. */
 export function onRoleChange(actor: Actor<RaftMachine>, listener: (change: RoleChange) => void): void {
   actor.system.inspect((inspected) => {
     if (inspected.type !== '@xstate.microstep') return;
@@ -69,7 +71,7 @@ export function onRoleChange(actor: Actor<RaftMachine>, listener: (change: RoleC
       const to = target?.[0]?.path[0];
       if (from === undefined || to === undefined || from === to) continue;
       const cause = guardName(guard) || inspected.event.type;
-      const [label = cause] = Object.entries(raftCauses).find(([, names]) => names.includes(cause)) ?? [];
+      const label = Object.entries(raftCauses).find(([, names]) => names.includes(cause))?.[0] ?? cause;
       listener({ from, to, label });
     }
   });

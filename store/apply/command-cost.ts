@@ -45,6 +45,7 @@ class Estimate {
   #memory_bytes = 0;
   /** The keys that earlier operations delete. Later ranges still have to visit them. */
   #deleted = 0;
+  /** The number of puts with `ignore_value`. Each of them loads the key's old value. */
   #kept_values = 0;
   #deletesRange = false;
   /** The largest of the leases to which the command attaches keys. */
@@ -90,18 +91,22 @@ class Estimate {
 
   /** Returns the number of keys that the range finds. `held` is the number of copies of each key in memory. */
   #addRange(range: KeyRange, rows_max: number, held: number): number {
+    // A single key costs too little to count. Beyond the limit, the command is rejected anyway.
     if (range.range_end.length === 0 || this.#work > limits.write_keys_max) return 0;
     const { from, to } = keyRange(range.key, range.range_end);
     const { keys, alive, bytes } = this.state.index.measure(from, to);
     const puts = this.#putsIn(range);
     const rows = Math.min(alive + puts, rows_max);
-    const visited = Math.min(keys, rows + keys - alive + this.#deleted) + puts;
+    // A scan passes the rows that it returns and, at worst, every deleted key of the range.
+    const dead = keys - alive + this.#deleted;
+    const visited = Math.min(keys, rows + dead) + puts;
     const key_bytes = keys === 0 ? 0 : bytes / keys;
     this.#work += RANGE_WORK + visited * (1 + workOfBytes(key_bytes));
     this.#memory_bytes += held * rows * (limits.key_memory_bytes + key_bytes);
     return rows;
   }
 
+  /** How many of the transaction's own puts fall into this range. */
   #putsIn({ key, range_end }: KeyRange): number {
     this.#puts ??= this.txn === null ? [] : sortedPutKeys(this.txn);
     const puts = this.#puts;

@@ -48,8 +48,9 @@ const WAITING: readonly Endpoint[] = declarations.filter(({ blocks }) => blocks)
 const PER_MEMBER: readonly Endpoint[] = ['maintenance.status', 'maintenance.hashkv', 'maintenance.defragment'];
 
 const NAMES = Object.keys(descriptions) as Endpoint[];
-const variantNamed = (name: Endpoint) => loopOperations.find((each) => each.name === name)?.variantOf;
-const endpointOf = (name: Endpoint): Endpoint => (variantNamed(name)?.name ?? name) as Endpoint;
+/** A *variant* has no subject of its own. It is sent to its base operation, with a field that selects it. */
+const baseOf = (name: Endpoint) => loopOperations.find((each) => each.name === name)?.variantOf;
+const endpointOf = (name: Endpoint): Endpoint => (baseOf(name)?.name ?? name) as Endpoint;
 const groupOf = (name: string): string => name.replace(/\..*/, '');
 
 /** The question is empty, or names an operation or a group such as `lease`. An unknown name gets an error. */
@@ -63,7 +64,7 @@ export function helpText(self: Self, question: Uint8Array): string | QuorateErro
   return unknownOperation(self.cluster_name, asked) ?? overview(self);
 }
 
-/** Also takes a whole subject, a name in quotes, and a name as service discovery writes it. */
+/** Also takes a whole subject, a name in quotes, and a name as service discovery writes it. `{}` counts as empty. */
 function nameIn({ cluster_name }: Self, question: Uint8Array): string {
   const text = toText(question.subarray(0, QUESTION_BYTES_MAX)) ?? '';
   const word = text.trim().replace(/^"(.*)"$|^\{\}$/, '$1');
@@ -92,8 +93,8 @@ const moreHelp = ({ cluster_name }: Self, name: Endpoint): string =>
 /** A variant is listed under the subject that takes it. */
 function summaries(names: readonly Endpoint[]): readonly string[] {
   const label = (name: Endpoint): string => {
-    const variant = variantNamed(name);
-    return variant === undefined ? name : `${variant.name} with ${variant.selectedBy[0]}`;
+    const base = baseOf(name);
+    return base === undefined ? name : `${base.name} with ${base.selectedBy[0]}`;
   };
   return columns(names.map((name) => [label(name), descriptions[name].summary]));
 }
@@ -106,7 +107,7 @@ function operationHelp(self: Self, name: Endpoint): string {
 
 function sections(self: Self, name: Endpoint): readonly string[] {
   const { summary, request, response } = descriptions[name];
-  const selector = variantNamed(name)?.selectedBy[0];
+  const selector = baseOf(name)?.selectedBy[0];
   const requestRows = fieldRows(described(requestProperties(name), request), '  ');
   const responseRows = Object.entries(response).map(([field, phrase]) => [`  ${field}`, phraseText(phrase)]);
   return [

@@ -1,8 +1,10 @@
 /**
- * Keeps the watchers of an etcd client alive when it reconnects to a member that has no memory for them. Such a client
- * gives up a rejected watcher, so the create request is held and retried. Clients match responses by their order, and
- * resume one watcher at a time, so only the stream's latest create request is held. Another member may have
- * memory, so if the retries fail, a client that is known to resume at its next endpoint loses its stream.
+ * After a reconnect, an etcd client creates its watchers again, and drops any watcher that is rejected. So if this
+ * member is short of memory for watchers, it holds the create request and retries it. Only a stream's latest request
+ * is held, because clients resume one watcher at a time, and match responses by their order.
+ *
+ * Another member may have enough memory. So if the retries fail, the stream of a Go or Node.js client is ended, which
+ * makes that client try its next endpoint. Other clients' requests are retried without limit.
  */
 import { NO_MEMORY_FOR_WATCHER, QuorateError } from '../../common/api/errors.js';
 import { readOrigin } from '../../common/api/origin.js';
@@ -21,7 +23,8 @@ interface CreateRequest {
 }
 
 export class Resumption {
-  #isFinished: boolean;
+  #hasResumedAll: boolean;
+  /** The time of the last activity. Before the first activity, no pause is counted. */
   #active_ms = Infinity;
   /** The latest create request, if it may resume a watcher of an earlier stream. */
   #latest: CreateRequest | undefined;
@@ -35,12 +38,12 @@ export class Resumption {
     const agent = readOrigin(streaming.connection.origin ?? '').name;
     this.#retriesLeft = /grpc-(go|node)/.test(agent) ? RETRIES_BEFORE_MOVE : Infinity;
     // [safety] Python's etcd3 never resumes. After a timeout, it would take the late response for its next watcher's.
-    this.#isFinished = agent.startsWith('grpc-python');
+    this.#hasResumedAll = agent.startsWith('grpc-python');
   }
 
   noteRequest(start_revision: number, request: CreateRequest): void {
-    if (this.clock.now_ms() - this.#active_ms > FINISHED_MS) this.#isFinished = true;
-    if (start_revision > 0 && !this.#isFinished) this.#latest = request;
+    if (this.clock.now_ms() - this.#active_ms > FINISHED_MS) this.#hasResumedAll = true;
+    if (start_revision > 0 && !this.#hasResumedAll) this.#latest = request;
   }
 
   noteActivity(): void {
@@ -51,6 +54,7 @@ export class Resumption {
     return this.#latest?.id === id;
   }
 
+  /** Retries the latest request after a pause, or ends the stream if no retries are left. */
   hold(): void {
     if (this.#retriesLeft === 0) return this.streaming.end(new QuorateError('Unavailable', NO_MEMORY_FOR_WATCHER));
     this.#retriesLeft--;

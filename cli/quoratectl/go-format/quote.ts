@@ -14,6 +14,7 @@ const short: Readonly<Record<string, number>> = {
   '"': 0x22,
 };
 const shortOf = new Map(Object.entries(short).map(([character, code]) => [code, `\\${character}`]));
+// Go does not escape a single quote inside double quotes.
 shortOf.delete(0x27);
 
 /** Go prints these unescaped: the Unicode categories L, M, N, P and S, and the ASCII space. */
@@ -86,7 +87,10 @@ function unescape(inner: string): Uint8Array | undefined {
     else if (character !== undefined) bytes.push(short[character] ?? 0);
     else if (octal !== undefined && Number.parseInt(octal, 8) < 256) bytes.push(Number.parseInt(octal, 8));
     else {
-      const code = Number.parseInt(unicode ?? long ?? 'x', 16);
+      const digits = unicode ?? long;
+      // An unknown escape, or an octal number above 255.
+      if (digits === undefined) return undefined;
+      const code = Number.parseInt(digits, 16);
       const scalar = code <= 0x10ffff && (code < 0xd800 || code > 0xdfff);
       if (!scalar) return undefined;
       bytes.push(...fromText(String.fromCodePoint(code)));

@@ -48,14 +48,14 @@ export class OneResponseCheck {
   /** Handles an attempt whose second response will never arrive. */
   #resendOrFail(attempt: Attempt): void {
     attempt.noteLaterResponsesLost();
-    // The attempt was sent before the limit was known. Now each call gets a message, and asks for a single response.
+    // If it was sent before the limit was known, resend it. Each call then goes alone, and asks for a single response.
     if (!attempt.requestsOneResponse) return resendAttempt(this.#state, attempt);
     const [call] = attempt.calls;
     // Only a response in chunks can never get through. Any other open call is resent when it is overdue.
     if (call === undefined || !attempt.hasChunkedResponse) return;
     const error = oneResponseError('a response above the maximum message size');
     call.noteError(error);
-    // [safety] A write has been applied. Its next attempt gets the short response that the cluster has kept.
+    // [safety] This write was applied, so it must not fail. A resend gets the short response that the cluster has kept.
     if (call.write) resendAttempt(this.#state, attempt);
     else call.fail(error);
   }

@@ -45,6 +45,7 @@ export function useLive(): Live {
   return live;
 }
 
+/** The reads that `useRead` has in flight, except retries. The next poll waits for them. */
 const refreshes = new Set<Promise<unknown>>();
 let isPollDue = false;
 let polls = 0;
@@ -54,7 +55,7 @@ export function pollNow(): void {
   isPollDue = true;
 }
 
-/** A hidden tab draws no frames, so it does not poll. */
+/** Waits for `for_ms`, or until `isOver`. It waits on animation frames, so a hidden tab stops polling. */
 export async function rest(for_ms: number, isOver = () => isPollDue): Promise<void> {
   const until_ms = performance.now() + for_ms;
   while (!isOver() && performance.now() < until_ms) await new Promise(requestAnimationFrame);
@@ -104,6 +105,7 @@ export function useRead<Name extends CallName>(name: Name, request: RequestOf<Na
   const [reading, setReading] = useState<Reading<ResultOf<Name> & { readonly request: RequestOf<Name> }>>({});
   const last = useRef({ wanted: '', polls: 0, isBusy: false });
   const wanted = JSON.stringify([request, version, live.clusterId]);
+  // This runs after every render: a finished read causes a render, which starts the next read if one is wanted.
   useEffect(() => {
     const { failure } = reading;
     const isRetry = failure !== undefined && !lastingCodes.includes(failure.code) && last.current.polls !== live.polls;

@@ -18,7 +18,10 @@ export interface Row extends Pick<Incident, 'at_ms' | 'text' | 'isWarning' | 'is
 const isInspection = ({ code }: PastEvent): boolean => code === 'first-inspection';
 const isHealthCheck = ({ code, fields }: PastEvent): boolean => code === 'slow-request' && fields?.['op'] === 'probe';
 
-/** Leaves out the start of an inspection. A stall that follows it, and a slow health check, are no warnings. */
+/**
+ * Hides the inspector's own effects. The start of an inspection is left out. A stall just after that start, and a slow
+ * health check, are listed without a warning.
+ */
 function withoutOwnLines(incidents: readonly Incident[]): readonly Incident[] {
   const starts = incidents.flatMap(({ events }) => events.filter(isInspection));
   const isOwnStall = ({ code, member, at_ms }: PastEvent): boolean =>
@@ -32,7 +35,10 @@ function withoutOwnLines(incidents: readonly Incident[]): readonly Incident[] {
   });
 }
 
-/** A member's own line about a kill or stop drill is missing until it has restarted, so the page's line counts. */
+/**
+ * Whether this page saw a drill kill or stop each faulty member when the row began. The member's own log shows the
+ * drill only after its restart.
+ */
 function isSeenDrill({ at_ms, lines, faulty = [] }: Pick<Row, 'at_ms' | 'lines'> & Pick<Incident, 'faulty'>): boolean {
   const drills = lines.filter(({ drill }) => drill === 'kill' || drill === 'stop');
   const ended = drills.filter((line) => Math.abs(line.at_ms - at_ms) < near_ms).map(({ member }) => member);
@@ -54,30 +60,41 @@ export function rowsOf(incidents: readonly Incident[], seen: readonly LoggedEven
     const isNear = ({ at_ms }: { readonly at_ms: number }): boolean => Math.abs(at_ms - entry.at_ms) < near_ms;
     const row = disruptions.findLast((each) => isNear(each) || each.events.some(isNear));
     const text = `${entry.member} ${entry.text}.`;
-    if (row !== undefined && entry.kind === undefined) row.lines.push(entry);
     // A member's first role is not an event. It is listed only without incidents, so that a recording has a start.
-    else if (entry.kind !== 'state' || incidents.length === 0)
+    const isListed = entry.kind !== 'state' || incidents.length === 0;
+    if (row !== undefined && entry.kind === undefined) row.lines.push(entry);
+    else if (isListed)
       alone.push({ ...plain_row, at_ms: entry.at_ms, text, isDrill: entry.drill !== undefined, lines: [entry] });
   }
-  const counts = new Map<string, number>();
-  return [...rows, ...alone]
-    .sort((a, b) => a.at_ms - b.at_ms)
-    .map((row) => {
-      const lines = row.lines.toSorted((a, b) => a.at_ms - b.at_ms);
-      const first = lines.find(({ code }) => code !== undefined) ?? lines[0];
-      const name = `${first?.member} ${Math.round((first?.at_ms ?? 0) + (first?.clock_offset_ms ?? 0))}`;
-      counts.set(name, (counts.get(name) ?? 0) + 1);
-      const isDrill = row.isDrill || isSeenDrill(row);
-      return { ...row, lines, isDrill, isWarning: row.isWarning && !isDrill, id: `${name} ${counts.get(name)}` };
-    })
-    .reverse();
+  const oldestFirst = [...rows, ...alone].sort((a, b) => a.at_ms - b.at_ms);
+  return withIds(oldestFirst.map(withSeenDrill)).reverse();
 }
 
-/** The events with their keys arrive after the diagnosis. Until then, its newer events are shown without keys. */
+function withSeenDrill(row: Omit<Row, 'id'>): Omit<Row, 'id'> {
+  const isDrill = row.isDrill || isSeenDrill(row);
+  return { ...row, isDrill, isWarning: row.isWarning && !isDrill };
+}
+
+/** A row's id is the member and time of its first logged line, by that member's clock. A number resolves ties. */
+function withIds(rows: readonly Omit<Row, 'id'>[]): Row[] {
+  const counts = new Map<string, number>();
+  return rows.map((row) => {
+    const lines = row.lines.toSorted((a, b) => a.at_ms - b.at_ms);
+    const first = lines.find(({ code }) => code !== undefined) ?? lines[0];
+    const name = `${first?.member} ${Math.round((first?.at_ms ?? 0) + (first?.clock_offset_ms ?? 0))}`;
+    counts.set(name, (counts.get(name) ?? 0) + 1);
+    return { ...row, lines, id: `${name} ${counts.get(name)}` };
+  });
+}
+
+/**
+ * Appends the redacted events, which lack the names of keys, if they are newer than their member's last full event.
+ * The full events arrive later than the diagnosis with the redacted events.
+ */
 export function withNewer(full: readonly PastEvent[], redacted: readonly PastEvent[]): readonly PastEvent[] {
   const ownTimeOf = ({ at_ms, clock_offset_ms = 0 }: PastEvent): number => at_ms + clock_offset_ms;
   const latest = new Map(full.map((event) => [event.member, ownTimeOf(event)]));
-  // The times are rounded anew in each diagnosis.
+  // Allow 1 ms, because each diagnosis rounds the times anew.
   return [...full, ...redacted.filter((event) => ownTimeOf(event) > (latest.get(event.member) ?? -Infinity) + 1)];
 }
 

@@ -38,7 +38,10 @@ export interface Look {
   readonly server: Server;
   readonly at_ms: number;
   readonly greeting: Greeting | undefined;
-  /** Set if the process was too busy to time the greeting. It is only a hint: a proxy may answer a hang-up. */
+  /**
+   * How long the server took to close the connection after we had hung up. It is measured if this process was too busy
+   * to time the greeting. It is only a hint at the round trip, because a proxy may close sooner.
+   */
   hangUp_ms?: number;
 }
 
@@ -46,6 +49,7 @@ export interface Dial {
   readonly tls: NatsOptions['tls'];
   /** Destroys the sockets. */
   readonly signal: AbortSignal;
+  /** Gets the certificate error if the dial began TLS before any greeting, and now goes on without that guess. */
   readonly guessFailed?: (error: unknown) => void;
 }
 
@@ -180,6 +184,7 @@ export class ServerPool {
 
   async #dialInOrder(dial: Dial): Promise<Reached> {
     const tried: Server[] = [];
+    // Filled when the race ends, so that the later attempts skip the winner's address.
     const raceWinner: string[] = [];
     const greet = (server: Server, signal: AbortSignal, opened?: Opened): Promise<Reached> => {
       tried.push(server);
@@ -222,7 +227,7 @@ export class ServerPool {
         if (reached !== undefined) return reached;
         await delay(GIVEN_AGAIN_MS, undefined, { signal });
       }
-      throw new AggregateError([]);
+      throw withoutReason();
     };
     return [...first.map(attemptAt), (signal) => firstToSucceed(rest.map(attemptAt), signal), givenAgain];
   }
@@ -231,8 +236,8 @@ export class ServerPool {
   async reach(server: Server, { tls, signal, guessFailed }: Dial, opened?: Opened): Promise<Reached> {
     const { host: named } = hostAndPort(server.name);
     // Servers name each other by address, and usually share a certificate for the name by which they were found.
-    const isNameless = !server.isGiven && isIP(named) !== 0 && this.#hostname !== '';
-    const identities: Target['identities'] = isNameless ? [this.#hostname, named] : [named];
+    const isAnnouncedByIp = !server.isGiven && isIP(named) !== 0 && this.#hostname !== '';
+    const identities: Target['identities'] = isAnnouncedByIp ? [this.#hostname, named] : [named];
     const target = { ...hostAndPort(server.address), identities, tls: tls ?? undefined, roundTrip: this.roundTrip };
     const socket = opened ?? (await open(target, signal));
     const shown = (expiries: readonly Expiry[]): void =>
@@ -324,7 +329,7 @@ export class ServerPool {
     if (isSameName && (others.length === 0 || others.some((name) => this.#everAnnounced.includes(name))))
       return reached;
     hangUp(reached.socket);
-    throw new AggregateError([]);
+    throw withoutReason();
   }
 
   #noteGreeting(server: Server, greeting?: Greeting): void {
@@ -353,7 +358,7 @@ export class ServerPool {
     const late = delay(RACE_LOOKUP_MS, [], { ref: false });
     const servers = await this.#resolveAll(this.#sorted(this.#given), (host) => Promise.race([lookUp(host), late]));
     const winner = await race(servers, signal, (loser) => this.#dismiss(loser, dial));
-    if (winner === undefined) throw new AggregateError([]);
+    if (winner === undefined) throw withoutReason();
     this.#raced = servers.length;
     if (signal.aborted) winner.abort();
     signal.addEventListener('abort', winner.abort);
@@ -400,6 +405,9 @@ const firstToSucceed = (attempts: readonly Attempt[], signal: AbortSignal): Prom
 
 const join = ({ host, port }: { host: string; port: number }): string =>
   isIP(host) === 6 ? `[${host}]:${port}` : `${host}:${port}`;
+
+/** Fails an attempt, and leaves it to the other attempts to say why the dial failed. */
+const withoutReason = (): Error => new AggregateError([]);
 
 const reasonsIn = (error: unknown): unknown[] =>
   isAnyError(error) && 'errors' in error ? (error.errors as unknown[]).flatMap(reasonsIn) : [error];
