@@ -4,7 +4,7 @@
  * is held, because clients resume one watcher at a time, and match responses by their order.
  *
  * Another member may have enough memory. So if the retries fail, the stream of a Go or Node.js client is ended, which
- * makes that client try its next endpoint. Other clients' requests are retried without limit.
+ * makes that client try its next endpoint. For a client of unknown behaviour, the retries never end.
  */
 import { NO_MEMORY_FOR_WATCHER, QuorateError } from '../../common/api/errors.js';
 import { readOrigin } from '../../common/api/origin.js';
