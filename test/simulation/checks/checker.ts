@@ -27,7 +27,7 @@ export interface Recorded {
 }
 
 export type Verdict =
-  | { readonly ok: true; readonly order: readonly Recorded[]; readonly final: State }
+  | { readonly ok: true; readonly order: readonly Recorded[] }
   | { readonly ok: false; readonly reason: string; readonly explained: number; readonly stuck: readonly Recorded[] }
   /** The search took too long: neither a pass nor a failure. */
   | { readonly ok: false; readonly reason: 'undecided'; readonly explained: number; readonly stuck: [] };
@@ -93,7 +93,7 @@ export function checkHistory(history: readonly Recorded[], first: State = emptyS
     } while (frame.forced);
     cursor = frame.call.after;
   }
-  return { ok: true, order: stack.map((frame) => frame.call.operation as Recorded), final: state };
+  return { ok: true, order: stack.map((frame) => frame.call.operation as Recorded) };
 }
 
 /**

@@ -329,6 +329,19 @@ const errors: Record<CheckName, readonly (readonly [string, RegExp, Plant])[]> =
 
 /** What a slow machine or a fault causes, and no check may hold against the product. */
 const innocent: Record<string, Plant> = {
+  'a serializable read falls between two deletions that got no answer': (story, { keys }) => {
+    const [b, c] = ['b', 'c'].map((key) => {
+      const revision = story.change([`${keys.prefix}${key}`, key]);
+      story.call({ type: 'put', key, value: key }, { type: 'done', revision });
+      return { key, value: key, create: revision, mod: revision, version: 1 };
+    }) as [typeof FIRST_A, typeof FIRST_A];
+    story.call({ type: 'delete', key: b.key }, null);
+    story.call({ type: 'delete', key: c.key }, null);
+    const revision = story.change([`${keys.prefix}${c.key}`, null]);
+    story.change([`${keys.prefix}${b.key}`, null]);
+    const input = { type: 'readBoth', keys: [b.key, c.key], serializable: true } as const;
+    keys.local.push({ input, output: { type: 'kvs', revision, kvs: [b] } });
+  },
   'doctor finds the cluster down while writes are slow': (_, record) => {
     writeEvery(record, 1_200);
     record.diagnoses.push({ health: 'down', verdict: 'it does not serve', ...SPAN });

@@ -1,6 +1,16 @@
 /** Checks the calls of `callers/keys.ts` against the model of the store. */
 import { checkHistory, type Recorded } from '../../../simulation/checks/checker.js';
-import { type Input, isRead, type Output, sameOutput, type State, step } from '../../../simulation/checks/model.js';
+import {
+  changeKeys,
+  emptyState,
+  type Input,
+  isRead,
+  type KeyChange,
+  type Output,
+  sameOutput,
+  type State,
+  step,
+} from '../../../simulation/checks/model.js';
 import { COUNTER_KEYS } from '../callers/keys.js';
 import type { Change, RoundRecord } from '../record.js';
 
@@ -16,7 +26,7 @@ export function checkLinearizable(record: RoundRecord): string[] {
     ({ input, answered, made }) => answered !== null || (!isRead(input) && made !== null),
   );
   const verdict = checkHistory(relevant.map((call) => numbers.call(call)));
-  if (verdict.ok) wrong.push(...checkLocalReads(record, numbers, verdict.final));
+  if (verdict.ok) wrong.push(...checkLocalReads(record, numbers));
   else {
     wrong.push(...staleReads(history));
     const stuck = verdict.stuck.slice(0, STUCK_CALLS_SHOWN).map(({ id }) => JSON.stringify(history[id]));
@@ -169,10 +179,27 @@ function explainUnanswered(history: readonly Recorded[], changes: readonly Chang
   });
 }
 
+/**
+ * The model's states by revision, from the recorded changes. The order that the search finds would not do: it may
+ * swap two deletions whose calls got no answer.
+ */
+function recordedStates(record: RoundRecord): ReadonlyMap<number, State> {
+  const byRevision = new Map<number, KeyChange[]>();
+  for (const { revision, key, kv } of ownChanges(record)) {
+    byRevision.set(revision, [...(byRevision.get(revision) ?? []), [key, kv?.value ?? null]]);
+  }
+  let state = emptyState;
+  const states = new Map([[state.revision, state]]);
+  for (const changes of byRevision.values()) {
+    state = changeKeys(state, changes);
+    states.set(state.revision, state);
+  }
+  return states;
+}
+
 /** A member or a replica that is behind answers with what once was, never with what never was. */
-function checkLocalReads(record: RoundRecord, numbers: OwnRevisions, final: State): string[] {
-  const states = new Map<number, State>();
-  for (let state: State | null = final; state !== null; state = state.previous) states.set(state.revision, state);
+function checkLocalReads(record: RoundRecord, numbers: OwnRevisions): string[] {
+  const states = recordedStates(record);
   return record.keys.local.flatMap((read) => {
     const output = numbers.output(read.output);
     const state = output.type === 'kvs' ? states.get(output.revision) : undefined;
