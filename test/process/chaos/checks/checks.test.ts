@@ -87,6 +87,16 @@ const errors: Record<CheckName, readonly (readonly [string, RegExp, Plant])[]> =
       },
     ],
     [
+      'a wrong value that a later deletion hides',
+      /has the changes .*"wrong".*"value":"right"/,
+      (story, { keys }) => {
+        const put = story.change([`${keys.prefix}b`, 'wrong']);
+        story.call({ type: 'put', key: 'b', value: 'right' }, { type: 'done', revision: put });
+        const deletion = story.change([`${keys.prefix}b`, null]);
+        story.call({ type: 'delete', key: 'b' }, { type: 'deleted', revision: deletion, count: 1 });
+      },
+    ],
+    [
       'a counter that skips a number',
       /counter\/1 is "2 by c" at version 1/,
       (story, { keys }) => {

@@ -1,4 +1,5 @@
 /** Checks the calls of `callers/keys.ts` against the model of the store. */
+import { isDeepStrictEqual } from 'node:util';
 import { checkHistory, type Recorded } from '../../../simulation/checks/checker.js';
 import {
   changeKeys,
@@ -26,7 +27,7 @@ export function checkLinearizable(record: RoundRecord): string[] {
     ({ input, answered, made }) => answered !== null || (!isRead(input) && made !== null),
   );
   const verdict = checkHistory(relevant.map((call) => numbers.call(call)));
-  if (verdict.ok) wrong.push(...checkLocalReads(record, numbers));
+  if (verdict.ok) wrong.push(...checkRecordedChanges(record), ...checkLocalReads(record, numbers));
   else {
     wrong.push(...staleReads(history));
     const stuck = verdict.stuck.slice(0, STUCK_CALLS_SHOWN).map(({ id }) => JSON.stringify(history[id]));
@@ -179,18 +180,43 @@ function explainUnanswered(history: readonly Recorded[], changes: readonly Chang
   });
 }
 
+function changesByRevision(record: RoundRecord): ReadonlyMap<number, readonly KeyChange[]> {
+  const byRevision = new Map<number, KeyChange[]>();
+  for (const { revision, key, kv } of ownChanges(record)) {
+    byRevision.set(revision, [...(byRevision.get(revision) ?? []), [key, kv?.value ?? null]]);
+  }
+  return byRevision;
+}
+
+/** What a call changes if it succeeds. */
+function changesOf(input: Input): KeyChange[] {
+  if (input.type === 'put' || input.type === 'swap') return [[input.key, input.value]];
+  if (input.type === 'putBoth') return input.keys.map((key) => [key, input.value]);
+  return input.type === 'delete' ? [[input.key, null]] : [];
+}
+
+/** The recorded changes come from a member's watch, so they are trusted only if they match the acknowledged calls. */
+function checkRecordedChanges(record: RoundRecord): string[] {
+  const byRevision = changesByRevision(record);
+  return record.keys.history.flatMap((call) => {
+    const revision = madeRevision(call);
+    if (revision === undefined) return [];
+    const recorded = byRevision.get(revision) ?? [];
+    if (isDeepStrictEqual(recorded, changesOf(call.input))) return [];
+    return [
+      `revision ${revision} has the changes ${JSON.stringify(recorded)}, but was made by ${JSON.stringify(call)}`,
+    ];
+  });
+}
+
 /**
  * The model's states by revision, from the recorded changes. The order that the search finds would not do: it may
  * swap two deletions whose calls got no answer.
  */
 function recordedStates(record: RoundRecord): ReadonlyMap<number, State> {
-  const byRevision = new Map<number, KeyChange[]>();
-  for (const { revision, key, kv } of ownChanges(record)) {
-    byRevision.set(revision, [...(byRevision.get(revision) ?? []), [key, kv?.value ?? null]]);
-  }
   let state = emptyState;
   const states = new Map([[state.revision, state]]);
-  for (const changes of byRevision.values()) {
+  for (const changes of changesByRevision(record).values()) {
     state = changeKeys(state, changes);
     states.set(state.revision, state);
   }
