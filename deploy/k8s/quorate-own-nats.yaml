@@ -1,5 +1,5 @@
 # Three members of Quorate, with their own NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest 4fa24e35fcec.
+# Rendered by `npm run manifests` from sources with the digest 8875d4f05a55.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1

@@ -1,5 +1,5 @@
 # Three members of Quorate, beside your NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest db77dd18b452.
+# Rendered by `npm run manifests` from sources with the digest b356087ff2fc.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1
