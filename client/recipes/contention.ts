@@ -45,6 +45,34 @@ const LIMIT_CODES: readonly ErrorCode[] = ['InvalidArgument', 'ResourceExhausted
 export const mayBeTooWide = (error: unknown): boolean =>
   error instanceof QuorateError && !error.maybe_applied && LIMIT_CODES.includes(error.code);
 
+/**
+ * The limit on a transaction's *width*: the number of candidates or steps that it names. The limit falls to 1 when the
+ * cluster rejects a wider transaction, and doubles with each transaction that passes.
+ */
+export class WidthLimit {
+  #max: number;
+
+  constructor(private readonly widest: number) {
+    this.#max = widest;
+  }
+
+  get max(): number {
+    return this.#max;
+  }
+
+  /** Whether a transaction of this width that has failed is worth repeating at once, within the new `max`. */
+  narrowsAfter(error: unknown, width: number): boolean {
+    if (width <= 1 || !mayBeTooWide(error)) return false;
+    this.#max = 1;
+    return true;
+  }
+
+  /** Records a transaction that the cluster has run, whatever its comparisons found. */
+  passed(): void {
+    this.#max = Math.min(2 * this.#max, this.widest);
+  }
+}
+
 /** How the estimate of competing clients grows with each loss, and its limit. A higher estimate means rarer turns. */
 interface Patience {
   readonly growth: number;

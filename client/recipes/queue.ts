@@ -12,16 +12,7 @@ import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, GetResponse, KeyValue } from '../types.js';
 import { asBytes, firstMatch, textOf } from './reads.js';
-import {
-  backoff_ms,
-  CALLER,
-  CANDIDATES_MAX,
-  type Choice,
-  Crowd,
-  firstOf,
-  mayBeTooWide,
-  takenIn,
-} from './contention.js';
+import { backoff_ms, CALLER, CANDIDATES_MAX, type Choice, Crowd, firstOf, takenIn, WidthLimit } from './contention.js';
 import { shutdownOf } from './shutdown.js';
 import { inTurn } from './turns.js';
 import { putUnique } from './unique-key.js';
@@ -193,10 +184,9 @@ const widthFor = (value_bytes: number): number =>
 /** One call of `dequeue`. It tries the first item. Once it has lost, it tries the first few (contention.ts). */
 class Consumer {
   readonly #crowd: Crowd;
+  readonly #limit = new WidthLimit(CANDIDATES_MAX);
   #width = 1;
   #losses = 0;
-  /** A request for several items has failed. */
-  #isLimited = false;
 
   constructor(
     private readonly client: Client,
@@ -213,15 +203,10 @@ class Consumer {
         const item = await this.#takeOneOf(await this.#candidates());
         if (item !== undefined) return item.value;
       } catch (error) {
-        if (this.#width === 1 || !mayBeTooWide(error)) throw error;
-        this.#narrow();
+        if (!this.#limit.narrowsAfter(error, this.#width)) throw error;
+        this.#width = 1;
       }
     }
-  }
-
-  #narrow(): void {
-    this.#width = 1;
-    this.#isLimited = true;
   }
 
   /** Several large items may not pass a slow link in time, so a failed read is repeated for one item. */
@@ -230,7 +215,7 @@ class Consumer {
       return await this.readFirst(this.#width, this.signal);
     } catch (error) {
       if (this.#width === 1) throw error;
-      this.#narrow();
+      this.#width = 1;
       return this.#read();
     }
   }
@@ -282,7 +267,8 @@ class Consumer {
     this.#losses++;
     if (this.#losses >= PROMPT_ATTEMPTS) this.#crowd.lost(items.length, clockOf(client).now_ms() - began_ms);
     const largest_bytes = Math.max(...items.map(({ value }) => value.length));
-    if (!this.#isLimited) this.#width = Math.min(WIDTH_GROWTH * this.#width, widthFor(largest_bytes));
+    this.#limit.passed();
+    this.#width = Math.min(WIDTH_GROWTH * this.#width, widthFor(largest_bytes), this.#limit.max);
     return undefined;
   }
 }
@@ -306,13 +292,13 @@ async function putNext(client: Client, prefix: string, value: Bytes, options?: C
   const isNumbered = (kv: KeyValue): boolean => sequenceNumberOf(prefix, kv) !== undefined;
   // The numbers below this were found to be taken.
   let lowest = 0;
-  let isLimited = false;
+  const limit = new WidthLimit(widthFor(asBytes(value).length));
   for (let losses = 0; ; losses++) {
     const began_ms = clock.now_ms();
     const { kv, revision } = await firstMatch(read, highestFirst, isNumbered);
     const highest = kv && sequenceNumberOf(prefix, kv);
     const first = Math.max(lowest, highest === undefined ? 0 : highest + 1);
-    const width = losses === 0 || isLimited ? 1 : widthFor(asBytes(value).length);
+    const width = losses === 0 ? 1 : limit.max;
     const choices = Array.from({ length: width }, (_, at) => numberChoice(prefix, first + at, value, revision));
     try {
       const { responses } = await client.kv
@@ -321,9 +307,9 @@ async function putNext(client: Client, prefix: string, value: Bytes, options?: C
         .commit(options);
       if (takenIn(responses[0]) !== undefined) return;
       lowest = first + width;
+      limit.passed();
     } catch (error) {
-      if (width === 1 || !mayBeTooWide(error)) throw error;
-      isLimited = true;
+      if (!limit.narrowsAfter(error, width)) throw error;
     }
     const pause_ms = backoff_ms(client, losses + 1, clock.now_ms() - began_ms);
     if (pause_ms > 0) await pause(clock, pause_ms, options?.signal);
