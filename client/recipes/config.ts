@@ -177,7 +177,7 @@ function codecOf<T>(validate: Validate<T | Promise<T>>): Codec<T> {
   return {
     decode: jsonCodec(schema).decode,
     encode: async (config) => {
-      const value = toJson(await validate(config)) as string | undefined;
+      const value = toJson(await validate(config), 'a configuration') as string | undefined;
       return value === undefined ? { reason: 'the validator returned nothing; it must return the value' } : { value };
     },
   };

@@ -4,6 +4,7 @@ import { ArgumentTypeError } from '../arguments/kinds.js';
 import { type OptionNames } from '../arguments/options.js';
 import { type Decode, type Decoded, decodeJson, isInvalid } from '../values/codec.js';
 import type { InvalidValueError } from '../values/errors.js';
+import { stringify } from '../values/json.js';
 import type { Entry } from '../values/types.js';
 
 /** Options of the recipes that read JSON records. */
@@ -14,9 +15,10 @@ export interface RecordOptions {
 
 export const RECORD_OPTIONS: OptionNames<RecordOptions> = { onInvalid: true };
 
-export function toJson(record: unknown): string {
+/** `place` names a record that holds a program's value, for the warning about what JSON drops or changes. */
+export function toJson(record: unknown, place?: string): string {
   try {
-    return JSON.stringify(record);
+    return place === undefined ? JSON.stringify(record) : stringify(record, place);
   } catch (cause) {
     throw isAnyError(cause) && cause.name === 'TypeError' ? new ArgumentTypeError(cause.message, { cause }) : cause;
   }

@@ -89,5 +89,5 @@ export function createServiceRegistry(client: Client, service: string, options: 
 
 function encode({ address, metadata }: Omit<Endpoint, 'id'>): string {
   if (typeof address !== 'string') throw badRequest(`client: the address is ${typeof address}; it must be a string`);
-  return toJson({ Op: 0, Addr: address, Metadata: metadata ?? null });
+  return toJson({ Op: 0, Addr: address, Metadata: metadata ?? null }, 'the metadata of an endpoint');
 }

@@ -1,9 +1,10 @@
 /** Converts between stored bytes and typed values. Nothing here throws or rejects: a failure is a `Problem`. */
 import { toText } from '../../common/base/bytes.js';
 import { after, type Eventually } from '../../common/base/eventually.js';
-import { isDate, messageOf } from '../../common/base/realms.js';
+import { messageOf } from '../../common/base/realms.js';
 import type { KeyValue } from '../base-types.js';
 import { InvalidValueError, type Problem } from './errors.js';
+import { stringify } from './json.js';
 import { checkSchema, describeIssues, type Schema, type SchemaResult } from './schema.js';
 import type { Entry } from './types.js';
 
@@ -110,37 +111,15 @@ function parseJson(text: string): { readonly value: unknown } | Problem {
   }
 }
 
-/**
- * Rejects what JSON would drop or change. Properties that are undefined are left out, and `toJSON` is honoured, so a
- * Date becomes a string.
- */
+/** Rejects what JSON would drop or change. */
 function stringifyJson(value: unknown): { readonly value: string } | Problem {
   let reason: string | undefined;
-  let isTop = true;
-  // A replacer: `JSON.stringify` calls it for the value itself, and then for each field. `this` holds that field.
-  function check(this: Record<string, unknown>, name: string, converted: unknown): unknown {
-    const isOmitted = converted === undefined && !isTop && !Array.isArray(this);
-    const kind = isOmitted ? undefined : unfitKind(this[name], converted);
-    if (kind !== undefined) reason ??= `${isTop ? 'it' : JSON.stringify(name)} is ${kind}, which JSON cannot represent`;
-    isTop = false;
-    return reason === undefined ? converted : null;
-  }
   try {
-    const text = JSON.stringify(value, check);
-    return reason === undefined ? { value: text } : { reason };
+    const text = stringify(value, 'a value of json() or openConfig', (found) => (reason ??= found)) as
+      string | undefined;
+    if (reason !== undefined) return { reason };
+    return text === undefined ? { reason: 'it is undefined, which JSON cannot represent' } : { value: text };
   } catch (cause) {
-    return { reason: `it cannot be written as JSON: ${messageOf(cause)}`, cause };
+    return reason === undefined ? { reason: `it cannot be written as JSON: ${messageOf(cause)}`, cause } : { reason };
   }
-}
-
-/** Names a value that JSON would drop or change. `converted` is `given` after its `toJSON`. */
-function unfitKind(given: unknown, converted: unknown): string | undefined {
-  if (ArrayBuffer.isView(given)) return 'binary data';
-  if (isDate(given) && converted === null) return 'an invalid Date';
-  if (converted === undefined) return 'undefined';
-  if (typeof converted === 'number') return Number.isFinite(converted) ? undefined : String(converted);
-  if (typeof converted === 'string' || typeof converted === 'boolean' || converted === null) return undefined;
-  if (typeof converted !== 'object') return `a ${typeof converted}`;
-  const tag = Object.prototype.toString.call(converted).slice('[object '.length, -1);
-  return tag === 'Object' || tag === 'Array' || tag === 'Module' ? undefined : `of type ${tag}`;
 }

@@ -1,6 +1,7 @@
 /** A live view: a map in memory of the keys below a prefix, which a watch keeps current. */
 import { asQuorateError, badRequest, QuorateError } from '../../common/api/errors.js';
 import { NUL } from '../../common/base/bytes.js';
+import { notify } from '../arguments/callbacks.js';
 import { checkClient } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { rejectAtCaller } from '../connection/caller-stack.js';
@@ -91,8 +92,6 @@ export async function openView(client: Client, prefix: Bytes, options: AllOption
   if (ended.signal.aborted) return rejectAtCaller(ended.signal.reason);
   return disposable(view, async () => view.close());
 }
-
-const logListenerError = (error: unknown): void => console.error('quorate: a listener of a view failed:', error);
 
 function decoderOf(as: ViewForm, schema: Schema | undefined): Decode<unknown> {
   checkSchema(schema);
@@ -200,8 +199,8 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
         const applied = changes.map((change) => withJson(this.#apply(change)));
         this.#progress.advance(revision, clusterId, isNewHistory);
         for (const change of applied)
-          if (change.type === 'invalid') void this.#notify(this.#options.onInvalid, change.error);
-        if (applied.length > 0) for (const listener of [...this.#listeners]) void this.#notify(listener, applied);
+          if (change.type === 'invalid') this.#notify(this.#options.onInvalid, change.error);
+        if (applied.length > 0) for (const listener of [...this.#listeners]) this.#notify(listener, applied);
       }
     } catch (error) {
       const failure = asQuorateError(error, 'Internal');
@@ -224,11 +223,7 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
     return { type: 'invalid', error: now, ...common };
   }
 
-  async #notify<Argument>(listener: ((argument: Argument) => unknown) | undefined, argument: Argument): Promise<void> {
-    try {
-      await listener?.(argument);
-    } catch (error) {
-      (this.#options.onListenerError ?? logListenerError)(error);
-    }
+  #notify<Argument>(listener: ((argument: Argument) => unknown) | undefined, argument: Argument): void {
+    notify('a listener of a view', () => listener?.(argument), this.#options.onListenerError ?? undefined);
   }
 }
