@@ -14,7 +14,7 @@ import { type Closing, disposable } from '../disposable.js';
 import { SINCE, type TimedKeepAlive, type TimedOptions } from '../lease-keepalive.js';
 import type { KeepAlive } from '../lease-types.js';
 import type { Client } from '../types.js';
-import { withTurns } from './locks/turns.js';
+import { withTurns } from './locks/session-queues.js';
 import { shutdownOf } from './shutdown.js';
 import { checkOnRead } from './signals.js';
 

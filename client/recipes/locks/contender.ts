@@ -3,7 +3,7 @@
  * until that key is the oldest, and deletes it when it leaves. Its chart (contender.machine.ts) has the states, and
  * lock-queue.ts the requests. This file joins the two, and turns the chart's reports into the results of calls.
  *
- * A session has only one key for each lock, so its contenders first take turns among themselves (turns.ts).
+ * A session has only one key for each lock, so its contenders first take turns among themselves (session-queues.ts).
  */
 import { createActor, fromPromise, waitFor } from 'xstate';
 import {
@@ -27,7 +27,7 @@ import {
 } from '../../connection/wait.js';
 import { LockHeldError } from './lock-errors.js';
 import { awaitTurn, type IsContender, currentClaim, remove, type ClaimValue, removeUnlessWon } from './lock-queue.js';
-import { turnsAt, type TurnTaker } from './turns.js';
+import { turnsAt, type TurnTaker } from './session-queues.js';
 import { actorOptions, type Inspect, type Session } from '../session.js';
 import { shutdownOf } from '../shutdown.js';
 

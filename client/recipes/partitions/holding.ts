@@ -4,14 +4,8 @@ import type { QueuePosition } from '../../../machines/client/contender.machine.j
 import { type PartitionInput, partitionMachine } from '../../../machines/client/partition.machine.js';
 import { QuorateError } from '../../../common/api/errors.js';
 import { clockOf } from '../../clock.js';
-import {
-  createGuard,
-  type Exclusive,
-  isAbortOf,
-  REPEAT_PAUSE_MS,
-  safeTimeLeft,
-  STOP_MARGIN,
-} from '../locks/exclusively.js';
+import type { Exclusive } from '../locks/exclusively.js';
+import { createGuard, isAbortOf, REPEAT_PAUSE_MS, safeTimeLeft, STOP_MARGIN } from '../locks/guard.js';
 import { LockLostError } from '../locks/lock-errors.js';
 import { isStill } from '../locks/lock-queue.js';
 import { actorOptions, type Inspect, type TimedSession } from '../session.js';

@@ -16,7 +16,7 @@ import { compare, keyExists, keyMissing, op } from '../../txn.js';
 import type { Comparison, Op } from '../../types.js';
 import { decodeBytes } from '../../values/codec.js';
 import { mirror } from '../../values/mirror.js';
-import { REPEAT_PAUSE_MS } from '../locks/exclusively.js';
+import { REPEAT_PAUSE_MS } from '../locks/guard.js';
 import { whyDeleted, whySessionEnded } from '../locks/lock-errors.js';
 import { ownerRecord } from '../locks/lock-owner.js';
 import { isStill, keyUnder } from '../locks/lock-queue.js';

@@ -3,11 +3,11 @@ import { badRequest } from '../../../common/api/errors.js';
 import { checkClient, checkFunction, describe } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
-import { historyOf } from '../../connection/timelines.js';
-import { pause, retryAcrossRestores, withTimeout } from '../../connection/wait.js';
 import type { Client } from '../../types.js';
-import { DEFAULT_TTL_MS, type Exclusive, REPEAT_PAUSE_MS } from '../locks/exclusively.js';
-import { type Inspect, openTimedSession } from '../session.js';
+import { workAcrossSessions } from '../lasting-sessions.js';
+import type { Exclusive } from '../locks/exclusively.js';
+import { DEFAULT_TTL_MS, REPEAT_PAUSE_MS } from '../locks/guard.js';
+import type { Inspect } from '../session.js';
 import { shutdownOf } from '../shutdown.js';
 import { whenAborted } from '../signals.js';
 import { SpaceWaiter } from '../space.js';
@@ -118,34 +118,18 @@ export async function sharePartitions<P extends number | string>(
   const shutdown = shutdownOf(client);
   const unhookSignal = signal && whenAborted(signal, () => stop.abort(signal.reason));
   const unhookShutdown = shutdown.onBegin(() => failUnlessStopped(shutdown.signal.reason));
-  await workUntilStopped(client, job, ttlMs).catch(failUnlessStopped);
+  await workAcrossSessions(client, {
+    ttlMs,
+    stop: stop.signal,
+    space: new SpaceWaiter(clockOf(client), job.report),
+    workDuring: (timed) => new PartitionWorker(job, timed).run(),
+    pause_ms: REPEAT_PAUSE_MS,
+    mayRevokeLost: () => job.unfinished.size === 0,
+  }).catch(failUnlessStopped);
   await Promise.all(job.unfinished.values());
   unhookSignal?.();
   unhookShutdown();
   if (failure !== undefined) throw failure.error;
-}
-
-/** Joins again on a new lease whenever the lease is lost. Rejects when `stop` ends a wait. */
-async function workUntilStopped(client: Client, job: WorkerJob, ttlMs: number): Promise<void> {
-  const clock = clockOf(client);
-  const space = new SpaceWaiter(clock, job.report);
-  const open = (signal: AbortSignal) =>
-    retryAcrossRestores(clock, signal, () => openTimedSession(client, { ttlMs, signal }));
-  let lost: { readonly lease: bigint; readonly history: number } | undefined;
-  while (!job.stop.aborted) {
-    // `stop` ends only the wait. The session must outlast it, until the functions have returned.
-    const timed = await withTimeout(clock, 'no lease was granted', { signal: job.stop }, (signal) =>
-      space.retry(signal, () => open(signal)),
-    );
-    // A new leader extends all leases, so after an outage the lost lease would hold its partitions for another TTL.
-    // [safety] In a restored cluster, its keys may be those of partitions that another worker still runs.
-    if (lost?.history === historyOf(client) && job.unfinished.size === 0) {
-      client.lease.revoke(lost.lease).catch(() => undefined);
-    }
-    lost = { lease: timed.session.lease, history: historyOf(client) };
-    await shutdownOf(client).waitFor(new PartitionWorker(job, timed).run());
-    await pause(clock, REPEAT_PAUSE_MS, job.stop, 'background');
-  }
 }
 
 const reject = (found: string, wanted: string) => badRequest(`client: sharePartitions was given ${found}; ${wanted}`);

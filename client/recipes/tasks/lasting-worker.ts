@@ -8,11 +8,10 @@
  */
 import { isError } from '../../../common/api/errors.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
-import { clockOf } from '../../clock.js';
-import { onAbort, retryAcrossRestores } from '../../connection/wait.js';
 import type { Client } from '../../types.js';
+import { workAcrossSessions } from '../lasting-sessions.js';
 import type { RecordOptions } from '../records.js';
-import { openSession, type Session } from '../session.js';
+import type { TimedSession } from '../session.js';
 import { shutdownOf } from '../shutdown.js';
 import { checkWorkerOptions, spaceWaiterFor, Worker, WORKER_OPTIONS, type WorkerOptions } from './task-worker.js';
 
@@ -45,7 +44,7 @@ export async function workUntilStopped(
   };
   const stop = signal ?? new AbortController().signal;
   const shutdown = shutdownOf(client);
-  const workDuring = async (session: Session): Promise<void> => {
+  const workDuring = async ({ session }: TimedSession): Promise<void> => {
     // [safety] This aborts the tasks' signals, but keeps their claims until the tasks have stopped.
     const unhook = shutdown.onBegin(() => session.orphan());
     try {
@@ -60,23 +59,5 @@ export async function workUntilStopped(
       await shutdown.withinGrace(session[Symbol.asyncDispose](), stop);
     }
   };
-  while (!stop.aborted) {
-    const session = await openUnlessStopped(client, ttlMs, stop).catch((error) => space.waitAfter(error, stop));
-    if (session != null) await shutdown.waitFor(workDuring(session));
-  }
-}
-
-/** `stop` ends only the wait. The session must outlast it, until the current tasks are done. */
-async function openUnlessStopped(client: Client, ttlMs: number, stop: AbortSignal): Promise<Session | null> {
-  const opening = new AbortController();
-  const unhook = onAbort(stop, () => opening.abort());
-  const { signal } = opening;
-  try {
-    return await retryAcrossRestores(clockOf(client), signal, () => openSession(client, { ttlMs, signal }));
-  } catch (error) {
-    if (signal.aborted) return null;
-    throw error;
-  } finally {
-    unhook();
-  }
+  await workAcrossSessions(client, { ttlMs, stop, space, workDuring });
 }

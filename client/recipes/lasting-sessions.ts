@@ -1,0 +1,54 @@
+/** The loop of a worker that outlasts its lease: it opens a session, works until that is lost, and opens the next. */
+import { clockOf } from '../clock.js';
+import { historyOf } from '../connection/timelines.js';
+import { onAbort, pause, retryAcrossRestores } from '../connection/wait.js';
+import type { Client } from '../types.js';
+import { openTimedSession, type TimedSession } from './session.js';
+import { shutdownOf } from './shutdown.js';
+import type { SpaceWaiter } from './space.js';
+
+export interface LastingWork {
+  readonly ttlMs: number;
+  /** Ends the loop. It does not end the current session, which must last until `workDuring` has stopped its work. */
+  readonly stop: AbortSignal;
+  /** Waits while a full store refuses the lease. */
+  readonly space: SpaceWaiter;
+  /** Resolves when the session is lost, or the work has stopped and closed it. `client.close()` waits for it. */
+  readonly workDuring: (timed: TimedSession) => Promise<void>;
+  /** The pause between two sessions; by default there is none. */
+  readonly pause_ms?: number;
+  /** Whether nothing relies on the lost lease any more, so that it is revoked. By default it is left to expire. */
+  readonly mayRevokeLost?: () => boolean;
+}
+
+/** Resolves only when `stop` has aborted. Rejects if the work does, or if the client closes first. */
+export async function workAcrossSessions(client: Client, work: LastingWork): Promise<void> {
+  const { ttlMs, stop, space, workDuring, pause_ms, mayRevokeLost } = work;
+  let lost: { readonly lease: bigint; readonly history: number } | undefined;
+  while (!stop.aborted) {
+    const timed = await openUnlessStopped(client, ttlMs, stop).catch((error) => space.waitAfter(error, stop));
+    if (timed === undefined) continue;
+    // A new leader extends all leases, so after an outage the lost lease would hold its keys for another TTL.
+    // [safety] In a restored cluster, its keys may stand for work that another worker still does.
+    if (lost?.history === historyOf(client) && mayRevokeLost?.() === true) {
+      client.lease.revoke(lost.lease).catch(() => undefined);
+    }
+    lost = { lease: timed.session.lease, history: historyOf(client) };
+    await shutdownOf(client).waitFor(workDuring(timed));
+    if (pause_ms !== undefined) await pause(clockOf(client), pause_ms, stop, 'background').catch(() => undefined);
+  }
+}
+
+async function openUnlessStopped(client: Client, ttlMs: number, stop: AbortSignal): Promise<TimedSession | undefined> {
+  const opening = new AbortController();
+  const unhook = onAbort(stop, () => opening.abort());
+  const { signal } = opening;
+  try {
+    return await retryAcrossRestores(clockOf(client), signal, () => openTimedSession(client, { ttlMs, signal }));
+  } catch (error) {
+    if (signal.aborted) return undefined;
+    throw error;
+  } finally {
+    unhook();
+  }
+}
