@@ -13,7 +13,8 @@ import {
   contenderMachine,
 } from '../../../machines/client/contender.machine.js';
 import { errorOf, errors, QuorateError } from '../../../common/api/errors.js';
-import { optionsOf } from '../../arguments/options.js';
+import { printable } from '../../../common/text/escaping.js';
+import { optionsOf, warnOnce } from '../../arguments/options.js';
 import { rejectAtCaller } from '../../connection/caller-stack.js';
 import { causedBy } from '../../connection/errors.js';
 import { clockOf } from '../../clock.js';
@@ -51,6 +52,8 @@ export interface ContenderParts {
   readonly timeoutText: string;
   /** The error of a call whose session has ended. */
   readonly expiredError: () => QuorateError;
+  /** What callers should do instead of sharing this contender. The default suits a `Lock`. */
+  readonly sharingAdvice?: string;
 }
 
 export interface Contender {
@@ -58,6 +61,8 @@ export interface Contender {
   readonly position: QueuePosition | undefined;
   /** First in the queue, as far as this process knows. */
   readonly held: boolean;
+  /** A call of `contend` is under way. */
+  readonly isContending: boolean;
   /** Resolves when the contender is first. Rejects if another is ahead, and `mayWait` is false or `timeoutMs` is 0. */
   contend(mayWait: boolean, options: WaitOptions): Promise<QueuePosition>;
   /** Deletes the contender's key. Resolves to false if there was none. */
@@ -92,6 +97,8 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
   const claimant = { client, lease, isContender: parts.isContender };
   const shutdown = shutdownOf(client);
   const rejectContending = (error: Error): void => pending.contending?.reject(error);
+  /** The revision of the hold that the last call has won. */
+  let wonRevision: number | undefined;
   const provided = contenderMachine.provide({
     actors: {
       claim: fromPromise(() => shutdown.waitFor(currentClaim(session, parts.claim))),
@@ -109,8 +116,11 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
       }),
     },
     actions: {
-      reportFirst: ({ context }) => {
-        if (context.position !== null) pending.contending?.resolve(context.position);
+      reportFirst: ({ context: { position } }) => {
+        if (position === null) return;
+        if (position.revision === wonRevision) warnOfSharing(parts);
+        wonRevision = position.revision;
+        pending.contending?.resolve(position);
       },
       reportRefused: (_, error) => rejectContending(error),
       reportOccupied: () => rejectContending(heldError()),
@@ -204,7 +214,10 @@ export function createContender(parts: ContenderParts): Contender {
     return promise.finally(() => (pending.leaving = undefined));
   };
   const contend: Contender['contend'] = async (mayWait, options) => {
-    if (pending.contending !== undefined) throw busyError(parts.id);
+    if (pending.contending !== undefined) {
+      warnOfSharing(parts);
+      throw busyError(parts.id);
+    }
     const promise = new Promise<QueuePosition>((resolve, reject) => (pending.contending = { resolve, reject }));
     let hasGivenUp = false;
     giveUp = (error) => {
@@ -237,6 +250,9 @@ export function createContender(parts: ContenderParts): Contender {
     get held() {
       return isHolding(actor) && session.alive;
     },
+    get isContending() {
+      return pending.contending !== undefined;
+    },
     contend: async (mayWait, options) => {
       options = optionsOf('a wait for a lock or an election', options, WAIT_OPTIONS);
       if (options.timeoutMs !== 0) return contend(mayWait, options);
@@ -257,6 +273,17 @@ export function createContender(parts: ContenderParts): Contender {
     resume: (position) => sessionTie.resume(position),
     depose: () => actor.send({ type: 'deposed' }),
   };
+}
+
+const LOCK_ADVICE = 'call acquire() instead of lock(), and acquire({ timeoutMs: 0 }) instead of tryLock()';
+
+/** A holder that only asks again looks the same as a second caller, so this is no error. */
+function warnOfSharing({ id, sharingAdvice = LOCK_ADVICE }: ContenderParts): void {
+  warnOnce(
+    sharingAdvice,
+    `${printable(id)}: this object was asked again while it was holding or waiting. It is a single holder, ` +
+      `so callers that share it do not exclude each other; ${sharingAdvice}`,
+  );
 }
 
 const heldError = (): LockHeldError => new LockHeldError(errors.LockHeld.code, errors.LockHeld.message);

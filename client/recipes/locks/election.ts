@@ -25,7 +25,7 @@ export interface Election extends Closing {
   readonly fencingToken: number | undefined;
   /** Whether it leads, as far as this process knows: a hint, like a mutex's `held`. */
   readonly leading: boolean;
-  /** Resolves to the fencing token once it leads. If it already leads, this only changes the value. */
+  /** Resolves to the fencing token once it leads. If it already leads, this changes the value, and warns once. */
   campaign(value: Bytes, options?: WaitOptions): Promise<number>;
   /** Changes the value while leading. Rejects with `election: not leader`. */
   proclaim(value: Bytes, options?: CallOptions): Promise<ResponseHeader>;
@@ -86,9 +86,11 @@ function createCandidate(session: Session, prefix: string, options: RecipeOption
     queuePrefix: () => `${prefix}/`,
     timeoutText: `the election ${prefix} was not won`,
     expiredError: () => new QuorateError('Unknown', 'quorate: election: session is expired'),
+    sharingAdvice: 'give each candidate its own createElection(), and change the value with proclaim()',
   });
   const campaign = async (newValue: Bytes, wait: WaitOptions = {}): Promise<number> => {
-    value = newValue;
+    // A second call is rejected, and must not change the value of the first.
+    if (!contender.isContending) value = newValue;
     return (await contender.contend(true, wait)).revision;
   };
   return { election: createElectionApi(session, prefix, contender, campaign), contender };

@@ -60,7 +60,8 @@ export interface Lock extends Closing {
    */
   acquire(options?: WaitOptions): Promise<HeldLock>;
   /**
-   * Waits in the queue for the lock, and resolves to the fencing token. If this object holds it, it resolves at once.
+   * Waits in the queue for the lock, and resolves to the fencing token. If this object holds it, it resolves at once
+   * and warns once, because concurrent callers would all be admitted. Those need `acquire`.
    */
   lock(options?: WaitOptions): Promise<number>;
   /** Rejects with `LockHeldError` if another `Lock` holds the lock or waits for it, even in the same session. */
