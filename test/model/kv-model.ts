@@ -4,6 +4,7 @@
  */
 import type {
   Compare,
+  DeleteCause,
   KeyValue,
   OperationResult,
   DeleteResult,
@@ -11,12 +12,14 @@ import type {
   PutResult,
   RangeRequest,
   RangeResult,
+  StoreEvent,
   TxnOperation,
   TxnRequest,
   TxnResult,
 } from '../../common/api/store-types.js';
 import type { CommandResult, CommandBody } from '../../common/operations/commands.js';
 import type { ErrorName } from '../../common/api/errors.js';
+import type { Lease } from '../../common/api/leases.js';
 import type { Revision } from '../../common/raft-types.js';
 
 /** Keys as hex, so that sorting them as text sorts them as bytes. */
@@ -27,10 +30,17 @@ export interface KvModel {
   readonly compact_revision: number;
   /** contents[r]: what stood there at revision r. */
   readonly contents: readonly Contents[];
+  readonly leases: ReadonlyMap<bigint, Lease>;
 }
 
+const ALL = Uint8Array.of(0);
 const NOTHING: Contents = new Map();
-export const emptyModel: KvModel = { revision: 1, compact_revision: -1, contents: [NOTHING, NOTHING] };
+export const emptyModel: KvModel = {
+  revision: 1,
+  compact_revision: -1,
+  contents: [NOTHING, NOTHING],
+  leases: new Map(),
+};
 
 class Refused extends Error {
   constructor(readonly error: ErrorName) {
@@ -38,22 +48,23 @@ class Refused extends Error {
   }
 }
 
-export function step(
-  model: KvModel,
-  operation: CommandBody,
-): { readonly model: KvModel; readonly decision: CommandResult } {
+export interface Step {
+  readonly model: KvModel;
+  readonly decision: CommandResult;
+  /** The changes of keys, in order. */
+  readonly events: readonly StoreEvent[];
+}
+
+export function step(model: KvModel, operation: CommandBody): Step {
   try {
     return execute(model, operation);
   } catch (error) {
     if (!(error instanceof Refused)) throw error;
-    return { model, decision: { type: 'error', error: error.error, revision: model.revision as Revision } };
+    return { model, decision: { type: 'error', error: error.error, revision: model.revision as Revision }, events: [] };
   }
 }
 
-function execute(
-  model: KvModel,
-  operation: CommandBody,
-): { readonly model: KvModel; readonly decision: CommandResult } {
+function execute(model: KvModel, operation: CommandBody): Step {
   if (operation.type === 'compact') {
     if (operation.revision <= model.compact_revision) throw new Refused('Compacted');
     if (operation.revision > model.revision) throw new Refused('FutureRev');
@@ -61,28 +72,55 @@ function execute(
     return {
       model: { ...model, compact_revision: operation.revision },
       decision: { type: 'compact', body: { revision } },
+      events: [],
     };
   }
-  if (isOfAnotherTable(operation)) throw new Error(`${operation.type} is not this model's`);
-  const work: Work = { model, now: new Map(latest(model)), changed: false };
-  const decision = apply(work, operation);
-  if (!work.changed) return { model, decision };
-  const contents = [...model.contents, work.now];
-  return { model: { ...model, revision: model.revision + 1, contents }, decision };
+  const work: Work = { model, now: new Map(latest(model)), leases: new Map(model.leases), events: [] };
+  const decision = isOfAnotherTable(operation) ? applyToLeases(work, operation) : apply(work, operation);
+  const { leases, events } = work;
+  const contents = events.length > 0 ? [...model.contents, work.now] : model.contents;
+  return { model: { ...model, revision: revisionOf(work), contents, leases }, decision, events };
 }
 
-/** One write transaction at work: what the keys are now, and whether anything changed. */
+/** One write transaction at work: what the keys and leases are now, and what has changed. */
 interface Work {
   readonly model: KvModel;
   readonly now: Map<string, KeyValue>;
-  changed: boolean;
+  readonly leases: Map<bigint, Lease>;
+  readonly events: StoreEvent[];
 }
 
 const latest = (model: KvModel): Contents => model.contents[model.revision] as Contents;
-const revisionOf = (work: Work): Revision => (work.model.revision + (work.changed ? 1 : 0)) as Revision;
+const revisionOf = (work: Work): Revision => (work.model.revision + (work.events.length > 0 ? 1 : 0)) as Revision;
 
 const isOfAnotherTable = (body: CommandBody): body is Extract<CommandBody, { type: `${string}.${string}` }> =>
   body.type.includes('.');
+
+function applyToLeases(work: Work, operation: CommandBody): CommandResult {
+  const { leases } = work;
+  switch (operation.type) {
+    case 'lease.grant': {
+      const { id, ttl_ms } = operation;
+      if (leases.has(id)) throw new Refused('LeaseExist');
+      leases.set(id, { id, ttl_ms, remaining_ms: 0 });
+      return { type: 'lease.grant', body: { revision: revisionOf(work), id, ttl_ms } };
+    }
+    case 'lease.revoke': {
+      if (!leases.delete(operation.id)) throw new Refused('LeaseNotFound');
+      const attached = select(work.now, ALL, ALL).filter(({ lease }) => lease === operation.id);
+      remove(work, attached, operation.expired ? 'lease expired' : 'lease revoked');
+      return { type: 'lease.revoke', body: { revision: revisionOf(work) } };
+    }
+    case 'lease.checkpoint':
+      for (const { id, remaining_ms } of operation.leases) {
+        const lease = leases.get(id);
+        if (lease !== undefined) leases.set(id, { ...lease, remaining_ms });
+      }
+      return { type: 'lease.checkpoint', body: { revision: revisionOf(work) } };
+    default:
+      throw new Error(`${operation.type} is not this model's`);
+  }
+}
 
 function apply(work: Work, operation: Extract<CommandBody, { type: 'put' | 'delete' | 'txn' }>): CommandResult {
   if (operation.type === 'txn') {
@@ -122,7 +160,8 @@ function check(work: Work, chosen: Chosen): void {
 }
 
 function checkPut(work: Work, put: PutRequest): void {
-  if (put.lease !== 0n) throw new Refused('LeaseNotFound');
+  if (put.ttl_ms > 0 && work.leases.has(put.lease)) throw new Refused('LeaseExist');
+  if (put.ttl_ms === 0 && put.lease !== 0n && !work.leases.has(put.lease)) throw new Refused('LeaseNotFound');
   if ((put.ignore_value || put.ignore_lease) && !work.now.has(hex(put.key))) throw new Refused('KeyNotFound');
 }
 
@@ -168,24 +207,37 @@ function perform(work: Work, operation: TxnOperation): OperationResult {
   if ('txn' in operation) throw new Error('a nested transaction is run, not performed');
   const { key, range_end, prev_kv } = operation.delete;
   const gone = select(work.now, key, range_end);
-  for (const kv of gone) work.now.delete(hex(kv.key));
-  work.changed ||= gone.length > 0;
+  remove(work, gone, 'user');
   return { delete: { revision: revisionOf(work), deleted: gone.length, prev_kvs: prev_kv ? gone : [] } };
+}
+
+function remove(work: Work, gone: readonly KeyValue[], cause: DeleteCause): void {
+  const mod_revision = work.model.revision + 1;
+  for (const { key } of gone) {
+    work.now.delete(hex(key));
+    const kv = { key, create_revision: 0, mod_revision, version: 0, value: new Uint8Array(), lease: 0n };
+    work.events.push({ type: 'delete', kv, cause });
+  }
 }
 
 function performPut(work: Work, put: PutRequest): OperationResult {
   const old = work.now.get(hex(put.key)) ?? null;
-  work.changed = true;
-  const revision = revisionOf(work);
-  work.now.set(hex(put.key), {
+  const revision = (work.model.revision + 1) as Revision;
+  const kv = {
     key: put.key,
     create_revision: old?.create_revision ?? revision,
     mod_revision: revision,
     version: (old?.version ?? 0) + 1,
     value: put.ignore_value && old !== null ? old.value : put.value,
     lease: put.ignore_lease && old !== null ? old.lease : put.lease,
-  });
-  return { put: { revision, prev_kv: put.prev_kv ? old : null, lease: 0n } };
+  };
+  work.now.set(hex(put.key), kv);
+  work.events.push({ type: 'put', kv, cause: 'user' });
+  const ownLease = put.ttl_ms > 0 ? put.lease : 0n;
+  if (ownLease !== 0n && !work.leases.has(ownLease)) {
+    work.leases.set(ownLease, { id: ownLease, ttl_ms: put.ttl_ms, remaining_ms: 0 });
+  }
+  return { put: { revision, prev_kv: put.prev_kv ? old : null, lease: ownLease } };
 }
 
 /* ---- reads ---------------------------------------------------------------------------------------------------- */
@@ -231,13 +283,22 @@ function rangeOf(contents: Contents, revision: Revision, request: RangeRequest):
   return { revision, kvs: shown, more: cut.length < kvs.length, count: all.length };
 }
 
+/** Whether a key, as hex, is in the range. */
+function within(key: Uint8Array, range_end: Uint8Array): (name: string) => boolean {
+  const from = hex(key);
+  const to = hex(range_end);
+  return (name) => (to === '' ? name === from : name >= from && (to === '00' || name < to));
+}
+
+export const isInRange = (key: Uint8Array, range: Pick<RangeRequest, 'key' | 'range_end'>): boolean =>
+  within(range.key, range.range_end)(hex(key));
+
+export const pairAt = (model: KvModel, key: Uint8Array, revision: number): KeyValue | null =>
+  model.contents[revision]?.get(hex(key)) ?? null;
+
 function select(contents: Contents, key: Uint8Array, range_end: Uint8Array): KeyValue[] {
-  const isIn = (candidate: string): boolean => {
-    if (range_end.length === 0) return candidate === hex(key);
-    return candidate >= hex(key) && (hex(range_end) === '00' || candidate < hex(range_end));
-  };
   return [...contents.keys()]
-    .filter(isIn)
+    .filter(within(key, range_end))
     .sort()
     .map((name) => contents.get(name) as KeyValue);
 }

@@ -4,22 +4,39 @@
  */
 import type { Command, CommandResult, CommandBody } from '../../../common/operations/commands.js';
 import { decodeCommand } from '../../../common/formats/codec.js';
-import { toHex } from '../../../common/base/bytes.js';
+import { toHex, toText } from '../../../common/base/bytes.js';
+import type { ErrorName } from '../../../common/api/errors.js';
 import type { Entry } from '../../../common/raft-types.js';
 import type { AppliedEntry, KvStore } from '../../../store/ports.js';
+import type { KvModel } from '../../model/kv-model.js';
 import { replace } from '../../model/replace.js';
 import { AuthModel } from './auth-model.js';
-import { must } from './failure.js';
+import { must, SimulationFailure } from './failure.js';
 import type { LocalRead } from './history.js';
-import { type ForeignOutcome, isForeign, nothing, nothingHeld, stepForeign } from './lease-model.js';
-import { emptyState, type Input, type Output, sameOutput, type State, step } from './model.js';
+import { LeasePromises } from './lease-promises.js';
+import {
+  changeKeys,
+  emptyState,
+  type Input,
+  type KeyChange,
+  type Output,
+  sameOutput,
+  type State,
+  step,
+} from './model.js';
+import { isSame, StoreModel } from './store-model.js';
 import { inputOf, outputOfDecision, tagOf } from '../engine/operations.js';
 import { request_window } from '../engine/small-limits.js';
 
 export interface Truth {
   /** The store of a member, watched. */
   watch(member: string, kv: KvStore): KvStore;
+  /** A script that founds a second cluster sets this. The model knows one history, so nothing more is judged by it. */
+  hasSecondHistory: boolean;
   readonly state: State;
+  /** Whole pairs, leases and events. `state` has only what the search for an order needs. */
+  readonly model: StoreModel;
+  readonly promises: LeasePromises;
   /**
    * The revision that a change made, by its tag; null when it changed nothing, or never came to be; undefined for what
    * makes no revision.
@@ -49,6 +66,14 @@ export interface EndedLease {
   readonly at_ms: number;
 }
 
+/** The outcome of a command that is not of the simulated key-value clients. */
+interface ForeignOutcome {
+  readonly error: ErrorName | null;
+  readonly revision: number;
+  /** The whole result, if the model knows the command. */
+  readonly body?: unknown;
+}
+
 interface Known {
   readonly term: number;
   readonly digest: number;
@@ -70,10 +95,15 @@ export function createTruth(now_ms: () => number): Truth {
   const hashes = new Map<number, { member: string; hash: number }>();
   const made = new Map<string, number | null | undefined>();
   let state = emptyState;
-  const held = nothingHeld();
+  const model = new StoreModel();
+  const promises = new LeasePromises(now_ms);
+  /** The model's leases after each entry, by its index. */
+  const leasesAt = [model.now.leases];
   const foreign: { readonly revision: number; readonly input: Input }[] = [];
   const ended: EndedLease[] = [];
   const counts = { repeated: 0, expired: 0, compacted: 0 };
+
+  const nothing = (error: ErrorName | null): ForeignOutcome => ({ error, revision: state.revision });
 
   /** The model's outcome of the entry that comes next. */
   const learn = (entry: Entry): Known => {
@@ -86,7 +116,7 @@ export function createTruth(now_ms: () => number): Truth {
     const oldest = Math.max(0, entry.index - request_window);
     if (before !== undefined && before.index > oldest) {
       counts.repeated++;
-      return { ...fresh, output: before.user === user ? before.output : nothing(state, 'RequestIdReused') };
+      return { ...fresh, output: before.user === user ? before.output : nothing('RequestIdReused') };
     }
     if (command.request !== null && command.request.since < oldest) {
       counts.expired++;
@@ -94,12 +124,13 @@ export function createTruth(now_ms: () => number): Truth {
     }
     const denied = auth.denial(command);
     if (denied !== null || isForeign(command.operation)) {
-      const output = denied === null ? learnForeign(command.operation) : nothing(state, denied);
+      const output = denied === null ? learnForeign(command.operation) : nothing(denied);
       if (id !== null && denied !== 'UserEmpty') outcomes.set(id, { output, index: entry.index, user });
       return { ...fresh, output };
     }
     const input = inputOf(command);
     const next = step(state, input);
+    model.apply(command.operation);
     const tag = tagOf(input, command.request);
     if (tag !== null) {
       must(command.request !== null || !made.has(tag), 'a request without an id is done once', { tag });
@@ -112,16 +143,21 @@ export function createTruth(now_ms: () => number): Truth {
   };
 
   const learnForeign = (operation: CommandBody): ForeignOutcome => {
-    if (auth.apply(operation)) return nothing(state, null);
-    const outcome = stepForeign(state, held, operation);
-    state = outcome.state;
-    if (outcome.changes.length > 0) {
-      foreign.push({ revision: state.revision, input: { type: 'others', changes: outcome.changes } });
+    if (auth.apply(operation) || !model.knows(operation)) return nothing(null);
+    const { decision, events } = model.apply(operation);
+    if (decision.type === 'error') return nothing(decision.error);
+    if (events.length > 0) {
+      const changes = events.map(({ type, kv }): KeyChange => [
+        textOf(kv.key),
+        type === 'put' ? textOf(kv.value) : null,
+      ]);
+      state = changeKeys(state, changes);
+      foreign.push({ revision: state.revision, input: { type: 'others', changes } });
     }
-    if (operation.type === 'lease.revoke' && outcome.error === null) {
-      ended.push({ lease: String(operation.id), expired: operation.expired, at_ms: now_ms() });
-    }
-    return outcome;
+    const expired = operation.type === 'lease.revoke' && operation.expired;
+    if (operation.type === 'lease.revoke') ended.push({ lease: String(operation.id), expired, at_ms: now_ms() });
+    promises.applied(model.now.leases, expired);
+    return { ...nothing(null), body: 'body' in decision ? decision.body : undefined };
   };
 
   const judge = (member: string, entry: Entry, decided: AppliedEntry | undefined): void => {
@@ -131,6 +167,7 @@ export function createTruth(now_ms: () => number): Truth {
       must(entry.index === known.size + 1, 'entries are decided without gaps', { member, index: entry.index });
       truth = learn(entry);
       known.set(entry.index, truth);
+      leasesAt.push(model.now.leases);
     }
     const facts = { member, index: entry.index, term: entry.term, other: truth.term };
     must(truth.term === entry.term && truth.digest === digestOf(entry), 'state machine safety', facts);
@@ -139,11 +176,11 @@ export function createTruth(now_ms: () => number): Truth {
     const expired = result.type === 'error' && result.error === 'RequestExpired';
     must(expired === (truth.output === 'expired'), 'a request that came too late is refused, and no other', facts);
     if (truth.output === 'expired') return;
-    if ('changes' in truth.output) {
+    if (!('type' in truth.output)) {
       must(sameForeign(result, truth.output), 'a decision on a lease or on rights is what the model says', {
         ...facts,
-        decision: result.type,
-        model: [truth.output.error, truth.output.state.revision],
+        decision: result,
+        model: truth.output,
       });
       return;
     }
@@ -153,10 +190,14 @@ export function createTruth(now_ms: () => number): Truth {
   };
 
   return {
+    hasSecondHistory: false,
     watch(member, kv) {
+      if (this.hasSecondHistory) return kv;
       const apply: KvStore['apply'] = async (entries) => {
         const decided = await kv.apply(entries);
         entries.forEach((entry, i) => judge(member, entry, decided[i]));
+        const last = entries[decided.length - 1];
+        if (last !== undefined && last.index === kv.applied.index) judgeLeases(member, kv, leasesAt[last.index]);
         return decided;
       };
       return replace(kv, { apply: apply });
@@ -167,7 +208,11 @@ export function createTruth(now_ms: () => number): Truth {
     },
     foreign,
     ended,
-    leases: held.leases,
+    model,
+    promises,
+    get leases() {
+      return new Set([...model.now.leases.keys()].map(String));
+    },
     at(revision) {
       let at = state;
       while (at.revision > revision && at.previous !== null) at = at.previous;
@@ -196,10 +241,37 @@ export function createTruth(now_ms: () => number): Truth {
   };
 }
 
-function sameForeign(decision: CommandResult, { state, error }: ForeignOutcome): boolean {
+/** The simulated key-value clients write single keys of one character; all other clients use longer ones. */
+function isForeign(operation: CommandBody): boolean {
+  switch (operation.type) {
+    case 'put':
+      return operation.put.key.length > 1;
+    case 'delete':
+      return operation.delete.key.length > 1 || operation.delete.range_end.length > 0;
+    case 'txn':
+      return !operation.txn.success.some((each) => 'put' in each && each.put.key.length === 1);
+    case 'compact':
+      return false;
+    default:
+      return true;
+  }
+}
+
+const textOf = (bytes: Uint8Array): string => toText(bytes) ?? '';
+
+function sameForeign(decision: CommandResult, { error, revision, body = { revision } }: ForeignOutcome): boolean {
   if (decision.type === 'truncated') return true;
   if (decision.type === 'error' || error !== null) return decision.type === 'error' && decision.error === error;
-  return decision.body.revision === state.revision;
+  return isSame(decision.body, body);
+}
+
+/** A lease that a restart or a snapshot has lost or altered would otherwise show only when this member leads. */
+function judgeLeases(member: string, kv: KvStore, expected: KvModel['leases'] = new Map()): void {
+  const isEqual =
+    kv.leases.size === expected.size && [...expected].every(([id, lease]) => isSame(kv.leases.get(id), lease));
+  if (isEqual) return;
+  const facts = { member, leases: [...kv.leases.all()], model: [...expected.values()] };
+  throw new SimulationFailure("a member has the model's leases", facts);
 }
 
 function madeOf(input: Input, before: State, after: State): number | null | undefined {

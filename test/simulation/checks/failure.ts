@@ -15,8 +15,11 @@ export function must(holds: boolean, check: string, facts: Record<string, unknow
   if (!holds) throw new SimulationFailure(check, facts);
 }
 
+const SHOWN_BYTES_MAX = 40;
+
 const print = (facts: unknown): string =>
   JSON.stringify(facts, (_key, value: unknown) => {
     if (typeof value === 'bigint') return `#${value}`;
-    return value instanceof Uint8Array ? `${value.length} bytes` : value;
+    if (!(value instanceof Uint8Array)) return value;
+    return value.length > SHOWN_BYTES_MAX ? `${value.length} bytes` : Buffer.from(value).toString('latin1');
   });

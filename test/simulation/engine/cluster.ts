@@ -24,6 +24,7 @@ import { MemoryPeers } from '../../../transport/memory/peers.js';
 import { MemoryCopyFiles } from '../../../test-kit/testing/simulated/memory-copy-files.js';
 import { stillVitals } from '../../../test-kit/testing/simulated/still-vitals.js';
 import { bothClientApis } from './both-client-apis.js';
+import { ApiWitness } from '../checks/api-witness.js';
 import { type ClusterWitness, createClusterWitness } from '../checks/cluster-witness.js';
 import { checkAppended, noteConfigurations } from '../checks/membership-checks.js';
 import { createDisk, type SimulatedDisk } from '../../../test-kit/testing/simulated/disk.js';
@@ -80,6 +81,8 @@ export interface ClusterMember {
   /** How long after its last stop NATS still took it for connected. */
   closing_ms: number;
   clientApi: MemoryClientApi | null;
+  /** That of its last incarnation. */
+  apiWitness: ApiWitness | null;
   role: Role;
   readonly witness: ClusterWitness;
   /** The voters of the configuration in force at it; null until it has one. */
@@ -184,6 +187,7 @@ const emptyMember = (world: World, name: string, settings: Partial<NodeSettings>
   peers: null,
   closing_ms: 0,
   clientApi: null,
+  apiWitness: null,
   role: 'follower',
   witness: createClusterWitness(),
   voters: null,
@@ -252,7 +256,7 @@ export function createCluster(seed: number, size: number, options: ClusterOption
     },
     start(member) {
       if (member.lost) return;
-      const incarnation = createIncarnation(world);
+      const incarnation = withKnownDrift(createIncarnation(world), truth);
       const twist = options.twist?.(member.name) ?? {};
       cluster.counts.boots++;
       const ports = member.witness.watch(
@@ -310,6 +314,15 @@ export function createCluster(seed: number, size: number, options: ClusterOption
   };
   return cluster;
 }
+
+/** A fast clock ends leases early by as much, so the check of leases must know of it. */
+const withKnownDrift = (incarnation: Incarnation, truth: Truth): Incarnation =>
+  replace(incarnation, {
+    drift: (rate) => {
+      truth.promises.allowDrift(rate);
+      incarnation.drift(rate);
+    },
+  });
 
 /** Intercepts every message that is sent, and every view that is read, by system id. */
 function intercept(system: System, { rewriteMessage, rewriteView }: IncarnationTwist): void {
@@ -394,13 +407,14 @@ function attach(switchboard: MemoryNetwork, { name, host }: ClusterMember): Memo
 }
 
 function portsOf(
-  { world, clientNetwork, truth, counts, fail }: Cluster,
+  cluster: Cluster,
   member: ClusterMember,
   incarnation: Incarnation,
   switchboard: MemoryNetwork,
   twist: IncarnationTwist,
   trace: ClusterOptions['trace'],
 ): NodePorts {
+  const { world, clientNetwork, truth, counts, fail } = cluster;
   const { host: name } = member;
   const mounted = member.disk.mount(incarnation);
   const disk = twist.disk?.(mounted) ?? mounted;
@@ -415,6 +429,7 @@ function portsOf(
   const requestQueue = new RequestQueue(incarnation.clock);
   const clientApi = new MemoryClientApi(switchboard, incarnation.clock, requestQueue);
   member.clientApi = clientApi;
+  member.apiWitness = new ApiWitness(name, cluster, incarnation);
   const log = (level: string) => (what: string, facts?: Record<string, unknown>) => {
     trace?.(`${name} ${level} ${what} ${factsOf(facts)}`);
     if (facts?.['code'] === 'assertion-failed') fail(facts['error']);
@@ -426,7 +441,7 @@ function portsOf(
     snapshots: new StateDirectories(disk, engines('snapshots')),
     copyFiles: new MemoryCopyFiles(),
     peers,
-    clientApi: bothClientApis(clientNetwork.clientApi(name, incarnation), clientApi),
+    clientApi: member.apiWitness.watch(bothClientApis(clientNetwork.clientApi(name, incarnation), clientApi)),
     requestQueue,
     clock: incarnation.clock,
     random: world.chance.fork(),
