@@ -15,7 +15,7 @@ function target(member: string | bigint) {
 
 const toAddRequest = ({ name = '', peerUrls = [], isLearner = false }: NewMember) => ({
   name,
-  peer_urls: listOf('peerUrls', peerUrls),
+  peer_urls: [...listOf('peerUrls', peerUrls)],
   is_learner: isLearner,
 });
 
@@ -31,7 +31,7 @@ export const createClusterApi = (connection: Connection): Cluster => ({
   memberPromote: async (member, options) => call(connection, 'cluster.promote', target(member), options).catch(explain),
   memberReplace: async (member, options) => call(connection, 'cluster.replace', target(member), options).catch(explain),
   memberUpdate: async (member, urls, options) => {
-    const body = { ...target(member), peer_urls: listOf('peerUrls', urls) };
+    const body = { ...target(member), peer_urls: [...listOf('peerUrls', urls)] };
     return call(connection, 'cluster.update', body, options).catch(explain);
   },
 });

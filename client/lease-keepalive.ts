@@ -2,6 +2,7 @@
 import type { Clock } from '../common/base/clock.js';
 import { errorOf, isError, QuorateError } from '../common/api/errors.js';
 import { limits } from '../common/limits.js';
+import { notify } from './arguments/callbacks.js';
 import { causedBy, isWithdrawn } from './connection/errors.js';
 import { type Stalls, withStall } from './connection/stalls.js';
 import { onAbort } from './connection/wait.js';
@@ -213,7 +214,6 @@ async function renewBatch(state: KeeperState, batch: readonly KeptLease[], sent_
     void renewBatch(state, batch.slice(half), state.clock.now_ms());
     return;
   }
-  // State is updated before listeners run, so that a listener that throws does not stop the renewals.
   for (const lease of batch) lease.renewing = false;
   if ('error' in outcome) for (const lease of batch) noteFailure(state, lease, outcome.error);
   else batch.forEach((lease, n) => noteRenewed(state, lease, outcome.renewed.leases[n]?.ttlMs ?? 0, sent_ms));
@@ -232,7 +232,9 @@ function noteRenewed(state: KeeperState, lease: KeptLease, ttl_ms: number, sent_
 
 function notifyListeners(lease: KeptLease, header: ResponseHeader): void {
   if (lease.isEnded) return;
-  for (const listener of [...lease.listeners]) listener(withJson({ header, id: lease.id, ttlMs: lease.ttl_ms }));
+  for (const listener of [...lease.listeners]) {
+    notify('a listener of onRenewed', () => listener(withJson({ header, id: lease.id, ttlMs: lease.ttl_ms })));
+  }
 }
 
 /** Retries until the TTL has passed, unless the error is final, as for a closed client or a missing permission. */

@@ -4,6 +4,7 @@ import { isOptional, OPTIONAL_MS, openDownload, type SendRequest } from '../comm
 import { memberId } from '../common/raft-types.js';
 import type { Request } from '../transport/ports/client-api.js';
 import { checkName } from '../transport/subjects.js';
+import { logRejection } from './arguments/callbacks.js';
 import { describe } from './arguments/kinds.js';
 import { CALL_OPTIONS } from './arguments/option-names.js';
 import { type OptionNames, optionsOf } from './arguments/options.js';
@@ -104,7 +105,10 @@ async function openSnapshot(connection: Connection, options: SnapshotOptions = {
     avoid,
     member: options.member ?? (serializable ? await mostAdvancedMember(connection, options) : undefined),
     progress: (name, { phase, done_bytes, total_bytes }) =>
-      onProgress?.({ member: name, phase, doneBytes: done_bytes, totalBytes: total_bytes }),
+      logRejection(
+        'the onProgress of a snapshot',
+        onProgress?.({ member: name, phase, doneBytes: done_bytes, totalBytes: total_bytes }),
+      ),
   });
   const { size_bytes, ...rest } = file;
   async function* copies(): AsyncGenerator<Uint8Array> {

@@ -1,4 +1,8 @@
-/** Calls a program's listeners, so that their failures are reported and disturb nothing else. */
+/** Calls a program's functions, so that their failures are reported and disturb nothing else. */
+import { clientClock } from '../clock.js';
+import { warnOnce } from './options.js';
+
+const VALIDATION_SLOW_MS = 10_000;
 
 /** The default report. `what` names the culprit, as in "the onChange of openConfig". */
 export function logFailure(what: string, error: unknown): void {
@@ -25,6 +29,9 @@ export function notify(what: string, call: () => unknown, onFailure?: (error: un
   catchFailure(call, report);
 }
 
+/** For a listener whose throw ends the call that it serves. That call does not wait for the listener's `result`. */
+export const logRejection = (what: string, result: unknown): void => notify(what, () => result);
+
 function catchFailure(call: () => unknown, onFailure: (error: unknown) => void): void {
   try {
     const result = call();
@@ -32,4 +39,28 @@ function catchFailure(call: () => unknown, onFailure: (error: unknown) => void):
   } catch (error) {
     onFailure(error);
   }
+}
+
+/** Waits for a validator's verdict, and warns if it seems to hang. The clock is the real one, as for the validator. */
+export function awaitVerdict<T>(validator: object, verdict: PromiseLike<T>): Promise<T> {
+  const text = `a validator has not returned for ${VALIDATION_SLOW_MS} ms; its call or view waits for it`;
+  const timer = clientClock.setTimeout(() => warnOnce(validator, text), VALIDATION_SLOW_MS);
+  return Promise.resolve(verdict).finally(() => clientClock.clearTimeout(timer));
+}
+
+/** Copies plain objects and arrays at any depth, for a function that may change them. Other objects stay shared. */
+export function deepCopy<T>(value: T, copies = new Map<unknown, object>()): T {
+  if (typeof value !== 'object' || value === null) return value;
+  if (copies.has(value)) return copies.get(value) as T;
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  const isPlain = prototype === null || Array.isArray(prototype) || Object.getPrototypeOf(prototype) === null;
+  if (!isPlain) return value;
+  const copy = Object.setPrototypeOf(Array.isArray(value) ? [] : {}, prototype) as object;
+  copies.set(value, copy);
+  for (const name of Reflect.ownKeys(value)) {
+    const field = Object.getOwnPropertyDescriptor(value, name) as PropertyDescriptor;
+    if ('value' in field) field.value = deepCopy<unknown>(field.value, copies);
+    Object.defineProperty(copy, name, field);
+  }
+  return copy as T;
 }

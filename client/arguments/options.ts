@@ -9,7 +9,7 @@ export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 /** Data that is passed as options by mistake may have any number of names. */
 const WARNINGS_MAX = 100;
 
-const warned = new Set<string>();
+const warned = new Set<string | object>();
 
 /** Names that other clients use for an option, where the spelling does not lead to ours. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
@@ -29,7 +29,7 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['ttlseconds', 'ttlMs'],
 ]);
 
-export function warnOnce(topic: string, text: string): void {
+export function warnOnce(topic: string | object, text: string): void {
   if (warned.has(topic) || warned.size >= WARNINGS_MAX) return;
   warned.add(topic);
   const { process } = globalThis as { process?: { emitWarning?(text: string, type: string): void } };

@@ -1,7 +1,8 @@
 /** Configuration as JSON under one key: validated at the start, then watched. An invalid value never takes effect. */
 import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';
-import { checkClient } from '../arguments/kinds.js';
+import { awaitVerdict, deepCopy, logFailure, logRejection, notify } from '../arguments/callbacks.js';
+import { checkClient, hasMethods } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { CallOptions, Client, ResponseHeader } from '../types.js';
@@ -23,7 +24,7 @@ export interface ConfigOptions<T> {
   readonly onChange?: ((config: T) => void) | undefined;
   /**
    * Called when an invalid configuration is written, the key is deleted, or the watch fails. The last valid
-   * configuration stays in effect.
+   * configuration stays in effect. It also gets what `onChange` or `onInvalid` throws.
    */
   readonly onRejected?: ((error: Error) => void) | undefined;
   /** Called for each invalid value that is passed over, as in `openView`, and before `onRejected`. */
@@ -80,7 +81,7 @@ export async function openConfig<T>(
   const { decode, encode } = isSchema(validator) ? jsonCodec(validator) : codecOf(validator);
   const ended = new AbortController();
   const signal = options.signal === undefined ? ended.signal : AbortSignal.any([options.signal, ended.signal]);
-  const { reportError, reportUnusable } = createReporters(key, options);
+  const { notifyChange, reportUnusable, reportEnd } = createReporters(key, options);
 
   const steps = mirror(client, { key, prefix: false, decode, signal });
   const { value: start } = await steps.next();
@@ -97,11 +98,7 @@ export async function openConfig<T>(
     if (clusterId === currentCluster && next.modRevision <= current.modRevision) return;
     current = next;
     currentCluster = clusterId;
-    try {
-      if (!signal.aborted) options.onChange?.(next.value);
-    } catch (error) {
-      reportError(error as Error);
-    }
+    if (!signal.aborted) notifyChange(next.value);
   };
 
   const follow = async (): Promise<void> => {
@@ -114,14 +111,14 @@ export async function openConfig<T>(
       watchedCluster = clusterId;
       // Each change counts: a valid value may arrive together with the invalid value that replaces it.
       for (const { now } of changes) {
-        if (now === undefined || isInvalid(now)) reportUnusable(now);
+        if (now === undefined || isInvalid(now)) notify(ON_REJECTED, () => reportUnusable(now));
         else accept(now, clusterId);
       }
     }
   };
   follow().catch((error: unknown) => {
     // Closing the client is not an error to report.
-    if (!(error instanceof QuorateError) || error.code !== 'Canceled') reportError(error as Error);
+    if (!(error instanceof QuorateError) || error.code !== 'Canceled') reportEnd(error as Error);
   });
 
   const config: Omit<Config<T, unknown>, keyof Closing> = {
@@ -152,18 +149,22 @@ interface Version<T> {
   readonly modRevision: number;
 }
 
-function createReporters<T>(key: string, { onInvalid, onRejected }: ConfigOptions<T>) {
-  const reportError = onRejected ?? (() => undefined);
-  /** `invalid` is undefined if the key was deleted. */
-  const reportUnusable = (invalid: InvalidValueError | undefined): void => {
-    try {
-      if (invalid !== undefined) onInvalid?.(invalid);
-    } catch (error) {
-      reportError(error as Error);
-    }
-    reportError(unusableError(key, invalid));
+const ON_REJECTED = 'the onRejected of openConfig';
+
+function createReporters<T>(key: string, options: ConfigOptions<T>) {
+  const { onInvalid, onRejected } = options;
+  const onFailure = onRejected ? (error: unknown) => onRejected(error as Error) : undefined;
+  return {
+    notifyChange: (config: T) => notify(`the onChange of ${key}`, () => options.onChange?.(config), onFailure),
+    reportEnd: (error: Error) => notify(ON_REJECTED, () => onRejected?.(error)),
+    /** `invalid` is undefined if the key was deleted. It throws what `onRejected` throws, which ends the opening. */
+    reportUnusable: (invalid: InvalidValueError | undefined): void => {
+      if (invalid !== undefined) notify(`the onInvalid of ${key}`, () => onInvalid?.(invalid), onFailure);
+      if (invalid?.cause !== undefined && !onInvalid && !onRejected)
+        logFailure(`the validator of ${key}`, invalid.cause);
+      logRejection(ON_REJECTED, onRejected?.(unusableError(key, invalid)));
+    },
   };
-  return { reportError, reportUnusable };
 }
 
 /** The codec for a validating function. Its `encode` rejects with the error that the function throws. */
@@ -177,7 +178,10 @@ function codecOf<T>(validate: Validate<T | Promise<T>>): Codec<T> {
   return {
     decode: jsonCodec(schema).decode,
     encode: async (config) => {
-      const value = toJson(await validate(config), 'a configuration') as string | undefined;
+      const verdict = validate(deepCopy(config));
+      // An await would give the caller time to change an instance of a class, which is not copied.
+      const valid = hasMethods(verdict, 'then') ? await awaitVerdict(validate, verdict as Promise<T>) : verdict;
+      const value = toJson(valid, 'a configuration') as string | undefined;
       return value === undefined ? { reason: 'the validator returned nothing; it must return the value' } : { value };
     },
   };

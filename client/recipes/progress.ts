@@ -1,12 +1,12 @@
 /** The progress of a piece of work, 0 to 100 %, for everyone to follow. */
 import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { SIGNAL_OPTION } from '../arguments/option-names.js';
-import { checkOptions, optionsOf } from '../arguments/options.js';
-import { checkClient } from '../arguments/kinds.js';
+import { checkOptions, optionsOf, warnOnce } from '../arguments/options.js';
+import { checkClient, describe } from '../arguments/kinds.js';
 import type { Client } from '../types.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type PresenceOptions } from './presence.js';
-import { RECORD_OPTIONS, recordDecoder, type RecordOptions, validOnly } from './records.js';
+import { RECORD_OPTIONS, recordDecoder, type RecordOptions, toJson, validOnly } from './records.js';
 import { shutdownOf } from './shutdown.js';
 import { withinLimits } from '../connection/wait.js';
 
@@ -36,8 +36,9 @@ export async function startWork(client: Client, key: string, options: PresenceOp
         throw badRequest(`client: the progress is ${percent} %; it must be a whole number from ${last} to 100`);
       }
       last = percent;
-      if (percent < 100) return presence.update(encode({ percent, note }));
-      await withinLimits(client, () => client.kv.put(key, encode({ percent, note })));
+      const record = encode({ percent, note });
+      if (percent < 100) return presence.update(record);
+      await withinLimits(client, () => client.kv.put(key, record));
       await presence.leave();
     },
     abandon: () => presence.leave(),
@@ -79,4 +80,9 @@ const decode = recordDecoder<Progress>((fields) => {
     : '"note" must be a string';
 });
 
-const encode = (progress: Progress): string => JSON.stringify(progress);
+function encode(progress: Progress): string {
+  if (typeof (progress.note ?? '') !== 'string') {
+    warnOnce('a note', `followWork skips a progress report whose note is ${describe(progress.note)}; pass a string`);
+  }
+  return toJson(progress);
+}

@@ -1,5 +1,6 @@
 /** The JSON records of recipes. Other programs write below the same prefixes, so a value may not be a record. */
 import { isAnyError } from '../../common/base/realms.js';
+import { logRejection } from '../arguments/callbacks.js';
 import { ArgumentTypeError } from '../arguments/kinds.js';
 import { type OptionNames } from '../arguments/options.js';
 import { type Decode, type Decoded, decodeJson, isInvalid } from '../values/codec.js';
@@ -9,7 +10,7 @@ import type { Entry } from '../values/types.js';
 
 /** Options of the recipes that read JSON records. */
 export interface RecordOptions {
-  /** Called for a value that is not a record of this recipe, each time it is read. Such a value is skipped. */
+  /** Called for a value that is not a record of this recipe, each time it is read. It is skipped unless this throws. */
   readonly onInvalid?: ((error: InvalidValueError) => void) | undefined;
 }
 
@@ -38,6 +39,6 @@ export const recordDecoder =
 /** Returns the entry if it is valid, and reports it otherwise. */
 export function validOnly<T>(decoded: Decoded<T> | undefined, { onInvalid }: RecordOptions): Entry<T> | undefined {
   if (decoded === undefined || !isInvalid(decoded)) return decoded;
-  onInvalid?.(decoded);
+  logRejection('the onInvalid of a recipe', onInvalid?.(decoded));
   return undefined;
 }

@@ -1,8 +1,9 @@
 /** A session: a lease that is kept alive while its process runs, and that signals when it ends. */
-import { createActor, fromCallback, fromPromise, type InspectionEvent, waitFor } from 'xstate';
+import { createActor, fromCallback, fromPromise, type InspectionEvent, toObserver, waitFor } from 'xstate';
 import { isAnyError } from '../../common/base/realms.js';
 import { type SessionEvent, type SessionLease, sessionMachine } from '../../machines/client/session.machine.js';
 import { errorOf, errors, QuorateError } from '../../common/api/errors.js';
+import { deepCopy, notify } from '../arguments/callbacks.js';
 import { checkClient } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { rejectAtCaller } from '../connection/caller-stack.js';
@@ -61,8 +62,13 @@ export interface Session extends Closing {
 }
 
 /** The options of `createActor` for a recipe's chart. */
-export const actorOptions = (id: string, inspect: Inspect | undefined) =>
-  inspect === undefined ? { id } : { id, inspect };
+export function actorOptions(id: string, given: Inspect | undefined) {
+  if (!given) return { id };
+  // XState's inspectors are observers. An event holds the chart's own data, such as a task's result.
+  const observer = toObserver(given);
+  const inspect: Inspect = (event) => notify(`the inspect of ${id}`, () => observer.next?.(deepCopy(event)));
+  return { id, inspect };
+}
 
 /** Grants a lease and keeps it alive. Rejects when it cannot be granted. */
 export async function openSession(client: Client, options: SessionOptions = {}): Promise<Session> {

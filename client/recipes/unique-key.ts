@@ -1,5 +1,6 @@
 /** Creates unique keys with a timestamp in their name, as etcd's recipes do. */
 import { clockOf, nextTimestamp } from '../clock.js';
+import { toBytes } from '../convert/requests.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client } from '../types.js';
 import { kvsOf } from './reads.js';
@@ -19,9 +20,10 @@ export async function putUnique(
   value: Bytes,
   options?: CallOptions,
 ): Promise<UniqueKey> {
+  const bytes = toBytes('the value', value);
   for (;;) {
     const key = `${prefix}/${nextTimestamp(client)}`;
-    const put = op.put(key, value);
+    const put = op.put(key, bytes);
     const create = () => client.kv.txn().if(compare.createRevision(key).equals(0)).then(put).commit(options);
     const { succeeded, header } = await withinLimits(client, create, options);
     if (succeeded) return { key, revision: header.revision };

@@ -34,12 +34,13 @@ function createValues<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): 
     if (decoded !== undefined && isInvalid(decoded)) throw decoded;
     return decoded && withJson(decoded);
   };
-  const write = async <Result>(key: Bytes, value: unknown, send: (text: string) => Promise<Result>) => {
+  const write = async <Result>(key: Bytes, value: unknown, send: (key: Bytes, text: string) => Promise<Result>) => {
+    const keyBytes = toBytes('the key', key);
     const encoding = encode(value);
     // Without an await, the write keeps its place among the calls of this turn.
     const encoded = encoding instanceof Promise ? await encoding : encoding;
-    if ('value' in encoded) return send(encoded.value);
-    throw new InvalidValueError(keyText(toBytes('the key', key)), 0, encoded);
+    if ('value' in encoded) return send(keyBytes, encoded.value);
+    throw new InvalidValueError(keyText(keyBytes), 0, encoded);
   };
   return {
     entry,
@@ -57,9 +58,9 @@ function createValues<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): 
       const next = more ? kvs.at(-1)?.key : undefined;
       return withJson({ header, entries, invalid, more, count, ...(next && { next }) });
     },
-    put: (key, value, options) => write(key, value, (text) => kv.put(key, text, options)),
+    put: (key, value, options) => write(key, value, (bytes, text) => kv.put(bytes, text, options)),
     compareAndSet: (key, modRevision, value, options) =>
-      write(key, value, (text) => putIf(kv, key, modRevision, text, options)),
+      write(key, value, (bytes, text) => putIf(kv, bytes, modRevision, text, options)),
     delete: (key, options) => kv.delete(key, options),
     watch: (key, options) => {
       const watcher = watch(key, options);

@@ -200,7 +200,7 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
         this.#progress.advance(revision, clusterId, isNewHistory);
         for (const change of applied)
           if (change.type === 'invalid') this.#notify(this.#options.onInvalid, change.error);
-        if (applied.length > 0) for (const listener of [...this.#listeners]) this.#notify(listener, applied);
+        if (applied.length > 0) for (const listener of [...this.#listeners]) this.#notify(listener, [...applied]);
       }
     } catch (error) {
       const failure = asQuorateError(error, 'Internal');

@@ -1,5 +1,6 @@
 /** An election in etcd's key scheme: candidates queue under a prefix, and the first leads and publishes a value. */
 import { errorOf, QuorateError } from '../../../common/api/errors.js';
+import { isBytes } from '../../../common/base/realms.js';
 import { SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkClient, checkSession, objectOf } from '../../arguments/kinds.js';
 import { checkOptions, optionsOf } from '../../arguments/options.js';
@@ -90,7 +91,7 @@ function createCandidate(session: Session, prefix: string, options: RecipeOption
   });
   const campaign = async (newValue: Bytes, wait: WaitOptions = {}): Promise<number> => {
     // A second call is rejected, and must not change the value of the first.
-    if (!contender.isContending) value = newValue;
+    if (!contender.isContending) value = isBytes(newValue) ? new Uint8Array(newValue) : newValue;
     return (await contender.contend(true, wait)).revision;
   };
   return { election: createElectionApi(session, prefix, contender, campaign), contender };

@@ -1,5 +1,7 @@
 /** A periodic job that runs in one process of many, and at most once for each tick of the wall clock. */
 import { badRequest } from '../../../common/api/errors.js';
+import type { Clock } from '../../../common/base/clock.js';
+import { logFailure, logRejection } from '../../arguments/callbacks.js';
 import { checkClient, checkFunction } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
@@ -8,6 +10,7 @@ import type { Client } from '../../types.js';
 import { getWithRetry, textOf } from '../reads.js';
 import { pause, retryUntilDone } from '../../connection/wait.js';
 import { type Exclusive, exclusively } from './exclusively.js';
+import { isAbortOf } from './guard.js';
 
 /** What the work of `oncePerTick` is given. */
 export interface Tick extends Exclusive {
@@ -23,7 +26,10 @@ export interface TickOptions {
   readonly ttlMs?: number | undefined;
   /** Ends the job in this process, and aborts the work's signal. */
   readonly signal?: AbortSignal | undefined;
-  /** Gets what the work throws before its signal aborts; default `console.error`. The job ends only if this throws. */
+  /**
+   * Gets what the work throws before its signal aborts; default `console.error`. The job waits up to 5 s for it, and
+   * ends only if it throws in that time.
+   */
   readonly onError?: ((error: unknown) => unknown) | undefined;
 }
 
@@ -31,6 +37,7 @@ const OPTIONS: OptionNames<TickOptions> = { everyMs: true, ttlMs: true, signal: 
 
 /** The wall clock may be set during a long pause. */
 const PAUSE_MAX_MS = 60_000;
+const HANDLER_WAIT_MS = 5_000;
 
 /**
  * Runs `work` once per tick among all processes that call this with the same `name`, beginning with the current tick,
@@ -45,12 +52,13 @@ export async function oncePerTick(
 ): Promise<void> {
   checkClient('oncePerTick', client, name);
   checkFunction('the callback of oncePerTick', work);
-  const logError = (error: unknown): void => console.error(`quorate: a tick of ${name} failed:`, error);
+  const logError = (error: unknown): void => logFailure(`a tick of ${name}`, error);
   const { everyMs, ttlMs, signal, onError = logError } = optionsOf('oncePerTick', options, OPTIONS);
   checkFunction('the option onError of oncePerTick', onError);
   if (!Number.isSafeInteger(everyMs) || everyMs < 1)
     throw badRequest(`client: everyMs is ${String(everyMs)}; it must be a whole number of milliseconds above 0`);
   const clock = clockOf(client);
+  const report = (error: unknown) => awaitHandler(clock, `the onError of ${name}`, async () => await onError(error));
   let due_ms = 0;
   const lead = async (lock: Exclusive): Promise<void> => {
     while (!lock.signal.aborted) {
@@ -63,11 +71,22 @@ export async function oncePerTick(
       try {
         if (outcome === 'claimed') await work({ ...lock, startMs });
       } catch (error) {
-        if (!lock.signal.aborted) await onError(error);
+        if (!lock.signal.aborted) await report(error);
+        else if (!isAbortOf(lock.signal, error)) logError(error);
       }
     }
   };
   await exclusively(client, `${name}/lock`, lead, { ttlMs, signal, repeat: true });
+}
+
+/** Settles like the handler. One that hangs would keep the lock, and so stop the job in all processes. */
+async function awaitHandler(clock: Clock, what: string, handle: () => Promise<unknown>): Promise<void> {
+  const handled = new AbortController();
+  const handling = handle().finally(() => handled.abort());
+  await Promise.race([handling, pause(clock, HANDLER_WAIT_MS, handled.signal, 'background').catch(() => handling)]);
+  if (handled.signal.aborted) return;
+  console.error('quorate: %s has not returned for %d ms; the job goes on', what, HANDLER_WAIT_MS);
+  logRejection(what, handling);
 }
 
 /**
