@@ -137,11 +137,17 @@ function zoneOf(parts: Parts, local: LocalZone, refuse: Refuse): Zone {
     const named_ms = abbreviatedOffset(parts, local, refuse) ?? refuse(unknown);
     return () => named_ms;
   }
+  const named = namedZone(name) ?? refuse(unknown);
+  return (time_ms) => named(time_ms) ?? refuse(unknown);
+}
+
+/** The offsets of a zone such as Europe/Berlin. Undefined if JavaScript does not know the name. */
+export function namedZone(name: string): ((time_ms: number) => number | undefined) | undefined {
   try {
     const format = new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' });
-    return (time_ms) => parseOffset(format.format(time_ms).toLowerCase().replace(/.*\s/, '')) ?? refuse(unknown);
+    return (time_ms) => parseOffset(format.format(time_ms).toLowerCase().replace(/.*\s/, ''));
   } catch {
-    return refuse(unknown);
+    return undefined;
   }
 }
 

@@ -3,18 +3,23 @@
  * differently, such as a path or a rule like `CET-1CEST,M3.5.0,M10.5.0/3`, so this asks `date` itself.
  */
 import { spawnSync } from 'node:child_process';
-import { type LocalZone, parseMoment, parseOffset, runtimeZone } from '../../common/text/moments.js';
+import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { type LocalZone, namedZone, parseMoment, parseOffset, runtimeZone } from '../../common/text/moments.js';
 import { SECOND_MS } from '../../common/text/durations.js';
 
 const DATE_TIMEOUT_MS = 10_000;
-/** The values of TZ that Node.js is trusted with, on a machine without `date`. */
-const PLAIN_ZONE = /^:?(?:UTC0|GMT0|[A-Z][A-Za-z]+(?:\/[A-Z][\w/+-]*)?)?$/;
+/** A zone that needs no file, such as `JST-9` or `<+03>-3`. */
+const RULE = /^(?:[a-z]{3,}|<.+>)[+-]?\d/i;
+/** The values of TZ that Node.js reads correctly, although they are no zone's name. */
+const PLAIN_VALUE = /^(?:|Z|\/etc\/localtime|[A-Z]{3,}[+-]?\d\d?)$/;
 
 export const parseTypedMoment = (text: string, now_ms: number, { future = false } = {}): number =>
   parseMoment(text, now_ms, { future, local: zoneOfDate });
 
 const zoneOfDate: LocalZone = (time_ms) => {
   const { TZ = '', PATH = '' } = process.env;
+  const zone = TZ.replace(/^:/, '');
   const seconds = Math.floor(time_ms / SECOND_MS);
   const moment = process.platform === 'linux' ? ['-d', `@${seconds}`] : ['-r', String(seconds)];
   const env = { ...process.env, PATH: `/usr/bin:/bin:${PATH}` };
@@ -25,9 +30,23 @@ const zoneOfDate: LocalZone = (time_ms) => {
   });
   const [offset = '', name = ''] = status === 0 ? stdout.trim().split(' ') : [];
   const offset_ms = parseOffset(offset);
-  if (offset_ms === undefined) return PLAIN_ZONE.test(TZ) ? runtimeZone(time_ms) : undefined;
-  // Without the file of Europe/Berlin, `date` shows UTC and calls it "Europe". The intended time is then unknown.
-  const isFileMissing = `${TZ.replace(/^:/, '')}/`.startsWith(`${name}/`);
-  if (isFileMissing && runtimeZone(time_ms)?.offset_ms !== offset_ms) return undefined;
+  // `date` shows UTC for any zone that it cannot find.
+  const isRead = offset_ms !== 0 || RULE.test(zone) || hasFile(zone);
+  if (offset_ms === undefined || !isRead) return zoneOfNode(zone, time_ms);
   return { offset_ms, name: name.toLowerCase() };
 };
+
+function hasFile(zone: string): boolean {
+  try {
+    return statSync(resolve(process.env['TZDIR'] || '/usr/share/zoneinfo', zone)).isFile();
+  } catch {
+    return false;
+  }
+}
+
+/** Node.js has its own table of zones, but it falls back to UTC too. So the zone's name must confirm what it shows. */
+function zoneOfNode(zone: string, time_ms: number): ReturnType<LocalZone> {
+  const shown = runtimeZone(time_ms);
+  const name = zone.replace(/^(.*\/zoneinfo\/)?(posix\/|right\/)?/, '');
+  return PLAIN_VALUE.test(zone) || namedZone(name)?.(time_ms) === shown?.offset_ms ? shown : undefined;
+}

@@ -26,12 +26,20 @@ test('a path in TZ counts', { skip: !existsSync(BERLIN_FILE) && 'needs tzdata' }
   assert.equal(readIn(`:${BERLIN_FILE}`, '2020-07-01 14:00'), '2020-07-01 12:00:00Z');
 });
 
-test('a zone without its file is not guessed', { skip: process.platform !== 'linux' && 'needs TZDIR' }, (t) => {
+test('a zone without its file is read by its name, and never as UTC', { skip: process.platform !== 'linux' }, (t) => {
   process.env['TZDIR'] = '/nonexistent';
   t.after(() => delete process.env['TZDIR']);
-  assert.throws(() => readIn('Europe/Berlin', '2020-07-01 14:00'), /needs a time zone/);
-  assert.throws(() => readIn('Japan', '2020-07-01 14:00'), /needs a time zone/);
-  assert.equal(readIn('Europe/Berlin', '2020-07-01 14:00Z'), '2020-07-01 14:00:00Z');
+  const meant = { 'Europe/Berlin': '12', ':US/Eastern': '18', GB: '13', NZ: '02', Japan: '05', 'posix/Japan': '05' };
+  for (const [zone, hour] of Object.entries(meant)) {
+    assert.equal(readIn(zone, '2020-07-01 14:00'), `2020-07-01 ${hour}:00:00Z`, zone);
+  }
+  for (const zone of ['', ':UTC', 'utc', 'Z', 'GB', '/nonexistent/zoneinfo/UTC', 'GMT0BST,M3.5.0/1,M10.5.0']) {
+    assert.equal(readIn(zone, '2020-01-01 14:00'), '2020-01-01 14:00:00Z', zone);
+  }
+  for (const zone of ['Europe/Berln', 'Europe', 'PST', '+03:00', ':/nonexistent', '/']) {
+    assert.throws(() => readIn(zone, '2020-07-01 14:00'), /needs a time zone/, zone);
+  }
+  assert.equal(readIn('Europe/Berln', '2020-07-01 14:00Z'), '2020-07-01 14:00:00Z');
   assert.equal(readIn('Etc/UTC', '2020-07-01 14:00'), '2020-07-01 14:00:00Z');
 });
 
@@ -40,6 +48,7 @@ test('without date, the name of a zone counts, but a rule does not', { skip: pro
   process.env['TOO_LARGE'] = 'x'.repeat(4 * 2 ** 20);
   t.after(() => delete process.env['TOO_LARGE']);
   assert.equal(readIn('Japan', '2020-07-01 14:00'), '2020-07-01 05:00:00Z');
+  assert.equal(readIn('JST-9', '2020-07-01 14:00'), '2020-07-01 05:00:00Z');
   assert.equal(readIn('UTC0', '2020-07-01 14:00'), '2020-07-01 14:00:00Z');
   assert.throws(() => readIn(BERLIN, '2020-07-01 14:00'), /needs a time zone/);
 });
