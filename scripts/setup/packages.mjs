@@ -148,15 +148,22 @@ async function compileStorage() {
     if (!areInstalled) fail(installByHand(manager, packages));
   }
   await npm(['rebuild', 'rocksdb', '--foreground-scripts', '--no-ignore-scripts']);
-  if (!loads('rocksdb')) {
-    fail('RocksDB could not be loaded. Install a C++ compiler, make and python3, then run: npm rebuild rocksdb');
+  const cause = loadError('rocksdb');
+  if (cause !== undefined) {
+    const advice = 'Install a C++ compiler, make and python3, then run: npm rebuild rocksdb';
+    fail(`RocksDB could not be loaded (${cause}). ${advice}`);
   }
 }
 
 /** In a process of its own: a binary that does not fit may abort the one that loads it. */
-function loads(...names) {
+function loadError(...names) {
   const script = names.map((name) => `import('${name}');`).join('');
-  return spawnSync(process.execPath, ['-e', script], { cwd: root, stdio: 'ignore' }).status === 0;
+  const { status, signal, stderr } = spawnSync(process.execPath, ['-e', script], { cwd: root, encoding: 'utf8' });
+  return status === 0 ? undefined : (/^\w*Error\b.*/m.exec(stderr)?.[0] ?? signal ?? `exit code ${status}`);
+}
+
+function loads(...names) {
+  return loadError(...names) === undefined;
 }
 
 async function npm(args, cwd) {

@@ -10,21 +10,31 @@ import { errorText } from '../errors/error-text.js';
 export async function loadRocksdb(wanted?: 'rocksdb' | 'rocksdb-js'): Promise<RocksPackage> {
   if (wanted === 'rocksdb-js') return loadRocksdbJs('');
   try {
-    return (await loadBound(() => import('../../store/engine/package-rocksdb.js'))).rocksPackage;
+    await requireBound('rocksdb');
+    return (await import('../../store/engine/package-rocksdb.js')).rocksPackage;
   } catch (error) {
     const machine = `${process.platform}-${process.arch}`;
-    const why = `RocksDB's npm package rocksdb does not load on this machine (${machine})`;
-    if (wanted === 'rocksdb') throw new ConfigError(`--rocksdb-package: ${why}: ${errorText(error)}`);
-    const isAtCopy = errorText(error).includes('quorate-rocksdb-');
-    return loadRocksdbJs(`${why}${isAtCopy ? ': it needs a writable TMPDIR without noexec' : ''}. `);
+    const why = `RocksDB's npm package rocksdb does not load on this machine (${machine}): ${causeOf(error)}`;
+    const hint = why.includes('quorate-rocksdb-') ? '. It needs a writable TMPDIR without noexec' : '';
+    if (wanted === 'rocksdb') throw new ConfigError(`--rocksdb-package: ${why}${hint}`);
+    return loadRocksdbJs(`${why}${hint}. Its substitute `);
   }
 }
 
-/** The script is JavaScript because the set-up needs it before anything is compiled. */
-async function loadBound<T>(load: () => Promise<T>): Promise<T> {
+/** On one line. Node's list of the files that required a module is left out. */
+const causeOf = (error: unknown): string =>
+  errorText(error)
+    .replace(/\nRequire stack:(\n- .*)*/, '')
+    .replace(/\s+/g, ' ')
+    .trim();
+
+/** Uses `require`, because Node.js also reports a failed `import` of this package as an unhandled rejection. */
+async function requireBound(name: string): Promise<void> {
+  const require = createRequire(import.meta.url);
+  // The script is JavaScript because the set-up needs it before anything is compiled.
   const script = new URL('../../../scripts/bind-locally.mjs', import.meta.url);
-  const binder = (await import(script.href)) as { loadBound(folder: string, load: () => Promise<T>): Promise<T> };
-  return binder.loadBound(dirname(createRequire(import.meta.url).resolve('rocksdb/package.json')), load);
+  const binder = (await import(script.href)) as { loadBound(folder: string, load: () => unknown): Promise<unknown> };
+  await binder.loadBound(dirname(require.resolve(`${name}/package.json`)), () => require(name));
 }
 
 async function loadRocksdbJs(why: string): Promise<RocksPackage> {
@@ -40,7 +50,7 @@ async function loadRocksdbJs(why: string): Promise<RocksPackage> {
   } catch (error) {
     throw new ConfigError(
       `${why}@harperfast/rocksdb-js does not load: install it alongside Quorate (add -g if Quorate is ` +
-        `installed globally): npm install @harperfast/rocksdb-js@2 (${errorText(error)})`,
+        `installed globally): npm install @harperfast/rocksdb-js@2 (${causeOf(error)})`,
     );
   }
 }
