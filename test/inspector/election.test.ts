@@ -9,6 +9,7 @@ import { mayBeCutOff } from '../../inspector/page/model/freshness.js';
 import { hasEnded, lastChange, leaderOf, progressText } from '../../inspector/page/model/member-status.js';
 import { afterFrame, unheard } from '../../inspector/page/model/member.js';
 import { fannedRows, type Message, selectMessages } from '../../inspector/page/model/messages.js';
+import { createRecording, type Recording } from '../../inspector/page/model/recording.js';
 import { actor, frame, peerMessage, step, summary } from './frames.js';
 
 /** n2 leads, is killed at 2,000 ms, and n1 leads 54 ms later. */
@@ -150,16 +151,33 @@ test('the list has the events of the latest diagnosis before their keys have arr
   assert.deepEqual(merged, [event(100, 'key: a'), event(900, '')]);
 });
 
+function seriesIn(recording: Recording, until_ms: number): string[] {
+  const filter = { scope: { kind: 'between' }, words: '', withTicks: false } as const;
+  const window = { from_ms: 0, until_ms, most: 10 };
+  const { messages } = selectMessages(recording.newestFirst(until_ms), () => '', filter, window);
+  return messages.map(({ at_ms, type, count }) => `${at_ms} ${type} ${count}`);
+}
+
 test('steady writes do not push an election out of the list of messages, and a later write has its own row', () => {
   const sent = (type: string, at_ms: number) => frame('n1', at_ms, at_ms, [peerMessage('sent', 'n2', type)]);
   const steady = Array.from({ length: 300 }, (_, n) => sent('appendEntries', 100 + n * 100));
-  const frames = [sent('requestVote', 0), ...steady, sent('appendEntries', 60_000)].reverse();
-  const filter = { scope: { kind: 'between' }, words: '', withTicks: false } as const;
-  const { messages } = selectMessages(frames, () => '', filter, { from_ms: 0, until_ms: Infinity, most: 10 });
-  assert.deepEqual(
-    messages.map(({ at_ms, type, isRepeated = false }) => `${at_ms} ${type} ${isRepeated}`),
-    ['0 requestVote false', '100 appendEntries true', '60000 appendEntries false'],
-  );
+  const recording = createRecording();
+  for (const each of [sent('requestVote', 0), ...steady, sent('appendEntries', 60_000)]) recording.add(each, 1);
+  assert.deepEqual(seriesIn(recording, Infinity), [
+    '0 requestVote 1',
+    '100 appendEntries 300',
+    '60000 appendEntries 1',
+  ]);
+  assert.deepEqual(seriesIn(recording, 1_000), ['0 requestVote 1', '100 appendEntries 10']);
+});
+
+test('the count of a series grows, even when its first messages are no longer examined or recorded', () => {
+  const recording = createRecording({ frames: 150, bytes: Infinity });
+  for (let n = 1; n <= 200; n++) {
+    const messages = Array.from({ length: 100 }, () => peerMessage('sent', 'n2', 'appendEntries'));
+    recording.add(frame('n1', n, n * 100, messages), 1);
+    if (n % 50 === 0) assert.match(seriesIn(recording, Infinity).join(), new RegExp(`^\\d+ appendEntries ${n * 100}$`));
+  }
 });
 
 test('a member that has not answered the new leader has no lag, and an old lag is not shown as current', () => {

@@ -13,8 +13,8 @@ export interface Message {
   readonly type: string;
   readonly fields: Readonly<Record<string, unknown>>;
   readonly isBetweenMembers: boolean;
-  /** It is the first of a series, whose other messages are left out. */
-  readonly isRepeated?: boolean;
+  /** Set if the arrow stands for a series: the number of its messages so far. */
+  readonly count?: number;
 }
 
 export interface MessageFilter {
@@ -38,6 +38,25 @@ const series_gap_ms = 3_000;
 
 const seriesOf = (message: Message): string =>
   [message.from, message.to, labelOf(message), message.fields['term']].join(' ');
+
+/** Each sent message's number within its series. */
+const numbers = new WeakMap<object, number>();
+
+/** Returns the function to call with each frame of one member. A redraw cannot count: it sees only the newest ones. */
+export function seriesCounter(): (frame: InspectionFrame) => void {
+  const latest = new Map<string, { readonly at_ms: number; readonly number: number }>();
+  return (frame) => {
+    for (const { report } of eventfulIn(frame)) {
+      if (report.type !== 'quorate.letter' || report.way !== 'sent') continue;
+      const message = between(frame.member, report, '', false);
+      const before = latest.get(seriesOf(message));
+      const number = before && message.at_ms - before.at_ms < series_gap_ms ? before.number + 1 : 1;
+      latest.set(seriesOf(message), { at_ms: message.at_ms, number });
+      numbers.set(report, number);
+    }
+    for (const [series, { at_ms }] of latest) if (frame.at_ms - at_ms >= series_gap_ms) latest.delete(series);
+  };
+}
 
 export interface Selection {
   readonly messages: readonly Message[];
@@ -74,7 +93,9 @@ export function selectMessages(
         report.type === 'quorate.letter'
           ? between(frame.member, report, key, filter.scope.kind === 'all')
           : inside(frame.member, report, key, nameOf);
-      if (fits(message, report, filter)) addOlder(found, message, series);
+      if (!fits(message, report, filter)) continue;
+      if (series === undefined) found.push(message);
+      else addOlder(found, { ...message, count: numbers.get(report) ?? 1 }, series);
     }
   }
   found.reverse().sort((a, b) => a.at_ms - b.at_ms);
@@ -82,12 +103,14 @@ export function selectMessages(
   return { messages, isCut: isCut || messages.length < found.length };
 }
 
-function addOlder(found: Message[], message: Message, series: Map<string, number> | undefined): void {
-  const index = series?.get(seriesOf(message)) ?? found.length;
-  if ((found[index]?.at_ms ?? Infinity) - message.at_ms < series_gap_ms) {
-    found[index] = { ...message, isRepeated: true };
+/** A series is drawn as its first message, with the count of its last. */
+function addOlder(found: Message[], message: Message, series: Map<string, number>): void {
+  const index = series.get(seriesOf(message)) ?? found.length;
+  const newer = found[index];
+  if (newer !== undefined && newer.at_ms - message.at_ms < series_gap_ms) {
+    found[index] = { ...message, count: newer.count ?? 1 };
   } else {
-    series?.set(seriesOf(message), found.length);
+    series.set(seriesOf(message), found.length);
     found.push(message);
   }
 }

@@ -4,6 +4,7 @@
  */
 import type { InspectionFrame } from '../../../common/api/inspection.js';
 import { afterFrame, type Member, unheard } from './member.js';
+import { seriesCounter } from './messages.js';
 
 export interface Bounds {
   readonly frames: number;
@@ -26,6 +27,7 @@ interface Reel {
   now: Member;
   /** Number of its last frame. */
   last: number;
+  readonly countSeries: (frame: InspectionFrame) => void;
 }
 
 /** Counts of the gaps in the feed. */
@@ -67,11 +69,12 @@ export function createRecording(bounds: Bounds = usual_bounds): Recording {
   return {
     add(report, bytes) {
       const frame = withSharedDefinitions(report, definitions);
-      const reel = reels.get(frame.member) ?? { chunks: [], now: unheard(frame.member), last: 0 };
+      const reel = reels.get(frame.member) ?? newReel(frame.member);
       reels.set(frame.member, reel);
       missing.untold += frame.untold;
       missing.lost += lostBefore(frame, reel);
       keep(reel, { frame, bytes });
+      reel.countSeries(frame);
       size.frames += 1;
       size.bytes += bytes;
       to_ms = Math.max(to_ms, frame.at_ms);
@@ -111,6 +114,8 @@ export function createRecording(bounds: Bounds = usual_bounds): Recording {
     },
   };
 }
+
+const newReel = (member: string): Reel => ({ chunks: [], now: unheard(member), last: 0, countSeries: seriesCounter() });
 
 /** The frames missing between the last one and this one, within one run of the member. */
 function lostBefore({ number, life: runId }: InspectionFrame, { now, last }: Reel): number {

@@ -90,9 +90,10 @@ export const SequencePicture = memo(function SequencePicture(props: Props) {
 });
 
 function rowLabel(first: Message, row: readonly Message[]): string {
-  const times = row.filter((each) => spokeOf(each) === spokeOf(first)).length;
+  const countAt = (spoke: string): number =>
+    row.filter((each) => spokeOf(each) === spoke).reduce((sum, { count = 1 }) => sum + count, 0);
+  const times = Math.max(...row.map(spokeOf).map(countAt));
   const label = shortText(labelOf(first), 28);
-  if (row.some(({ isRepeated }) => isRepeated)) return `${label}, repeated`;
   return times > 1 ? `${label} ×${times}` : label;
 }
 
