@@ -1,4 +1,5 @@
-/** The `code` field of the log lines that programs recognise. A line's text may change, but its code never does. */
+/** The fields by which programs recognise log lines, and which line ends which problem. A code never changes. */
+import { releasedTopic } from './compat/released-lines.js';
 
 /**
  * - `event`: something that is over once logged. It is not kept as a warning, so it cannot displace a lasting problem.
@@ -50,7 +51,7 @@ const LOG_CODES = {
   'watch-compacted': 'event',
   /** Logged at the start: how the node's last process ended. */
   'previous-run': 'event',
-  /** A problem has ended. */
+  /** A problem has ended. The field `ends` has the code of the line that began it. */
   recovered: 'event',
 
   'peer-unreachable': 'passing',
@@ -95,3 +96,72 @@ export type BootstrapConflict = Extract<
 /** A line without a code, or with a code from a later version, counts as a lasting problem. */
 export const logKind = (code: string): LogKind =>
   Object.hasOwn(LOG_CODES, code) ? LOG_CODES[code as LogCode] : 'lasting';
+
+/** A problem that comes and goes is logged as `recovered` once it has been absent for this long. */
+export const CALM_MS = 5_000;
+
+/** The field `subcode` tells apart lines that share a code, or have none. */
+export type Subcode =
+  | 'fetching-entries'
+  | 'fetching-snapshot'
+  | 'snapshot-offered'
+  | 'snapshot-received'
+  | 'leader-followed'
+  | 'link-recovered'
+  | 'nats-exited'
+  | 'quota-exceeded'
+  | 'expensive-request'
+  | 'lock-expired'
+  | 'lease-unrenewed';
+
+/** What a line is about: its subcode, the code that it ends, or else its own code. */
+export type Topic = LogCode | Subcode;
+
+export interface CodedLine {
+  readonly code: string;
+  readonly text: string;
+  readonly fields?: Readonly<Record<string, string>>;
+}
+
+/** A line of a later version may have a topic that this version does not know. */
+export const topicOf = ({ code, text, fields = {} }: CodedLine): Topic =>
+  (fields['subcode'] ?? fields['ends'] ?? releasedTopic(code, text) ?? code) as Topic;
+
+export const isAbout = (line: CodedLine, ...topics: readonly Topic[]): boolean => topics.includes(topicOf(line));
+
+const NEW_LEADER = ['leader-elected', 'leader-followed'] as const;
+
+/** The lines that begin a problem or a term, and what ends it besides its `recovered` line and a restart. */
+const ENDINGS = new Map<Topic, readonly Topic[]>([
+  ['leader-elected', NEW_LEADER],
+  ['leader-followed', NEW_LEADER],
+  ['leader-lost', NEW_LEADER],
+  ['leader-handover', NEW_LEADER],
+  ['leader-resigned', NEW_LEADER],
+  // A member that follows a leader no longer watches the others.
+  ['member-silent', ['leader-followed', 'membership-changed']],
+  ['member-behind', ['caught-up', 'snapshot-received']],
+  ['fetching-entries', ['caught-up']],
+  ['fetching-snapshot', ['caught-up', 'snapshot-received']],
+  ['nats-unreachable', []],
+  ['disk-slow', []],
+  ['overloaded', []],
+  ['requests-expiring', []],
+  ['quota-full', []],
+  ['memory-full', []],
+]);
+
+export const isBeginning = (line: CodedLine): boolean => line.code !== 'recovered' && ENDINGS.has(topicOf(line));
+
+/** Whether `line` ends what `earlier` began. Both are from the log of one member. */
+export function isEndOf(line: CodedLine, earlier: CodedLine): boolean {
+  const differs = (name: string): boolean => {
+    const values = [line.fields?.[name], earlier.fields?.[name]];
+    return values.every(Boolean) && values[0] !== values[1];
+  };
+  if (!isBeginning(earlier) || differs('member') || differs('id')) return false;
+  if (line.code === 'previous-run') return true;
+  if (line.code === 'recovered') return topicOf(line) === topicOf(earlier);
+  if (line.code === 'membership-changed' && line.fields?.['state'] !== 'removed') return false;
+  return isAbout(line, ...(ENDINGS.get(topicOf(earlier)) ?? []));
+}

@@ -144,7 +144,7 @@ const redactedWarnings = (warnings: readonly LoggedWarning[]) => warnings.map((e
 /** [safety] The log fields that hold only figures, members' names or Quorate's own words. Any other is left out. */
 const PUBLIC_FIELDS = [
   /^(\w+_(ms|bytes|index|revision)|index|term|times|waiting|shed|entries_behind|exit_code|ended_at|voters)$/,
-  /^(why|op|from|to|role|leader|former_leader|reported_by|member|id|state|link|server|drill)$/,
+  /^(why|op|from|to|role|leader|former_leader|reported_by|member|id|state|link|server|drill|ends|subcode)$/,
 ];
 
 function redactedEvent(event: PastEvent): PastEvent {

@@ -17,7 +17,7 @@ export class CatchUpLog {
     const entries_behind = index - log.last;
     if (this.#goal !== null || entries_behind < ENTRIES_MIN) return;
     this.#goal = { index, since_ms: clock.now_ms() };
-    logger.info('catching up with the leader', { code: 'catching-up', entries_behind });
+    logger.info('catching up with the leader', { code: 'catching-up', subcode: 'fetching-entries', entries_behind });
   }
 
   tick(): void {

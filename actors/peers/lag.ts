@@ -113,7 +113,7 @@ export class Lag {
 
   #return(now_ms: number, reason: string): void {
     const fields = { applied_index: this.#applied, lasted_ms: now_ms - this.#changed_ms };
-    this.logger.info(`${reason}: accepting watchers again`, { code: 'recovered', ...fields });
+    this.logger.info(`${reason}: accepting watchers again`, { code: 'recovered', ends: 'member-behind', ...fields });
     this.#change(now_ms, false);
   }
 

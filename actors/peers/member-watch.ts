@@ -87,7 +87,8 @@ export class MemberWatch {
     if (message.type === 'preVote' && this.#status?.role === 'leader') return;
     if (watched.isLoggedSilent) {
       watched.isLoggedSilent = false;
-      this.ports.logger.info('member is reachable again', { ...this.#logFields(watched), code: 'recovered' });
+      const fields = this.#logFields(watched);
+      this.ports.logger.info('member is reachable again', { ...fields, code: 'recovered', ends: 'member-silent' });
     }
     watched.received_ms = this.#awake_ms;
     watched.heard_ms = this.ports.clock.now_ms();

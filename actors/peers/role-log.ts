@@ -47,9 +47,10 @@ export class RoleLog {
     }
     if (leader !== null || role === 'removed') this.#handover_deadline_ms = null;
     if (leader === null || leader === before.leader) return;
-    const text = role === 'leader' ? 'elected leader' : 'following a leader';
     const voters = configuration.voters.length;
-    logger.info(text, { leader: nameOf(leader, configuration), term, code: 'leader-elected', voters });
+    const fields = { leader: nameOf(leader, configuration), term, code: 'leader-elected', voters } as const;
+    if (role === 'leader') logger.info('elected leader', fields);
+    else logger.info('following a leader', { ...fields, subcode: 'leader-followed' });
   }
 
   causeFound({ text, leader }: Departed): void {

@@ -3,7 +3,7 @@
  * network, the clock or the logger. Tests pass in ports that work in memory. Each node has its own, so several nodes
  * can run in one process.
  */
-import type { LogCode } from '../../common/log-codes.js';
+import type { LogCode, Subcode } from '../../common/log-codes.js';
 import type { AutoCompaction } from '../../machines/auto-compaction.js';
 import type { Buckets } from '../../common/base/histogram.js';
 import type { LoggedEvent, LoggedWarning, LoginTrial, VitalSigns } from '../../common/operations/status.js';
@@ -184,7 +184,11 @@ export interface Counts {
   last_backup: { readonly bytes: number; readonly took_ms: number } | null;
 }
 
-type LogFields = Record<string, unknown> & { readonly code?: LogCode };
+type LogFields = Record<string, unknown> & {
+  readonly code?: LogCode;
+  readonly ends?: LogCode;
+  readonly subcode?: Subcode;
+};
 
 /** The log for operators, one line a call. server/ writes it as JSON. */
 export interface Logger {

@@ -37,7 +37,8 @@ export class Fetcher {
   start(offer: EffectOf<'fetchSnapshot'>): void {
     const { index, size_bytes } = offer.snapshot;
     const fetch: Fetch = { offer, giveUp: () => undefined };
-    this.ports.logger.info('fetching a snapshot', { code: 'catching-up', from: offer.from, index, size_bytes });
+    const fields = { from: offer.from, index, size_bytes };
+    this.ports.logger.info('fetching a snapshot', { code: 'catching-up', subcode: 'fetching-snapshot', ...fields });
     this.#current = fetch;
     this.#ended = this.#ended
       .then(() => this.#run(fetch))
@@ -84,7 +85,12 @@ export class Fetcher {
       if (this.#current !== fetch) return;
       this.#current = null;
       const { index, size_bytes } = snapshot;
-      this.ports.logger.info('snapshot received', { code: 'catching-up', index, size_bytes });
+      this.ports.logger.info('snapshot received', {
+        code: 'catching-up',
+        subcode: 'snapshot-received',
+        index,
+        size_bytes,
+      });
       post(this.system, 'log', { type: 'install', ...received });
     } catch (error) {
       await sink.abort();

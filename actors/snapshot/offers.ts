@@ -37,7 +37,13 @@ export class Offers {
     const { mark, size_bytes } = source;
     const id = offerId(random.bytes(8));
     this.#byId.set(id, { to, chunks: new OfferedChunks(paced(source, to, this.ports)), used_ms: clock.now_ms() });
-    logger.info('snapshot offered', { code: 'catching-up', to, index: mark.index, size_bytes });
+    logger.info('snapshot offered', {
+      code: 'catching-up',
+      subcode: 'snapshot-offered',
+      to,
+      index: mark.index,
+      size_bytes,
+    });
     post(this.system, 'raft', { type: 'snapshot.prepared', to, snapshot: { ...mark, id, size_bytes } });
   }
 

@@ -4,6 +4,7 @@
  * An incident is an election with the problems that led to it, or a problem without an election. It includes the
  * symptoms that its members logged meanwhile. Any other event forms its own incident, together with its repeats.
  */
+import { isAbout, type Topic, topicOf } from '../../common/log-codes.js';
 import { listed } from '../../common/text/amounts.js';
 import { DAY_MS, MINUTE_MS } from '../../common/text/durations.js';
 import type { PastEvent } from '../rules/examination.js';
@@ -17,12 +18,9 @@ const TOGETHER_MS = 3_000;
 /** What lasts this much longer than a drill is a real fault. */
 const AFTER_DRILL_MS = 10_000;
 const REPEAT_MS = 10 * MINUTE_MS;
-/** Matches the code and text of lines that another problem causes. A request for a lot of data is slow by itself. */
-const SYMPTOMS = [
-  /^(slow-request (?!.*a lot of data)|slow-sync|event-loop-stalled)/,
-  /^(role-|leader-|waiting-|nats-slow-consumer|nats-reconnected|recovered NATS|other drill requested)/,
-];
-const STRAIN = /^(slow-request|slow-sync|event-loop-stalled|disk-slow|recovered the disk)/;
+/** The topics of lines that another problem causes. An expensive request is slow by itself. */
+const SYMPTOMS = /^(slow-|event-loop-|role-|leader-|waiting-|nats-slow-consumer|nats-reconnected|link-recovered)/;
+const STRAIN: readonly Topic[] = ['slow-request', 'expensive-request', 'slow-sync', 'event-loop-stalled', 'disk-slow'];
 const ROUTINE =
   /^(nats-version-old|role-changed|leader-elected|recovered|peer-unreachable|waiting-.*|first-inspection)$/;
 
@@ -109,16 +107,16 @@ function belongsTo(group: Group, problem: Problem): boolean {
 function isSymptom(group: Group, event: PastEvent): boolean {
   const { election, problems } = group;
   const span = spanOf(event);
-  if (/quota exceeded/.test(event.text)) return problems[0]?.kind === 'quota' && hadProblem(group, event.member, span);
-  if (event.text === 'snapshot offered') return problems.some((each) => hasSnapshot(each) && overlap(each, span));
+  if (isAbout(event, 'quota-exceeded')) return problems[0]?.kind === 'quota' && hadProblem(group, event.member, span);
+  if (isAbout(event, 'snapshot-offered')) return problems.some((each) => hasSnapshot(each) && overlap(each, span));
   if (event.code === 'peer-unreachable') return problems.some((each) => hadProblem(group, each.member, span));
   if (event.code === 'nats-route-congested') {
     const late = fieldOf(event, 'late_members').split(' ');
     return problems.some((each) => reasonOf(each) !== 'silence' && late.includes(each.member) && overlap(each, span));
   }
   // An overload of one member slows all of them.
-  if (STRAIN.test(`${event.code} ${event.text}`) && problems.some((each) => isDuringOverload(each, span))) return true;
-  if (!SYMPTOMS.some((line) => line.test(`${event.code} ${event.text}`))) return false;
+  if (isAbout(event, ...STRAIN) && problems.some((each) => isDuringOverload(each, span))) return true;
+  if (!SYMPTOMS.test(topicOf(event)) && !isDrill(event)) return false;
   if (election === undefined && missesLeader(group, event)) return true;
   // If no winner is known, the other members may still have a leader, so only members with election events count.
   const hadNoLeader = election?.won !== undefined || election?.events.some(({ member }) => member === event.member);
@@ -261,9 +259,7 @@ function partitionText(problems: readonly Problem[]): string | undefined {
   return `${alone.member} was cut off from ${others}${measureText(measureOf(alone))}`;
 }
 
-const isLoss = (event: PastEvent): boolean =>
-  event.code === 'lock-broken' ||
-  (event.code === 'lease-expired' && (/a lock/.test(event.text) || !/first TTL/.test(event.text)));
+const isLoss = (event: PastEvent): boolean => isAbout(event, 'lock-broken', 'lock-expired', 'lease-expired');
 
 /** Events are alike if they differ only in their member, their figures, or fields other than the cause. */
 function repeatsIn(events: readonly PastEvent[]): readonly (readonly PastEvent[])[] {
@@ -318,7 +314,7 @@ function plainText(event: PastEvent): string {
   const by = client ? ` (${client})` : '';
   const theLock = lock ? `The lock ${lock}` : 'A lock';
   if (code === 'lock-broken') return `${theLock} was taken from its holder${holder ? ` ${holder}` : ''}: ${why}${by}`;
-  if (code === 'lease-expired' && /a lock/.test(text))
+  if (isAbout(event, 'lock-expired'))
     return `${theLock} was lost when ${holder ? `the lease of ${holder}` : 'its lease'} expired: ${why}`;
   if (code === 'lease-expired')
     return `${key ? `The lease of the key ${key}` : 'A lease'}${holder ? `, held by ${holder},` : ''} expired: ${why}`;

@@ -1,4 +1,5 @@
 /** Groups the events about one problem of one member, finds when the problem began and ended, and describes it. */
+import { CALM_MS, isAbout, isBeginning, isEndOf, type Topic, topicOf } from '../../common/log-codes.js';
 import { listed } from '../../common/text/amounts.js';
 import { durationText } from '../../common/text/durations.js';
 import type { PastEvent } from '../rules/examination.js';
@@ -7,8 +8,8 @@ import type { PastEvent } from '../rules/examination.js';
 export const SLACK_MS = 1_000;
 /** A shorter stall or sync is common on a busy machine, and is no problem by itself. */
 const LONG_MS = 1_500;
-/** A node logs the end of some problems only after they have been absent for this long. */
-const CALM_MS = 5_000;
+/** A process that ran for this long after a problem began did not begin it by its exit. */
+const RAN_ON_MS = 5_000;
 /** Durations that differ by less are told as one. */
 export const SAME_LENGTH_MS = 500;
 /** An overload is logged only once requests have been rejected for a while. */
@@ -28,28 +29,29 @@ export interface Span {
 export interface Problem extends Span {
   readonly kind: Kind;
   readonly member: string;
-  /** The problem has not ended. `to_ms` is then the time of its last event. */
+  /** The lines that began a cause of the problem, and that no line has ended yet. */
+  readonly causes: readonly PastEvent[];
+  /** A cause goes on. `to_ms` is then the time of its last event. */
   readonly isOpen: boolean;
   /** Set if no line will report its end: the time up to which the lines show that it lasted. */
   readonly cut_ms?: number;
   readonly events: readonly PastEvent[];
 }
 
-/** An event's code and text, the kind of problem that it is about, and whether that problem goes on after it. */
-const SIGNS: readonly (readonly [line: RegExp, kind: Kind, isOpen: boolean])[] = [
-  [/^(member-silent|nats-unreachable) /, 'away', true],
-  [/^(previous-run |event-loop-stalled |recovered (member|NATS) is reachable|other NATS server exited)/, 'away', false],
-  [/^disk-slow /, 'disk', true],
-  [/^(slow-sync |recovered the disk)/, 'disk', false],
-  [/^(member-behind |catching-up (catching up with|fetching))/, 'behind', true],
-  [/^(catching-up snapshot received|caught-up |recovered .*accepting watchers)/, 'behind', false],
-  [/^(overloaded|requests-expiring) /, 'overload', true],
-  [/^recovered (no longer overloaded|requests no longer expire)/, 'overload', false],
-  [/^quota-full /, 'quota', true],
-  [/^recovered the quota/, 'quota', false],
-  [/^memory-full /, 'memory', true],
-  [/^recovered memory is no longer full/, 'memory', false],
+/** The lines that begin, end or report each kind of problem. */
+const TOPICS: readonly (readonly [Kind, ...Topic[]])[] = [
+  ['away', 'member-silent', 'nats-unreachable', 'nats-exited', 'event-loop-stalled', 'previous-run'],
+  ['disk', 'disk-slow', 'slow-sync'],
+  ['behind', 'member-behind', 'fetching-entries', 'fetching-snapshot', 'snapshot-received', 'caught-up'],
+  ['overload', 'overloaded', 'requests-expiring'],
+  ['quota', 'quota-full'],
+  ['memory', 'memory-full'],
 ];
+
+function kindOf(event: PastEvent): Kind | undefined {
+  const topic = topicOf(event);
+  return TOPICS.find(([, ...topics]) => topics.includes(topic))?.[0];
+}
 
 export const fieldOf = (event: PastEvent | undefined, name: string): string => event?.fields?.[name] ?? '';
 
@@ -63,7 +65,9 @@ export const lengthText = (ms: number): string =>
 /** The duration that the event reports, measured only by its member's clock. 0 if it reports none. */
 export function lengthOf(event: PastEvent): number {
   const down_ms = event.at_ms + (event.clock_offset_ms ?? 0) - Date.parse(fieldOf(event, 'ended_at'));
-  const names = ['stalled_ms', 'took_ms', 'lasted_ms', 'silent_ms', 'after_ms', 'log_sync_under_way_ms'];
+  const names = ['stalled_ms', 'took_ms', 'lasted_ms', 'silent_ms', 'after_ms'];
+  // The line that ends a slow disk has these figures too, but they are about writes after the recovery.
+  if (event.code === 'disk-slow') names.push('log_sync_under_way_ms', 'store_write_under_way_ms');
   return Math.max(0, down_ms || 0, ...names.map((name) => Number(fieldOf(event, name)) || 0));
 }
 
@@ -72,7 +76,7 @@ export const longestOf = (events: readonly PastEvent[]): PastEvent | undefined =
 
 /** The time span that the event reports on. */
 export function spanOf(event: PastEvent): Span {
-  const isCalm = event.code === 'recovered' && fieldOf(event, 'lasted_ms') !== '' && !/watchers/.test(event.text);
+  const isCalm = event.code === 'recovered' && fieldOf(event, 'lasted_ms') !== '' && !isAbout(event, 'member-behind');
   const to_ms = event.at_ms - (isCalm ? CALM_MS : Number(fieldOf(event, 'ago_ms')) || 0);
   // A member logs each connection that NATS dropped during its stall. Throttling delays all lines but the first.
   const late_ms = event.code === 'nats-slow-consumer' ? THROTTLE_MS : 0;
@@ -84,11 +88,12 @@ export const eventIn = (problem: Problem | undefined, code: string): PastEvent |
 
 /** The problem that this event shows by itself, if any. */
 function problemOf(event: PastEvent): Problem | undefined {
-  const sign = SIGNS.find(([line]) => line.test(`${event.code} ${event.text}`));
-  if (sign === undefined) return undefined;
-  if (/^(event-loop-stalled|slow-sync)$/.test(event.code) && lengthOf(event) < LONG_MS) return undefined;
+  const kind = kindOf(event);
+  if (kind === undefined) return undefined;
+  if (isAbout(event, 'event-loop-stalled', 'slow-sync') && lengthOf(event) < LONG_MS) return undefined;
   const member = fieldOf(event, 'member') || event.member;
-  return { kind: sign[1], isOpen: sign[2], member, ...spanOf(event), events: [event] };
+  const causes = isBeginning(event) ? [event] : [];
+  return { kind, causes, isOpen: causes.length > 0, member, ...spanOf(event), events: [event] };
 }
 
 const idsOf = ({ events }: Problem): string[] => events.map((event) => fieldOf(event, 'id')).filter(Boolean);
@@ -102,8 +107,7 @@ function continues(problem: Problem, next: Problem): boolean {
   if (new Set([...idsOf(problem), ...idsOf(next)]).size > 1) return false;
   const restart = eventIn(next, 'previous-run');
   if (restart && eventIn(problem, 'previous-run')) return false;
-  // The process ran on for a while, so its exit is not what began the problem.
-  if (fieldOf(restart, 'ended_at') !== '' && next.from_ms - problem.from_ms > CALM_MS) return false;
+  if (fieldOf(restart, 'ended_at') !== '' && next.from_ms - problem.from_ms > RAN_ON_MS) return false;
   const isStillMissed = problem.events.at(-1)?.code === 'member-silent';
   if (isStillMissed && restart && next.to_ms - problem.to_ms < RESTART_MS) {
     // If the exit time was recorded, the process may have run on after the silence, so the overlap decides.
@@ -112,45 +116,56 @@ function continues(problem: Problem, next: Problem): boolean {
   return overlap(problem.isOpen ? { ...problem, to_ms: Infinity } : problem, next);
 }
 
-/** If the event shows that the end of an open problem will never be logged: the time up to which it surely lasted. */
-function cutBy(event: PastEvent, problem: Problem): number | undefined {
-  const { kind, member, events, to_ms } = problem;
-  const witness = events.at(-1)?.member ?? member;
+/** If the event shows that the end of this cause will never be logged: the time up to which it surely lasted. */
+function cutBy(event: PastEvent, cause: PastEvent, problem: Problem): number | undefined {
+  const { kind, member, to_ms } = problem;
+  const witness = cause.member;
   const ids = idsOf(problem);
   if (isRemoval(event, member) && ids.every((id) => id === fieldOf(event, 'id'))) {
     return event.member === witness ? event.at_ms : to_ms;
   }
   if (witness !== member && isRemoval(event, witness)) return to_ms;
   if (event.code === 'member-silent' && kind !== 'away' && fieldOf(event, 'member') === member) return to_ms;
-  if (event.member !== witness) return undefined;
+  if (event.member !== witness || !isEndOf(event, cause)) return undefined;
   if (event.code === 'previous-run') return to_ms;
-  // A member that follows a leader no longer watches the others.
-  const follows = event.code === 'leader-elected' && fieldOf(event, 'leader') !== event.member;
-  return follows && witness !== member ? event.at_ms : undefined;
+  return kindOf(event) === undefined ? event.at_ms : undefined;
+}
+
+function withoutCutCauses(problem: Problem, event: PastEvent): Problem {
+  const cuts = problem.causes.flatMap((cause) => cutBy(event, cause, problem) ?? []);
+  if (cuts.length === 0) return problem;
+  const causes = problem.causes.filter((cause) => cutBy(event, cause, problem) === undefined);
+  if (causes.length > 0) return { ...problem, causes };
+  return { ...problem, causes, isOpen: false, to_ms: event.at_ms, cut_ms: Math.max(...cuts) };
+}
+
+/** `next` is the problem that the event shows by itself. */
+function merged(before: Problem, next: Problem, event: PastEvent): Problem {
+  // A restart also ends the silence that other members have logged.
+  const isEnded = (cause: PastEvent): boolean =>
+    event.code === 'previous-run' || (cause.member === event.member && isEndOf(event, cause));
+  const causes = [...before.causes.filter((cause) => !isEnded(cause)), ...next.causes];
+  return {
+    ...next,
+    causes,
+    isOpen: causes.length > 0,
+    from_ms: Math.min(before.from_ms, next.from_ms),
+    to_ms: Math.max(before.to_ms, next.to_ms),
+    events: [...before.events, event],
+  };
 }
 
 /** The events are in the order of their times. */
 export function problemsIn(events: readonly PastEvent[]): readonly Problem[] {
-  const problems: Problem[] = [];
+  let problems: Problem[] = [];
   for (const event of events) {
-    for (const [index, each] of problems.entries()) {
-      const cut_ms = each.isOpen ? cutBy(event, each) : undefined;
-      if (cut_ms !== undefined) problems[index] = { ...each, isOpen: false, to_ms: event.at_ms, cut_ms };
-    }
+    problems = problems.map((each) => withoutCutCauses(each, event));
     const next = problemOf(event);
     if (next === undefined) continue;
     const continued = problems.filter((each) => continues(each, next));
     const before = continued.findLast(({ isOpen }) => isOpen) ?? continued.at(-1);
-    if (before === undefined) {
-      problems.push(next);
-      continue;
-    }
-    problems[problems.indexOf(before)] = {
-      ...next,
-      from_ms: Math.min(before.from_ms, next.from_ms),
-      to_ms: Math.max(before.to_ms, next.to_ms),
-      events: [...before.events, event],
-    };
+    if (before === undefined) problems.push(next);
+    else problems[problems.indexOf(before)] = merged(before, next, event);
   }
   return problems.filter((each) => !isStrain(each, problems));
 }
@@ -170,15 +185,15 @@ export function reasonOf(problem: Problem): Kind | 'restart' | 'stall' | 'nats' 
   if (problem.kind !== 'away') return problem.kind;
   if (eventIn(problem, 'previous-run')) return 'restart';
   const stall = eventIn(problem, 'event-loop-stalled');
-  // A short stall does not explain a long absence.
-  if (stall && lengthOf(stall) >= (problem.to_ms - problem.from_ms) / 2) return 'stall';
-  const nats = problem.events.findLast(({ text }) => text.startsWith('NATS '));
-  return nats === undefined || (problem.isOpen && nats.code === 'recovered') ? 'silence' : 'nats';
+  // A stall is over once it is logged, and a short one does not explain a long absence.
+  if (stall && !problem.isOpen && lengthOf(stall) >= (problem.to_ms - problem.from_ms) / 2) return 'stall';
+  const lines = problem.isOpen ? problem.causes : problem.events;
+  return lines.some((each) => isAbout(each, 'nats-unreachable', 'nats-exited')) ? 'nats' : 'silence';
 }
 
 export const isPlanned = (problem: Problem): boolean => eventIn(problem, 'previous-run')?.level === 'info';
 
-export const hasSnapshot = ({ events }: Problem): boolean => events.some(({ text }) => text === 'snapshot received');
+export const hasSnapshot = ({ events }: Problem): boolean => events.some((each) => isAbout(each, 'snapshot-received'));
 
 /** A duration that one member has measured. It is 0 if it is unknown. */
 interface Measure {
@@ -245,7 +260,7 @@ export function problemText(problem: Problem, who: readonly string[], measure = 
   const be = problem.isOpen ? `${is} still` : was;
   const itIs = problem.isOpen ? 'is still' : 'was';
   const time = measureText(measure);
-  const has = (pattern: RegExp): boolean => problem.events.some(({ text }) => pattern.test(text));
+  const hasExited = problem.events.some((each) => isAbout(each, 'nats-exited'));
   switch (reasonOf(problem)) {
     case 'restart': {
       const absence = `${was} ${hasExitTime(problem) ? 'down' : 'unreachable'}${time}`;
@@ -254,7 +269,7 @@ export function problemText(problem: Problem, who: readonly string[], measure = 
     case 'stall':
       return `${names} ${stallText(eventIn(problem, 'event-loop-stalled'), time)}`;
     case 'nats':
-      return `${names} ${be} cut off from NATS${time}${has(/server exited/) ? ': the local NATS server exited' : ''}`;
+      return `${names} ${be} cut off from NATS${time}${hasExited ? ': the local NATS server exited' : ''}`;
     case 'disk':
       if (isDiskStall(problem)) return `The disk of ${names} stalled${time}`;
       // A member judges its disk by the writes of the last minute, so the disk may have recovered sooner.
@@ -269,7 +284,7 @@ export function problemText(problem: Problem, who: readonly string[], measure = 
       return `${names} ${be} out of memory for keys${time}. A leader rejects puts in that state`;
     case 'away':
     case 'silence': {
-      const line = problem.isOpen ? problem.events.at(-1) : silenceIn(problem);
+      const line = problem.causes.at(-1) ?? silenceIn(problem);
       // This is all that the line proves. Members without a leader may be connected, and send each other nothing.
       return `${line?.member} ${problem.isOpen ? 'still hears' : 'heard'} nothing from ${names}${time}`;
     }
@@ -280,10 +295,10 @@ function endText(problem: Problem, was: string): string {
   const restart = eventIn(problem, 'previous-run');
   if (isPlanned(problem)) return `${was} stopped on request`;
   if (fieldOf(restart, 'drill') !== '') return `${was} killed in a drill`;
-  if (restart?.text.endsWith('killed')) return 'ended abruptly (killed, out of memory, a power cut or a stuck disk)';
-  const error = fieldOf(restart, 'error');
   const code = fieldOf(restart, 'exit_code');
-  return `crashed ${code ? `with exit code ${code}` : 'in the previous run'}${error && ` (${error})`}`;
+  if (code === '') return 'ended abruptly (killed, out of memory, a power cut or a stuck disk)';
+  const error = fieldOf(restart, 'error');
+  return `crashed with exit code ${code}${error && ` (${error})`}`;
 }
 
 export function stallText(stall: PastEvent | undefined, time: string): string {

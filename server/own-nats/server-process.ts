@@ -74,7 +74,7 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger, 
       run.isUp = false;
       const how = error?.message ?? (signal === null ? `exit code ${code}` : `killed by ${signal}`);
       const startsAgain = failedStarts < FAILED_STARTS_MAX;
-      if (startsAgain) logger.warn('NATS server exited; restarting it', { how });
+      if (startsAgain) logger.warn('NATS server exited; restarting it', { how, subcode: 'nats-exited' });
       else fail(new Error(`the NATS server failed to start ${failedStarts} times in a row (${how}): ${log.last()}`));
       return startsAgain;
     },

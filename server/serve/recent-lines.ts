@@ -1,7 +1,7 @@
 /** A member's in-memory buffer of recent log lines: warnings, errors and lines with a code. */
 import type { LoggedEvent } from '../../common/operations/status.js';
 import { fieldsText } from '../../common/fields/report.js';
-import { logKind } from '../../common/log-codes.js';
+import { type CodedLine, isEndOf, logKind } from '../../common/log-codes.js';
 import { plain } from '../log/logger.js';
 import type { LastRun } from './last-run.js';
 
@@ -11,20 +11,6 @@ const TEXT_MAX = 600;
 const WARNINGS_MAX = 12;
 /** The most warnings listed with the same text and different details, so that one text cannot crowd out the others. */
 const VARIANTS_MAX = 3;
-/** The code and text of a line that ends a problem or a time without a leader, and the codes that begin it. */
-const ENDINGS: readonly (readonly [end: RegExp, beginning: RegExp])[] = [
-  [/^previous-run /, /^(leader-|member-|nats-unreachable|disk-slow|overloaded|requests-expiring|\w+-full|catching-up)/],
-  [/^leader-elected /, /^leader-/],
-  // A member that follows a leader no longer watches the others.
-  [/^(leader-elected following|membership-changed |recovered member is reachable)/, /^member-silent/],
-  [/^recovered NATS is reachable/, /^nats-unreachable/],
-  [/^recovered the disk/, /^disk-slow/],
-  [/^(caught-up |recovered .*accepting watchers)/, /^(member-behind|catching-up)/],
-  [/^recovered no longer overloaded/, /^overloaded/],
-  [/^recovered requests no longer expire/, /^requests-expiring/],
-  [/^recovered the quota/, /^quota-full/],
-  [/^recovered memory is no longer full/, /^memory-full/],
-];
 
 type Warning = LastRun['warnings'][number];
 
@@ -96,16 +82,14 @@ export class RecentLines {
     const [{ event: dropped }] = this.#lines.splice(oldest, 1) as [Line];
     this.#since_ms = Math.max(this.#since_ms, dropped.at_ms);
     // Without the line that ends it, a problem would seem to continue.
-    const beginnings = ENDINGS.filter(([end]) => end.test(`${dropped.code} ${dropped.text}`));
-    const member = memberIn(dropped);
-    const isEnded = (event: LoggedEvent): boolean =>
-      beginnings.some(([, beginning]) => beginning.test(event.code)) && (member === '' || member === memberIn(event));
-    this.#lines = this.#lines.filter(({ event }, index) => index >= oldest || !isEnded(event));
+    const end = codedLine(dropped);
+    this.#lines = this.#lines.filter(({ event }, index) => index >= oldest || !isEndOf(end, codedLine(event)));
   }
 }
 
-/** The other member that a line is about, or an empty text. */
-const memberIn = ({ fields }: LoggedEvent): string => fields.find(({ name }) => name === 'member')?.value ?? '';
+function codedLine({ code, text, fields }: LoggedEvent): CodedLine {
+  return { code, text, fields: Object.fromEntries(fields.map(({ name, value }) => [name, value])) };
+}
 
 /** Logging must not throw, whatever the fields hold. */
 function fieldsOf(given: Record<string, unknown>): LoggedEvent['fields'] {
@@ -127,7 +111,8 @@ function largestGroup(lines: readonly Line[], by: 'code' | 'text'): readonly Lin
 
 function warningOf({ event, advice }: Line): Warning {
   const { at_ms, code, text, fields } = event;
-  return { at_ms, code, member: memberIn(event), text, details: textOf(fieldsText(fields)), advice };
+  const member = fields.find(({ name }) => name === 'member')?.value ?? '';
+  return { at_ms, code, member, text, details: textOf(fieldsText(fields)), advice };
 }
 
 /** Ports and counts differ each time that a warning is repeated. */

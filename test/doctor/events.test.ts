@@ -137,7 +137,7 @@ test('[safety] the events in the feed name no key, client, user or error', async
   const names = ['key', 'range_end', 'client', 'user', 'busiest_client', 'lease', 'error', 'reason', 'a_later_field'];
   const secrets = Object.fromEntries(names.map((name) => [name, 'secret']));
   const n1 = reportOf(
-    [0, 'slow', { op: 'kv.put', ...secrets, took_ms: 900 }],
+    [0, 'slow', { op: 'kv.put', ...secrets, took_ms: 900, subcode: 'a', ends: 'b' }],
     [0, 'denied', { op: 'cluster.list', ...secrets }],
   );
   const sent: string[] = [];
@@ -145,7 +145,7 @@ test('[safety] the events in the feed name no key, client, user or error', async
   const examiner = new Examiner(examine, manualClock(), (message) => sent.push(JSON.stringify(message)));
   examiner.setWatched(true);
   await new Promise(setImmediate);
-  assert.match(sent.join(), /op: kv.put, took_ms: 900.*"areEventsRedacted":true/);
+  assert.match(sent.join(), /op: kv.put, took_ms: 900, subcode: a, ends: b.*"areEventsRedacted":true/);
   assert.doesNotMatch(sent.join(), /secret|denied/);
   assert.match(examiner.unredactedEvents()[0]?.details ?? '', /key: secret/);
 });
@@ -177,5 +177,9 @@ test('a line that is dropped takes the problem that it ended with it, and no pro
   assert.deepEqual(leftAfter('following a leader', { code: 'leader-elected' }), ['quota', 'disk']);
   assert.deepEqual(leftAfter('the disk is fast again', { code }), ['quota', 'n2', 'n3', 'leader']);
   assert.deepEqual(leftAfter('member is reachable again', { code, member: 'n2' }), ['quota', 'disk', 'n3', 'leader']);
+  assert.deepEqual(leftAfter('any text', { code, ends: 'quota-full' }), ['disk', 'n2', 'n3', 'leader']);
+  const changed = { code: 'membership-changed', member: 'n2' };
+  assert.deepEqual(leftAfter('', { ...changed, state: 'removed' }), ['quota', 'disk', 'n3', 'leader']);
+  assert.deepEqual(leftAfter('', { ...changed, state: 'voter' }), ['quota', 'disk', 'n2', 'n3', 'leader']);
   assert.deepEqual(leftAfter('restarted', { code: 'previous-run' }), []);
 });

@@ -220,7 +220,9 @@ test('a flood names its client, and is neither a slow disk nor the fault of a vi
   };
   const flood = '! n1 was overloaded for at least 15 s, and rejected requests. Most of the load came from flood.';
   assert.deepEqual(toldWith({ log_sync_p50_ms: '300' }), [flood]);
-  assert.deepEqual(toldWith({ log_sync_under_way_ms: '2000' }), ['! n1 reported a slow disk for 61 s.', flood]);
+  for (const write of ['log_sync_under_way_ms', 'store_write_under_way_ms']) {
+    assert.deepEqual(toldWith({ [write]: '2000' }), ['! n1 reported a slow disk for 61 s.', flood]);
+  }
 });
 
 test('a full store, a lost lock and a lost NATS server are named', () => {
@@ -238,4 +240,71 @@ test('a full store, a lost lock and a lost NATS server are named', () => {
     'n2 lost the connection to the NATS server east, and reconnected to west.',
     '! n3 is still cut off from NATS. n3 lost the connection to the NATS server north.',
   ]);
+});
+
+test('a problem is open until each of its causes has ended, in any order', () => {
+  const silence = { member: 'n1', silent_ms: '3000' };
+  const cause = (member: string, code: string, fields = {}) => ({
+    begin: [member, 'warn', code, '', fields] as const,
+    end: [member, 'info', 'recovered', '', { ...fields, ends: code }] as const,
+  });
+  const entries = {
+    begin: ['n1', 'info', 'catching-up', '', { subcode: 'fetching-entries' }],
+    end: ['n1', 'info', 'caught-up', '', {}],
+  } as const;
+  const pairs = [
+    [cause('n1', 'overloaded'), cause('n1', 'requests-expiring')],
+    [cause('n1', 'nats-unreachable'), cause('n2', 'member-silent', silence)],
+    [cause('n2', 'member-silent', silence), cause('n3', 'member-silent', silence)],
+  ] as const;
+  const orders = [
+    ...pairs,
+    ...pairs.map(([a, b]) => [b, a] as const),
+    [cause('n1', 'member-behind'), entries] as const,
+  ];
+  for (const [a, b] of orders) {
+    for (const begins of [
+      [a.begin, b.begin],
+      [b.begin, a.begin],
+    ]) {
+      const events = [...begins, a.end, b.end].map((row, n) => eventOf([10_000 + n * 4_000, 0, ...row]));
+      const openAfter = (count: number) => incidentsIn(events.slice(0, count)).map(({ isOpen }) => isOpen);
+      assert.deepEqual([2, 3, 4].map(openAfter), [[true], [true], [false]], JSON.stringify(events));
+    }
+  }
+});
+
+test('a stall, a slow sync or an exit of the NATS server does not end a problem that goes on', () => {
+  const after = (first: Row, ...then: Row[]): string => told([first, ...then].map(eventOf)).join();
+  assert.equal(
+    after(
+      [3_000, 0, 'n2', 'warn', 'member-silent', '', { member: 'n1', silent_ms: '3000' }],
+      [5_000, 0, 'n1', 'warn', 'event-loop-stalled', '', { stalled_ms: '3000' }],
+    ),
+    '! n2 still hears nothing from n1, cause unknown.',
+  );
+  assert.equal(
+    after([0, 0, 'n1', 'warn', 'disk-slow', '', {}], [5_000, 0, 'n1', 'warn', 'slow-sync', '', { took_ms: '2000' }]),
+    '! The disk of n1 is still slow.',
+  );
+  assert.equal(
+    after(
+      [0, 0, 'n1', 'warn', 'nats-unreachable', '', {}],
+      [5_000, 0, 'n1', 'warn', 'other', '', { subcode: 'nats-exited' }],
+    ),
+    '! n1 is still cut off from NATS: the local NATS server exited.',
+  );
+});
+
+test('a write that was under way after the recovery is not the duration of a slow disk', () => {
+  const toldAfter = (lasted_ms: string): string[] => {
+    const figures = { log_sync_under_way_ms: '19', store_write_under_way_ms: '4000' };
+    const rows: Row[] = [
+      [10_000, 0, 'n2', 'warn', 'disk-slow', '', { log_sync_p50_ms: '110' }],
+      [18_000, 0, 'n2', 'info', 'recovered', '', { ends: 'disk-slow', ...figures, lasted_ms }],
+    ];
+    return told(rows.map(eventOf));
+  };
+  assert.deepEqual(toldAfter('0'), ['! n2 reported a slow disk.']);
+  assert.deepEqual(toldAfter('3000'), ['! n2 reported a slow disk for 3 s.']);
 });

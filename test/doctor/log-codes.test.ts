@@ -1,7 +1,7 @@
 /** The doctor recognises a log line by its code, and by its text only if the member's version logs no codes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { LogCode } from '../../common/log-codes.js';
+import { type LogCode, type Topic, topicOf } from '../../common/log-codes.js';
 import { diagnose } from '../../doctor/rules/diagnose.js';
 import { hasCode } from '../../doctor/rules/logged.js';
 import { examined } from './examined.js';
@@ -72,4 +72,38 @@ test('a warning about a temporary problem is hidden once the cluster serves agai
   const warnings = [line('leader-lost', 'new'), line('', 'no leader is heard'), line('other', 'NATS server exited')];
   const { logged } = diagnose(examined({ reports: { n1: { warnings } } }));
   assert.deepEqual(logged, ['n1 logged 5 s ago: NATS server exited']);
+});
+
+/** As 0.9.0 and 0.10.0 log them. */
+const withoutFields: readonly (readonly [code: string, text: string, Topic])[] = [
+  ['recovered', 'member is reachable again', 'member-silent'],
+  ['recovered', 'NATS is reachable again', 'nats-unreachable'],
+  ['recovered', 'NATS connection recovered', 'link-recovered'],
+  ['recovered', 'the disk is fast again', 'disk-slow'],
+  ['recovered', 'this member has caught up: accepting watchers again', 'member-behind'],
+  ['recovered', 'no other member is making progress: accepting watchers again', 'member-behind'],
+  ['recovered', 'no longer overloaded', 'overloaded'],
+  ['recovered', 'requests no longer expire in the request queue', 'requests-expiring'],
+  ['recovered', 'the quota is no longer full', 'quota-full'],
+  ['recovered', 'memory is no longer full', 'memory-full'],
+  ['recovered', 'memory is no longer nearly full', 'recovered'],
+  ['catching-up', 'catching up', 'catching-up'],
+  ['catching-up', 'catching up with the leader', 'fetching-entries'],
+  ['catching-up', 'fetching a snapshot', 'fetching-snapshot'],
+  ['catching-up', 'snapshot received', 'snapshot-received'],
+  ['catching-up', 'snapshot offered', 'snapshot-offered'],
+  ['leader-elected', 'elected leader', 'leader-elected'],
+  ['leader-elected', 'following a leader', 'leader-followed'],
+  ['lease-expired', 'lease expired', 'lease-expired'],
+  ['lease-expired', 'lease expired, and a lock was lost', 'lock-expired'],
+  ['lease-expired', 'lease expired after its first TTL', 'lease-unrenewed'],
+  ['slow-request', 'slow request: it read or changed a lot of data', 'expensive-request'],
+  ['other', 'NATS server exited; restarting it', 'nats-exited'],
+  ['other', 'write rejected: database quota exceeded', 'quota-exceeded'],
+];
+
+test("a line's topic comes from its text only if it lacks the fields", () => {
+  for (const [code, text, topic] of withoutFields) assert.equal(topicOf({ code, text }), topic, text);
+  const fields = { ends: 'quota-full' };
+  assert.equal(topicOf({ code: 'recovered', text: 'the disk has room again', fields }), 'quota-full');
 });

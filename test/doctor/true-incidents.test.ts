@@ -1,6 +1,7 @@
 /** Whichever members' lines are missing, no sentence about a simulated night is false. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { topicOf } from '../../common/log-codes.js';
 import { type Incident, incidentsIn } from '../../doctor/incidents/incidents.js';
 import type { PastEvent } from '../../doctor/rules/examination.js';
 import { createChance } from '../../test-kit/testing/simulated/random.js';
@@ -131,11 +132,23 @@ function* viewsOf(events: readonly PastEvent[], seed: number): Generator<readonl
   }
 }
 
+/** This version must understand the lines by their fields, and a released version by their texts. */
+function assertReadBothWays(events: readonly PastEvent[]): void {
+  for (const event of events)
+    assert.equal(topicOf({ ...event, fields: {} }), topicOf({ ...event, text: '' }), event.text);
+  const disruptions = (lines: readonly PastEvent[]) =>
+    incidentsIn(lines).flatMap((each) => (each.isDisruption ? each.text : []));
+  const told = disruptions(events);
+  assert.deepEqual(disruptions(events.map((each) => ({ ...each, text: '' }))), told);
+  assert.doesNotMatch(told.join(), /gave way/, "each former leader's reason is recognised");
+}
+
 test('every sentence is true, whichever lines are missing', async () => {
   const checked = new Set<string>();
   const falsehoods = new Set<string>();
   for (let seed = 1; seed <= 16; seed++) {
     const night = await StagedNight.play(seed, seed % 4 === 0 ? 5 : 3);
+    assertReadBothWays(night.events);
     for (const { at_ms: now_ms } of night.samples.filter((_, index) => index % 150 === 149)) {
       const samples = night.samples.filter(({ at_ms }) => at_ms <= now_ms);
       const events = night.events.filter(({ at_ms }) => at_ms <= now_ms);

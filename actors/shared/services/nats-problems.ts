@@ -72,12 +72,14 @@ export class NatsProblems {
     if (this.#unreachable_ms === null) {
       this.logger.info('NATS connection recovered', {
         code: 'recovered',
+        ends: 'nats-unreachable',
+        subcode: 'link-recovered',
         link,
         silent_ms: Math.round(now_ms - since_ms),
       });
     } else if (this.#silent.size === 0) {
       const after_ms = Math.round(now_ms - this.#unreachable_ms);
-      this.logger.info('NATS is reachable again', { code: 'recovered', after_ms });
+      this.logger.info('NATS is reachable again', { code: 'recovered', ends: 'nats-unreachable', after_ms });
       this.#unreachable_ms = null;
     }
     if (this.#silent.size === 0) this.#refusals.clear();

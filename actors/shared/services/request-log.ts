@@ -131,6 +131,7 @@ export class RequestLog {
       ...slow.fields,
       ...aboveZero({ ...during, ago: clock.now_ms() - slow.to_ms }, '_ms'),
       times,
+      ...(isSlowByItself(slow) && { subcode: 'expensive-request' }),
     });
   }
 }
@@ -149,10 +150,14 @@ function isExempt({ op, request, principal }: FinishedRequest): boolean {
 const longestOf = (spent_ms: Readonly<Record<Phase, number>>): Phase =>
   (Object.keys(spent_ms) as Phase[]).reduce((longest, each) => (spent_ms[each] > spent_ms[longest] ? each : longest));
 
+const isSlowByItself = ({ phase, isExpensive }: SlowRequest): boolean =>
+  isExpensive && (phase === 'read' || phase === 'apply');
+
 /** The request's own cost is checked first, because an expensive request may itself have stalled the event loop. */
-function causeOf({ phase, isExpensive, from_ms, to_ms }: SlowRequest, during: Delays): string {
+function causeOf(slow: SlowRequest, during: Delays): string {
+  const { phase, from_ms, to_ms } = slow;
   const took_ms = to_ms - from_ms;
-  if (isExpensive && (phase === 'read' || phase === 'apply')) return 'it read or changed a lot of data';
+  if (isSlowByItself(slow)) return 'it read or changed a lot of data';
   if (during.event_loop_delay > took_ms / 2) return 'the event loop was blocked, or the process was paused';
   // A third is enough, because a write may also wait for the sync that precedes its own.
   if (during.log_sync > took_ms / 3 && (phase === 'raft' || phase === 'apply'))

@@ -1,4 +1,5 @@
 /** A node's services: objects without a lifecycle, which are built once and given to the actors and the handlers. */
+import type { Subcode } from '../../../common/log-codes.js';
 import { Tokens } from './tokens.js';
 import { ClusterTime } from './cluster-time.js';
 import { Rates } from './rates.js';
@@ -38,8 +39,8 @@ export function createServices(
   settings: Pick<NodeSettings, 'token_ttl_ms' | 'slow_thresholds'>,
 ): NodeServices {
   const { clock, logger, secrets, kv, vitals } = ports;
-  const eachMinute = (what: string, kinds_max = 1): LogThrottle<Fields> =>
-    createLogThrottle<Fields>(clock, (fields, times) => logger.warn(what, { ...fields, times }), {
+  const eachMinute = (what: string, kinds_max = 1, more?: { subcode: Subcode }): LogThrottle<Fields> =>
+    createLogThrottle<Fields>(clock, (fields, times) => logger.warn(what, { ...fields, times, ...more }), {
       quiet_ms: 60_000,
       kinds_max,
     });
@@ -59,7 +60,7 @@ export function createServices(
     logs: {
       failed: createLogThrottle<unknown>(clock, (error, times) => logger.error('request failed', { error, times })),
       misdirected: eachMinute('requests dropped: their reply subject is not allowed'),
-      overQuota: eachMinute('write rejected: database quota exceeded'),
+      overQuota: eachMinute('write rejected: database quota exceeded', 1, { subcode: 'quota-exceeded' }),
       prefixFull: eachMinute('write rejected: its prefix is full', 8),
       leasesFull: eachMinute('lease rejected: too many leases'),
     },
