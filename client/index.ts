@@ -16,7 +16,8 @@ export { createSemaphore } from './recipes/locks/semaphore.js';
 export { type OwnedPartition, type PartitionOptions, sharePartitions } from './recipes/partitions/share-partitions.js';
 export type { WaitOptions } from './connection/wait.js';
 export type { Presence, PresenceOptions } from './recipes/presence.js';
-export { createPriorityQueue, createQueue, type PriorityQueue, type Queue } from './recipes/queue.js';
+export { createQueue, type Queue } from './recipes/queue.js';
+export { createPriorityQueue, type PriorityQueue } from './recipes/priority-queue.js';
 export { createRwMutex, type RwMutex } from './recipes/locks/rw-mutex.js';
 export {
   createServiceRegistry,

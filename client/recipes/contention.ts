@@ -5,7 +5,7 @@
  * - One transaction names several *candidates*, and takes the first that is still free. While there is enough for
  *   everybody, nobody loses (`firstOf`).
  * - If there is not, a client that keeps losing hesitates, and gives way to whoever is faster (`Crowd`).
- * - If each client must get through with its own write, it backs off (`backoff_ms`).
+ * - If each client must get through with its own write, it backs off for a while (`Backoff`).
  *
  * One client's own calls take turns instead (turns.ts).
  *
@@ -14,10 +14,17 @@
 import { type ErrorCode, QuorateError } from '../../common/api/errors.js';
 import { randomOf } from '../clock.js';
 import { op } from '../txn.js';
-import type { Client, Comparison, Op, OpResponse } from '../types.js';
+import type { Client, Comparison, Op, OpResponse, ResponseHeader } from '../types.js';
 
 /** Each candidate nests a transaction. This many stay within the limits on nesting and on operations. */
 export const CANDIDATES_MAX = 48;
+
+/** The values of one transaction's candidates take about this much, together. */
+const CANDIDATE_BYTES = 64 * 1024;
+
+/** How many candidates a call tries after a loss, if their values have this size. */
+export const widthFor = (value_bytes: number): number =>
+  Math.max(1, Math.min(Math.floor(CANDIDATE_BYTES / value_bytes), CANDIDATES_MAX));
 
 /** What a transaction does with one candidate, if that is free. */
 export interface Choice {
@@ -87,6 +94,9 @@ export const WORKER: Patience = { growth: 16, size_max: 1_024 };
 /** An attempt that took longer has met an outage, which says nothing about the next one. */
 const ATTEMPT_MS_MAX = 100;
 
+/** A call that has lost this often is not just unlucky. */
+export const LOSSES_MANY = 24;
+
 /** A random number above 0, and at most 1. */
 const randomShare = (client: Client): number => randomOf(client).below(1, 2 ** 24 + 1) / 2 ** 24;
 
@@ -132,15 +142,44 @@ export class Crowd {
   }
 }
 
-/** Each loss adds the time of this many attempts. With pauses that doubled, an unlucky call would wait far longer. */
-const BACKOFF_STEP = 5;
-const BACKOFF_MS_MAX = 2_000;
+/** So few rivals write few entries in vain, and a pause would only lose time. */
+const RIVALS_TOLERATED = 8;
+/** The longest pause, in attempts. */
+const BACKOFF_ATTEMPTS = 24;
 
 /**
- * The pause after a call's latest loss. A call tries twice between its pauses, because a try that follows a loss at
- * once has the best chance against a client that keeps winning.
+ * The pauses of one call that must get through with its own write. A pause helps only against rivals that lose too, and
+ * never against a plain writer. Each of their losses adds a log entry but no revision, so headers show their number.
  */
-export function backoff_ms(client: Client, losses: number, took_ms: number): number {
-  if (losses % 2 === 1) return 0;
-  return randomShare(client) * Math.min(BACKOFF_STEP * losses * took_ms, BACKOFF_MS_MAX);
+export class Backoff {
+  #losses = 0;
+  #attempt_ms = 0;
+  #rivals = 0;
+  /** The entries that had added no revision at the last loss. */
+  #futileEntries = 0;
+
+  constructor(private readonly client: Client) {}
+
+  get isCrowded(): boolean {
+    return this.#rivals > RIVALS_TOLERATED;
+  }
+
+  /** A call tries twice between its pauses, so that it can count its rivals from the first try to the second. */
+  get #isSecondTry(): boolean {
+    return this.#losses % 2 === 0;
+  }
+
+  lost({ raftIndex, revision }: ResponseHeader, took_ms: number): void {
+    const futileEntries = raftIndex - revision;
+    this.#losses++;
+    if (this.#isSecondTry) this.#rivals = futileEntries - this.#futileEntries;
+    this.#futileEntries = futileEntries;
+    this.#attempt_ms = Math.min(took_ms, ATTEMPT_MS_MAX);
+  }
+
+  /** The pause before the next attempt. The rivals may never pause, so a call gives way only at first. */
+  pause_ms(): number {
+    if (!this.#isSecondTry || !this.isCrowded || this.#losses > LOSSES_MANY) return 0;
+    return randomShare(this.client) * BACKOFF_ATTEMPTS * this.#attempt_ms;
+  }
 }

@@ -1,18 +1,26 @@
 /**
- * Queues in etcd's key schemes: each item is taken once, by one of many consumers.
+ * A queue in etcd's key scheme: each item is taken once, by one of many consumers.
  *
  * Consumers race for the items. An attempt is *lost* if others have taken all its items. The next attempt then names
  * several items, its *candidates*, and their number is its *width*. After many losses, a consumer *hesitates*: it
  * pauses before it tries. contention.ts explains why.
  */
-import { badRequest } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
 import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, GetResponse, KeyValue } from '../types.js';
-import { asBytes, firstMatch, textOf } from './reads.js';
-import { backoff_ms, CALLER, CANDIDATES_MAX, type Choice, Crowd, firstOf, takenIn, WidthLimit } from './contention.js';
+import {
+  CALLER,
+  CANDIDATES_MAX,
+  type Choice,
+  Crowd,
+  firstOf,
+  LOSSES_MANY,
+  takenIn,
+  widthFor,
+  WidthLimit,
+} from './contention.js';
 import { shutdownOf } from './shutdown.js';
 import { inTurn } from './turns.js';
 import { putUnique } from './unique-key.js';
@@ -28,7 +36,7 @@ import {
 import { compareBytes, concatBytes, NUL } from '../../common/base/bytes.js';
 
 /** The consumer's side of a queue. */
-interface Dequeuing {
+export interface Dequeuing {
   /**
    * Removes and returns the first item, and waits if there is none. Every key below `prefix/` is an item.
    * After an error with `maybe_applied`, an item may have been removed: work that must not be lost needs a key of its
@@ -43,23 +51,10 @@ export interface Queue extends Dequeuing {
   enqueue(value: Bytes, options?: CallOptions): Promise<void>;
 }
 
-/** Lowest priority number first; among equals first in, first out. */
-export interface PriorityQueue extends Dequeuing {
-  /** `priority` is a whole number from 0 to 65,535. */
-  enqueue(value: Bytes, priority: number, options?: CallOptions): Promise<void>;
-}
-
 /** How many of a long queue's oldest items `OldestItemReader` finds with one sorted read. */
 const FRONT_ITEMS = 128;
-/** The values of one transaction's candidates take about this much, together. */
-const CANDIDATE_BYTES = 64 * 1024;
 /** The next items may be far larger than those seen so far, so a loss multiplies the candidates only by this. */
 const WIDTH_GROWTH = 8;
-/** A few consumers share a queue evenly only if none hesitates. So a call hesitates only after this many losses. */
-const PROMPT_ATTEMPTS = 24;
-const PRIORITY_MAX = 65_535;
-/** No queue counts this far, so a key with a higher number is another program's. */
-const NUMBER_MAX = 1e15;
 
 /** A queue under `prefix`. */
 export function createQueue(client: Client, prefix: string): Queue {
@@ -74,26 +69,8 @@ export function createQueue(client: Client, prefix: string): Queue {
   };
 }
 
-/** A priority queue under `prefix`. */
-export function createPriorityQueue(client: Client, prefix: string): PriorityQueue {
-  checkClient('createPriorityQueue', client, prefix);
-  const readFirst: ReadFirst = (limit, signal) => client.kv.get(`${prefix}/`, { prefix: true, limit, signal });
-  return {
-    enqueue: async (value, priority, options) => {
-      if (!Number.isInteger(priority) || priority < 0 || priority > PRIORITY_MAX) {
-        throw badRequest(`client: the priority is ${priority}; it must be a whole number from 0 to ${PRIORITY_MAX}`);
-      }
-      const keys = `${prefix}/${String(priority).padStart(5, '0')}`;
-      const put = () => putNext(client, keys, value, options);
-      const turn = { signal: options?.signal, limit_ms: options?.timeoutMs };
-      await withinLimits(client, () => inTurn(client, `enqueue ${keys}`, turn, put), options);
-    },
-    dequeue: (options = {}) => dequeue(client, prefix, readFirst, options),
-  };
-}
-
 /** Reads up to `limit` items, in the order in which they are to be taken. No item means that the queue is empty. */
-type ReadFirst = (limit: number, signal: AbortSignal) => Promise<GetResponse>;
+export type ReadFirst = (limit: number, signal: AbortSignal) => Promise<GetResponse>;
 
 /** The range of keys that holds the oldest items of a long queue. Later items have higher revisions. */
 interface Front {
@@ -163,7 +140,7 @@ function frontOf({ header, kvs }: GetResponse): Front | undefined {
   return { clusterId: header.clusterId, key: first, range };
 }
 
-async function dequeue(
+export async function dequeue(
   client: Client,
   prefix: string,
   readFirst: ReadFirst,
@@ -176,10 +153,6 @@ async function dequeue(
     ),
   );
 }
-
-/** How many candidates a call tries after a loss, if their values have this size. */
-const widthFor = (value_bytes: number): number =>
-  Math.max(1, Math.min(Math.floor(CANDIDATE_BYTES / value_bytes), CANDIDATES_MAX));
 
 /** One call of `dequeue`. It tries the first item. Once it has lost, it tries the first few (contention.ts). */
 class Consumer {
@@ -265,66 +238,11 @@ class Consumer {
     const taken = takenIn(responses[0]);
     if (taken !== undefined) return items[taken];
     this.#losses++;
-    if (this.#losses >= PROMPT_ATTEMPTS) this.#crowd.lost(items.length, clockOf(client).now_ms() - began_ms);
+    // A few consumers share a queue evenly only if none hesitates.
+    if (this.#losses >= LOSSES_MANY) this.#crowd.lost(items.length, clockOf(client).now_ms() - began_ms);
     const largest_bytes = Math.max(...items.map(({ value }) => value.length));
     this.#limit.passed();
     this.#width = Math.min(WIDTH_GROWTH * this.#width, widthFor(largest_bytes), this.#limit.max);
     return undefined;
   }
-}
-
-/** The number in a key `<prefix>/<16 digits>`. Undefined for another program's key. */
-function sequenceNumberOf(prefix: string, { key }: KeyValue): number | undefined {
-  const digits = textOf(key).slice(prefix.length + 1);
-  if (!/^\d{16}$/.test(digits)) return undefined;
-  return Number(digits) < NUMBER_MAX ? Number(digits) : undefined;
-}
-
-/**
- * Puts `value` under a number above the highest number below the prefix. A number is free if no item has got that or a
- * higher number since the read. After a loss, the call tries several numbers at once (contention.ts). Each put also
- * writes the key `__<prefix>`, which tells etcd's recipes that their read is outdated.
- */
-async function putNext(client: Client, prefix: string, value: Bytes, options?: CallOptions): Promise<void> {
-  const clock = clockOf(client);
-  const highestFirst: GetOptions = { prefix: true, sortTarget: 'key', sortOrder: 'descend', keysOnly: true };
-  const read = (range: GetOptions) => client.kv.get(`${prefix}/`, { ...range, ...options });
-  const isNumbered = (kv: KeyValue): boolean => sequenceNumberOf(prefix, kv) !== undefined;
-  // The numbers below this were found to be taken.
-  let lowest = 0;
-  const limit = new WidthLimit(widthFor(asBytes(value).length));
-  for (let losses = 0; ; losses++) {
-    const began_ms = clock.now_ms();
-    const { kv, revision } = await firstMatch(read, highestFirst, isNumbered);
-    const highest = kv && sequenceNumberOf(prefix, kv);
-    const first = Math.max(lowest, highest === undefined ? 0 : highest + 1);
-    const width = losses === 0 ? 1 : limit.max;
-    const choices = Array.from({ length: width }, (_, at) => numberChoice(prefix, first + at, value, revision));
-    try {
-      const { responses } = await client.kv
-        .txn()
-        .then(...firstOf(choices))
-        .commit(options);
-      if (takenIn(responses[0]) !== undefined) return;
-      lowest = first + width;
-      limit.passed();
-    } catch (error) {
-      if (!limit.narrowsAfter(error, width)) throw error;
-    }
-    const pause_ms = backoff_ms(client, losses + 1, clock.now_ms() - began_ms);
-    if (pause_ms > 0) await pause(clock, pause_ms, options?.signal);
-  }
-}
-
-function numberChoice(prefix: string, number: number, value: Bytes, readRevision: number): Choice {
-  const key = `${prefix}/${String(number).padStart(16, '0')}`;
-  // The colon follows the digits in ASCII, so the range covers this number and all higher numbers.
-  const isLast = compare
-    .modRevision(key)
-    .less(readRevision + 1)
-    .withRange(`${prefix}/:`);
-  return {
-    isFree: [isLast, compare.createRevision(key).equals(0)],
-    take: [op.put(`__${prefix}`, ''), op.put(key, value)],
-  };
 }

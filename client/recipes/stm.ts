@@ -1,21 +1,22 @@
 /**
  * Software transactional memory with etcd's four isolation levels. A function reads and writes keys, and is run again
- * until its writes commit without a conflict. After a conflict it takes turns with this client's other calls
- * (turns.ts), and after further conflicts it backs off (contention.ts).
+ * until its writes commit without a conflict. After a conflict at a key that it updates, it takes turns with this
+ * client's other calls (turns.ts), and backs off if it has many rivals (contention.ts).
  */
-import { isAnyError } from '../../common/base/realms.js';
+import { isAnyError, isBytes } from '../../common/base/realms.js';
 import { toHex } from '../../common/base/bytes.js';
 import { errors } from '../../common/api/errors.js';
 import { checkClient, checkFunction } from '../arguments/kinds.js';
-import { type OptionNames, optionsOf } from '../arguments/options.js';
+import { type OptionNames, optionsOf, warnOnce } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
+import { copyOf } from '../convert/responses.js';
 import { withJson } from '../convert/to-json.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, Client, Comparison, GetResponse, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
-import { backoff_ms } from './contention.js';
+import { Backoff } from './contention.js';
 import { asBytes, kvsOf } from './reads.js';
 import { inTurn } from './turns.js';
-import { pause, WAIT_OPTIONS, type WaitOptions, withinLimits, withTimeout } from '../connection/wait.js';
+import { pause, unlessAborted, WAIT_OPTIONS, type WaitOptions, withinLimits, withTimeout } from '../connection/wait.js';
 
 /**
  * The guarantees of a commit, strongest first:
@@ -79,9 +80,13 @@ const PAUSING_SHARE = 1 / 4;
 class Transaction<T> {
   /** The next run begins with these reads. */
   #known: Reads = new Map();
-  /** The name of a key that the last run wanted to update, but another transaction has changed first. */
+  /**
+   * The name of a key that the last run wanted to update, but another transaction has changed first. Calls that only
+   * read a changed key do not conflict with each other, so they need neither turns nor pauses.
+   */
   #contested: string | undefined;
   readonly #pausesEnd_ms: number;
+  #backoff: Backoff;
 
   constructor(
     private readonly client: Client,
@@ -90,46 +95,57 @@ class Transaction<T> {
     private readonly signal: AbortSignal,
   ) {
     this.#pausesEnd_ms = clockOf(client).now_ms() + PAUSING_SHARE * (options.timeoutMs ?? Infinity);
+    this.#backoff = new Backoff(client);
   }
 
   async commit(): Promise<Transacted<T>> {
     const { client, options, signal } = this;
     await this.#read(options.prefetch ?? []);
-    const committed = await this.#run();
-    if (committed !== undefined) return committed;
-    // Calls that only read a changed key do not conflict with each other, so they need no turns.
-    if (this.#contested === undefined) return this.#runUntilCommitted();
-    const turn = { signal, limit_ms: TURN_MS_MAX, latest_ms: this.#pausesEnd_ms };
-    return inTurn(client, `transact ${this.#contested}`, turn, async (hasWaited) => {
-      if (hasWaited) await this.#readAgain();
-      return this.#runUntilCommitted();
-    });
+    let committed = await this.#run();
+    if (committed === undefined && this.#contested !== undefined) {
+      const turn = { signal, limit_ms: TURN_MS_MAX, latest_ms: this.#pausesEnd_ms };
+      committed = await inTurn(client, `transact ${this.#contested}`, turn, (hasWaited) => this.#runInTurn(hasWaited));
+    }
+    while (committed === undefined) committed = await this.#runAgain();
+    return committed;
   }
 
-  async #runUntilCommitted(): Promise<Transacted<T>> {
+  /** Undefined if the call keeps losing to a plain writer. Several calls at once find more gaps between its writes. */
+  async #runInTurn(hasWaited: boolean): Promise<Transacted<T> | undefined> {
+    if (hasWaited) await this.#readAgain();
+    // Entries that were written during the wait say nothing about the rivals.
+    this.#backoff = new Backoff(this.client);
+    let committed = await this.#run();
+    while (committed === undefined) {
+      committed = await this.#runAgain();
+      if (!this.#backoff.isCrowded) break;
+    }
+    return committed;
+  }
+
+  async #runAgain(): Promise<Transacted<T> | undefined> {
     const clock = clockOf(this.client);
-    for (let losses = 2; ; losses++) {
-      const began_ms = clock.now_ms();
-      const committed = await this.#run();
-      if (committed !== undefined) return committed;
-      const now_ms = clock.now_ms();
-      const pause_ms = Math.min(backoff_ms(this.client, losses, now_ms - began_ms), this.#pausesEnd_ms - now_ms);
-      if (pause_ms <= 0) continue;
+    const pause_ms = Math.min(this.#backoff.pause_ms(), this.#pausesEnd_ms - clock.now_ms());
+    if (pause_ms > 0 && this.#contested !== undefined) {
       await pause(clock, pause_ms, this.signal);
       await this.#readAgain();
     }
+    return this.#run();
   }
 
   /** Runs the function once, and tries to commit. Undefined after a conflict. */
   async #run(): Promise<Transacted<T> | undefined> {
     const { client, apply, options, signal } = this;
     const attempt = newAttempt(client, options.isolation ?? 'serializableSnapshot', this.#known, signal);
+    const clock = clockOf(client);
+    const began_ms = clock.now_ms();
     try {
-      const result = await apply(attempt.stm);
+      const result = await unlessAborted(Promise.resolve(apply(attempt.stm)), signal);
       const response = await withinLimits(client, attempt.commit, { signal });
       if (response.succeeded) return withJson({ result, response });
       this.#known = attempt.readsAfterConflict(response);
       this.#contested = attempt.firstContestedIn(this.#known);
+      this.#backoff.lost(response.header, clock.now_ms() - began_ms);
     } catch (error) {
       // If the revision being read was compacted meanwhile, start again.
       if (!isAnyError(error) || error.message !== errors.Compacted.message) throw error;
@@ -185,6 +201,19 @@ function readsOf(keys: readonly Bytes[], responses: TxnResponse['responses']): R
   return new Map(reads.map((read) => [keyName(read.key), read]));
 }
 
+/** The function may change or reuse the buffers that it has given or got. */
+const ownCopy = <T>(given: T): T | Uint8Array => (isBytes(given) ? copyOf(given) : given);
+
+/** A function that fails at one read never awaits its other reads, which then fail too. */
+function markHandled<T>(read: Promise<T>): Promise<T> {
+  read.catch(() => undefined);
+  return read;
+}
+
+const LATE_WRITE =
+  'a put or delete came after the function of transact had returned, and may not be committed; ' +
+  'let the function await all its work, for example with Promise.all instead of forEach';
+
 /** One run of the caller's function. Records the reads and collects the writes. `known` holds the keys already read. */
 function newAttempt(client: Client, isolation: Isolation, known: Reads, signal: AbortSignal) {
   const reads = new Map<string, Read>();
@@ -209,28 +238,39 @@ function newAttempt(client: Client, isolation: Isolation, known: Reads, signal: 
     const { kvs, header } = await withinLimits(client, get, { signal });
     return { key, kv: kvs[0], revision: readRevision > 0 ? readRevision : header.revision };
   };
+  const get = async (key: Bytes): Promise<Uint8Array | undefined> => {
+    const written = writes.get(keyName(key));
+    return ownCopy(written === undefined ? (await read(key)).kv?.value : written.value);
+  };
+  let hasReturned = false;
+  const write = (key: Bytes, value: Uint8Array | undefined, operation: Op): void => {
+    if (hasReturned) warnOnce('a late write of transact', LATE_WRITE);
+    writes.set(keyName(key), { key, value, operation });
+  };
   const stm: Stm = {
-    get: async (key) => {
-      const written = writes.get(keyName(key));
-      if (written !== undefined) return written.value;
-      const { kv } = await read(key);
-      return kv?.value;
+    get: (key) => markHandled(get(ownCopy(key))),
+    revision: (key) => markHandled(read(ownCopy(key)).then(({ kv }) => kv?.modRevision ?? 0)),
+    put: (givenKey, givenValue, options) => {
+      const key = ownCopy(givenKey);
+      const value = ownCopy(givenValue);
+      write(key, asBytes(value), op.put(key, value, options));
     },
-    revision: async (key) => (await read(key)).kv?.modRevision ?? 0,
-    put: (key, value, options) => {
-      writes.set(keyName(key), { key, value: asBytes(value), operation: op.put(key, value, options) });
+    delete: (givenKey) => {
+      const key = ownCopy(givenKey);
+      write(key, undefined, op.delete(key));
     },
-    delete: (key) => void writes.set(keyName(key), { key, value: undefined, operation: op.delete(key) }),
   };
   return {
     stm,
-    commit: (): Promise<TxnResponse> =>
-      client.kv
+    commit: (): Promise<TxnResponse> => {
+      hasReturned = true;
+      return client.kv
         .txn()
         .if(...commitConditions(isolation, reads, writes))
         .then(...[...writes.values()].map(({ operation }) => operation))
         .else(...[...reads.values()].map(({ key }) => op.get(key)))
-        .commit({ signal }),
+        .commit({ signal });
+    },
     /** The values that the failed commit read. The next run begins with them, which saves a round trip. */
     readsAfterConflict: ({ responses }: TxnResponse): Reads =>
       readsOf(

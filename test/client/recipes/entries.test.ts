@@ -92,7 +92,7 @@ for (const [way, share] of Object.entries(ways)) {
 
   test(`${way}: one counter is raised by transact`, async (t) => {
     const crowd = await start(t);
-    await assertCost(t, crowd, 8, () => share(crowd, (client) => increment(client)));
+    await assertCost(t, crowd, way === '64 clients' ? 16 : 2.1, () => share(crowd, (client) => increment(client)));
     assert.equal(await crowd.run(crowd.client.text.get('count')), String(OPERATIONS));
   });
 }

@@ -170,3 +170,51 @@ test('what the function throws ends it, and a signal ends the endless', async ()
   );
   assert.equal((await errorOfCall(endless)).message, 'etcdserver: request canceled');
 });
+
+test('a function that hangs does not outlast the signal, and is not committed if it returns later', async () => {
+  const { client } = modelCluster();
+  const controller = new AbortController();
+  let resume = (): void => undefined;
+  const hang = (stm: Stm) => {
+    stm.put('a', '1');
+    controller.abort();
+    return new Promise<void>((resolve) => (resume = resolve));
+  };
+  assert.equal((await errorOfCall(transact(client, hang, { signal: controller.signal }))).code, 'Canceled');
+  resume();
+  assert.equal(await valueOf(client, 'a'), undefined);
+});
+
+test('a function may change the buffers that it has given or got', async () => {
+  const { client } = modelCluster();
+  await client.kv.put('a', '1');
+  await client.kv.put('c', '1');
+  await transact(client, async (stm) => {
+    (await stm.get('a'))?.fill(0);
+    const [key, value, deleted] = [Buffer.from('b'), (await stm.get('a')) ?? Buffer.of(), Buffer.from('c')];
+    stm.put(key, value);
+    stm.delete(deleted);
+    for (const buffer of [key, value, deleted, await stm.get('b')]) buffer?.fill(97);
+  });
+  assert.deepEqual(await Promise.all(['a', 'b', 'c'].map((key) => valueOf(client, key))), ['1', '1', undefined]);
+});
+
+test('reads that the function leaves behind when one fails are no unhandled rejections', async () => {
+  const { client } = modelCluster();
+  const controller = new AbortController();
+  const readAll = async (stm: Stm) => {
+    controller.abort();
+    for (const read of [stm.get('a'), stm.get('b'), stm.revision('c')]) await read;
+  };
+  assert.equal((await errorOfCall(transact(client, readAll, { signal: controller.signal }))).code, 'Canceled');
+  await new Promise(setImmediate);
+});
+
+test('a write that comes after the function has returned is reported', async (t) => {
+  const { client } = modelCluster();
+  const warning = t.mock.method(process, 'emitWarning', () => undefined);
+  const { result } = await transact(client, (stm) => ({ stm }));
+  assert.equal(warning.mock.callCount(), 0);
+  result.stm.put('a', '1');
+  assert.match(String(warning.mock.calls[0]?.arguments[0]), /after the function of transact had returned/);
+});
