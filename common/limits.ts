@@ -133,6 +133,12 @@ export const limits = {
   /** Expired leases that are revoked, and leases that are checkpointed, in one tick. */
   leases_expired_per_tick_max: 1_000,
   leases_noted_per_tick_max: 1_000,
+  /** Leases that are checkpointed before a planned change of the leader, and how long the change waits for that. */
+  leases_noted_at_handover_max: 10_000,
+  lease_handover_wait_ms: 100,
+  /** The most that a crash of the leader adds to a lease. It grows in proportion beyond this number of leases. */
+  lease_crash_delay_ms: 600_000,
+  leases_within_crash_delay_max: 100_000,
   /** Leases that one keepalive may name. */
   keepalive_leases_max: 4_096,
   /** Requests that wait for a lock or an election in the lock service. */

@@ -1,7 +1,7 @@
 /**
  * The leader's lease timers: when each lease expires, and when its remaining time is checkpointed for the next leader.
  * Timers sit on a timing wheel. A renewal only moves the deadline; a timer that fires too early is rescheduled. Each
- * new leader builds this state afresh.
+ * new leader builds this state afresh. lease-checkpoints.ts adds checkpoints in the first half of the TTL.
  *
  * A lease never expires early. A client counts the TTL from when it sent the request; the leader counts from a later
  * moment: when the grant was applied, a quorum confirmed a renewal, or this leader began. The last is safe because a
@@ -29,6 +29,8 @@ export interface LeaseTimer {
   deadline_ms: number;
   /** The event that last set the deadline. */
   countsFrom: 'grant' | 'renewal' | 'election';
+  /** The longest time for which this leader has seen the lease go without a renewal, before one came. */
+  pause_ms: number;
   /** For logging: the client that last renewed the lease, and a request about the lease that was denied since then. */
   renewer: Origin | undefined;
   /** For logging: the client that asked this leader for the lease. */
@@ -53,7 +55,7 @@ export interface LeaseTimers {
 const TURN_MS = 50;
 /** A distant timer waits in a turn that is a multiple of this, so that many leases share one set. */
 const DISTANT_TURNS = 256;
-/** The first checkpoint is at half of the TTL, so a client that renews at every third never causes a checkpoint. */
+/** A timer's first checkpoint is at half of the TTL, so a client that renews at every third never causes it. */
 const FIRST_CHECKPOINT = 4;
 
 const turnOf = (at_ms: number): number => Math.ceil(at_ms / TURN_MS);
@@ -82,6 +84,7 @@ export function addLease(
     phase: 'live',
     deadline_ms: deadlineAfter(now_ms, left_ms),
     countsFrom,
+    pause_ms: 0,
     renewer: undefined,
     grantee: undefined,
     denial: undefined,
@@ -151,11 +154,20 @@ function meetDue(timer: LeaseTimer, now_ms: number, due: Due): 'over' | 'noted' 
     due.expired.push(timer.id);
     return 'over';
   }
-  timer.checkpointed = true;
   timer.eighths = eighthsBelow(timer, now_ms);
-  due.notes.push({ id: timer.id, remaining_ms: Math.ceil(timer.deadline_ms - now_ms) });
+  due.notes.push(checkpointOf(timer, now_ms));
   return 'noted';
 }
+
+/** The checkpoint to propose. [safety] From now on, a renewal must clear it. */
+export function checkpointOf(timer: LeaseTimer, now_ms: number): LeaseCheckpoint {
+  timer.checkpointed = true;
+  // A lease that is overdue gets 1, because 0 would restore its full TTL.
+  return { id: timer.id, remaining_ms: Math.max(1, Math.ceil(timer.deadline_ms - now_ms)) };
+}
+
+/** How much of the TTL has passed. */
+export const idleTimeOf = (timer: LeaseTimer, now_ms: number): number => timer.ttl_ms - (timer.deadline_ms - now_ms);
 
 /**
  * Detects an event loop stall, so that renewals that arrived during it are handled before any expiry. The hold lasts
@@ -204,6 +216,7 @@ export function confirmCleared(timers: LeaseTimers, id: bigint, now_ms: number):
 }
 
 function extend(timer: LeaseTimer, now_ms: number): void {
+  timer.pause_ms = Math.max(timer.pause_ms, Math.ceil(idleTimeOf(timer, now_ms)));
   timer.deadline_ms = deadlineAfter(now_ms, timer.ttl_ms);
   timer.eighths = FIRST_CHECKPOINT;
   timer.countsFrom = 'renewal';

@@ -49,6 +49,7 @@ const slow = [
   'actors/bounds.',
   'actors/coordination/follow.',
   'actors/coordination/hold.',
+  'actors/leases/on-time.',
   'actors/peers/stalls.',
   'actors/requests/limits/',
   'auth/every-way.',

@@ -8,11 +8,14 @@
  */
 import type { AnyActorScope } from 'xstate';
 import { errorOf } from '../../common/api/errors.js';
+import type { Clock } from '../../common/base/clock.js';
 import { unreachable } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
+import type { EffectOf } from '../../common/raft-types.js';
 import { leaseTickerMachine } from '../../machines/lease-ticker.machine.js';
 import { holdsBack, type Pulse } from '../../machines/lease-timers.js';
 import { type Actor, Chart, fromClass } from '../shared/actor.js';
-import { post, type System } from '../shared/messages/dispatch.js';
+import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { LeaseTickerMessage } from '../shared/messages/lease-ticker.js';
 import type { ProposalResult } from '../shared/messages/proposals.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
@@ -33,17 +36,19 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
   readonly #awaited: AwaitedLeases;
   readonly #expiries: ExpiryLog;
   readonly #locks: LockLog;
+  readonly #predecessor: Predecessor;
   #pulse: Pulse = { ticked_ms: 0, held_ms: null };
 
   constructor(
     private readonly input: LeaseTickerInput,
-    system: System,
+    private readonly system: System,
     scope: AnyActorScope,
   ) {
     const propose: Propose = (proposals) => {
       const { term } = this.chart.snapshot.context;
       post(system, 'requests', { type: 'propose', proposals: proposals.map((each) => ({ ...each, term })) });
     };
+    this.#predecessor = new Predecessor(input.ports.clock);
     this.#expiries = new ExpiryLog(input.ports, input.services.nats);
     this.#leases = new TimedLeases(input.ports, propose, this.#expiries);
     this.#locks = new LockLog(input.ports, (id) => this.#leases.renewerOf(id));
@@ -52,18 +57,20 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
     this.chart = new Chart(leaseTickerMachine.provide({ actions }), scope);
   }
 
-  /** Sends to `requests`: `propose`, with checkpoints and the revocations of expired leases. */
+  /** Sends to `requests`: `propose`, with checkpoints and revocations of expired leases; `leasesCheckpointed`. */
   handle(message: LeaseTickerMessage): void {
     const mode = this.chart.snapshot.value;
     switch (message.type) {
       case 'startServing': // from raft
       case 'stopServing':
         return this.chart.send(message);
+      case 'reportStatus':
+        return this.#predecessor.note(message);
       case 'applied': // from apply
         if (mode === 'timing') this.#leases.applied(message.leases);
         if (mode === 'awaitingFirstEntry') this.chart.send(message);
         return;
-      case 'awaited': // from requests, like the next seven
+      case 'awaited': // from requests, like the next eight
         if (message.origin !== undefined) this.#leases.noteRenewer(message.ids, message.origin);
         return this.#awaited.add(message.ids);
       case 'denied':
@@ -83,6 +90,8 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
       case 'times':
         if (mode !== 'timing') return message.reject(errorOf('LeaderChanged'));
         return message.resolve(this.#leases.times());
+      case 'handingOver':
+        return this.#handOver();
       case 'tick': // from beat
         return this.#tick(message.now_ms);
       default:
@@ -100,7 +109,14 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
 
   #startTimers(): void {
     this.#pulse = { ticked_ms: this.input.ports.clock.now_ms(), held_ms: null };
-    this.#leases.start();
+    const { wasPlanned, lasted_ms } = this.#predecessor;
+    const areCheckpointed = wasPlanned && this.input.ports.kv.leases.size <= limits.leases_noted_at_handover_max;
+    this.#leases.start(areCheckpointed ? Infinity : lasted_ms);
+  }
+
+  #handOver(): void {
+    const done = (): void => postIfOpen(this.system, 'requests', { type: 'leasesCheckpointed' });
+    this.#leases.handOver((id) => this.#awaited.has(id), done);
   }
 
   /** An inactive ticker releases the leases at once. It times them again only after all earlier entries are applied. */
@@ -123,6 +139,37 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
 }
 
 export const leaseTickerActor = fromClass(LeaseTicker, leaseTickerMachine);
+
+/** What this member has seen of the leader before the present one. */
+class Predecessor {
+  #lasted_ms = 0;
+  /** The term of the present leader, and since when this member knows of it. */
+  #term = 0;
+  #since_ms: number;
+  /** The last term for which a leader has handed over to this member. */
+  #plannedTerm = 0;
+
+  constructor(private readonly clock: Clock) {
+    this.#since_ms = clock.now_ms();
+  }
+
+  get lasted_ms(): number {
+    return this.#lasted_ms;
+  }
+
+  get wasPlanned(): boolean {
+    return this.#plannedTerm === this.#term;
+  }
+
+  note({ term, leader, cause }: EffectOf<'reportStatus'>): void {
+    if (cause.why === 'timeoutNow') this.#plannedTerm = term;
+    if (leader === null || term === this.#term) return;
+    const now_ms = this.clock.now_ms();
+    this.#lasted_ms = now_ms - this.#since_ms;
+    this.#term = term;
+    this.#since_ms = now_ms;
+  }
+}
 
 /** The leases with a pending renewal or revocation. They do not expire until that request has an outcome. */
 class AwaitedLeases {

@@ -1,6 +1,6 @@
 /**
- * The leases that this leader times. machines/lease-timers.ts decides what is due; this class proposes the checkpoints
- * and revocations, and holds the renewals that wait for one of them.
+ * The leases that this leader times. machines/lease-timers.ts and lease-checkpoints.ts decide what is due; this class
+ * proposes the checkpoints and revocations, and holds the renewals that wait for one of them.
  *
  * A *checkpoint* logs a lease's remaining time, from which the next leader continues. After a renewal that time is too
  * short, so the renewal is answered only after the checkpoint is *cleared*: logged again with 0.
@@ -11,7 +11,9 @@ import type { LeaseCheckpoint } from '../../common/api/leases.js';
 import type { Origin } from '../../common/api/origin.js';
 import { fromName } from '../../common/api/ranges.js';
 import { hex16 } from '../../common/base/bytes.js';
+import { limits } from '../../common/limits.js';
 import type { ResultBody } from '../../common/operations/registry.js';
+import { handoverCheckpoints, Sweeps } from '../../machines/lease-checkpoints.js';
 import {
   addLease,
   confirmCleared,
@@ -41,11 +43,15 @@ type Resume = (outcome: WaitOutcome) => void;
 
 /** More than a summary shows of a key. */
 const KEY_BYTES_MAX = 512;
+/** A handover that fails may be retried at each heartbeat. Its checkpoints are not repeated that often. */
+const HANDOVER_PAUSE_MS = 1_000;
 
 export class TimedLeases {
   /** Replaced by `start` and `discard`, so a proposal's callback can tell that its timers are stale. */
   #timers = startTimers([], 0);
+  #sweeps = new Sweeps(this.#timers, 0, Infinity);
   #started_ms = 0;
+  #handover_ms = -Infinity;
   /** The renewals that wait, by lease. */
   readonly #waiting = new Map<bigint, Resume[]>();
   /** The last renewers of the leases that have just ended. A revocation is reported only after its timer is gone. */
@@ -57,14 +63,18 @@ export class TimedLeases {
     private readonly log: Pick<ExpiryLog, 'expired'>,
   ) {}
 
-  start(): void {
+  /** `predecessor_ms` sets the pace of the first sweeps. */
+  start(predecessor_ms: number): void {
     this.#started_ms = this.ports.clock.now_ms();
+    this.#handover_ms = -Infinity;
     this.#timers = startTimers(this.ports.kv.leases.all(), this.#started_ms);
+    this.#sweeps = new Sweeps(this.#timers, this.#started_ms, predecessor_ms);
   }
 
   /** Forgets all deadlines, and fails the renewals that wait. */
   discard(): void {
     this.#timers = startTimers([], 0);
+    this.#sweeps = new Sweeps(this.#timers, 0, Infinity);
     for (const id of [...this.#waiting.keys()]) this.#resume(id, errorOf('LeaderChanged'));
   }
 
@@ -168,6 +178,22 @@ export class TimedLeases {
     const { expired, notes } = turnWheel(this.#timers, now_ms, isAwaited);
     if (notes.length > 0) this.#checkpoint(notes, () => undefined);
     if (expired.length > 0) this.propose(expired.map((id) => this.#revocationOf(id)));
+    const sweeps = this.#sweeps;
+    const swept = sweeps.next(now_ms, isAwaited);
+    if (swept.length > 0) this.#checkpoint(swept, ({ ok }) => sweeps.settle(ok));
+  }
+
+  /** Proposes the checkpoints for a planned change of the leader, and calls `done` when they have an outcome. */
+  handOver(isAwaited: (id: bigint) => boolean, done: () => void): void {
+    const now_ms = this.ports.clock.now_ms();
+    if (now_ms < this.#handover_ms + HANDOVER_PAUSE_MS) return done();
+    this.#handover_ms = now_ms;
+    const leases = handoverCheckpoints(this.#timers, now_ms, isAwaited);
+    if (leases.length === 0) return done();
+    while (leases.length > 0) {
+      const batch = leases.splice(0, limits.leases_noted_per_tick_max);
+      this.#checkpoint(batch, leases.length === 0 ? done : () => undefined);
+    }
   }
 
   #revocationOf(id: bigint): Omit<InternalProposal, 'term'> {

@@ -6,9 +6,13 @@ import type { WriteLine } from './admission/write-line.js';
 import type { Context } from './context.js';
 import type { Rounds } from './rounds/rounds.js';
 
-/** Asks Raft to transfer the leadership, once the writes that this member has received are in its log. */
+/**
+ * Asks Raft to transfer the leadership, once the writes that this member has received are in its log, and the leases
+ * are checkpointed. Until then the member serves as usual, so clients do not wait for either.
+ */
 export class Handover {
   #wanted: { readonly target: MemberId | null; readonly since_ms: number } | null = null;
+  #awaitsCheckpoints = false;
   /** The term and the reason of the last log line. A handover that is retried is logged once. */
   #logged = '';
 
@@ -18,7 +22,7 @@ export class Handover {
     private readonly rounds: Pick<Rounds, 'startAll'>,
   ) {}
 
-  /** A handover was requested, and still waits for the writes. */
+  /** A handover was requested, and still waits for the writes or the checkpoints. */
   get isWanted(): boolean {
     return this.#wanted !== null;
   }
@@ -33,8 +37,17 @@ export class Handover {
       ports.logger.info('handing over leadership', { code: 'leader-handover', why });
       postIfOpen(system, 'peers', { type: 'handingOver', why });
     }
+    if (this.#wanted === null && status.serving !== null && ports.kv.leases.size > 0) {
+      this.#awaitsCheckpoints = true;
+      // [safety] Not in this turn, whose later requests would be logged before checkpoints that do not know of them.
+      ports.clock.soon(() => postIfOpen(system, 'leaseTicker', { type: 'handingOver' }));
+    }
     this.#wanted ??= { target, since_ms: ports.clock.now_ms() };
     this.startIfDue();
+  }
+
+  leasesCheckpointed(): void {
+    this.#awaitsCheckpoints = false;
   }
 
   startIfDue(): void {
@@ -43,7 +56,9 @@ export class Handover {
     const { target, since_ms } = this.#wanted;
     const hasWork = status.serving !== null && this.line.oldest_ms <= since_ms;
     if (hasWork && ports.clock.now_ms() < since_ms + limits.work_off_max_ms) return;
+    if (this.#awaitsCheckpoints && ports.clock.now_ms() < since_ms + limits.lease_handover_wait_ms) return;
     this.#wanted = null;
+    this.#awaitsCheckpoints = false;
     this.rounds.startAll();
     postIfOpen(system, 'raft', { type: 'transferLeadership', target });
   }

@@ -95,6 +95,9 @@ class Requests implements Actor<RequestsMessage> {
         return tick(parts, message.now_ms);
       case 'handOver':
         return parts.handover.request(message.target, message.why);
+      case 'leasesCheckpointed':
+        parts.handover.leasesCheckpointed();
+        return handOverIfDue(parts);
       case 'drain':
         parts.drain.request();
         parts.handover.request(null, 'this member is stopping');

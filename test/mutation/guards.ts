@@ -8,6 +8,7 @@ import type { Mutant } from './mutants.js';
 const guards: Readonly<Record<string, string>> = {
   'common/auth/rights.ts': 'test/auth/rights.test.js',
   'common/auth/key-rules.ts': 'test/auth/rights.test.js',
+  'machines/lease-checkpoints.ts': 'test/machines/lease-checkpoints.test.js',
   'machines/lease-timers.ts': 'test/machines/lease-timers.test.js',
   'client/watch/position.ts': 'test/client/watch/resume.test.js',
   'client/connection/retry-policy.ts': 'test/client/connection/retry-policy.test.js',

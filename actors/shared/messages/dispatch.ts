@@ -71,6 +71,7 @@ export function dispatch(system: System, effect: Effect): void {
       post(system, 'requests', effect);
       post(system, 'peers', effect);
       post(system, 'watchHub', effect);
+      post(system, 'leaseTicker', effect);
       post(system, 'hashCheck', effect);
       post(system, 'backupSchedule', effect);
       return post(system, 'compactor', effect);

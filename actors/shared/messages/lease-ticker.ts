@@ -10,6 +10,7 @@ import type { AppliedEntry, LeaseChange } from '../../../store/ports.js';
 export type LeaseTickerMessage =
   /** The leader starts or stops serving. It times the leases from the first entry of its term on. */
   | EffectOf<'startServing' | 'stopServing'>
+  | EffectOf<'reportStatus'>
   /** Entries were applied: the term of the last one, and their changes to leases. */
   | { readonly type: 'applied'; readonly term: Term; readonly leases: readonly LeaseChange[] }
   /** A renewal or a revocation of these leases has arrived. Only a renewal has its `origin`. */
@@ -24,6 +25,8 @@ export type LeaseTickerMessage =
   | ({ readonly type: 'renew'; readonly ids: readonly bigint[] } & ResponseCallbacks<'lease.keepalive'>)
   | ({ readonly type: 'timeToLive'; readonly id: bigint } & ResponseCallbacks<'lease.timetolive'>)
   | { readonly type: 'times'; readonly resolve: (times: LeaseTimes) => void; readonly reject: (error: Error) => void }
+  /** This leader is about to transfer its leadership. The response is `leasesCheckpointed`. */
+  | { readonly type: 'handingOver' }
   | Tick;
 
 /** A client's write that has deleted keys. */

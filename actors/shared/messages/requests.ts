@@ -40,6 +40,8 @@ export type RequestsMessage =
     }
   /** Requests a leadership transfer. Without a `target`, Raft chooses the successor. */
   | { readonly type: 'handOver'; readonly target: MemberId | null; readonly why: string }
+  /** The lease ticker's checkpoints for that transfer have an outcome. */
+  | { readonly type: 'leasesCheckpointed' }
   /** The node is shutting down. */
   | { readonly type: 'drain' }
   /** The hash check has compared the members' states. */

@@ -5,6 +5,7 @@ import type { System } from '../../../actors/shared/messages/dispatch.js';
 import { limits } from '../../../common/limits.js';
 import { type MemberId, memberId, type Role, term } from '../../../common/raft-types.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
+import { LeaseTable } from '../../../store/tables/lease-table.js';
 import type { Answer } from '../../../transport/ports/client-api.js';
 import { statusReport, storeAt, testParts, testPorts } from '../test-ports.js';
 
@@ -18,7 +19,8 @@ function leading() {
   const answers: string[] = [];
   const raft = { send: (message: unknown) => void posted.push(message) };
   const system: System = { get: (address) => (address === 'raft' ? raft : { send: () => undefined }) };
-  const { transfers, status } = testParts(testPorts({ kv: storeAt(7) }), system);
+  const kv = { ...storeAt(7), leases: new LeaseTable() };
+  const { transfers, status } = testParts(testPorts({ kv }), system);
   const announce = (role: Role, leader: MemberId | null): void =>
     void status.update(statusReport({ role, term: term(2), leader, configuration }));
   announce('leader', own);
