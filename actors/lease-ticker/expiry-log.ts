@@ -16,6 +16,8 @@ import { endedLocks, programAt } from './lock-log.js';
 
 /** Clients renew at each third of the TTL, so a shorter stall or outage costs no lease. */
 const HARMFUL_SHARE = 1 / 3;
+/** Renewals are not logged, so a leader cannot know whether its predecessor got any. */
+const INHERITED = 'no renewal has arrived since this member became the leader';
 
 interface Expiry {
   readonly timer: Readonly<LeaseTimer>;
@@ -30,7 +32,7 @@ export class ExpiryLog {
   readonly #locks: LogThrottle<Expiry>;
   /** Leases whose renewals stopped or failed. A few get a line each, and the rest are counted. */
   readonly #lost: LogThrottle<Expiry>;
-  /** A lease that is never renewed is usually meant to expire. Such leases must not hide the others. */
+  /** A lease that this leader never renewed is usually meant to expire. Such leases must not hide the others. */
   readonly #unrenewed: LogThrottle<Expiry>;
 
   constructor(
@@ -52,7 +54,7 @@ export class ExpiryLog {
   /** `entry` is the applied revocation of the lease. */
   expired(timer: Readonly<LeaseTimer>, entry: AppliedEntry, proposed_ms: number): void {
     const cause = this.#causeOf(timer);
-    const why = cause ?? 'it was never renewed';
+    const why = cause ?? (timer.countsFrom === 'election' ? INHERITED : 'it was never renewed');
     const [held] = endedLocks(this.ports.kv, entry, proposed_ms);
     if (held !== undefined) return this.#locks.note(held.lock, { timer, why, key: held.key, lock: held.lock });
     const key = entry.events[0] && shownBytes(entry.events[0].kv.key);
@@ -66,7 +68,7 @@ export class ExpiryLog {
     this.#unrenewed.tick();
   }
 
-  /** Null if the lease was never renewed although it could have been. */
+  /** Null if this leader never got a renewal, although it could have. */
   #causeOf({ ttl_ms, deadline_ms, countsFrom, denial }: Readonly<LeaseTimer>): string | null {
     if (denial !== undefined) return denial.why;
     const stalls = this.ports.vitals.delays.stallsSince(deadline_ms - ttl_ms, HARMFUL_SHARE * ttl_ms);
@@ -79,7 +81,6 @@ export class ExpiryLog {
       if (overlap_ms < HARMFUL_SHARE * ttl_ms) continue;
       return `no renewal arrived, and this member ${what} for ${durationText(to_ms - from_ms)}`;
     }
-    if (countsFrom === 'election') return 'no renewal has arrived since this member became the leader';
     return countsFrom === 'renewal' ? 'its holder stopped renewing it, or could not reach the cluster' : null;
   }
 }
