@@ -1,5 +1,6 @@
 /** Logs expired leases, each with the likely reason why no renewal arrived. */
 import { hex16 } from '../../common/base/bytes.js';
+import type { Subcode } from '../../common/log-codes.js';
 import { durationText } from '../../common/text/durations.js';
 import { shownBytes } from '../../common/text/escaping.js';
 import type { LeaseTimer } from '../../machines/lease-timers.js';
@@ -40,15 +41,24 @@ export class ExpiryLog {
     private readonly nats: Pick<NatsProblems, 'lastSilence'>,
   ) {
     const { clock, logger } = ports;
-    const throttled = (text: string, bounds: LogThrottleBounds) =>
+    const throttled = (text: string, bounds: LogThrottleBounds, more?: { subcode: Subcode }) =>
       createLogThrottle<Expiry>(
         clock,
-        (expiry, times, _, ago_ms) => logger.info(text, { ...fieldsOf(expiry), ...repeatFields(times, ago_ms) }),
+        (expiry, times, _, ago_ms) =>
+          logger.info(text, { ...fieldsOf(expiry), ...repeatFields(times, ago_ms), ...more }),
         bounds,
       );
-    this.#locks = throttled('lease expired, and a lock was lost', { quiet_ms: 10_000, kinds_max: 32 });
+    this.#locks = throttled(
+      'lease expired, and a lock was lost',
+      { quiet_ms: 10_000, kinds_max: 32 },
+      { subcode: 'lock-expired' },
+    );
     this.#lost = throttled('lease expired', { quiet_ms: 10_000, kinds_max: 8 });
-    this.#unrenewed = throttled('lease expired after its first TTL', { quiet_ms: 10_000, kinds_max: 1 });
+    this.#unrenewed = throttled(
+      'lease expired after its first TTL',
+      { quiet_ms: 10_000, kinds_max: 1 },
+      { subcode: 'lease-unrenewed' },
+    );
   }
 
   /** `entry` is the applied revocation of the lease. */

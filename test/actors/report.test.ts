@@ -159,7 +159,7 @@ test('an abandoned lease is logged with its key, also in a mass expiry, which is
   await ask(leader.name, 'lease.revoke', { id: 8n });
   await cluster.advance(20_000);
   const [first = '', abandoned = '', rest = '', ...more] = logged(/lease-expired/);
-  assert.match(first, /never renewed/);
+  assert.match(first, /never renewed.*"subcode":"lease-unrenewed"/);
   assert.match(abandoned, /holder stopped renewing.*"lease":"0+7","ttl_ms":5000,"key":"lock\\\\x0a"}/);
   assert.match(rest, /never renewed.*"times":47/);
   assert.deepEqual(more, []);
@@ -176,7 +176,7 @@ test('the lock of a dead holder is logged among expiring keys, but not the key o
   await cluster.advance(20_000);
   assert.match(
     logged(/lock/).join(),
-    /^\S+ lease expired, and a lock was lost[^}]*"key":"nightly\/8","lock":"nightly"}$/,
+    /^\S+ lease expired, and a lock was lost[^}]*"key":"nightly\/8","lock":"nightly","subcode":"lock-expired"}$/,
   );
 });
 
