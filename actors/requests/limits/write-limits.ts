@@ -11,6 +11,7 @@ import type { NodePorts } from '../../shared/ports.js';
 import type { Context } from '../context.js';
 import { LeaseLimit } from './lease-limit.js';
 import { SizeLimits, type Verdict } from './size-limits.js';
+import { isWideTransaction } from './wide-transactions.js';
 
 type WriteVerdict =
   /** The write fits, and holds its space until `release` is called. */
@@ -45,7 +46,8 @@ export class WriteLimits {
     const size = this.#sizes.check(ports, pending);
     if (size?.error) {
       memory?.release();
-      services.logs.prefixFull.note(size.error.message, { error: size.error.message });
+      const { message } = size.error;
+      if (!isWideTransaction(pending.request)) services.logs.prefixFull.note(message, { error: message });
       return { error: size.error, loggedAs: 'NoSpace' };
     }
     const leases = this.#leases.check(ports, settings.quota_bytes, pending, operation);
