@@ -113,7 +113,8 @@ async function install() {
   replacePackages(staging);
   const broken = nativePackages.find((name) => !loads(name));
   if (broken === undefined) return;
-  fail(`npm got no binary of ${broken} for ${process.platform}-${process.arch}. Check the network, and try again.`);
+  const machine = `${process.platform}-${process.arch}`;
+  fail(`npm got no binary of ${broken} for ${machine}. Check the network, and try again. (${loadError(broken)})`);
 }
 
 /** npm's list goes first and comes last, so that the next set-up sees an interruption. */

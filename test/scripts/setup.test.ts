@@ -205,7 +205,7 @@ testNightly('a binding that aborts the process that loads it is seen, and said',
   remove('node_modules');
   const { status, stderr, steps } = setUp();
   assert.deepEqual([status, steps], [1, [ci, 'npm rebuild rocksdb']]);
-  assert.match(stderr, /RocksDB could not be loaded\. Install a C\+\+ compiler, make and python3/);
+  assert.match(stderr, /RocksDB could not be loaded \(SIGABRT\)\. Install a C\+\+ compiler, make and python3/);
 });
 
 test('a package is built once, needs no NATS server, and is no build for tests', () => {
