@@ -235,7 +235,7 @@ test('a member logs once that it catches up, and that it has', async (t) => {
   await cluster.advance(3_000);
   const lines = logged(/catching-up|caught-up/).map((line) => line.replace(/,"applied_index.*/, ''));
   assert.deepEqual(lines, [
-    `${follower.name} catching up with the leader {"code":"catching-up","entries_behind":120}`,
+    `${follower.name} catching up with the leader {"code":"catching-up","subcode":"fetching-entries","entries_behind":120}`,
     `${follower.name} caught up with the leader {"code":"caught-up"`,
   ]);
 });
