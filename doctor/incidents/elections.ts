@@ -7,7 +7,7 @@
  */
 import { listed } from '../../common/text/amounts.js';
 import type { PastEvent } from '../rules/examination.js';
-import { eventIn, fieldOf, isDiskStall, isPlanned, isRemoval, lengthText, measureOf } from './problems.js';
+import { eventIn, fieldOf, hasExitTime, isDiskStall, isPlanned, isRemoval, lengthText, measureOf } from './problems.js';
 import { measureText, reasonOf, SLACK_MS, type Span, spanOf, type Problem, problemText } from './problems.js';
 
 /** A member that finds the leader later than this took no part in its election. A fault may take as long to show. */
@@ -231,8 +231,10 @@ export function explain(election: Election, problems: readonly Problem[]) {
   const isPart = (each: Problem): boolean =>
     each.member === former ? each.kind === 'away' : isShared && each.from_ms <= to_ms;
   const untold = near.filter((each) => each !== cause.problem && isPart(each));
+  // A member that is killed records no time, and no other member was left to notice.
+  const isUntimed = former === '' && !near.every(hasExitTime);
   return {
-    text: textOf(election, cause),
+    text: `${textOf(election, cause)}${isUntimed ? ' No leader for an unknown time.' : ''}`,
     isPlanned: cause.isPlanned === true,
     problems: cause.problem ? [cause.problem, ...untold] : untold,
     untold,

@@ -248,7 +248,7 @@ export function sharedMeasure(problems: readonly Problem[]): Measure {
   return { ms: most, bound: most - least > SAME_LENGTH_MS ? 'up to' : '' };
 }
 
-const hasExitTime = (problem: Problem): boolean => fieldOf(eventIn(problem, 'previous-run'), 'ended_at') !== '';
+export const hasExitTime = (problem: Problem): boolean => fieldOf(eventIn(problem, 'previous-run'), 'ended_at') !== '';
 
 /** Whether one sync explains the problem. */
 export const isDiskStall = ({ events, isOpen }: Problem): boolean => longestOf(events)?.code === 'slow-sync' && !isOpen;

@@ -60,7 +60,9 @@ const expected: Record<string, readonly string[]> = {
     `! n2 and n3 ${KILLED}, and were unreachable for at least 15 s. ` +
       'n1, which had lost its quorum, was elected again. No leader for 14 s. A request took 15 s.',
   ],
-  'all killed': [`! n1, n2 and n3 ${KILLED}, and restarted. n1 was elected leader in term 10.`],
+  'all killed': [
+    `! n1, n2 and n3 ${KILLED}, and restarted. n1 was elected leader in term 10. No leader for an unknown time.`,
+  ],
   'stuck and restarted, 0.8.0': [
     '! n2 took over from n1, which handed over, cause unknown. No leader for 79 ms. ' +
       'n1 was stopped on request, and was down for 4.3 s.',
@@ -189,6 +191,19 @@ test('an outage has no duration if the lines of the member that saw it begin are
   ];
   const events = [...rows.map(eventOf), ...staged('quorum lost').filter(({ member }) => member !== 'n1')];
   assert.match(told(events).join(), /n1, which had lost its quorum, was elected again. No leader for an unknown time/);
+});
+
+test('an outage of the only member has its duration, or says that it is unknown', () => {
+  const toldAfter = (level: 'info' | 'warn', fields: Record<string, string>): string => {
+    const rows: Row[] = [
+      [9_000, 0, 'n1', level, 'previous-run', '', fields],
+      [9_500, 0, 'n1', 'info', 'leader-elected', '', { leader: 'n1', term: '3' }],
+    ];
+    return told(rows.map(eventOf)).join();
+  };
+  assert.match(toldAfter('info', { ended_at: new Date(0).toJSON() }), /down for 9 s\./);
+  assert.doesNotMatch(toldAfter('info', { ended_at: new Date(0).toJSON() }), /unknown/);
+  assert.match(toldAfter('warn', {}), /No leader for an unknown time/);
 });
 
 test('a silence ends with the removal of that member, and its namesake has its own', () => {
