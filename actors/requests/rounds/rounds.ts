@@ -215,6 +215,8 @@ export class RoundOverlap {
     if (left_ms <= 0) return true;
     this.#timer ??= this.clock.setTimeout(() => {
       this.#timer = null;
+      // The timer ends the gap even if it fires early, as it does while a test cluster's time stands still.
+      this.#started_ms = -Infinity;
       this.onDue();
     }, Math.ceil(left_ms));
     return false;

@@ -81,6 +81,24 @@ test('a leader serves while it checkpoints for a handover, and waits for no slow
   assert.notEqual(cluster.leader, next);
 });
 
+test('writes go on through a handover between distant members', { timeout: 60_000 }, async (t) => {
+  const cluster = await leaseCluster(t, 3);
+  const { memory, leader } = cluster;
+  await cluster.ask('lease.grant', { id: 1n, ttl_ms: DAY });
+  for (const member of memory.members) member.latency_ms = 5;
+  let written_ms = memory.now_ms;
+  const put = pending('kv.put', putRequest('key', 'value'), ({ ok }) => {
+    if (ok) written_ms = memory.now_ms;
+  });
+  for (let step = 0; step < 300; step++) {
+    if (step === 150) cluster.submit(pending('maintenance.moveleader', cluster.moveRequest(), () => undefined));
+    if (memory.leader() !== undefined) cluster.submit(put);
+    await memory.advance(2);
+    assert.ok(memory.now_ms - written_ms <= 5 * 20, 'the transfer takes fewer than five round trips');
+  }
+  assert.notEqual(cluster.leader, leader);
+});
+
 test('a lease that expires under a new leader is not logged as a loss', async (t) => {
   const cluster = await leaseCluster(t, 3);
   for (const change of ['moveLeader', 'crash'] as const) {
