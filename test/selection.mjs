@@ -103,6 +103,7 @@ const long = [
   'client/recipes/locks/lock-service.',
   'client/recipes/locks/outages.',
   'client/recipes/partitions/entries.',
+  'client/recipes/partitions/unruly.',
   'client/values/view.',
   'machines/raft/chart-coverage.',
   'machines/released-raft.',

@@ -1,21 +1,25 @@
 /** Runs a function in one process at a time, and tells it to stop before its lock can pass to another. */
 import { badRequest, isError, QuorateError } from '../../../common/api/errors.js';
+import { logFailure } from '../../arguments/callbacks.js';
 import { checkClient } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import { pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../../connection/wait.js';
 import { isForeign, isWithdrawn } from '../../connection/errors.js';
 import type { Client, Comparison } from '../../types.js';
-import { openTimedSession } from '../session.js';
+import { openTimedSession, type Session } from '../session.js';
 import { shutdownOf } from '../shutdown.js';
+import { whenAborted } from '../signals.js';
 import {
   awaitUnlessStopped,
   createGuard,
   DEFAULT_TTL_MS,
   type Hold,
   isAbortOf,
+  overdueError,
   REPEAT_PAUSE_MS,
   safeTimeLeft,
+  stopTimeOf,
 } from './guard.js';
 import { LockHeldError, LockLostError } from './lock-errors.js';
 import { mutexOf } from './mutex.js';
@@ -60,7 +64,8 @@ type Work<T> = (exclusive: Exclusive) => T | PromiseLike<T>;
 /**
  * Waits for the lock `name`, runs `work`, and releases the lock when that has settled. Resolves or rejects like the
  * work, but rejects with `LockLostError` if the lock was lost or in doubt meanwhile. It contends with `createMutex` and
- * etcd's clients, on a lease of its own: work that calls it again for the same name waits for itself.
+ * etcd's clients, on a lease of its own: work that calls it again for the same name waits for itself. Work
+ * that still runs a third of the TTL after its signal aborted is logged, as is an error that the call cannot pass on.
  */
 export function exclusively<T>(
   client: Client,
@@ -83,21 +88,22 @@ export async function exclusively<T>(client: Client, name: string, work: Work<T>
   const { signal, repeat } = options;
   const once = async (): Promise<T> => {
     const hold = await awaitHold(client, name, options);
-    return shutdownOf(client).waitFor(runHolding(hold, work, signal));
+    return shutdownOf(client).waitFor(runHolding(hold, name, work, options));
   };
   if (repeat !== true) return once();
   while (signal?.aborted !== true) {
     try {
       await once();
     } catch (error) {
-      // A request made by the work may notice a cluster restore before the lock does.
-      const isLost = error instanceof LockLostError || isForeign(error);
-      if (!isLost && !isWithdrawn(error) && !isAbortOf(signal, error)) throw error;
+      if (!isLoss(error) && !isAbortOf(signal, error)) throw error;
     }
     await pause(clockOf(client), REPEAT_PAUSE_MS, signal, 'background').catch(() => undefined);
   }
   return undefined;
 }
+
+/** The errors after which `repeat` queues again. A request of the work may notice a restore before the lock does. */
+const isLoss = (error: unknown): boolean => error instanceof LockLostError || isForeign(error) || isWithdrawn(error);
 
 /** Waits for the lock. Queues again on a new lease if the lease is lost, or is close to expiry when the lock is won. */
 function awaitHold(client: Client, name: string, options: ExclusivelyOptions): Promise<Hold> {
@@ -132,18 +138,52 @@ async function queueOnce(client: Client, name: string, options: ExclusivelyOptio
 }
 
 /** Runs the work, and then revokes the lease, which releases the lock. */
-async function runHolding<T>(hold: Hold, work: Work<T>, caller: AbortSignal | undefined): Promise<T> {
+async function runHolding<T>(hold: Hold, name: string, work: Work<T>, options: ExclusivelyOptions): Promise<T> {
   const { session, held } = hold;
-  const guard = createGuard(hold, caller);
+  const guard = createGuard(hold, options.signal);
+  const { signal } = guard;
+  const what = `the function that holds the lock ${name}`;
+  const runWork = async (): Promise<T> => {
+    const unhook = logIfOverdue(session, signal, what);
+    try {
+      return await work({ signal, fencingToken: held.fencingToken, isOwner: held.isOwner });
+    } catch (error) {
+      const outcome = guard.explainByLoss(error) ?? error;
+      const isDropped = options.repeat === true && isLoss(outcome);
+      const isReplaced = outcome !== error && (outcome as LockLostError).cause !== error;
+      if ((isDropped || isReplaced) && !isAbortOf(signal, error)) logFailure(what, error);
+      throw error;
+    } finally {
+      unhook();
+    }
+  };
   try {
-    guard.signal.throwIfAborted();
-    const result = await work({ signal: guard.signal, fencingToken: held.fencingToken, isOwner: held.isOwner });
+    signal.throwIfAborted();
+    const result = await runWork();
     await guard.confirm();
     return result;
   } catch (error) {
     throw guard.explainByLoss(error) ?? error;
   } finally {
     guard.stop();
-    await awaitUnlessStopped(session, session[Symbol.asyncDispose](), caller);
+    await awaitUnlessStopped(session, session[Symbol.asyncDispose](), options.signal);
   }
+}
+
+/** Reports work that ignores its signal. Returns a function that cancels this, as closing the client does. */
+function logIfOverdue(session: Session, signal: AbortSignal, what: string): () => void {
+  const canceled = new AbortController();
+  const stop_ms = stopTimeOf(session);
+  const unhookSignal = whenAborted(signal, () => {
+    pause(clockOf(session.client), stop_ms, canceled.signal, 'background').then(
+      () => logFailure(what, overdueError(what, stop_ms)),
+      () => undefined,
+    );
+  });
+  const unhookShutdown = shutdownOf(session.client).onBegin(() => canceled.abort());
+  return () => {
+    unhookSignal();
+    unhookShutdown();
+    canceled.abort();
+  };
 }

@@ -1,4 +1,5 @@
 /** Guards work that runs under a lock: its signal aborts before the lock can pass to another process. */
+import { QuorateError } from '../../../common/api/errors.js';
 import { isAnyError } from '../../../common/base/realms.js';
 import { clockOf } from '../../clock.js';
 import { withStall } from '../../connection/stalls.js';
@@ -18,7 +19,7 @@ export const DEFAULT_TTL_MS = 15_000;
  * The share of the TTL that the work gets to stop in. Renewals are sent at each third of the TTL, so one may take
  * another third before the work is told to stop.
  */
-export const STOP_MARGIN = 1 / 3;
+const STOP_MARGIN = 1 / 3;
 export const REPEAT_PAUSE_MS = 1_000;
 
 /** Whether the signal caused the error. `fetch` throws its reason; this client and Node give that as the cause. */
@@ -28,6 +29,15 @@ export const isAbortOf = (signal: AbortSignal | undefined, error: unknown): bool
 /** For how many milliseconds the work may go on without a further renewal. */
 export const safeTimeLeft = ({ session, remaining_ms }: TimedSession): number =>
   remaining_ms() - session.ttlMs * STOP_MARGIN;
+
+/** How long the work has to return after its signal has aborted. */
+export const stopTimeOf = ({ ttlMs }: Session): number => Math.ceil(ttlMs * STOP_MARGIN);
+
+export const overdueError = (what: string, stop_ms: number): QuorateError =>
+  new QuorateError(
+    'DeadlineExceeded',
+    `quorate: ${what} still runs ${stop_ms} ms after its signal aborted; it must return when the signal aborts`,
+  );
 
 /** Waits for the request, but only for a grace period once the caller's signal has aborted. */
 export const awaitUnlessStopped = <T>({ client }: Session, request: Promise<T>, caller: AbortSignal | undefined) =>

@@ -5,7 +5,7 @@ import { type PartitionInput, partitionMachine } from '../../../machines/client/
 import { QuorateError } from '../../../common/api/errors.js';
 import { clockOf } from '../../clock.js';
 import type { Exclusive } from '../locks/exclusively.js';
-import { createGuard, isAbortOf, REPEAT_PAUSE_MS, safeTimeLeft, STOP_MARGIN } from '../locks/guard.js';
+import { createGuard, isAbortOf, overdueError, REPEAT_PAUSE_MS, safeTimeLeft, stopTimeOf } from '../locks/guard.js';
 import { LockLostError } from '../locks/lock-errors.js';
 import { isStill } from '../locks/lock-queue.js';
 import { actorOptions, type Inspect, type TimedSession } from '../session.js';
@@ -36,11 +36,12 @@ export class Holding {
     this.#job = job;
     this.#timed = timed;
     this.#partition = partition;
-    const stop_ms = Math.ceil(timed.session.ttlMs * STOP_MARGIN);
+    const stop_ms = stopTimeOf(timed.session);
+    const what = `the function for partition ${partition} of ${job.name}`;
     const input: PartitionInput = {
       work: () => this.#run(),
       mayRun: () => !this.#unwanted.signal.aborted && !job.stop.aborted && safeTimeLeft(timed) > 0,
-      reportOverdue: () => job.report(overdueError(job.name, partition, stop_ms), partition),
+      reportOverdue: () => job.report(overdueError(what, stop_ms), partition),
       pause_ms: REPEAT_PAUSE_MS,
       stop_ms,
     };
@@ -51,6 +52,11 @@ export class Holding {
   get state() {
     const { value } = this.#chart.getSnapshot();
     return typeof value === 'string' ? value : 'running';
+  }
+
+  /** Whether the function still runs a third of the TTL after its signal aborted. */
+  get isOverdue(): boolean {
+    return this.#chart.getSnapshot().matches({ running: 'overdue' });
   }
 
   /** Calls `onChange` at each change of state. Resolves when the key is gone and the function has returned. */
@@ -100,10 +106,3 @@ export class Holding {
     stop();
   }
 }
-
-const overdueError = (name: string, partition: string, stop_ms: number): QuorateError =>
-  new QuorateError(
-    'DeadlineExceeded',
-    `quorate: the function for partition ${partition} of ${name} still runs ${stop_ms} ms after its signal aborted; ` +
-      'it must return when the signal aborts',
-  );

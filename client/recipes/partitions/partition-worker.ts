@@ -1,6 +1,7 @@
 /**
  * A worker of `sharePartitions`, during one session. It follows the keys with one watch (roster.ts), and works towards
  * its share: it claims the partitions that are free, and releases the others once their functions have returned.
+ * It joins after a roll call (roll-call.ts), and lists only the partitions that it can run.
  *
  * [safety] A claim succeeds only while its partition has no key. So the assignment decides who tries, but a stale or
  * wrong assignment cannot give a partition two owners.
@@ -16,6 +17,7 @@ import { compare, keyExists, keyMissing, op } from '../../txn.js';
 import type { Comparison, Op } from '../../types.js';
 import { decodeBytes } from '../../values/codec.js';
 import { mirror } from '../../values/mirror.js';
+import { WidthLimit } from '../contention.js';
 import { REPEAT_PAUSE_MS } from '../locks/guard.js';
 import { whyDeleted, whySessionEnded } from '../locks/lock-errors.js';
 import { ownerRecord } from '../locks/lock-owner.js';
@@ -23,13 +25,12 @@ import { isStill, keyUnder } from '../locks/lock-queue.js';
 import type { TimedSession } from '../session.js';
 import { shutdownOf } from '../shutdown.js';
 import { whenAborted } from '../signals.js';
-import { isNoSpace } from '../space.js';
 import { Holding, type Job } from './holding.js';
-import { isObstacle, type Keys, keysOf, Roster } from './roster.js';
+import { RollCall } from './roll-call.js';
+import { isObstacle, type Keys, keysOf, namesIn, type PartitionList, Roster, workerRecord } from './roster.js';
 
 export interface WorkerJob extends Job {
-  /** The value of the worker's key. */
-  readonly record: string;
+  readonly list: PartitionList;
   /** Ends the call with this error, and aborts `stop`. */
   readonly fail: (error: unknown) => void;
   /** For each partition that is held, in this or an earlier session: a promise that resolves when it is released. */
@@ -40,9 +41,11 @@ export interface WorkerJob extends Job {
 interface Write {
   readonly guards?: readonly Comparison[];
   readonly steps: readonly Op[];
+  /** Whether it puts a list that leaves out some partitions. That is longer than a count, and may be too large. */
+  readonly leavesOut?: boolean;
 }
 
-/** Half of the cluster's default limit on operations. A batch that does not fit is halved until all is written. */
+/** Half of the cluster's default limit on operations. */
 const BATCH_MAX = 64;
 
 export class PartitionWorker {
@@ -50,12 +53,16 @@ export class PartitionWorker {
   readonly #timed: TimedSession;
   readonly #keys: Keys;
   readonly #key: string;
+  readonly #wholeListText: string;
   readonly #roster: Roster;
+  readonly #rollCall: RollCall;
+  readonly #width = new WidthLimit(BATCH_MAX);
   readonly #holdings = new Map<string, Holding>();
   #isUpdateDue = false;
   /** The next write waits until the roster has this revision. Infinity during a write. */
   #awaitedRevision = 1;
-  #batch_max = BATCH_MAX;
+  /** False once such a list was too large. The worker then lists all, and leaves the stuck partitions unclaimed. */
+  #mayLeaveOut = true;
   #hasReportedLimit = false;
   #finish = (): void => undefined;
 
@@ -65,7 +72,9 @@ export class PartitionWorker {
     this.#timed = timed;
     this.#keys = keysOf(job.name);
     this.#key = this.#keys.workers + id;
+    this.#wholeListText = JSON.stringify(job.list);
     this.#roster = new Roster(this.#keys, id);
+    this.#rollCall = new RollCall(timed.session, this.#roster, this.#updateSoon);
   }
 
   /** Resolves when the session is lost, or when the worker has stopped its functions and revoked its lease. */
@@ -96,6 +105,7 @@ export class PartitionWorker {
     let obstacle: string | undefined;
     for await (const step of mirror(client, { key: this.#keys.all, prefix: true, decode: decodeBytes, signal })) {
       this.#roster.apply(step);
+      this.#rollCall.update();
       this.#updateSoon();
       if (obstacle !== undefined) continue;
       obstacle = step.changes.find((change) => isObstacle(this.#keys, change))?.key;
@@ -114,18 +124,23 @@ export class PartitionWorker {
   };
 
   #update(): void {
-    const { own, share, revision } = this.#roster;
+    const { own, revision } = this.#roster;
     const { stop, unfinished } = this.#job;
     for (const [partition, holding] of this.#holdings) {
       if (own.get(partition) !== holding.position.revision) holding.lose(whyDeleted(undefined));
-      else if (!share.has(partition)) holding.giveUp();
+      else if (this.#shouldMove(partition)) holding.giveUp();
     }
     for (const [partition, token] of own) if (!unfinished.has(partition)) this.#hold(partition, token);
     if (stop.aborted && this.#holdingsIn('running').length === 0) return this.#finish();
     if (revision < this.#awaitedRevision) return;
     const write = this.#nextWrite();
     if (write.steps.length > 0) void this.#send(write);
-    else this.#batch_max = BATCH_MAX;
+  }
+
+  /** A worker whose key was deleted has no share for a moment. It keeps what it has, and puts the key again. */
+  #shouldMove(partition: string): boolean {
+    const roster = this.#roster;
+    return roster.hasKey && !roster.share.has(partition) && !roster.isBlocked(partition);
   }
 
   #hold(partition: string, revision: number): void {
@@ -135,7 +150,7 @@ export class PartitionWorker {
     const key = keyUnder(this.#keys.claims + partition, session);
     const holding = new Holding(this.#job, this.#timed, partition, { key, revision });
     this.#holdings.set(partition, holding);
-    if (stop.aborted || !this.#roster.share.has(partition)) holding.giveUp();
+    if (stop.aborted || this.#shouldMove(partition)) holding.giveUp();
     const ended = holding.start(this.#updateSoon).then(() => {
       this.#holdings.delete(partition);
       unfinished.delete(partition);
@@ -148,27 +163,47 @@ export class PartitionWorker {
     return [...this.#holdings.values()].filter((holding) => holding.state === state);
   }
 
-  /** Deletions never share a write with puts, which a full store rejects. */
+  /** Releases never share a write with puts, which a full store rejects. */
   #nextWrite(): Write {
-    const { hasJoined } = this.#roster;
-    const { stop, record } = this.#job;
-    const { lease } = this.#timed.session;
-    const key = this.#key;
-    if (stop.aborted && hasJoined) return { steps: [op.txn([keyExists(key)], [op.delete(key)])] };
-    const released = this.#holdingsIn('releasing').slice(0, this.#batch_max);
+    const { hasKey } = this.#roster;
+    const { stop, list } = this.#job;
+    if (stop.aborted && hasKey) return { steps: [deletionOf(this.#key)] };
+    const released = this.#holdingsIn('releasing').slice(0, this.#width.max);
     const steps = released.map(({ position }) => op.txn([isStill(position)], [op.delete(position.key)]));
     if (stop.aborted || steps.length > 0) return { steps };
-    return hasJoined ? this.#claims() : { steps: [op.txn([], [op.put(key, record, { lease })])] };
+    if (!this.#rollCall.isOver) return { steps: hasKey ? [] : [this.#listing([])] };
+    const runnable = this.#runnable();
+    const leavesOut = runnable !== list;
+    if (this.#roster.lists(leavesOut ? JSON.stringify(runnable) : this.#wholeListText)) return this.#claims();
+    const deletions = this.#rollCall.absent.map((id) => deletionOf(this.#keys.workers + id));
+    return { steps: [...deletions, this.#listing(runnable)].slice(0, this.#width.max), leavesOut };
+  }
+
+  #listing(list: PartitionList): Op {
+    return op.txn([], [op.put(this.#key, workerRecord(list), { lease: this.#timed.session.lease })]);
+  }
+
+  /** Leaves out each partition whose function has outlasted its claim, so that other workers run it meanwhile. */
+  #runnable(): PartitionList {
+    const { list, unfinished } = this.#job;
+    const isStuck = (partition: string): boolean => {
+      const holding = this.#holdings.get(partition);
+      const isOfEarlierSession = holding === undefined;
+      return isOfEarlierSession || (holding.isOverdue && !this.#roster.own.has(partition));
+    };
+    const stuck = new Set([...unfinished.keys()].filter(isStuck));
+    if (stuck.size === 0 || !this.#mayLeaveOut) return list;
+    return namesIn(list).filter((partition) => !stuck.has(partition));
   }
 
   #claims(): Write {
     const { session } = this.#timed;
     const roster = this.#roster;
-    // A partition whose earlier function still runs here is left free, so that it can move.
+    // [safety] A partition whose earlier function still runs here is left free.
     const free = [...roster.share].filter(
       (partition) => roster.isFree(partition) && !this.#job.unfinished.has(partition),
     );
-    const steps = free.slice(0, this.#batch_max).map((partition) => {
+    const steps = free.slice(0, this.#width.max).map((partition) => {
       const lock = this.#keys.claims + partition;
       const claim = op.put(keyUnder(lock, session), ownerRecord(false), { lease: session.lease });
       return op.txn([keyMissing(`${lock}/`).withPrefix()], [claim]);
@@ -178,7 +213,7 @@ export class PartitionWorker {
     return { guards: [hasSeenAllJoins.withPrefix()], steps };
   }
 
-  async #send({ guards = [], steps }: Write): Promise<void> {
+  async #send({ guards = [], steps, leavesOut = false }: Write): Promise<void> {
     const { client, signal } = this.#timed.session;
     const clock = clockOf(client);
     const seen = this.#roster.revision;
@@ -194,12 +229,12 @@ export class PartitionWorker {
       const hasWritten = responses.some((response) => response.type === 'txn' && response.succeeded);
       // A comparison fails only after a change that the roster has yet to show.
       this.#awaitedRevision = hasWritten ? header.revision : seen + 1;
+      this.#width.passed();
       this.#hasReportedLimit = false;
     } catch (error) {
-      const isTooLarge = isError(error, 'TooManyOps') || isError(error, 'RequestTooLarge') || isNoSpace(error);
-      if (isTooLarge && steps.length > 1) {
-        this.#batch_max = Math.floor(steps.length / 2);
-      } else {
+      if (leavesOut && isError(error, 'RequestTooLarge')) {
+        this.#mayLeaveOut = false;
+      } else if (!this.#width.narrowsAfter(error, steps.length)) {
         this.#handleFailure(error);
         await pause(clock, REPEAT_PAUSE_MS, signal, 'background').catch(() => undefined);
       }
@@ -225,6 +260,8 @@ export class PartitionWorker {
     else this.#job.fail(error);
   }
 }
+
+const deletionOf = (key: string): Op => op.txn([keyExists(key)], [op.delete(key)]);
 
 const obstacleError = (key: string, { claims }: Keys): QuorateError =>
   new QuorateError(

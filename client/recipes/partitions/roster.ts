@@ -2,7 +2,8 @@
  * A worker's copy of the keys of `sharePartitions`, and the share that follows from them. All keys are on the lease of
  * their worker, whose id is that lease in hex:
  *
- * - `NAME/partition-worker-ID` announces a worker, with the partitions that it can run.
+ * - `NAME/partition-worker-ID` announces a worker, with the partitions that it can run. Its field
+ *   `answers` says that it answers a roll call (roll-call.ts), which workers of 0.10.0 do not.
  * - `NAME/partition/PARTITION/ID` is a *claim*. It is the key of a mutex, so `quoratectl locks` lists it.
  */
 import { decodeJson, isInvalid } from '../../values/codec.js';
@@ -31,7 +32,8 @@ export const escapeName = (name: string): string => name.replace(/[%/]/g, encode
 export const namesIn = (list: PartitionList): readonly string[] =>
   typeof list === 'number' ? Array.from({ length: list }, (_, at) => String(at)) : list;
 
-export const workerRecord = (partitions: PartitionList): string => JSON.stringify({ ...thisProcess(), partitions });
+export const workerRecord = (partitions: PartitionList): string =>
+  JSON.stringify({ ...thisProcess(), partitions, answers: true });
 
 /** Whether the change puts a key among a partition's claims that, unlike a claim, never expires. */
 export function isObstacle({ claims }: Keys, { key, now }: Change<Uint8Array>): boolean {
@@ -39,17 +41,21 @@ export function isObstacle({ claims }: Keys, { key, now }: Change<Uint8Array>): 
   return isBelowPartition && now !== undefined && !isInvalid(now) && now.lease === 0n;
 }
 
-function listIn(record: Uint8Array): PartitionList | undefined {
+function isList(list: unknown): list is PartitionList {
+  if (typeof list === 'number') return list <= PARTITIONS_MAX;
+  return Array.isArray(list) && list.every((name) => typeof name === 'string');
+}
+
+function fieldsOf(record: Uint8Array): { readonly partitions?: unknown; readonly answers?: unknown } {
   const json = decodeJson(record);
-  const list = 'value' in json ? (json.value as { partitions?: unknown } | null)?.partitions : undefined;
-  if (typeof list === 'number') return list <= PARTITIONS_MAX ? list : undefined;
-  return Array.isArray(list) && list.every((name) => typeof name === 'string') ? list : undefined;
+  return ('value' in json ? json.value : undefined) ?? {};
 }
 
 interface Joined extends Candidate {
   readonly revision: number;
   /** Its list as JSON, by which equal lists are found. */
   readonly text: string;
+  readonly answers: boolean;
 }
 
 export class Roster {
@@ -62,6 +68,7 @@ export class Roster {
   /** Undefined if it must be computed again. */
   #plan: { readonly assignment: Assignment; readonly share: ReadonlySet<string> } | undefined;
   #revision = 0;
+  #lastCallRevision = 0;
 
   constructor(keys: Keys, id: string) {
     this.#keys = keys;
@@ -73,8 +80,23 @@ export class Roster {
     return this.#revision;
   }
 
-  get hasJoined(): boolean {
+  get hasKey(): boolean {
     return this.#workers.has(this.#id);
+  }
+
+  /** Whether this worker's key lists any partition. */
+  get hasJoined(): boolean {
+    return (this.#workers.get(this.#id)?.partitions.length ?? 0) > 0;
+  }
+
+  /** The ids of the other workers that answer a roll call. */
+  get callable(): readonly string[] {
+    return [...this.#workers.values()].filter(({ id, answers }) => answers && id !== this.#id).map(({ id }) => id);
+  }
+
+  /** When another worker has last begun a roll call. */
+  get lastCallRevision(): number {
+    return this.#lastCallRevision;
   }
 
   /** The create revisions of this worker's claims, by partition. */
@@ -88,18 +110,32 @@ export class Roster {
     return this.#plan.share;
   }
 
+  has(worker: string): boolean {
+    return this.#workers.has(worker);
+  }
+
   isFree(partition: string): boolean {
     return !this.#claims.has(partition);
   }
 
+  /** Whether a key of another program would keep the next owner from claiming the partition. */
+  isBlocked(partition: string): boolean {
+    return (this.#claims.get(partition)?.size ?? 0) > 1;
+  }
+
+  /** Whether this worker's key has exactly this list, which is given as JSON. */
+  lists(text: string): boolean {
+    return this.#workers.get(this.#id)?.text === text;
+  }
+
   apply({ revision, changes }: Step<Uint8Array>): void {
     const { workers, claims } = this.#keys;
+    this.#revision = revision;
     for (const { key, now } of changes) {
       const entry = now === undefined || isInvalid(now) ? undefined : now;
       if (key.startsWith(workers)) this.#noteWorker(key.slice(workers.length), entry);
       else if (key.startsWith(claims)) this.#noteClaim(key.slice(claims.length), now !== undefined, entry);
     }
-    this.#revision = revision;
   }
 
   #noteWorker(id: string, entry: Entry<Uint8Array> | undefined): void {
@@ -107,11 +143,12 @@ export class Roster {
     this.#workers.delete(id);
     // A copy of a record, as after an import, has no worker that would claim its share.
     if (entry?.lease.toString(16) !== id) return;
-    const list = listIn(entry.value);
-    if (list === undefined) return;
+    const { partitions: list, answers } = fieldsOf(entry.value);
+    if (!isList(list)) return;
     const text = JSON.stringify(list);
     const partitions = [...this.#workers.values()].find((other) => other.text === text)?.partitions ?? namesIn(list);
-    this.#workers.set(id, { id, partitions, text, revision: entry.createRevision });
+    this.#workers.set(id, { id, partitions, text, answers: answers === true, revision: entry.createRevision });
+    if (partitions.length === 0 && id !== this.#id) this.#lastCallRevision = this.#revision;
   }
 
   #noteClaim(path: string, exists: boolean, entry: Entry<Uint8Array> | undefined): void {

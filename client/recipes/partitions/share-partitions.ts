@@ -1,5 +1,6 @@
 /** Shares partitions among live workers. It checks the arguments, and runs a worker in one session after another. */
 import { badRequest } from '../../../common/api/errors.js';
+import { logFailure, notify } from '../../arguments/callbacks.js';
 import { checkClient, checkFunction, describe } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
@@ -12,7 +13,7 @@ import { shutdownOf } from '../shutdown.js';
 import { whenAborted } from '../signals.js';
 import { SpaceWaiter } from '../space.js';
 import { PartitionWorker, type WorkerJob } from './partition-worker.js';
-import { escapeName, type PartitionList, PARTITIONS_MAX, workerRecord } from './roster.js';
+import { escapeName, type PartitionList, PARTITIONS_MAX } from './roster.js';
 
 /** What the function of `sharePartitions` is given. Its signal also aborts when the partition is to move. */
 export interface OwnedPartition<P extends number | string = number | string> extends Exclusive {
@@ -42,7 +43,7 @@ const OPTIONS: OptionNames<PartitionOptions> = { ttlMs: true, signal: true, onEr
  * Shares the partitions from 0 to `partitions - 1` evenly among all processes that call this with the same `name`, and
  * runs `work` for each partition that this process owns. `work` should run until its signal aborts. If it returns or
  * throws earlier, it runs again after a second. The call resolves when `signal` has aborted and all work has returned,
- * and rejects if the client closes first. Its keys begin with `<name>/partition`.
+ * and rejects if the client closes first. Its keys begin with `<name>/partition/` or `<name>/partition-worker-`.
  */
 export function sharePartitions(
   client: Client,
@@ -79,12 +80,7 @@ export async function sharePartitions<P extends number | string>(
   const list = checkedList(partitions);
   checkFunction('the callback of sharePartitions', work);
   const logError = (error: unknown, partition: P | undefined): unknown =>
-    console.error(
-      'quorate: %s of %s failed:',
-      partition === undefined ? 'a worker' : `partition ${partition}`,
-      name,
-      error,
-    );
+    logFailure(`${partition === undefined ? 'a worker' : `partition ${partition}`} of ${name}`, error);
   const {
     ttlMs = DEFAULT_TTL_MS,
     signal,
@@ -96,6 +92,7 @@ export async function sharePartitions<P extends number | string>(
     (typeof list === 'number' ? Number(partition) : decodeURIComponent(partition)) as P;
   const stop = new AbortController();
   let failure: { readonly error: unknown } | undefined;
+  let hasSettled = false;
   const fail = (error: unknown): void => {
     failure ??= { error };
     stop.abort(error);
@@ -103,13 +100,21 @@ export async function sharePartitions<P extends number | string>(
   const failUnlessStopped = (error: unknown): void => {
     if (!stop.signal.aborted) fail(error);
   };
-  const report = async (error: unknown, partition: string | undefined): Promise<unknown> =>
-    await onError(error, partition === undefined ? undefined : asGiven(partition));
+  const report = (error: unknown, partition: P | undefined): void => {
+    const what = `the onError of the group ${name}`;
+    // The call can reject with only one error. The others are logged.
+    const onFailure = (thrown: unknown): void => {
+      if (thrown !== error) logError(error, partition);
+      fail(thrown);
+      if (hasSettled || thrown !== failure?.error) logFailure(what, thrown);
+    };
+    notify(what, () => onError(error, partition), onFailure);
+  };
   const job: WorkerJob = {
     name,
-    record: workerRecord(list),
+    list,
     work: (partition, exclusive) => work({ ...exclusive, partition: asGiven(partition) }),
-    report: (error, partition) => void report(error, partition).catch(fail),
+    report: (error, partition) => report(error, partition === undefined ? undefined : asGiven(partition)),
     fail: failUnlessStopped,
     stop: stop.signal,
     inspect,
@@ -127,6 +132,7 @@ export async function sharePartitions<P extends number | string>(
     mayRevokeLost: () => job.unfinished.size === 0,
   }).catch(failUnlessStopped);
   await Promise.all(job.unfinished.values());
+  hasSettled = true;
   unhookSignal?.();
   unhookShutdown();
   if (failure !== undefined) throw failure.error;

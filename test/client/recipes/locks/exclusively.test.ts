@@ -141,3 +141,28 @@ for (const seed of bySize([1], [1, 2, 3, 4])) {
     assert.ok(runs.length >= 4);
   });
 }
+
+test('work that ignores its signal is logged, and so is an error that no caller would get', async (t) => {
+  await using cluster = await testCluster({ members: 1, seed: 1 });
+  const [client, admin] = [await cluster.client(), await cluster.client()];
+  const logged = t.mock.method(console, 'error', () => undefined);
+  const messages = () => logged.mock.calls.map((call) => (call.arguments.at(-1) as Error).message);
+  let failFlush = (_: Error): void => undefined;
+  const flush = new Promise((_, reject) => (failFlush = reject));
+  const stop = new AbortController();
+  const options = { ttlMs: 6_000, signal: stop.signal };
+  const calls = [
+    follow(exclusively(client, 'job/once', () => flush, options)),
+    follow(exclusively(client, 'job/again', () => flush, { ...options, repeat: true })),
+    follow(exclusively(client, 'job/good', ({ signal }) => aborted(signal).then(() => signal.throwIfAborted()))),
+  ];
+  await cluster.settle();
+  await admin.kv.delete('job/', { prefix: true });
+  await cluster.advance(6_000);
+  assert.equal(messages().filter((text) => /job.(once|again) still runs 2000 ms/.test(text)).length, 2);
+  failFlush(new Error('the flush failed'));
+  stop.abort();
+  await cluster.settle();
+  assert.deepEqual(messages().slice(2), ['the flush failed']);
+  assert.equal((calls[0]?.error?.cause as Error).message, 'the flush failed');
+});

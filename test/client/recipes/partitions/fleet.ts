@@ -24,21 +24,30 @@ export interface Run extends OwnedPartition {
 export const untilAborted = async ({ signal }: OwnedPartition): Promise<unknown> =>
   signal.aborted || once(signal, 'abort');
 
+function isOverlap(earlier: Run, run: Run): boolean {
+  if (earlier.partition !== run.partition || earlier.hasReturned || earlier.worker.isKilled === true) return false;
+  return earlier.worker === run.worker || !earlier.signal.aborted;
+}
+
 export interface WorkerSetup extends PartitionOptions {
   readonly work?: (run: Run) => unknown;
   readonly client?: Client;
+  readonly share?: typeof sharePartitions;
 }
 
 export class Fleet {
   readonly runs: Run[] = [];
+  /** The partitions that started while an earlier run went on, in the same worker or without being told to stop. */
+  readonly overlaps: (number | string)[] = [];
 
   constructor(private readonly cluster: TestCluster) {}
 
   async start(partitions: number | readonly string[], setup: WorkerSetup = {}): Promise<Worker> {
-    const { work = untilAborted, client = await this.cluster.client(), ...options } = setup;
+    const { work = untilAborted, client = await this.cluster.client(), share = sharePartitions, ...options } = setup;
     const worker: Worker = { client, stop: new AbortController(), errors: [] };
     const record = async (owned: OwnedPartition): Promise<void> => {
       const run = { ...owned, worker, started_ms: this.cluster.now, hasReturned: false };
+      if (this.runs.some((earlier) => isOverlap(earlier, run))) this.overlaps.push(run.partition);
       this.runs.push(run);
       try {
         await work(run);
@@ -49,9 +58,7 @@ export class Fleet {
     const onError = (error: unknown, partition: unknown) =>
       worker.errors.push({ message: (error as Error).message, partition });
     const { signal } = worker.stop;
-    worker.call = follow(
-      sharePartitions(client, 'jobs', partitions, record, { ttlMs: TTL_MS, signal, onError, ...options }),
-    );
+    worker.call = follow(share(client, 'jobs', partitions, record, { ttlMs: TTL_MS, signal, onError, ...options }));
     return worker;
   }
 

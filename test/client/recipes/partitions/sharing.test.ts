@@ -3,7 +3,13 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { testCluster } from 'quorate/testing';
 import { createClient, openConnection } from '../../../../client/client.js';
-import { type Client, exclusively, LockLostError, sharePartitions } from '../../../../client/index.js';
+import {
+  type Client,
+  exclusively,
+  LockLostError,
+  type OwnedPartition,
+  sharePartitions,
+} from '../../../../client/index.js';
 import { listLocks } from '../../../../client/recipes/locks/list-locks.js';
 import { fromText } from '../../../../common/base/bytes.js';
 import { lockTable } from '../../../../common/listings/locks.js';
@@ -130,7 +136,10 @@ test('an error of the abort is not reported, but another is; and an onError that
   await cluster.settle();
   assert.deepEqual([a.call?.state, a.errors], ['ok', [{ message: 'the flush failed', partition: 1 }]]);
   const failure = new Error('fatal');
-  const b = await fleet.join(2, { work: () => Promise.reject(failure), onError: (error) => assert.ifError(error) });
+  const b = await fleet.join(2, {
+    work: () => Promise.reject(failure),
+    onError: (error) => Promise.reject(error as Error),
+  });
   assert.match(b.call?.error?.message ?? '', /fatal/);
   assert.deepEqual(await keysOf(admin), []);
 });
@@ -203,7 +212,7 @@ test('keys that others put, change or delete stop no more than their partition',
   assert.deepEqual([fleet.partitionsOf(a), fleet.runs.length], [[0, 1, 2], 7]);
 });
 
-test("a key of one's own that would block a partition is reported once", async (t) => {
+test("a key of one's own that would block a partition is reported once, and its owner keeps it", async (t) => {
   const { cluster, fleet, admin } = await start(t);
   const a = await fleet.join(2);
   await admin.kv.put('jobs/partition/harmless', '');
@@ -211,7 +220,7 @@ test("a key of one's own that would block a partition is reported once", async (
   await admin.kv.put('jobs/partition/1/cursor', '');
   await admin.kv.put('jobs/partition/1/offset', '');
   const b = await fleet.join(2);
-  assert.deepEqual([fleet.sharesOf(a, b), a.errors.length, b.errors], [[1, 0], 1, a.errors]);
+  assert.deepEqual([fleet.sharesOf(a, b), a.errors.length, b.errors], [[2, 0], 1, a.errors]);
   assert.match(a.errors[0]?.message ?? '', /the key "jobs\/partition\/1\/cursor" blocks/);
   await admin.kv.delete('jobs/partition/1/', { prefix: true });
   await cluster.settle();
@@ -230,6 +239,23 @@ test('a permission for the name suffices, also in a namespace, and without one t
   const b = await fleet.join(4, { client: client.namespace('app/') });
   const outside = await fleet.join(4, { client });
   assert.deepEqual([fleet.sharesOf(a, b), outside.call?.error?.code], [[2, 2], 'PermissionDenied']);
+});
+
+test('a worker whose list would be too large without its hung partition runs the others', async (t) => {
+  const cluster = await startMemoryCluster({ members: 1, seed: 1, settings: { request_bytes_max: 1_024 } });
+  t.after(() => cluster.close());
+  const { link, clock, random } = cluster.connect('app');
+  const client = createClient(await openConnection({ clock, random }, () => Promise.resolve(link)));
+  let starts = 0;
+  const work = (owned: OwnedPartition) => {
+    starts++;
+    return owned.partition === 0 ? new Promise(() => undefined) : untilAborted(owned);
+  };
+  const call = follow(sharePartitions(client, 'jobs', 200, work, { onError: () => undefined }));
+  await cluster.advance(100);
+  follow(leasesOf(client).then(([lease = 0n]) => client.lease.revoke(lease)));
+  await cluster.advance(TTL_MS);
+  assert.deepEqual([call.state, starts], ['open', 200 + 199]);
 });
 
 test('claims fit a cluster with low limits, and are listed as locks with their owner', async (t) => {

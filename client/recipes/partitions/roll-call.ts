@@ -1,0 +1,87 @@
+/**
+ * Before a worker joins, it finds out which of the others are dead. A dead worker's key lasts for a TTL, so each start
+ * of a process in a crash loop would otherwise be handed one more share.
+ *
+ * The newcomer *calls* by putting its key with no partitions. The others *answer* by renewing their leases, which takes
+ * no log entry. The newcomer deletes the keys of the absent in the write that lists its partitions. It so takes the
+ * place of its dead predecessor, and the healthy workers keep what they have.
+ *
+ * [safety] The claims of an absent worker stay until its lease ends. If it was only slow, it puts its key again.
+ */
+import { clockOf } from '../../clock.js';
+import { pause } from '../../connection/wait.js';
+import type { Session } from '../session.js';
+import type { Roster } from './roster.js';
+
+/** The pause before each look at the leases. Answers usually race with the first looks, and get one second in all. */
+const PAUSES_MS = [0, 0, 0, 50, 200, 750];
+
+export class RollCall {
+  readonly #session: Session;
+  readonly #roster: Roster;
+  readonly #onOver: () => void;
+  readonly #started_ms: number;
+  #state: 'due' | 'calling' | 'over' = 'due';
+  #absent: readonly string[] = [];
+  #answeredRevision = 0;
+
+  constructor(session: Session, roster: Roster, onOver: () => void) {
+    this.#session = session;
+    this.#roster = roster;
+    this.#onOver = onOver;
+    this.#started_ms = clockOf(session.client).now_ms();
+  }
+
+  /** A worker calls only once, so that two slow workers cannot delete each other's keys for ever. */
+  get isOver(): boolean {
+    return this.#state === 'over';
+  }
+
+  /** The ids of the workers that have not answered, while their keys exist and this worker has yet to join. */
+  get absent(): readonly string[] {
+    return this.#absent.filter((id) => this.#roster.has(id));
+  }
+
+  /** Acts on a change of the roster. */
+  update(): void {
+    const roster = this.#roster;
+    const { lastCallRevision } = roster;
+    if (lastCallRevision > this.#answeredRevision) this.#answer();
+    this.#answeredRevision = lastCallRevision;
+    if (roster.hasJoined) this.#absent = [];
+    if (this.#state !== 'due') return;
+    const { callable, hasKey } = roster;
+    if (callable.length === 0) this.#state = 'over';
+    else if (hasKey) void this.#collectAnswers(callable);
+  }
+
+  #answer(): void {
+    const { client, lease, signal } = this.#session;
+    client.lease.keepAliveOnce(lease, { signal }).catch(() => undefined);
+  }
+
+  async #collectAnswers(called: readonly string[]): Promise<void> {
+    const { client, signal } = this.#session;
+    this.#state = 'calling';
+    let silent = called;
+    for (const pause_ms of PAUSES_MS) {
+      if (pause_ms > 0) await pause(clockOf(client), pause_ms, signal, 'background').catch(() => undefined);
+      const areSilent = await Promise.all(silent.map((id) => this.#isSilent(id)));
+      silent = silent.filter((_, at) => areSilent[at]);
+      if (silent.length === 0) break;
+    }
+    this.#absent = silent;
+    this.#state = 'over';
+    this.#onOver();
+  }
+
+  /** Whether the worker's lease was last renewed before this worker started. False if that cannot be told. */
+  async #isSilent(id: string): Promise<boolean> {
+    const { client, signal } = this.#session;
+    const lease = await client.lease.timeToLive(BigInt(`0x${id}`), { signal }).catch(() => undefined);
+    if (lease === undefined || lease.ttlMs < 0) return false;
+    // The remaining time is rounded down.
+    const unrenewed_ms = lease.grantedTtlMs - (lease.ttlMs + 1);
+    return unrenewed_ms > clockOf(client).now_ms() - this.#started_ms;
+  }
+}

@@ -1,0 +1,122 @@
+/** `sharePartitions` among workers that crash in a loop, hang, throw or are slow. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { testCluster } from 'quorate/testing';
+import { bySize } from '../../../size.js';
+import { numbers } from '../crowd.js';
+import { Fleet, type Run, TTL_MS, untilAborted } from './fleet.js';
+import { crashInLoops, recoverFromFaults } from './unruly-groups.js';
+
+const SEEDS = numbers(bySize(5, 15)).map((n) => n + 1);
+
+async function start(t: TestContext, members = 1) {
+  const cluster = await testCluster({ members, seed: 1 });
+  t.after(() => cluster.close());
+  return { cluster, fleet: new Fleet(cluster), admin: await cluster.client() };
+}
+
+const hangs = (): Promise<never> => new Promise(() => undefined);
+
+test('a worker in a crash loop costs one share', async () => {
+  for (const seed of SEEDS) await crashInLoops(seed);
+});
+
+test('[safety] a group comes to rest after any faults, and no partition has two owners', async () => {
+  for (const seed of SEEDS) await recoverFromFaults(seed);
+});
+
+test('a restarted worker takes the place of its predecessor, and no other partition moves', async (t) => {
+  const { cluster, fleet } = await start(t, 3);
+  const [a, b] = [await fleet.join(12), await fleet.join(12)];
+  await cluster.advance(500);
+  const crashed = await fleet.join(12);
+  assert.deepEqual(fleet.sharesOf(a, b, crashed), [4, 4, 4]);
+  const starts = fleet.runs.length;
+  fleet.kill(crashed);
+  await cluster.advance(100);
+  const restarted = await fleet.join(12);
+  await cluster.advance(2 * TTL_MS);
+  assert.deepEqual([fleet.sharesOf(a, b, restarted), fleet.runs.length], [[4, 4, 4], starts + 4]);
+});
+
+test('a worker that is too slow for a roll call stops only what it must hand over', async (t) => {
+  const { cluster, fleet } = await start(t);
+  const [a, slow] = [await fleet.join(12), await fleet.join(12)];
+  await cluster.advance(100);
+  cluster.pause(slow.client);
+  const c = await fleet.join(12);
+  await cluster.advance(1_500);
+  assert.deepEqual(fleet.sharesOf(a, slow, c), [6, 6, 0]);
+  cluster.resume(slow.client);
+  await cluster.settle();
+  assert.deepEqual([fleet.sharesOf(a, slow, c), fleet.runs.length], [[4, 4, 4], 12 + 6 + 4]);
+});
+
+test('a worker that may not ask about leases joins all the same', async (t) => {
+  const { cluster, fleet } = await start(t);
+  const a = await fleet.join(4);
+  const client = await cluster.client();
+  t.mock.method(client.lease, 'timeToLive', () => Promise.reject(new Error('denied')));
+  assert.deepEqual(fleet.sharesOf(a, await fleet.join(4, { client })), [2, 2]);
+});
+
+test('a partition whose function has outlasted its claim runs elsewhere', async (t) => {
+  const { cluster, fleet, admin } = await start(t);
+  const a = await fleet.join(4);
+  const b = await fleet.join(4, { work: hangs });
+  await admin.kv.delete('jobs/partition/3/', { prefix: true });
+  await cluster.advance(TTL_MS);
+  assert.ok(fleet.partitionsOf(a).includes(3));
+  assert.deepEqual(fleet.sharesOf(a, b), [2, 2]);
+});
+
+test('a worker whose functions all throw keeps to its share', async (t) => {
+  const { cluster, fleet } = await start(t);
+  const a = await fleet.join(4);
+  const b = await fleet.join(4, { work: () => assert.fail('no') });
+  await cluster.advance(2_500);
+  assert.deepEqual([fleet.partitionsOf(a), b.errors.length], [[0, 1], 6]);
+});
+
+test('each failure of onError rejects the call or is logged, with the error that it was given', async (t) => {
+  const { cluster, fleet } = await start(t);
+  const logged = t.mock.method(console, 'error', () => undefined);
+  let failLate = (_: Error): void => undefined;
+  const late = new Promise((_, reject) => (failLate = reject));
+  const work = (run: Run) => untilAborted(run).then(() => assert.fail(`work ${run.partition}`));
+  const onError = (error: unknown, partition: unknown) => {
+    if (partition === 0) throw error;
+    return partition === 1 ? assert.fail('second') : late;
+  };
+  const a = await fleet.join(3, { work, onError });
+  a.stop.abort();
+  await cluster.settle();
+  failLate(new Error('late'));
+  await cluster.settle();
+  assert.equal(a.call?.error?.message, 'work 0');
+  const messages = logged.mock.calls.map((call) => (call.arguments.at(-1) as Error).message);
+  assert.deepEqual(messages, ['work 1', 'second', 'work 2', 'late']);
+});
+
+test('the records of each version are read, and only those that promise an answer are deleted', async (t) => {
+  const { cluster, fleet, admin } = await start(t);
+  const samples = [
+    '{"host":"a","pid":1,"partitions":6}',
+    '{"host":"a","pid":2,"partitions":["0","1","2","3","4","5"],"answers":true}',
+    '{"host":"a","pid":3,"partitions":[],"answers":true}',
+  ];
+  const a = await fleet.join(6);
+  for (const sample of samples) {
+    const { id } = await admin.lease.grant(60_000);
+    await admin.kv.put(`jobs/partition-worker-${id.toString(16)}`, sample, { lease: id });
+  }
+  await cluster.advance(100);
+  assert.deepEqual(fleet.sharesOf(a), [2]);
+  await fleet.join(6);
+  await cluster.advance(1_500);
+  const { entries } = await admin.text.list('jobs/partition-worker-');
+  assert.deepEqual(
+    entries.map(({ value }) => value).filter((value) => samples.includes(value)),
+    [samples[0]],
+  );
+});
