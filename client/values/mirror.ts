@@ -9,6 +9,7 @@
  */
 import { errorOf } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
+import { compareBytes, EMPTY, fromText } from '../../common/base/bytes.js';
 import { clockOf } from '../clock.js';
 import { isForeign } from '../connection/errors.js';
 import { historyOf } from '../connection/timelines.js';
@@ -24,6 +25,8 @@ export interface MirrorOptions<T> {
   readonly key: Bytes;
   /** Include all keys that begin with `key`. */
   readonly prefix: boolean;
+  /** With `prefix`: also include the keys that begin with this. They must sort after all the others. */
+  readonly secondPrefix?: string;
   readonly decode: Decode<T>;
   /** Whether the copy keeps a value. A value that it does not keep counts as missing. */
   readonly keeps?: (value: T) => boolean;
@@ -86,7 +89,7 @@ const isSameHistory = <T>(a: Copy<T>, b: Copy<T>): boolean => a.clusterId === b.
 
 /** Yields the first read as one step, and then the changes. A slow consumer fills only the watcher's buffer. */
 export async function* mirror<T>(client: Client, options: MirrorOptions<T>): AsyncGenerator<Step<T>, void> {
-  const { key, prefix, signal = new AbortController().signal, onWatcher } = options;
+  const { signal = new AbortController().signal, onWatcher } = options;
   let copy = emptyCopy<T>();
   try {
     for (let isFirst = true; !signal.aborted; isFirst = false) {
@@ -98,7 +101,7 @@ export async function* mirror<T>(client: Client, options: MirrorOptions<T>): Asy
       yield { revision, clusterId: copy.clusterId, isNewHistory, changes };
       // [safety] The history may have been lost since the read. A watcher that starts after that would not notice.
       if (historyOf(client) !== copy.history) continue;
-      const watcher = client.watch(key, orPolling({ prefix, startRevision: revision + 1, signal }));
+      const watcher = watchAfter(client, options, revision, signal);
       onWatcher?.(watcher);
       try {
         // The cluster may have been replaced since the read. A failure comes from the iterator.
@@ -118,6 +121,12 @@ export async function* mirror<T>(client: Client, options: MirrorOptions<T>): Asy
   } catch (error) {
     if (!signal.aborted) throw error;
   }
+}
+
+function watchAfter<T>(client: Client, options: MirrorOptions<T>, revision: number, signal: AbortSignal): Watcher {
+  const { key, prefix, secondPrefix } = options;
+  const ranges = secondPrefix === undefined ? undefined : [{ key: secondPrefix, prefix }];
+  return client.watch(key, orPolling({ prefix, ranges, startRevision: revision + 1, signal }));
 }
 
 const revisionOf = <T>(decoded: Decoded<T>): number => (isInvalid(decoded) ? decoded.revision : decoded.modRevision);
@@ -157,9 +166,22 @@ class CopyBuilder<T> implements CopyEnds<GetResponse & Page> {
     return this.#copy;
   }
 
-  async readPage({ after, ...request }: PageRequest): Promise<GetResponse & Page> {
+  /** The page that ends the first prefix goes on with the second. */
+  async readPage(request: PageRequest): Promise<GetResponse & Page> {
+    const { key, secondPrefix } = this.options;
+    if (secondPrefix === undefined) return this.#readBelow(key, request);
+    const isPastFirst = compareBytes(request.after ?? EMPTY, fromText(secondPrefix)) >= 0;
+    if (isPastFirst) return this.#readBelow(secondPrefix, request);
+    const first = await this.#readBelow(key, request);
+    if (first.more) return first;
+    const revision = request.revision || first.revision;
+    const { kvs, more } = await this.#readBelow(secondPrefix, { ...request, revision, after: EMPTY });
+    return { ...first, kvs: [...first.kvs, ...kvs], more };
+  }
+
+  async #readBelow(key: Bytes, { after, ...request }: PageRequest): Promise<GetResponse & Page> {
     const { client, signal } = this;
-    const { key, prefix } = this.options;
+    const { prefix } = this.options;
     const page = await this.#send(() =>
       prefix ? getAfter(client.kv, key, after, { ...request, signal }) : client.kv.get(key, { signal }),
     );
@@ -218,7 +240,7 @@ function watchDuringRead<T>(
   after: number,
   signal: AbortSignal,
 ): Changes {
-  const watcher = client.watch(options.key, orPolling({ prefix: true, startRevision: after + 1, signal }));
+  const watcher = watchAfter(client, options, after, signal);
   const responses = watcher[Symbol.asyncIterator]();
   return {
     storeNext: async (wanted) => {
