@@ -64,6 +64,15 @@ function neighboursOf(source, tests) {
   return [];
 }
 
+/** Tests of the source's name come first, then those of its folder. Both rank before any distance. */
+function rankByPath(test, source) {
+  const name = basename(source, '.ts');
+  const folder = `test/${dirname(source)}`;
+  const hasName = basename(test).startsWith(`${name}.`) || basename(test).startsWith(`${name}-`);
+  if (hasName && test.startsWith(`test/${source.split('/')[0]}/`)) return -2;
+  return dirname(test) === folder && folder.split('/').length > 2 ? -1 : undefined;
+}
+
 /**
  * The tests of `sources`, the nearest first. Nearly all tests reach the core, so one that imports a source only through
  * other files must pass `isWorthwhile`, unless it is named after the source or its folder, or the source is a helper.
@@ -82,7 +91,8 @@ export function testsOf(sources, tests, isWorthwhile) {
     const neighbours = neighboursOf(source, tests);
     const isUntested = !found.some((test) => isNear(test) || neighbours.includes(test)) && !source.endsWith('.md');
     for (const test of isUntested ? [...found, ...neighbours] : found) {
-      const rank = Math.min(distances.get(test) ?? 2, isNamedAlike(test) ? 2 : Infinity);
+      const distance = Math.min(distances.get(test) ?? 2, isNamedAlike(test) ? 2 : Infinity);
+      const rank = rankByPath(test, source) ?? distance;
       ranks.set(test, Math.min(ranks.get(test) ?? Infinity, rank));
     }
   }

@@ -1,12 +1,13 @@
 /**
  * Runs test files, each in a process of its own. `selection.mjs` chooses them by the words and flags that are given,
  * and `affected.mjs` by the paths of sources or `--changed`.
- * `--set-up` first installs and builds, `--times` lists the slowest files, and Node's own flags go to Node.
+ * `--set-up` first installs and builds, `--list` only prints the choice, and `--times` lists the slowest files.
+ * Node's own flags go to Node.
  * `node --test` is not used, since it sorts the files by name and gives all the same priority.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
 import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
 import { delimiter, dirname, join, relative, resolve } from 'node:path';
@@ -29,14 +30,17 @@ const wanted = words
 const givenFlags = process.argv.slice(2).filter((argument) => argument.startsWith('-') && argument !== '--set-up');
 const suite = givenFlags.findLast((flag) => suites.includes(flag));
 const changedFlag = givenFlags.findLast((flag) => /^--changed(=|$)/.test(flag));
-const flags = givenFlags.filter((flag) => ![...suites, '--times', changedFlag].includes(flag));
+const flags = givenFlags.filter((flag) => ![...suites, '--times', '--list', changedFlag].includes(flag));
 const cores = Math.min(4, availableParallelism());
 
 /** Files with real processes spend much of their time waiting for timeouts and leases, so two share a core. */
 const given = flags.findLast((flag) => flag.startsWith('--test-concurrency='))?.split('=')[1];
 const concurrency = Number(given ?? 2 * cores);
-/** A file that hangs fails by name. One in a debugger gets a day. */
-const file_max_ms = (flags.some((flag) => flag.startsWith('--inspect')) ? 24 * 60 : 15) * 60_000;
+/** A file that hangs or spins fails by name. One in a debugger gets a day. */
+const isDebugged = flags.some((flag) => flag.startsWith('--inspect'));
+const file_max_ms = (isDebugged ? 24 * 60 : 15) * 60_000;
+/** A test reports when it ends. The longest tests of `npm test` take a tenth of this on an idle machine. */
+const silence_max_ms = Number(process.env.TEST_SILENCE_SECONDS ?? 240) * 1_000;
 const stop_max_ms = 10_000;
 
 /** These only compute. In a whole run they get a low priority: they use the idle time and delay no heartbeat. */
@@ -160,6 +164,18 @@ function saveTime(path, duration_ms, failure) {
   appendFileSync(join(root, 'test-artefacts', 'times.tsv'), `${row.join('\t')}\n`);
 }
 
+/** The files of `npm test` and the quick folders have no long tests. Elsewhere, a test may take its file's time. */
+const hasOnlyShortTests = (path) => isSelected(path, undefined, []) || isSelected(path, '--quick', [path]);
+
+/** Calls `hangs` with the reason if the file takes too long. Returns the function that ends the watch. */
+function watchForHang(path, child, hangs) {
+  const whole = setTimeout(() => hangs(`did not end within ${seconds(file_max_ms)}`), file_max_ms);
+  const silence_ms = hasOnlyShortTests(path) && !isDebugged ? silence_max_ms : file_max_ms;
+  const silence = setTimeout(() => hangs(`hangs: no test has ended for ${seconds(silence_ms)}`), silence_ms);
+  child.stdout.on('data', () => silence.refresh());
+  return () => [whole, silence].forEach(clearTimeout);
+}
+
 /** A file in the background may get little CPU time until `foreground` has ended, so its time counts from then. */
 async function runFile(path, foreground) {
   const isBackground = foreground !== undefined;
@@ -183,12 +199,12 @@ async function runFile(path, foreground) {
   let failure;
   const closed = once(child, 'close');
   await Promise.race([closed, foreground]);
-  const timer = setTimeout(() => {
-    failure = `did not end within ${seconds(file_max_ms)}`;
+  const endWatch = watchForHang(path, child, (reason) => {
+    failure ??= reason;
     stop(child);
-  }, file_max_ms);
+  });
   const [code, signal] = await closed;
-  clearTimeout(timer);
+  endWatch();
   running.delete(child);
 
   const [, report = output, totals = '', details = ''] =
@@ -248,7 +264,7 @@ function printSummary(failed) {
 }
 
 const usage =
-  `usage: npm test -- [${suites.join(' | ')}] [--changed[=COMMIT]] [--times] [--test-concurrency=N] ` +
+  `usage: npm test -- [${suites.join(' | ')}] [--changed[=COMMIT]] [--list] [--times] [--test-concurrency=N] ` +
   '[flags of Node] [words or paths]';
 for (const flag of flags) {
   const isNodeFlag = flag.startsWith('--test-') || process.allowedNodeEnvironmentFlags.has(flag);
@@ -266,6 +282,13 @@ if (files.length === 0 && isByChange) {
 if (files.length === 0) refuse('no test file is selected: check test/selection.mjs');
 if (!Number.isInteger(concurrency) || concurrency < 1) {
   refuse(`--test-concurrency is "${given}": give a whole number of files, 1 or more`);
+}
+if (!(silence_max_ms > 0)) {
+  refuse(`TEST_SILENCE_SECONDS is "${process.env.TEST_SILENCE_SECONDS}": give a number of seconds above 0`);
+}
+if (givenFlags.includes('--list')) {
+  writeFileSync(process.stdout.fd, files.map((path) => `${sourceOf(path)}\n`).join(''));
+  process.exit(0);
 }
 if (process.argv.includes('--set-up')) setUp();
 const unbuilt = files.find((path) => !existsSync(join(root, 'dist', 'test', path)));

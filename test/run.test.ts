@@ -116,6 +116,35 @@ test('a path or a change finds the tests that import it, the nearest first, and 
   assert.deepEqual(ran('--changed=HEAD~1'), ['store/far', 'store/space', 'docs']);
 });
 
+test("tests of a source's name and folder come first, and --list prints the choice without running it", () => {
+  const { write, again } = run([], '', undefined, '--help');
+  write('store/log/raft-log.ts', '');
+  write('store/log/outer.ts', "import './raft-log.js';");
+  write('test/actors/direct.test.ts', "import '../../store/log/raft-log.js';");
+  for (const name of ['beside', 'raft-log-faults']) {
+    write(`test/store/log/${name}.test.ts`, "import '../../../store/log/outer.js';");
+  }
+  const { status, stdout } = again('store/log/raft-log.ts', '--list');
+  const expected = ['store/log/raft-log-faults', 'store/log/beside', 'actors/direct'];
+  assert.deepEqual([status, stdout], [0, expected.map((name) => `test/${name}.test.ts\n`).join('')]);
+});
+
+const hangs = {
+  spins: `test('it', () => { for (;;); });`,
+  waits: `test('it', () => new Promise(() => setInterval(() => {}, 100)));`,
+  'leaves a timer behind': `setInterval(() => {}, 100);`,
+};
+
+for (const [how, source] of Object.entries(hangs)) {
+  test(`a file that ${how} fails by itself, and is named`, (t) => {
+    process.env['TEST_SILENCE_SECONDS'] = '0.5';
+    t.after(() => delete process.env['TEST_SILENCE_SECONDS']);
+    const { status, stdout } = run('store/space', source, undefined, 'space');
+    assert.equal(status, 1);
+    assert.match(stdout, /✖ store\/space\.test\.js hangs: no test has ended for 0\.5 s/);
+  });
+}
+
 test('a mistyped flag or word runs nothing', () => {
   for (const args of [['--al'], ['one', 'nosuch']]) {
     const { status, stdout, stderr } = run('store/one', '', undefined, ...args);
