@@ -21,6 +21,11 @@ const restore = (source: string, ...flags: string[]) =>
   restoreWith(source, '--name=n1', '--cluster-name=test', `--data-dir=${data}`, ...flags);
 const moveAside = (suffix: string) => renameSync(data, data + suffix);
 
+function assertNoWarning(output: string, revision: number): void {
+  assert.doesNotMatch(output, /go down/);
+  assert.equal(Number(/^ *revision +(\d+)/m.exec(output)?.[1]), revision, output);
+}
+
 async function putAndStop(signal: 'SIGTERM' | 'SIGKILL') {
   const client = await cluster.connect({ timeoutMs: 60_000 });
   await client.kv.put('a', '1');
@@ -28,27 +33,40 @@ async function putAndStop(signal: 'SIGTERM' | 'SIGKILL') {
   await cluster.kill('n1', signal);
 }
 
-test('a restore warns if it repeats the revisions of the data that it replaces', async () => {
+test('a restore warns if it repeats the revisions of the data that it replaces', async (t) => {
   await putAndStop('SIGTERM');
   const backup = copyOf(data);
-  moveAside('.first');
-  assert.match(await restore(backup, '--bump-revision=0'), /^(?![^]*go down)[^]*revision +2\n/, 'a planned move');
-
-  moveAside('.moved');
-  await restore(backup, '--bump-revision=5000000000');
-  moveAside('.never-started');
-  assert.match(await restore(backup), /^(?![^]*go down)[^]*revision +1000000002 /);
-
-  await cluster.start('n1');
-  await putAndStop('SIGKILL');
-  moveAside('-second');
   const warning = /tokens may go down.*-second may reach[^]*--bump-revision 2000000000 /;
-  assert.match(await restore(backup), warning);
-  rmSync(data, { recursive: true });
-  writeFileSync(join(`${data}-second`, 'identity.json'), 'damaged');
-  assert.match(await restore(backup, '--bump-revision=0'), warning);
-  moveAside('.too-low');
-  assert.match(await restore(backup, '--bump-revision=2000000000'), /^(?![^]*go down)[^]*revision +2000000002 /);
+
+  await t.test('a planned move repeats none', async () => {
+    moveAside('.first');
+    assertNoWarning(await restore(backup, '--bump-revision=0'), 2);
+  });
+
+  await t.test('an earlier restore that never started does not count', async () => {
+    moveAside('.moved');
+    await restore(backup, '--bump-revision=5000000000');
+    moveAside('.never-started');
+    assertNoWarning(await restore(backup), 1_000_000_002);
+  });
+
+  await t.test('an earlier restore that took a write counts', async () => {
+    await cluster.start('n1');
+    await putAndStop('SIGKILL');
+    moveAside('-second');
+    assert.match(await restore(backup), warning);
+  });
+
+  await t.test('it also counts if its identity is damaged', async () => {
+    rmSync(data, { recursive: true });
+    writeFileSync(join(`${data}-second`, 'identity.json'), 'damaged');
+    assert.match(await restore(backup, '--bump-revision=0'), warning);
+  });
+
+  await t.test('the bump that the warning names is enough', async () => {
+    moveAside('.too-low');
+    assertNoWarning(await restore(backup, '--bump-revision=2000000000'), 2_000_000_002);
+  });
 });
 
 /** Moves the data aside, and returns its new path and the flags that restore beside it. */
@@ -71,7 +89,7 @@ test('a planned move warns of a write that only the Raft log has, and not of a f
   const { old, target, flags } = replace((await member.kill()).directory);
   assert.match(await restoreWith(backup, '--bump-revision=0', ...flags), /tokens may go down/);
   rmSync(target, { recursive: true });
-  assert.match(await restoreWith(old, '--bump-revision=0', ...flags), /^(?![^]*go down)[^]*revision +3\n/);
+  assertNoWarning(await restoreWith(old, '--bump-revision=0', ...flags), 3);
 });
 
 test('a restore warns if damage hides the earlier revision', async () => {

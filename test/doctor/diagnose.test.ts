@@ -33,7 +33,7 @@ const stopped = (changes: Partial<LocalNode>): Changes => ({
   },
 });
 
-const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp])[] = [
+const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp, health?: Diagnosis['health']])[] = [
   [
     'nats-unreachable',
     { down: ALL, top: { no_connection: { is_refused: false, reason: 'refused' } } },
@@ -74,25 +74,24 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
   ['not-formed', { down: ['n1', 'n2', 'n3'], top: { has_waiting_nodes: true } }, /--initial-members/],
   ['mute-node', { down: ['n1', 'n2', 'n3'], top: { has_silent_subscribers: true } }, /unreachable from here.*paused/],
   ['cut-off-server', { top: { cut_off_servers: ['c:4222'] } }, /is up, but .* The NATS server c:4222 is cut off/],
-  [
-    'dead-nats-server',
-    { top: { dead_servers: ['c:4222'] } },
-    /"health":"healthy".*"findings":\[\].*c:4222 is listed, but does/,
-  ],
+  ['dead-nats-server', { top: { dead_servers: ['c:4222'] } }, /c:4222 is listed, but does/, 'healthy'],
   [
     'cannot-reconnect',
     { top: { logins: [{ member: 'n2', server: 'c:4222', outcome: 'wrong files', reason: 'TLS' }] } },
-    /"health":"warning".*n2 could not connect to NATS again/,
+    /n2 could not connect to NATS again/,
+    'warning',
   ],
   [
     'cannot-reconnect',
     { top: { logins: [{ member: 'n2', server: '', outcome: 'wrong files', reason: 'n2.yaml: invalid YAML' }] } },
-    /"health":"warning".*invalid YAML/,
+    /invalid YAML/,
+    'warning',
   ],
   [
     'cannot-reconnect',
     { top: { logins: [{ member: 'n2', server: '', outcome: 'wrong files', reason: 'n2.yaml: ENOENT' }] } },
-    /"health":"healthy".*"findings":\[\].*n2 could not connect to NATS again/,
+    /n2 could not connect to NATS again/,
+    'healthy',
   ],
   ['overlapping-stream', { top: { streams: ['KEPT'] } }, /The JetStream stream KEPT stores/],
   ['etcd-api-disconnected', { reports: { n2: { etcd_api_trouble: 'not connected' } } }, /The etcd API of n2 cannot/],
@@ -198,11 +197,15 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
   ],
 ];
 
-for (const [kind, changes, text] of troubles) {
-  test(`${kind}: ${text.source}`, () => {
+for (const [kind, changes, text, health] of troubles) {
+  const number = troubles.filter(([other]) => other === kind).findIndex(([, other]) => other === changes) + 1;
+  test(`${kind}, case ${number}`, () => {
     assert.deepEqual(kindsOf(changes), [kind]);
     const diagnosis = diagnose(examined(changes));
-    assert.match(JSON.stringify(diagnosis), text);
+    const sentences = foundIn(diagnosis).flatMap(({ what, evidence, remedy }) => [what, ...evidence, ...remedy]);
+    assert.match([diagnosis.verdict, ...sentences].join(' '), text);
+    if (health !== undefined) assert.equal(diagnosis.health, health);
+    if (health === 'healthy') assert.deepEqual(diagnosis.findings, []);
     const steps = foundIn(diagnosis)[0]?.remedy.map((step) => (step.startsWith('DANGER') ? 'D' : 's'));
     assert.match(steps?.join('') ?? '', /^s+D*$/, 'it begins with a safe step, and the dangerous ones are last');
   });

@@ -20,6 +20,9 @@ function run(...args: readonly string[]): { readonly code: number | null; readon
 /** A data directory that nothing must have been written to. */
 const never = join(tmpdir(), `quorate-never-${process.pid}`);
 
+const [freePort] = await freePorts(1);
+const taken = `http://127.0.0.1:${freePort}`;
+
 describe('a command line that is not usable', () => {
   const cases: readonly (readonly [readonly string[], RegExp])[] = [
     [['serve'], /--name is required/],
@@ -59,17 +62,17 @@ describe('a command line that is not usable', () => {
     ],
     [
       [
-        ...['up', '--data-dir', never, '--nodes', '1', '--listen-metrics-urls', 'http://127.0.0.1:23791'],
-        ...['--listen-client-urls', 'http://127.0.0.1:23791'],
+        ...['up', '--data-dir', never, '--nodes', '1', '--listen-metrics-urls', taken],
+        ...['--listen-client-urls', taken],
       ],
-      /--listen-client-urls: http:\/\/127.0.0.1:23791 is unavailable: address already in use/,
+      new RegExp(`--listen-client-urls: ${taken} is unavailable: address already in use`),
     ],
     [['up', '--nodes', '0'], /--nodes: invalid value "0"/],
     [['up', 'now'], /too many arguments/],
     [['destroy'], /unknown command 'destroy'/],
   ];
   for (const [args, output] of cases) {
-    test(args.join(' '), () => {
+    test(args.join(' ').replaceAll(taken, 'URL'), () => {
       const { code, stderr } = run(...args);
       assert.match(stderr, output);
       assert.equal(code, 2);
@@ -115,10 +118,11 @@ describe('a data directory that is not usable', () => {
     assert.equal(code, 2);
   });
 
-  test('is one that belongs to another name', async () => {
+  test('is one that belongs to another name', async (t) => {
     await cluster.kill('n1', 'SIGTERM');
+    t.after(() => cluster.start('n1'));
     const { code, stderr } = serve('n2');
-    assert.match(stderr, /n1/);
+    assert.match(stderr, /this data directory belongs to node n1, not to n2/);
     assert.equal(code, 2);
   });
 
