@@ -45,7 +45,7 @@ function routingOf({ cluster, system, status }: Context): NodeStatus | null {
 const circumstancesOf = ({ settings, ports, status: { configuration, leader } }: Context): Circumstances => ({
   cluster_name: settings.cluster_name,
   name: settings.name,
-  applied: ports.kv.applied,
+  applied: () => ports.kv.applied,
   leaderName: () => (configuration === null ? undefined : findMember(configuration, leader ?? undefined)?.name),
 });
 
@@ -53,7 +53,8 @@ const circumstancesOf = ({ settings, ports, status: { configuration, leader } }:
 interface Circumstances {
   readonly cluster_name: string;
   readonly name: string;
-  readonly applied: StoreMark;
+  /** Read only when it is needed: a store that has failed throws, and its own error must still be explained. */
+  applied(): StoreMark;
   /** The name of the leader, or undefined if none is known. */
   leaderName(): string | undefined;
 }
@@ -69,7 +70,7 @@ function explained(error: QuorateError, { request, term }: PendingRequest, known
 function detailOf(error: QuorateError, request: Request, known: Circumstances): string | null {
   if (isError(error, 'DeadlineExceeded')) return aboutWait(request);
   if (isError(error, 'ElectionNoLeader')) return 'this election has no candidates; the cluster itself has a leader';
-  if (isError(error, 'Compacted') || isError(error, 'FutureRev')) return aboutRevisions(request, known.applied);
+  if (isError(error, 'Compacted') || isError(error, 'FutureRev')) return aboutRevisions(request, known.applied());
   if (isError(error, 'LeaseNotFound')) {
     return 'the lease has expired, was revoked or never existed; note that ids are decimal here, but hex in quoratectl';
   }

@@ -7,6 +7,11 @@ import type { Client, Watcher, WatchResponse } from '../../client/index.js';
 import { createIncarnation } from '../../test-kit/testing/simulated/incarnation.js';
 import { MemoryLink } from '../../transport/memory/link.js';
 import type { ClientLink, LinkMessage } from '../../transport/ports/link.js';
+import { defaultRange } from '../../common/api/default-requests.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
+import { fromText } from '../../common/base/bytes.js';
+import type { KvStore } from '../../store/ports.js';
+import type { Answer, Request } from '../../transport/ports/client-api.js';
 import { limits } from '../../common/limits.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
@@ -145,4 +150,30 @@ script('a simulated client gives up a request that is too old, and goes on', asy
   assert.ok(truth.counts.expired > 0);
   const { answered } = counts;
   await stage.until('the client is answered again', () => counts.answered > answered + 10);
+});
+
+script('a member whose sweep has failed on a full disk still responds to requests', async (stage) => {
+  const { members, truth } = stage.cluster;
+  const leader = await stage.leader(members);
+  const store = leader.kv as KvStore;
+  for (const key of 'aaa') stage.put(key);
+  await stage.level(members);
+  stage.pending({ type: 'compact', revision: truth.state.revision });
+  await stage.until('the compaction is flushed', () => store.flushed.compact_revision > 0);
+  const sweep = store.compacted(store.flushed.compact_revision);
+  leader.excused = true;
+  leader.disk.full = true;
+  await assert.rejects(stage.done(sweep), { code: 'ENOSPC' });
+  const range = { ...defaultRange(fromText('a')), serializable: true };
+  const requests: Request[] = [
+    { op: 'kv.range', body: range },
+    { op: 'watch.follow', body: { ranges: [range], cursor: null, wait_ms: 0, max_bytes: 10_000 } },
+  ];
+  const codes: string[] = [];
+  const answer = (given: Answer): void => void codes.push(given.ok ? 'OK' : given.error.code);
+  for (const request of requests) {
+    leader.node?.request([{ request, principal: ANONYMOUS, id: null, timeout_ms: 2_000, term: null, answer }]);
+  }
+  await stage.pass(20);
+  assert.deepEqual(codes, ['Internal', 'Internal']);
 });
