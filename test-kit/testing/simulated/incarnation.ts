@@ -21,6 +21,9 @@ export interface Incarnation {
   drift(rate: number): void;
 }
 
+/** A shorter delay may be lost in rounding. Code that waits for the rest of its deadline would then never end. */
+const DELAY_MS_MIN = 0.001;
+
 export function createIncarnation(world: World): Incarnation {
   let state: Incarnation['state'] = 'running';
   const waiting: (() => void)[] = [];
@@ -44,7 +47,7 @@ export function createIncarnation(world: World): Incarnation {
     clock: {
       now_ms: own_ms,
       wall_ms: () => 1_700_000_000_000 + Math.floor(own_ms()),
-      setTimeout: (fn, delay_ms) => reachAfter(delay_ms / rate, fn),
+      setTimeout: (fn, delay_ms) => reachAfter(delay_ms > 0 ? Math.max(DELAY_MS_MIN, delay_ms / rate) : 0, fn),
       clearTimeout: (id) => {
         if (id !== undefined && id !== null) (id as Timer).cancelled = true;
       },
