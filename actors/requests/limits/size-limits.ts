@@ -177,20 +177,31 @@ function exceededLimit(view: PrefixSizeView, growth: Growth, inFlight: InFlight)
   if (inFlight.writesByKey.size + keys.length <= free) return null;
   const newKeys = new Set(keys.filter((key) => !view.exists(key)));
   if (newKeys.size === 0) return null;
-  // The request itself needs room for the keys of all its branches. A task's `schedule` uses that to keep a key free.
-  let added = newKeys.size;
-  // [safety] The new keys of writes in flight count too. Together, the writes add no more keys than they name, and no
-  // more than the sum of what each can add.
+  // [safety] The new keys of writes in flight count too. Either bound on what all of them add is enough.
+  return namedKeysFit(view, newKeys, inFlight, free) || addedKeysFit(view, newKeys, inFlight, free) ? null : 'keys';
+}
+
+/** Together, the writes add no more keys than they name. */
+function namedKeysFit(view: PrefixSizeView, newKeys: ReadonlySet<string>, inFlight: InFlight, free: number): boolean {
+  let named = newKeys.size;
   for (const key of inFlight.writesByKey.keys()) {
-    if (newKeys.size > free) break;
-    if (!view.exists(key)) newKeys.add(key);
+    if (named > free) break;
+    if (!newKeys.has(key) && !view.exists(key)) named++;
   }
-  if (newKeys.size <= free) return null;
+  return named <= free;
+}
+
+/**
+ * Together, the writes add no more keys than the sum of what each can add. The request itself counts with the keys of
+ * all its branches, because a task's `schedule` relies on that to keep a key free.
+ */
+function addedKeysFit(view: PrefixSizeView, newKeys: ReadonlySet<string>, inFlight: InFlight, free: number): boolean {
+  let added = newKeys.size;
   for (const other of inFlight.growths) {
     if (added > free) break;
     added += mostAdded(view, other);
   }
-  return added > free ? 'keys' : null;
+  return added <= free;
 }
 
 /** The error does not say how much is used, because the caller may lack permission for the rest of the prefix. */
