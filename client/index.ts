@@ -27,10 +27,15 @@ export {
 } from './recipes/service-registry.js';
 export { type Isolation, type Stm, type StmOptions, transact, type Transacted } from './recipes/stm.js';
 export type { FailedAttempt, Task } from './recipes/tasks/task-records.js';
-export { createTaskScheduler, type ScheduleOptions, type TaskScheduler } from './recipes/tasks/task-scheduler.js';
+export { UnrecoverableError } from './recipes/tasks/failures.js';
+export {
+  createTaskScheduler,
+  type ScheduleOptions,
+  type TaskListOptions,
+  type TaskScheduler,
+} from './recipes/tasks/task-scheduler.js';
 export type { LastingWorkerOptions } from './recipes/tasks/lasting-worker.js';
-export type { TaskHold } from './recipes/tasks/attempt.js';
-export type { WorkerOptions } from './recipes/tasks/task-worker.js';
+export type { TaskHold, WorkerOptions } from './recipes/tasks/job.js';
 export { followWork, type Progress, startWork, type WorkReporter } from './recipes/progress.js';
 export { type Inspect, openSession, type Session, type SessionOptions } from './recipes/session.js';
 export { type ErrorCode, QuorateError } from '../common/api/errors.js';

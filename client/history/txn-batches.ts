@@ -1,5 +1,5 @@
 /** Cuts a long list of pairs into transactions, and learns the members' limits from their refusals. */
-import { errors, isError, QuorateError } from '../../common/api/errors.js';
+import { isError, isTooLarge } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
 
 type Pair = Parameters<typeof pairBytes>[0];
@@ -45,7 +45,3 @@ export function halvesOf<Item>(batch: readonly Item[]): [Item[], Item[]] {
   const middle = Math.ceil(batch.length / 2);
   return [batch.slice(0, middle), batch.slice(middle)];
 }
-
-/** The error may carry a detail, such as the `max_payload` of NATS. */
-const isTooLarge = (error: unknown): boolean =>
-  error instanceof QuorateError && error.message.startsWith(errors.RequestTooLarge.message);

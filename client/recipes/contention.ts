@@ -49,7 +49,7 @@ export function takenIn(response: OpResponse | undefined): number | undefined {
 const LIMIT_CODES: readonly ErrorCode[] = ['InvalidArgument', 'ResourceExhausted', 'FailedPrecondition'];
 
 /** Whether the request might pass with a single candidate. Limits count all candidates, although only one is taken. */
-export const mayBeTooWide = (error: unknown): boolean =>
+const mayBeTooWide = (error: unknown): boolean =>
   error instanceof QuorateError && !error.maybe_applied && LIMIT_CODES.includes(error.code);
 
 /**

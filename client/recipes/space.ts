@@ -14,16 +14,17 @@ export class SpaceWaiter {
 
   constructor(
     private readonly clock: Clock,
-    private readonly report: (error: QuorateError) => unknown,
+    /** Must not throw. To end the wait, it aborts `stop`. */
+    private readonly report: (error: QuorateError) => void,
   ) {}
 
-  /** Repeats the write until there is space. When `stop` aborts, it tries once more and then throws the refusal. */
-  async retry<T>(stop: AbortSignal, write: (isLastTry: boolean) => Promise<T>): Promise<T> {
+  /** Repeats the write until there is space. When `stop` aborts, it tries once more. */
+  async retry<T>(stop: AbortSignal, write: (isLastTry: boolean) => Promise<T>): Promise<T | 'stopped'> {
     for (let isLastTry = false; ; isLastTry = stop.aborted) {
       try {
         return await write(isLastTry);
       } catch (error) {
-        if (isLastTry) throw error;
+        if (isLastTry && isNoSpace(error)) return 'stopped';
         await this.waitAfter(error, stop);
       }
     }
@@ -34,7 +35,7 @@ export class SpaceWaiter {
     if (!isNoSpace(error)) throw error;
     const isNew = this.clock.now_ms() - this.#refused_ms > QUIET_MS;
     this.#refused_ms = this.clock.now_ms();
-    if (isNew) await this.report(error);
+    if (isNew) this.report(error);
     await pause(this.clock, POLL_MS, stop, 'background').catch(() => undefined);
   }
 }

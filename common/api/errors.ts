@@ -165,6 +165,10 @@ export const detailedError = (name: ErrorName, detail: string): QuorateError =>
 export const isError = (error: unknown, name: ErrorName): boolean =>
   error instanceof QuorateError && error.message === errors[name].message;
 
+/** The error may carry a detail, such as the `max_payload` of NATS. */
+export const isTooLarge = (error: unknown): boolean =>
+  error instanceof QuorateError && error.message.startsWith(errors.RequestTooLarge.message);
+
 /** A limit or an overload has refused the request. Unlike the plain error, clients do not retry it. */
 export const isOverRate = (error: unknown): boolean =>
   error instanceof QuorateError && error.message.startsWith(`${errors.RequestTooManyRequests.message}; `);

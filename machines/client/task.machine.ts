@@ -3,25 +3,28 @@
  * Scheduled, or to Failed if it was the last. The result of a worker that has lost its claim is discarded.
  */
 import { assign, fromPromise, setup } from 'xstate';
-import { errorFrom, isAnyError } from '../../common/base/realms.js';
-import { InvariantError, notProvided } from '../../common/base/invariant.js';
+import { errorFrom } from '../../common/base/realms.js';
 
 /** A task's state as it is stored, for all clients to read. */
 export type TaskState = 'Scheduled' | 'Starting' | 'Running' | 'Finished' | 'Failed';
 
-/** The worker's claim on the task. Both numbers grow with each attempt. */
-export interface TaskClaim {
-  readonly fencingToken: number;
-  readonly attempt: number;
+/** The state that a step has stored. Null if the worker no longer has the claim. */
+export type StoredState = TaskState | null;
+
+/** These are an input, because `provide` would build a machine for each attempt. */
+export interface TaskSteps {
+  /** False for a task that has no attempt left. It is only marked as failed. */
+  confirmClaim(): Promise<boolean>;
+  /** Stores `Running`, or `Failed` if the task is too large for that. */
+  markRunning(): Promise<StoredState>;
+  /** The work itself. It never rejects, and keeps its outcome for `storeOutcome`. */
+  run(): Promise<unknown>;
+  storeOutcome(): Promise<StoredState>;
 }
 
-export type TaskOutcome =
-  { readonly ok: true; readonly result: unknown } | { readonly ok: false; readonly error: string };
-
 export interface TaskContext {
-  readonly claim: TaskClaim | null;
-  readonly outcome: TaskOutcome | null;
-  /** The error with which the claim, or a later write of the record, failed. */
+  readonly steps: TaskSteps;
+  /** The error with which a write of the record failed. */
   readonly refusal: Error | null;
 }
 
@@ -30,46 +33,26 @@ export interface TaskEvent {
   readonly type: 'sessionEnded';
 }
 
-function messageOf(error: unknown): string {
-  try {
-    return String(isAnyError(error) ? error.message : error);
-  } catch {
-    return 'the task threw a value that has no text';
-  }
-}
-
 export const taskMachine = setup({
-  types: { context: {} as TaskContext, events: {} as TaskEvent },
+  types: { input: {} as TaskSteps, context: {} as TaskContext, events: {} as TaskEvent },
   actors: {
-    /** The worker's claim on the task; null if the task is not to be run. */
-    claim: fromPromise<TaskClaim | null>(() => notProvided('claim')),
-    /** Marks it `Running`; false if the claim is gone. */
-    begin: fromPromise<boolean, TaskClaim>(() => notProvided('begin')),
-    /** The work itself. */
-    run: fromPromise<{ readonly result: unknown }, TaskClaim>(() => notProvided('run')),
-    /** Stores the outcome. Returns the task's new state, or null if the claim is gone. */
-    record: fromPromise<TaskState | null, { readonly claim: TaskClaim; readonly outcome: TaskOutcome }>(() =>
-      notProvided('record'),
-    ),
+    claim: fromPromise<boolean, TaskSteps>(({ input }) => input.confirmClaim()),
+    begin: fromPromise<StoredState, TaskSteps>(({ input }) => input.markRunning()),
+    run: fromPromise<unknown, TaskSteps>(({ input }) => input.run()),
+    record: fromPromise<StoredState, TaskSteps>(({ input }) => input.storeOutcome()),
   },
   actions: {
-    keepClaim: assign((_, claim: TaskClaim | null) => ({ claim })),
     keepRefusal: assign((_, { error }: { readonly error: unknown }) => ({
       refusal: errorFrom(error),
     })),
-    keepResult: assign((_, { result }: { readonly result: unknown }) => ({ outcome: { ok: true as const, result } })),
-    keepError: assign((_, { error }: { readonly error: unknown }) => ({
-      outcome: { ok: false as const, error: messageOf(error) },
-    })),
   },
   guards: {
-    isClaimed: (_, claim: TaskClaim | null) => claim !== null,
-    isOurs: (_, ours: boolean) => ours,
-    is: (_, { state, wanted }: { readonly state: TaskState | null; readonly wanted: TaskState }) => state === wanted,
+    isClaimed: (_, isClaimed: boolean) => isClaimed,
+    is: (_, { state, wanted }: { readonly state: StoredState; readonly wanted: TaskState }) => state === wanted,
   },
 }).createMachine({
   id: 'task',
-  context: { claim: null, outcome: null, refusal: null },
+  context: ({ input }) => ({ steps: input, refusal: null }),
   initial: 'scheduled',
   states: {
     scheduled: {
@@ -77,12 +60,9 @@ export const taskMachine = setup({
       invoke: {
         src: 'claim',
         id: 'claim',
+        input: ({ context }) => context.steps,
         onDone: [
-          {
-            guard: { type: 'isClaimed', params: ({ event }) => event.output },
-            target: 'starting',
-            actions: { type: 'keepClaim', params: ({ event }) => event.output },
-          },
+          { guard: { type: 'isClaimed', params: ({ event }) => event.output }, target: 'starting' },
           { target: 'taken' },
         ],
         onError: {
@@ -97,9 +77,16 @@ export const taskMachine = setup({
       invoke: {
         src: 'begin',
         id: 'begin',
-        input: ({ context }) => claimOf(context),
+        input: ({ context }) => context.steps,
         onDone: [
-          { guard: { type: 'isOurs', params: ({ event }) => event.output }, target: 'running' },
+          {
+            guard: { type: 'is', params: ({ event }) => ({ state: event.output, wanted: 'Running' as const }) },
+            target: 'running',
+          },
+          {
+            guard: { type: 'is', params: ({ event }) => ({ state: event.output, wanted: 'Failed' as const }) },
+            target: 'failed',
+          },
           { target: 'lost' },
         ],
         onError: { target: 'lost', actions: { type: 'keepRefusal', params: ({ event }) => ({ error: event.error }) } },
@@ -107,20 +94,8 @@ export const taskMachine = setup({
       on: { sessionEnded: 'lost' },
     },
     running: {
-      description: 'The work is under way. The end of the session ends it.',
-      invoke: {
-        src: 'run',
-        id: 'run',
-        input: ({ context }) => claimOf(context),
-        onDone: {
-          target: 'recording',
-          actions: { type: 'keepResult', params: ({ event }) => event.output },
-        },
-        onError: {
-          target: 'recording',
-          actions: { type: 'keepError', params: ({ event }) => ({ error: event.error }) },
-        },
-      },
+      description: 'The work is under way. Its time limit, a cancellation or the end of the session aborts it.',
+      invoke: { src: 'run', id: 'run', input: ({ context }) => context.steps, onDone: 'recording' },
       on: { sessionEnded: 'lost' },
     },
     recording: {
@@ -128,7 +103,7 @@ export const taskMachine = setup({
       invoke: {
         src: 'record',
         id: 'record',
-        input: ({ context }) => ({ claim: claimOf(context), outcome: outcomeOf(context) }),
+        input: ({ context }) => context.steps,
         onDone: [
           {
             guard: { type: 'is', params: ({ event }) => ({ state: event.output, wanted: 'Finished' as const }) },
@@ -153,16 +128,6 @@ export const taskMachine = setup({
     finished: { type: 'final', description: 'Done, once and for all.' },
     rescheduled: { type: 'final', description: 'This attempt failed; another follows, here or elsewhere.' },
     failed: { type: 'final', description: 'This attempt failed, and it was the last.' },
-    lost: { type: 'final', description: 'The claim is gone: another worker takes the task up, or has done so.' },
+    lost: { type: 'final', description: 'The claim is gone: the task was canceled, or another worker takes it up.' },
   },
 });
-
-function claimOf({ claim }: TaskContext): TaskClaim {
-  if (claim === null) throw new InvariantError('a running task has a claim', {});
-  return claim;
-}
-
-function outcomeOf({ outcome }: TaskContext): TaskOutcome {
-  if (outcome === null) throw new InvariantError('a task has an outcome before it is recorded', {});
-  return outcome;
-}

@@ -236,8 +236,11 @@ interface WatchParts {
 /** A watcher that compares the contents of each revision with those of the one before. */
 function watcherOn(parts: WatchParts, key: string | Uint8Array, options: WatchOptions): Watcher {
   const { modelNow, header, watchers } = parts;
-  const from = toHex(typeof key === 'string' ? fromText(key) : key);
-  const end = options.prefix === true ? toHex(prefixEnd(fromHex(from))) : `${from}00`;
+  const spans = [{ key, prefix: options.prefix }, ...(options.ranges ?? [])].map((range) => {
+    const from = toHex(typeof range.key === 'string' ? fromText(range.key) : range.key);
+    return { from, end: range.prefix === true ? toHex(prefixEnd(fromHex(from))) : `${from}00` };
+  });
+  const isWatched = (hex: string): boolean => spans.some(({ from, end }) => hex >= from && hex < end);
   let delivered = (options.startRevision ?? modelNow().revision + 1) - 1;
   let ended = false;
   let wake: () => void = () => undefined;
@@ -259,8 +262,7 @@ function watcherOn(parts: WatchParts, key: string | Uint8Array, options: WatchOp
         }
         delivered += 1;
         const events = eventsOf(model, delivered, parts.causes.get(delivered) ?? 'user').filter(
-          ({ type, kv }) =>
-            toHex(kv.key) >= from && toHex(kv.key) < end && options.filters?.includes(`no${type}`) !== true,
+          ({ type, kv }) => isWatched(toHex(kv.key)) && options.filters?.includes(`no${type}`) !== true,
         );
         if (events.length > 0) yield { header: header(), events, initial: false };
       } else await new Promise<void>((resolve) => (wake = resolve));

@@ -2,179 +2,177 @@
  * One attempt at a task that a worker has claimed: it marks the task as running, runs it, and records the outcome. The
  * chart in task.machine.ts orders these steps.
  */
-import { createActor, fromPromise, waitFor } from 'xstate';
-import {
-  type TaskClaim,
-  taskMachine,
-  type TaskOutcome,
-  type TaskState,
-} from '../../../machines/client/task.machine.js';
-import { messageOf } from '../../../common/base/realms.js';
+import { createActor, waitFor } from 'xstate';
+import { type StoredState, taskMachine, type TaskSteps } from '../../../machines/client/task.machine.js';
+import { QuorateError } from '../../../common/api/errors.js';
 import { clockOf } from '../../clock.js';
 import { retryAcrossRestores } from '../../connection/wait.js';
 import { compare, op } from '../../txn.js';
 import type { Op } from '../../types.js';
 import { remove } from '../locks/lock-queue.js';
-import { actorOptions, type Inspect, type Session } from '../session.js';
-import { checkOnRead, whenAborted } from '../signals.js';
+import { actorOptions, type Session } from '../session.js';
+import { whenAborted } from '../signals.js';
+import { isNoSpace } from '../space.js';
+import { Call } from './call.js';
 import type { Claimed } from './claims.js';
-import { isNoSpace, type SpaceWaiter } from '../space.js';
+import type { Job } from './job.js';
+import { insteadOfRefused, TOO_LARGE } from './refusals.js';
 import {
   afterAttempt,
   claimKey,
   delayClaim,
-  encodeTask,
   isOpen,
+  type Outcome,
   putRecord,
   retryDelayOf,
   type Task,
+  wallTimeOf,
+  WORKER_GONE,
 } from './task-records.js';
 
-/** A worker's claim on the task that it runs. */
-export interface TaskHold {
-  readonly signal: AbortSignal;
-  readonly fencingToken: number;
-}
-
-/** What all attempts of one worker share. */
-export interface WorkerContext {
-  readonly session: Session;
-  readonly prefix: string;
-  readonly run: (task: Task, hold: TaskHold) => unknown;
-  readonly inspect: Inspect | undefined;
-  readonly space: SpaceWaiter;
+/** All its state is private, because a program's `inspect` gets the chart's input. */
+export class Attempt implements TaskSteps {
+  readonly #job: Job;
+  readonly #session: Session;
   /** Aborts when the worker stops. That ends a wait for space, but not the work. */
-  readonly stop: AbortSignal;
-}
-
-/** The attempts, by their chart's actor system. All share one machine, because `provide` builds a new one. */
-const attempts = new WeakMap<object, Attempt>();
-
-const attemptOf = (system: object): Attempt => attempts.get(system) as Attempt;
-
-const provideSteps = () =>
-  taskMachine.provide({
-    actors: {
-      claim: fromPromise(({ system }) => attemptOf(system).confirmClaim()),
-      begin: fromPromise(({ system }) => attemptOf(system).markRunning()),
-      run: fromPromise(async ({ system, signal }) => ({ result: await attemptOf(system).run(signal) })),
-      record: fromPromise(({ system, input }) => attemptOf(system).storeOutcome(input.outcome)),
-    },
-  });
-
-let machine: ReturnType<typeof provideSteps> | undefined;
-
-/** Resolves when the outcome is recorded or the claim is lost. Rejects if the record cannot be written. */
-export async function attempt(worker: WorkerContext, claimed: Claimed): Promise<void> {
-  const { session } = worker;
-  const steps = new Attempt(worker, claimed);
-  machine ??= provideSteps();
-  const actor = createActor(machine, actorOptions(`task ${claimed.task.name}`, worker.inspect));
-  attempts.set(actor.system, steps);
-  actor.start();
-  const unhook = whenAborted(session.signal, () => {
-    if (actor.getSnapshot().status === 'active') actor.send({ type: 'sessionEnded' });
-  });
-  const end = await waitFor(actor, (snapshot) => snapshot.status !== 'active');
-  unhook();
-  const { refusal } = end.context;
-  if (refusal === null || session.signal.aborted) return;
-  await steps.release();
-  // The lack of space has been reported already. It ends an attempt only if the worker is stopping anyway.
-  if (!isNoSpace(refusal)) throw refusal;
-}
-
-/** The chart's steps. They write the task's record for as long as the worker's claim lasts. */
-class Attempt {
+  readonly #stop: AbortSignal;
+  readonly #claimed: Claimed;
   readonly #claimKey: string;
+  readonly #call: Call;
+  #outcome: Promise<Outcome> | undefined;
+  #isCanceled = false;
 
-  constructor(
-    private readonly worker: WorkerContext,
-    private readonly claimed: Claimed,
-  ) {
-    this.#claimKey = claimKey(worker.prefix, claimed.task.name);
+  constructor(job: Job, session: Session, stop: AbortSignal, claimed: Claimed) {
+    this.#job = job;
+    this.#session = session;
+    this.#stop = stop;
+    this.#claimed = claimed;
+    this.#claimKey = claimKey(job.prefix, claimed.task.name);
+    this.#call = new Call(job, session, claimed);
   }
 
-  /** Null for a task that has no attempt left. It is only marked as failed. */
-  async confirmClaim(): Promise<TaskClaim | null> {
-    const { task, claim } = this.claimed;
-    if (isOpen(task)) return claim;
-    await this.#close(task);
-    return null;
+  /** Resolves when the outcome is recorded or the claim is lost. Rejects if the record cannot be written. */
+  async perform(): Promise<void> {
+    const { signal } = this.#session;
+    const options = actorOptions(`task ${this.#claimed.task.name}`, this.#job.inspect);
+    const actor = createActor(taskMachine, { ...options, input: this }).start();
+    const unhook = whenAborted(signal, () => {
+      if (actor.getSnapshot().status === 'active') actor.send({ type: 'sessionEnded' });
+    });
+    const end = await waitFor(actor, (snapshot) => snapshot.status !== 'active');
+    unhook();
+    const { refusal } = end.context;
+    if (refusal === null || signal.aborted) return;
+    await this.#release();
+    throw refusal;
   }
 
-  /** False if the claim is gone. */
-  markRunning(): Promise<boolean> {
-    const { space, stop } = this.worker;
-    return space.retry(stop, () => this.#write({ ...this.claimed.task, state: 'Running' }));
+  /** Resolves when the work has stopped. After a lost session, that may be long after `perform`. */
+  async stopped(): Promise<void> {
+    await this.#outcome;
   }
 
-  run(signal: AbortSignal): unknown {
-    const { task, claim } = this.claimed;
-    // Reading the session's signal makes it check the clock, and abort if its lease may have expired.
-    checkOnRead(signal, () => this.worker.session.signal.aborted);
-    return this.worker.run(task, { signal, fencingToken: claim.fencingToken });
+  /** For a task whose record says that it was canceled. Its claim is gone already. */
+  cancel(): void {
+    this.#isCanceled = true;
+    this.#call.cancel();
   }
 
-  /**
-   * Returns the task's new state, or null if the claim is gone. An outcome that cannot be stored, such as too large a
-   * result, is recorded as a failure.
-   */
-  async storeOutcome(outcome: TaskOutcome): Promise<TaskState | null> {
-    const ended = afterAttempt(this.claimed.task, outcome);
+  async confirmClaim(): Promise<boolean> {
+    const { task } = this.#claimed;
+    if (isOpen(task)) return true;
+    const state = await this.#store({ ...task, endedAtMs: wallTimeOf(this.#session.client) });
+    if (state !== null) this.#report(`${WORKER_GONE}, and no attempt is left`);
+    return false;
+  }
+
+  markRunning(): Promise<StoredState> {
+    return this.#store({ ...this.#claimed.task, state: 'Running' });
+  }
+
+  run(): Promise<void> {
+    this.#outcome = this.#call.run();
+    return this.stopped();
+  }
+
+  async storeOutcome(): Promise<StoredState> {
+    const outcome = await this.#outcome;
+    if (outcome === undefined) return null;
+    return this.#store(afterAttempt(this.#claimed.task, outcome, wallTimeOf(this.#session.client)));
+  }
+
+  /** Reports it if the record had to give way to a failure. */
+  async #store(record: Task): Promise<StoredState> {
+    const stored = await this.#storeOrReplace(record);
+    if (stored === null) return null;
+    if (stored.state !== record.state) this.#report(stored.failures.at(-1)?.error ?? TOO_LARGE);
+    return stored.state;
+  }
+
+  /** Returns the record that was stored, or null if the claim is gone. */
+  async #storeOrReplace(record: Task, isReplacement = false): Promise<Task | null> {
     try {
-      return await this.#closeOnce(ended, retryDelayOf(ended));
-    } catch (error) {
-      this.worker.session.signal.throwIfAborted();
-      const reason = `its ${outcome.ok ? 'result' : 'error'} cannot be stored: ${messageOf(error)}`;
-      const failed = afterAttempt(this.claimed.task, { ok: false, error: reason });
-      return isNoSpace(error) ? this.#closeInFullStore(ended, failed) : this.#close(failed);
+      if (!isReplacement || isOpen(record)) return await this.#write(record, this.#claimChange(record));
+      // A record that barely fits needs a request of its own.
+      const stored = await this.#write(record, []);
+      await this.#release();
+      return stored;
+    } catch (refusal) {
+      this.#session.signal.throwIfAborted();
+      const other = insteadOfRefused(this.#claimed.task, record, refusal, wallTimeOf(this.#session.client));
+      if (!isNoSpace(refusal)) {
+        if (other === undefined) throw refusal;
+        return this.#storeOrReplace(other, true);
+      }
+      if (other === undefined) return this.#waitForSpace(record);
+      return this.#write(other, this.#claimChange(other)).catch(() => this.#waitForSpace(record));
     }
   }
 
-  /** If the record of a failure fits, the outcome was too large. Otherwise the outcome waits for space. */
-  async #closeInFullStore(ended: Task, failed: Task): Promise<TaskState | null> {
-    const isFailureSmaller = encodeTask(failed).length < encodeTask(ended).length;
-    if (!isFailureSmaller) return this.#close(ended);
-    return this.#closeOnce(failed, retryDelayOf(failed)).catch(() => this.#close(ended));
+  /** The wait counts towards the delay, for which a lease may be refused. A worker that stops gives the task up. */
+  async #waitForSpace(record: Task): Promise<Task | null> {
+    const clock = clockOf(this.#session.client);
+    const due_ms = clock.now_ms() + retryDelayOf(record);
+    const stored = await this.#job.space.retry(this.#stop, (isLastTry) =>
+      this.#write(record, this.#claimChange(record, isLastTry ? 0 : due_ms - clock.now_ms())),
+    );
+    if (stored !== 'stopped') return stored;
+    await this.#release();
+    return null;
   }
 
-  /** Like `#closeOnce`, but waits for space. That time counts towards the delay, for which a lease may be refused. */
-  #close(ended: Task): Promise<TaskState | null> {
-    const { session, space, stop } = this.worker;
-    const clock = clockOf(session.client);
-    const due_ms = clock.now_ms() + retryDelayOf(ended);
-    return space.retry(stop, (isLastTry) => this.#closeOnce(ended, isLastTry ? 0 : due_ms - clock.now_ms()));
-  }
-
-  /** Deletes the claim, which would keep other workers away for as long as the session lasts. */
-  async release(): Promise<void> {
-    const claim = { key: this.#claimKey, revision: this.claimed.claim.fencingToken };
-    await this.#retry(() => remove(this.worker.session.client, claim)).catch(() => undefined);
-  }
-
-  /** Writes the record of an attempt that has ended. The claim is deleted, at once or when the next attempt is due. */
-  async #closeOnce(ended: Task, delay_ms: number): Promise<TaskState | null> {
-    const release = delay_ms > 0 ? delayClaim(this.worker.prefix, ended.name, delay_ms) : op.delete(this.#claimKey);
-    return (await this.#write(ended, release)) ? ended.state : null;
+  /** After an attempt, the claim is deleted: at once, or when the next attempt is due. */
+  #claimChange(record: Task, delay_ms = retryDelayOf(record)): Op[] {
+    if (record.state === 'Running') return [];
+    return [delay_ms > 0 ? delayClaim(this.#job.prefix, record.name, delay_ms) : op.delete(this.#claimKey)];
   }
 
   /** [safety] Writes only if the claim is unchanged, so that a worker that was paused for too long changes nothing. */
-  async #write(task: Task, ...more: readonly Op[]): Promise<boolean> {
-    const { session, prefix } = this.worker;
-    const isStillClaimed = compare.modRevision(this.#claimKey).equals(this.claimed.claim.fencingToken);
+  async #write(record: Task, more: readonly Op[]): Promise<Task | null> {
+    if (this.#isCanceled) return null;
+    const isStillClaimed = compare.modRevision(this.#claimKey).equals(this.#claimed.fencingToken);
     const { succeeded } = await this.#retry(() =>
-      session.client.kv
+      this.#session.client.kv
         .txn()
         .if(isStillClaimed)
-        .then(putRecord(prefix, task), ...more)
+        .then(putRecord(this.#job.prefix, record), ...more)
         .commit(),
     );
-    return succeeded;
+    return succeeded ? record : null;
+  }
+
+  /** Deletes the claim, which would keep other workers away for as long as the session lasts. */
+  async #release(): Promise<void> {
+    const claim = { key: this.#claimKey, revision: this.#claimed.fencingToken };
+    await this.#retry(() => remove(this.#session.client, claim)).catch(() => undefined);
   }
 
   #retry<T>(request: () => Promise<T>): Promise<T> {
-    const { client, signal } = this.worker.session;
+    const { client, signal } = this.#session;
     return retryAcrossRestores(clockOf(client), signal, request);
+  }
+
+  #report(reason: string): void {
+    this.#job.report(new QuorateError('Aborted', `quorate: ${reason}`), this.#claimed.task);
   }
 }

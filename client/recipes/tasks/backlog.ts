@@ -3,7 +3,7 @@ import type { Decode } from '../../values/codec.js';
 import type { MirrorOptions, Step } from '../../values/mirror.js';
 import type { Entry } from '../../values/types.js';
 import { type RecordOptions, validOnly } from '../records.js';
-import { claimKey, isOpen, recordKey, type Task, taskDecoder } from './task-records.js';
+import { claimKey, isCanceled, isOpen, recordKey, type Task, taskDecoder } from './task-records.js';
 
 export type OpenTask = Entry<Task>;
 
@@ -14,6 +14,12 @@ const INSERTIONS_MAX = 64;
 function newestFirst(a: OpenTask, b: OpenTask): number {
   if (a.key === b.key) return 0;
   return b.createRevision - a.createRevision || (a.key < b.key ? 1 : -1);
+}
+
+/** The tasks that the worker is running. */
+interface Running {
+  runs(name: string): boolean;
+  cancel(task: OpenTask): void;
 }
 
 export class Backlog {
@@ -31,6 +37,7 @@ export class Backlog {
   constructor(
     private readonly prefix: string,
     private readonly records: RecordOptions,
+    private readonly running: Running,
   ) {
     this.#recordKeys = recordKey(prefix, '');
     this.#claimKeys = claimKey(prefix, '');
@@ -43,7 +50,7 @@ export class Backlog {
       key: `${this.prefix}/`,
       prefix: true,
       decode: (bytes, key) => (key.startsWith(this.#recordKeys) ? this.#decodeTask(bytes, key) : { value: null }),
-      keeps: (task) => task === null || isOpen(task),
+      keeps: (task) => task === null || isOpen(task) || (isCanceled(task) && this.running.runs(task.name)),
     };
   }
 
@@ -55,9 +62,15 @@ export class Backlog {
     return this.#free.length > 0;
   }
 
-  /** At most `count` of the free tasks, the oldest first. */
-  oldest(count: number): OpenTask[] {
-    return this.#free.slice(-count).reverse();
+  /** The free tasks. */
+  *oldestFirst(): Generator<OpenTask> {
+    for (let at = this.#free.length - 1; at >= 0; at--) yield this.#free[at] as OpenTask;
+  }
+
+  /** Leaves the task out until its record changes. */
+  skip({ value: { name } }: OpenTask): void {
+    this.#withdraw(name);
+    this.#open.delete(name);
   }
 
   isFree(task: OpenTask): boolean {
@@ -81,8 +94,9 @@ export class Backlog {
   }
 
   #setRecord(name: string, task: OpenTask | undefined): void {
-    if (task === undefined) this.#open.delete(name);
-    else this.#open.set(name, task);
+    if (task !== undefined && isOpen(task.value)) this.#open.set(name, task);
+    else this.#open.delete(name);
+    if (task !== undefined && isCanceled(task.value)) this.running.cancel(task);
   }
 
   #freeTask(name: string): OpenTask | undefined {

@@ -11,9 +11,10 @@ import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import type { Client } from '../../types.js';
 import { workAcrossSessions } from '../lasting-sessions.js';
 import type { RecordOptions } from '../records.js';
-import type { TimedSession } from '../session.js';
+import type { Session } from '../session.js';
 import { shutdownOf } from '../shutdown.js';
-import { checkWorkerOptions, spaceWaiterFor, Worker, WORKER_OPTIONS, type WorkerOptions } from './task-worker.js';
+import { type Job, withJob, WORKER_OPTIONS, type WorkerOptions } from './job.js';
+import { Worker } from './task-worker.js';
 
 /** Options of `work` without a session. */
 export interface LastingWorkerOptions<Work = unknown> extends WorkerOptions<Work> {
@@ -31,33 +32,30 @@ export async function workUntilStopped(
   given: LastingWorkerOptions,
   records: RecordOptions,
 ): Promise<void> {
-  const { ttlMs = DEFAULT_TTL_MS, name, concurrency, signal, inspect } = optionsOf('work', given, OPTIONS);
-  checkWorkerOptions(given);
-  const space = spaceWaiterFor(client, prefix, given);
-  /** The calls of `run` that have not ended. */
-  const running = new Set<Promise<unknown>>();
-  const run: WorkerOptions['run'] = (task, hold) => {
-    // Called on `given`, because `run` may be a method that uses `this`.
-    const work = Promise.resolve(given.run(task, hold));
-    running.add(work);
-    return work.finally(() => running.delete(work));
-  };
-  const stop = signal ?? new AbortController().signal;
-  const shutdown = shutdownOf(client);
-  const workDuring = async ({ session }: TimedSession): Promise<void> => {
-    // [safety] This aborts the tasks' signals, but keeps their claims until the tasks have stopped.
-    const unhook = shutdown.onBegin(() => session.orphan());
+  const { ttlMs = DEFAULT_TTL_MS } = optionsOf('work', given, OPTIONS);
+  await withJob(client, prefix, given, records, async (job) => {
+    const { stop, space, places } = job;
     try {
-      await new Worker(session, prefix, { name, run, concurrency, signal, inspect }, records, space).run();
-    } catch (error) {
-      // A claim may find the lease gone before a renewal does.
-      if (!isError(error, 'LeaseNotFound')) throw error;
+      await workAcrossSessions(client, { ttlMs, stop, space, workDuring: ({ session }) => workDuring(job, session) });
     } finally {
-      unhook();
-      // The tasks of a lost session may still be running, and count towards the concurrency.
-      await Promise.allSettled(running);
-      await shutdown.withinGrace(session[Symbol.asyncDispose](), stop);
+      await shutdownOf(client).waitFor(places.allFreed());
     }
-  };
-  await workAcrossSessions(client, { ttlMs, stop, space, workDuring });
+  });
+}
+
+/** After a lost session, it does not wait for the tasks. They keep their places, and the other places go on. */
+async function workDuring(job: Job, session: Session): Promise<void> {
+  const shutdown = shutdownOf(session.client);
+  // [safety] This aborts the tasks' signals, but keeps their claims until the tasks have stopped.
+  const unhook = shutdown.onBegin(() => session.orphan());
+  try {
+    await new Worker(job, session).run();
+  } catch (error) {
+    // A claim may find the lease gone before a renewal does.
+    if (!isError(error, 'LeaseNotFound')) throw error;
+  } finally {
+    unhook();
+    if (shutdown.signal.aborted) await job.places.allFreed();
+    await shutdown.withinGrace(session[Symbol.asyncDispose](), job.stop);
+  }
 }

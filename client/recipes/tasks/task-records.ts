@@ -1,6 +1,7 @@
 /** How tasks are stored: a record for each, and a claim key of the worker that runs it. */
-import type { TaskOutcome, TaskState } from '../../../machines/client/task.machine.js';
+import type { TaskState } from '../../../machines/client/task.machine.js';
 import { limits } from '../../../common/limits.js';
+import { clockOf } from '../../clock.js';
 import { PLAUSIBLE_TTL_MS } from '../../convert/requests.js';
 import { op } from '../../txn.js';
 import type { Op } from '../../types.js';
@@ -11,8 +12,19 @@ import { toJson, recordDecoder } from '../records.js';
 export interface FailedAttempt {
   readonly attempt: number;
   readonly worker: string;
+  /** The error's message, up to 8,192 characters. */
   readonly error: string;
+  /** The errors behind it, from `cause` and `errors`; at most 8. Only a task's last three failures keep them. */
+  readonly causes?: readonly string[] | undefined;
+  /** Where it was thrown. Only a task's last three failures keep that. */
+  readonly stack?: string | undefined;
 }
+
+/** Why an attempt has failed. */
+export type Failure = Omit<FailedAttempt, 'attempt' | 'worker'>;
+
+/** After a final failure, no further attempt follows. */
+export type Outcome = { readonly result: unknown } | { readonly failure: Failure; readonly isFinal?: boolean };
 
 /** A task's record. */
 export interface Task<Work = unknown> {
@@ -27,22 +39,30 @@ export interface Task<Work = unknown> {
   readonly retryDelayMs?: number | undefined;
   /** As given to `schedule`. */
   readonly removeAfterMs?: number | undefined;
+  /** As given to `schedule`. */
+  readonly attemptTimeoutMs?: number | undefined;
   /** The current or last worker. */
   readonly worker: string | null;
   readonly failures: readonly FailedAttempt[];
   /** The task's output, once it is finished. */
   readonly result: unknown;
+  /** Whether `cancel` has ended the task. Its state is then `Failed`. */
+  readonly canceled?: boolean | undefined;
+  /** When it was scheduled, in milliseconds since 1970. Clients up to version 0.10.0 write none of the three times. */
+  readonly scheduledAtMs?: number | undefined;
+  /** When its next attempt is due, or its last attempt was. */
+  readonly dueAtMs?: number | undefined;
+  /** When it finished or failed for good. */
+  readonly endedAtMs?: number | undefined;
 }
+
+type Settings = 'attemptsMax' | 'retryDelayMs' | 'removeAfterMs' | 'attemptTimeoutMs' | 'scheduledAtMs' | 'dueAtMs';
 
 export const recordKey = (prefix: string, name: string): string => `${prefix}/task/${name}`;
 /** Attached to the worker's lease, so that it is deleted when the worker dies. */
 export const claimKey = (prefix: string, name: string): string => `${prefix}/claim/${name}`;
 
-export const newTask = (
-  name: string,
-  work: unknown,
-  settings: Pick<Task, 'attemptsMax' | 'retryDelayMs' | 'removeAfterMs'>,
-): Task => ({
+export const newTask = (name: string, work: unknown, settings: Pick<Task, Settings>): Task => ({
   name,
   state: 'Scheduled',
   work,
@@ -54,6 +74,8 @@ export const newTask = (
 });
 
 export const isOpen = ({ state }: Task): boolean => state !== 'Finished' && state !== 'Failed';
+
+export const isCanceled = ({ state, canceled }: Task): boolean => state === 'Failed' && canceled === true;
 
 const DEFAULT_RETRY_DELAY_MS = 5_000;
 const DOUBLED_DELAY_MS_MAX = 3_600_000;
@@ -68,40 +90,78 @@ export function retryDelayOf({ state, attempt, retryDelayMs = DEFAULT_RETRY_DELA
 
 export const encodeTask = (task: Task): string => toJson(task);
 
-const STATES: readonly unknown[] = ['Scheduled', 'Starting', 'Running', 'Finished', 'Failed'] satisfies TaskState[];
+/** [safety] A program gets only copies, so that its changes never reach the stored record. */
+export const copyOf = (task: Task): Task => JSON.parse(encodeTask(task)) as Task;
+
+/** Released workers and followers skip a record in any other state, so none can be added. */
+export const STATES: readonly TaskState[] = ['Scheduled', 'Starting', 'Running', 'Finished', 'Failed'];
 
 export const taskDecoder = (prefix: string): Decode<Task> =>
   recordDecoder<Task>((fields, key) => {
-    const { name, state, attempt, attemptsMax, retryDelayMs = 0, worker = null, result = null } = fields;
+    const { state, attempt, attemptsMax, retryDelayMs = 0, worker = null, result = null } = fields;
+    // Producers up to version 0.10.0 store a number as it is.
+    const name = typeof fields['name'] === 'number' ? String(fields['name']) : fields['name'];
     const failures = fields['failures'] ?? [];
     // A copied record is invalid. A worker would claim it under the original's name, fail, and never reach later tasks.
     if (typeof name !== 'string' || recordKey(prefix, name) !== key)
       return '"name" must match the last part of the key';
-    if (!STATES.includes(state)) return `"state" must be one of ${STATES.join(', ')}`;
+    if (!STATES.includes(state as TaskState)) return `"state" must be one of ${STATES.join(', ')}`;
     if (![attempt, attemptsMax].every(Number.isInteger)) return '"attempt" and "attemptsMax" must be whole numbers';
     if (!isDelay(retryDelayMs)) return '"retryDelayMs" must be a whole number, 0 or more';
     if (worker !== null && typeof worker !== 'string') return '"worker" must be a string or null';
     return Array.isArray(failures)
-      ? ({ ...fields, worker, failures, result } as unknown as Task)
+      ? ({ ...fields, name, worker, failures, result } as unknown as Task)
       : '"failures" must be an array';
   });
 
+export const WORKER_GONE = 'the worker is gone';
+/** Earlier failures keep only their message, so that a record with many attempts stays small. */
+const DETAILED_FAILURES_MAX = 3;
+
+/** Of an unclaimed task: whether the worker of its last attempt has died. */
+const isAbandoned = ({ state }: Task): boolean => state === 'Starting' || state === 'Running';
+
+/** Of an unclaimed task: whether it has an attempt left, and may have killed its last worker. */
+export const isSuspect = (task: Task): boolean =>
+  task.attempt < task.attemptsMax && (isAbandoned(task) || task.failures.at(-1)?.error === WORKER_GONE);
+
+/** The task's failures, followed by that of its current attempt. */
+export function failuresWith(task: Task, failure: Failure): FailedAttempt[] {
+  const all = [...task.failures, { attempt: task.attempt, worker: task.worker ?? '?', ...failure }];
+  const firstDetailed = all.length - DETAILED_FAILURES_MAX;
+  return all.map((each, at) => (at < firstDetailed ? { ...each, causes: undefined, stack: undefined } : each));
+}
+
 /** The record after `worker` has claimed the task. An attempt whose worker is gone counts as failed. */
 export function claimedBy(task: Task, worker: string): Task {
-  const abandoned = task.state === 'Starting' || task.state === 'Running';
-  const died = { attempt: task.attempt, worker: task.worker ?? '?', error: 'the worker is gone' };
-  const failures = abandoned ? [...task.failures, died] : task.failures;
-  if (abandoned && task.attempt >= task.attemptsMax) return { ...task, state: 'Failed', failures };
+  const failures = isAbandoned(task) ? failuresWith(task, { error: WORKER_GONE }) : task.failures;
+  if (isAbandoned(task) && task.attempt >= task.attemptsMax) return { ...task, state: 'Failed', failures };
   return { ...task, state: 'Starting', attempt: task.attempt + 1, worker, failures };
 }
 
 /** The record after an attempt has ended: finished, failed for good, or scheduled again. */
-export function afterAttempt(task: Task, outcome: TaskOutcome): Task {
-  if (outcome.ok) return { ...task, state: 'Finished', result: outcome.result ?? null };
-  const failed = { attempt: task.attempt, worker: task.worker ?? '?', error: outcome.error };
-  const state = task.attempt >= task.attemptsMax ? 'Failed' : 'Scheduled';
-  return { ...task, state, failures: [...task.failures, failed] };
+export function afterAttempt(task: Task, outcome: Outcome, now_ms: number): Task {
+  if ('result' in outcome) return { ...task, state: 'Finished', result: outcome.result, endedAtMs: now_ms };
+  const failures = failuresWith(task, outcome.failure);
+  const isLast = outcome.isFinal === true || task.attempt >= task.attemptsMax;
+  if (isLast) return { ...task, state: 'Failed', failures, endedAtMs: now_ms };
+  const scheduled: Task = { ...task, state: 'Scheduled', failures };
+  return { ...scheduled, dueAtMs: now_ms + retryDelayOf(scheduled) };
 }
+
+export function afterCancel(task: Task, now_ms: number): Task {
+  const outcome = { failure: { error: 'the task was canceled' }, isFinal: true };
+  return { ...afterAttempt(task, outcome, now_ms), canceled: true };
+}
+
+/** The task keeps its failures and the attempts that it had left, and gets one more if it had none. */
+export function afterRetry(task: Task, now_ms: number): Task {
+  const attemptsMax = Math.max(task.attemptsMax, task.attempt + 1);
+  return { ...task, state: 'Scheduled', attemptsMax, canceled: undefined, dueAtMs: now_ms, endedAtMs: undefined };
+}
+
+/** The time for a record. */
+export const wallTimeOf = (client: object): number => Math.floor(clockOf(client).wall_ms());
 
 /** The options of a put whose key expires after this time, on a lease that nobody renews. */
 function expiringAfter(delay_ms: number): { readonly ttlMs: number } {

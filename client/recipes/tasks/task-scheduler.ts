@@ -1,14 +1,17 @@
 /** A task scheduler: each task is run by one of many workers, is retried after a failure, and can be followed. */
+import type { TaskState } from '../../../machines/client/task.machine.js';
 import { badRequest, isError, QuorateError } from '../../../common/api/errors.js';
 import { CALL_OPTIONS, SIGNAL_OPTION } from '../../arguments/option-names.js';
-import { type OptionNames, optionsOf } from '../../arguments/options.js';
-import { checkClient, isSession } from '../../arguments/kinds.js';
+import { checkOptions, type OptionNames, optionsOf } from '../../arguments/options.js';
+import { checkClient, checkSession, describe, isSession } from '../../arguments/kinds.js';
 import { keyExists, keyMissing, op } from '../../txn.js';
 import type { CallOptions, Client, Op } from '../../types.js';
-import { decodeEntry, isInvalid } from '../../values/codec.js';
+import { isInvalid } from '../../values/codec.js';
 import { mirror } from '../../values/mirror.js';
+import { checkPositive, withJob, WORKER_OPTIONS, type WorkerOptions } from './job.js';
 import { type LastingWorkerOptions, workUntilStopped } from './lasting-worker.js';
-import { RECORD_OPTIONS, type RecordOptions, validOnly } from '../records.js';
+import { cancelTask, readTask, readTasks, retryTask } from './operations.js';
+import { RECORD_OPTIONS, type RecordOptions, toJson, validOnly } from '../records.js';
 import type { Session } from '../session.js';
 import {
   claimKey,
@@ -16,13 +19,14 @@ import {
   isDelay,
   isOpen,
   newTask,
-  putRecord,
   recordKey,
+  STATES,
   type Task,
   taskDecoder,
+  wallTimeOf,
 } from './task-records.js';
-import { type WorkerOptions, workOn } from './task-worker.js';
-import { withinLimits } from '../../connection/wait.js';
+import { Worker } from './task-worker.js';
+import { WAIT_OPTIONS, type WaitOptions, withinLimits } from '../../connection/wait.js';
 
 /** Options of `schedule`. */
 export interface ScheduleOptions extends CallOptions {
@@ -37,6 +41,17 @@ export interface ScheduleOptions extends CallOptions {
   readonly delayMs?: number | undefined;
   /** The cluster deletes the record this long after the task has finished or failed. By default the record stays. */
   readonly removeAfterMs?: number | undefined;
+  /**
+   * An attempt fails after this time, and its signal aborts. If `run` has not returned a second later, the worker goes
+   * on without it. The default is the worker's limit.
+   */
+  readonly attemptTimeoutMs?: number | undefined;
+}
+
+/** Options of a scheduler's `list`. */
+export interface TaskListOptions extends WaitOptions {
+  /** Only the tasks in this state. */
+  readonly state?: TaskState | undefined;
 }
 
 /** Schedules tasks and runs them. A task may run again after its worker has died. */
@@ -45,6 +60,18 @@ export interface TaskScheduler<Work = unknown> {
   schedule(name: string, work: Work, options?: ScheduleOptions): Promise<void>;
   /** The task's current record; undefined if there is none. Rejects if the value is not a task. */
   task(name: string, options?: CallOptions): Promise<Task<Work> | undefined>;
+  /** The tasks, the oldest first. It reads every record, so do not call it for each task. */
+  list(options?: TaskListOptions): Promise<Task<Work>[]>;
+  /**
+   * Schedules a failed or canceled task again, with one more attempt if it has none left. Resolves with false if there
+   * is no such task.
+   */
+  retry(name: string, options?: CallOptions): Promise<boolean>;
+  /**
+   * Ends a task as `Failed` with `canceled: true`, and aborts the signal of its running attempt. Resolves with false if
+   * the task has ended already, or does not exist.
+   */
+  cancel(name: string, options?: CallOptions): Promise<boolean>;
   /**
    * Deletes the task's record, and resolves with whether there was one. An attempt that is under way goes on, but its
    * outcome is discarded.
@@ -69,8 +96,11 @@ const SCHEDULE_OPTIONS: OptionNames<ScheduleOptions> = {
   retryDelayMs: true,
   delayMs: true,
   removeAfterMs: true,
+  attemptTimeoutMs: true,
   ...CALL_OPTIONS,
 };
+
+const LIST_OPTIONS: OptionNames<TaskListOptions> = { state: true, ...WAIT_OPTIONS };
 
 const DEFAULT_ATTEMPTS = 3;
 
@@ -88,12 +118,10 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
   records = optionsOf('createTaskScheduler', records, RECORD_OPTIONS);
   return {
     schedule: createSchedule(client, prefix),
-    task: async (name, call) => {
-      const { kvs } = await withinLimits(client, () => client.kv.get(recordKey(prefix, name), call), call);
-      const record = kvs[0] && (await decodeEntry(taskDecoder(prefix), kvs[0]));
-      if (record === undefined || !isInvalid(record)) return record?.value;
-      throw badRequest(`client: ${record.key} is not a valid task: ${record.reason}`);
-    },
+    task: async (name, call) => (await readTask(client, prefix, name, call))?.value,
+    list: (options) => list(client, prefix, records, options),
+    retry: (name, call) => retryTask(client, prefix, name, call),
+    cancel: (name, call) => cancelTask(client, prefix, name, call),
     delete: async (name, call) => {
       const key = recordKey(prefix, name);
       // [safety] Without its claim, a worker cannot write the record again.
@@ -116,8 +144,9 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
           if (isDeleted) throw new QuorateError('Aborted', `quorate: the task "${name}" was deleted`);
           const task = validOnly(now, records)?.value;
           if (task === undefined) continue;
+          const hasEnded = !isOpen(task);
           yield task;
-          if (!isOpen(task)) return;
+          if (hasEnded) return;
         }
       }
     },
@@ -128,6 +157,26 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
   };
 }
 
+/** Resolves when `options.signal` has aborted or the session has ended. */
+async function workOn(session: Session, prefix: string, options: WorkerOptions, records: RecordOptions): Promise<void> {
+  checkSession('work', session);
+  checkOptions('work', options, WORKER_OPTIONS);
+  await withJob(session.client, prefix, options, records, (job) => new Worker(job, session).run());
+}
+
+async function list(client: Client, prefix: string, records: RecordOptions, options?: TaskListOptions) {
+  // If it were ignored, the caller would take all tasks for those in one state.
+  if (typeof options === 'string') throw badRequest("client: list was given a string; it takes { state: 'Failed' }");
+  const { state, ...call } = optionsOf('list', options, LIST_OPTIONS);
+  if (state !== undefined && !STATES.includes(state)) {
+    throw badRequest(`client: state is ${JSON.stringify(state)}; it must be one of ${STATES.join(', ')}`);
+  }
+  const keeps = (task: Task): boolean => state === undefined || task.state === state;
+  const found = await readTasks(client, prefix, { decode: taskDecoder(prefix), keeps }, call);
+  const entries = found.flatMap((record) => validOnly(record, records) ?? []);
+  return entries.sort((a, b) => a.createRevision - b.createRevision).map(({ value }) => value);
+}
+
 /**
  * A claim is a new key, so a backlog that has reached a limit on keys waits until somebody makes space. Tasks that
  * remove themselves are meant to need nobody. So their transaction has a put of a claim in a branch that never runs. A
@@ -135,20 +184,26 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
  */
 function createSchedule(client: Client, prefix: string): TaskScheduler['schedule'] {
   let mayWriteClaims = true;
-  return async (name, work, options) => {
+  return async (givenName, work, options) => {
+    const name = checkedName(prefix, givenName);
     const given = optionsOf('schedule', options, SCHEDULE_OPTIONS);
-    const { attemptsMax = DEFAULT_ATTEMPTS, retryDelayMs, delayMs, removeAfterMs, ...call } = given;
+    const { attemptsMax = DEFAULT_ATTEMPTS, retryDelayMs, delayMs, removeAfterMs, attemptTimeoutMs, ...call } = given;
     if (!Number.isInteger(attemptsMax) || attemptsMax < 1) {
       throw badRequest(`client: attemptsMax is ${attemptsMax}; it must be a whole number, 1 or more`);
     }
+    checkPositive('attemptTimeoutMs', attemptTimeoutMs);
+    const delay_ms = durationOf('delayMs', delayMs) ?? 0;
+    const now_ms = wallTimeOf(client);
     const settings = {
       attemptsMax,
       retryDelayMs: durationOf('retryDelayMs', retryDelayMs),
       removeAfterMs: durationOf('removeAfterMs', removeAfterMs),
+      attemptTimeoutMs: attemptTimeoutMs ?? undefined,
+      scheduledAtMs: now_ms,
+      dueAtMs: now_ms + delay_ms,
     };
-    const delay_ms = durationOf('delayMs', delayMs) ?? 0;
     const isNew = keyMissing(recordKey(prefix, name));
-    const record = putRecord(prefix, newTask(name, work, settings));
+    const record = op.put(recordKey(prefix, name), toJson(newTask(name, work, settings), 'the input of a task'));
     const puts = delay_ms === 0 ? [record] : [record, delayClaim(prefix, name, delay_ms)];
     const spareClaim = op.txn([isNew], [op.put(claimKey(prefix, ''), '')]);
     const commit = (...otherwise: readonly Op[]) =>
@@ -172,6 +227,19 @@ function createSchedule(client: Client, prefix: string): TaskScheduler['schedule
     });
     if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: a task named "${name}" already exists`);
   };
+}
+
+/** A worker runs only a record whose name matches its key. A number, or an id object with one text, is that text. */
+function checkedName(prefix: string, given: unknown): string {
+  const isNumber = Number.isFinite(given) || typeof given === 'bigint';
+  const isId = typeof given === 'object' && given !== null && 'toString' in given;
+  const name = isNumber || isId || typeof given === 'string' ? String(given) : undefined;
+  if (name === undefined || (isId && toJson(given) !== toJson(name))) {
+    throw badRequest(`client: the name of the task is ${describe(given)}; it must be a string`);
+  }
+  const key = recordKey(prefix, name);
+  if (!/\p{Surrogate}/u.test(key)) return name;
+  throw badRequest(`client: the task's key ${JSON.stringify(key)} has a lone surrogate; it must be valid Unicode`);
 }
 
 function durationOf(option: string, given: number | undefined): number | undefined {

@@ -26,17 +26,18 @@ test('it gives the open tasks without a claim, the oldest first, and its copy ha
     ][chance.below(0, 6)] ?? assert.fail();
   const changeSome = async (count: number): Promise<number> => {
     const names = new Set(Array.from({ length: count }, () => String(chance.below(0, 300))));
-    const always = op.put('t/other', '');
+    // A neighbour's key lies between the claims and the records.
+    const always = [op.put('t/other', ''), op.put('t/claim/always', '')];
     return (
       await client.kv
         .txn()
-        .then(always, ...[...names].map(changeOf))
+        .then(...always, ...[...names].map(changeOf))
         .commit()
     ).header.revision;
   };
   for (let round = 0; round < 4; round++) await changeSome(120);
 
-  const backlog = new Backlog('t', {});
+  const backlog = new Backlog('t', {}, { runs: () => false, cancel: () => assert.fail() });
   let keptKeys = 0;
   const steps = mirror(client, { ...backlog.source, checkSize: (keys) => (keptKeys = keys) });
   backlog.apply((await steps.next()).value ?? assert.fail());
@@ -48,7 +49,7 @@ test('it gives the open tasks without a claim, the oldest first, and its copy ha
     const keys = kept.sort((a, b) => a.createRevision - b.createRevision).map(({ key }) => toText(key) ?? '');
     const free = keys.filter((key) => key.startsWith('t/task/') && !keys.includes(key.replace('task', 'claim')));
     assert.deepEqual(
-      backlog.oldest(1_000).map(({ key }) => key),
+      [...backlog.oldestFirst()].map(({ key }) => key),
       free,
     );
     assert.equal(keptKeys, kept.length);

@@ -239,7 +239,7 @@ test('attempts that fail are named, and after the last the task has failed', asy
   await collect(scheduler.follow('x')).ended;
   const task = await scheduler.task('x');
   assert.deepEqual(
-    [task?.state, task?.failures],
+    [task?.state, task?.failures.map(({ attempt, worker, error }) => ({ attempt, worker, error }))],
     [
       'Failed',
       [

@@ -127,10 +127,14 @@ test('an attempt whose outcome cannot be stored fails, and the worker goes on', 
   const cases: readonly (readonly [() => unknown, RegExp])[] = [
     [() => ({ rows: 1n }), /result cannot be stored: .*BigInt/],
     [() => huge, /result cannot be stored: .*too large/],
-    [() => Promise.reject(new Error(huge)), /error cannot be stored/],
+    [() => Promise.reject(new Error(huge)), /^x{8191}…$/],
     [() => Promise.reject(Object.create(null) as Error), /has no text/],
   ];
-  void scheduler.work(await quorate.openSession(client), { name: 'w', run: ({ name }) => cases[Number(name)]?.[0]() });
+  void scheduler.work(await quorate.openSession(client), {
+    name: 'w',
+    run: ({ name }) => cases[Number(name)]?.[0](),
+    onError: () => undefined,
+  });
   for (const [at, [, reason]] of cases.entries()) {
     await scheduler.schedule(String(at), null, { attemptsMax: 1 });
     const failure = await cluster.until(async () => (await scheduler.task(String(at)))?.failures[0]);
