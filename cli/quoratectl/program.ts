@@ -35,6 +35,7 @@ import { defineCommand } from './command-context.js';
 import type { Run } from './command-context.js';
 import { snapshotCommand } from './commands/snapshot/snapshot.js';
 import { exportCommand, importCommand } from './commands/transfer/commands.js';
+import { tasksCommand } from './commands/tasks.js';
 import { txnCommand } from './commands/txn.js';
 import { usageOf } from './output/usage.js';
 import { usageCommand } from './commands/diagnostics/usage.js';
@@ -58,6 +59,7 @@ export function buildProgram(): Command {
     Keys: [getCommand(), putCommand(), delCommand(), lsCommand(), txnCommand(), watchCommand()],
     History: [logCommand(), diffCommand(), undoCommand(), compactionCommand()],
     'Leases and locks': [leaseCommand(), lockCommand(), locksCommand(), electCommand()],
+    Recipes: [tasksCommand()],
     Diagnostics: [doctorCommand(), topCommand(), usageCommand(), endpointCommand(), checkCommand(), profileCommand()],
     Cluster: [memberCommand(), moveLeaderCommand(), replicaCommand(), defragCommand()],
     'Backups and copies': [snapshotCommand(), archiveCommand(), exportCommand(), importCommand(), makeMirrorCommand()],

@@ -6,7 +6,7 @@ import { didYouMean, listed } from '../../../common/base/suggestions.js';
 const laterCommands = ['alarm', 'downgrade'];
 
 /** Commands that cannot be abbreviated, so that `lo` means `lock`, as in etcdctl. */
-const wholeNames = ['log', 'locks', 'profile', 'replica', 'top', 'usage'];
+const wholeNames = ['log', 'locks', 'profile', 'replica', 'tasks', 'top', 'usage'];
 
 /** What other tools call our commands. These names run nothing, but get a suggestion. */
 const otherNames = new Map([
