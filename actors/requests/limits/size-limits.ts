@@ -20,6 +20,7 @@ import { scopeText } from '../../../common/listings/usage.js';
 import { plural, sizeText } from '../../../common/text/amounts.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import type { NodePorts } from '../../shared/ports.js';
+import { isWideTransaction } from './wide-transactions.js';
 
 type SizeLimit = 'bytes' | 'keys';
 
@@ -78,7 +79,7 @@ export class SizeLimits {
     for (const [id, growth] of growths) {
       const limit = exceededLimit(view, growth, this.#inFlight.get(id) ?? noneInFlight());
       if (limit === null) continue;
-      this.#countRejection(growth.size, limit, ports.clock.now_ms());
+      if (!isWideTransaction(request)) this.#countRejection(growth.size, limit, ports.clock.now_ms());
       return { error: errorFor(growth.size, limit) };
     }
     this.#addInFlight(growths, 1);
