@@ -35,7 +35,7 @@ export class Backlog {
   #revision = 0;
 
   constructor(
-    private readonly prefix: string,
+    prefix: string,
     private readonly records: RecordOptions,
     private readonly running: Running,
   ) {
@@ -47,8 +47,9 @@ export class Backlog {
   /** What to mirror for `apply`. A claim's value is null. */
   get source(): MirrorOptions<Task | null> {
     return {
-      key: `${this.prefix}/`,
+      key: this.#claimKeys,
       prefix: true,
+      secondPrefix: this.#recordKeys,
       decode: (bytes, key) => (key.startsWith(this.#recordKeys) ? this.#decodeTask(bytes, key) : { value: null }),
       keeps: (task) => task === null || isOpen(task) || (isCanceled(task) && this.running.runs(task.name)),
     };
@@ -81,7 +82,6 @@ export class Backlog {
     const changed = new Set<string>();
     for (const { key, now } of changes) {
       const isRecord = key.startsWith(this.#recordKeys);
-      if (!isRecord && !key.startsWith(this.#claimKeys)) continue;
       const name = key.slice((isRecord ? this.#recordKeys : this.#claimKeys).length);
       if (!changed.has(name)) this.#withdraw(name);
       changed.add(name);

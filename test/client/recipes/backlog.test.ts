@@ -45,7 +45,7 @@ test('it gives the open tasks without a claim, the oldest first, and its copy ha
     await changeSome(chance.below(1, 30));
     backlog.apply((await steps.next()).value ?? assert.fail());
     const { kvs } = await client.kv.get('t/', { prefix: true });
-    const kept = kvs.filter(({ value }) => !toText(value)?.includes('Finished'));
+    const kept = kvs.filter(({ key, value }) => toText(key) !== 't/other' && !toText(value)?.includes('Finished'));
     const keys = kept.sort((a, b) => a.createRevision - b.createRevision).map(({ key }) => toText(key) ?? '');
     const free = keys.filter((key) => key.startsWith('t/task/') && !keys.includes(key.replace('task', 'claim')));
     assert.deepEqual(

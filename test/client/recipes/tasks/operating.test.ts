@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type Task, type TaskHold, UnrecoverableError } from '../../../../client/index.js';
+import { createTaskScheduler, type Task, type TaskHold, UnrecoverableError } from '../../../../client/index.js';
 import { outcomeOfThrown } from '../../../../client/recipes/tasks/failures.js';
 import { projectRoot } from '../../../support/directories.js';
 import { never, stage } from './stage.js';
@@ -182,4 +182,27 @@ test('the records of released versions run, and a value that is none is reported
   const results = (await tasks.list()).map(({ result }) => result);
   assert.deepEqual(results, [1, 2, 3, 4, 5, 6, 7]);
   assert.match(reports.join('\n'), /^undefined: .*"t\/task\/stray".*must be a JSON object$/);
+});
+
+test('a worker needs no permission beside its records and claims, however many there are', async (t) => {
+  const { cluster, client, work, namesIn, scheduleAll } = await stage(t);
+  const { auth } = client;
+  const names = Array.from({ length: 40 }, (_, n) => String(n));
+  await scheduleAll(names, { delayMs: 60_000 });
+  await scheduleAll(['now']);
+  await createTaskScheduler(client, 't/nested').schedule('a', null);
+  await auth.roleAdd('w');
+  for (const keys of ['t/task/', 't/claim/']) await auth.roleGrantPermission('w', keys, 'readwrite', { prefix: true });
+  for (const name of ['root', 'w']) {
+    await auth.userAdd(name, 'secret');
+    await auth.userGrantRole(name, name);
+  }
+  await auth.enable();
+  const ran: string[] = [];
+  work({ run: ({ name }) => ran.push(name) }, await cluster.client({ username: 'w', userPassword: 'secret' }));
+  await cluster.advance('1s');
+  assert.deepEqual(ran, ['now']);
+  await cluster.advance('1m');
+  await (await cluster.client({ username: 'root', userPassword: 'secret' })).auth.disable();
+  assert.deepEqual(await namesIn('Finished'), [...names, 'now']);
 });
