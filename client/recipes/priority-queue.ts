@@ -3,11 +3,12 @@ import { badRequest } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
 import { clockOf } from '../clock.js';
 import { pause, withinLimits } from '../connection/wait.js';
+import { toBytes } from '../convert/requests.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, KeyValue } from '../types.js';
 import { Backoff, type Choice, firstOf, takenIn, widthFor, WidthLimit } from './contention.js';
 import { dequeue, type Dequeuing, type ReadFirst } from './queue.js';
-import { asBytes, firstMatch, textOf } from './reads.js';
+import { firstMatch, textOf } from './reads.js';
 import { inTurn } from './turns.js';
 
 /** Lowest priority number first; among equals first in, first out. */
@@ -30,9 +31,10 @@ export function createPriorityQueue(client: Client, prefix: string): PriorityQue
         throw badRequest(`client: the priority is ${priority}; it must be a whole number from 0 to ${PRIORITY_MAX}`);
       }
       const keys = `${prefix}/${String(priority).padStart(5, '0')}`;
-      const put = () => putNext(client, keys, value, options);
+      const bytes = toBytes('the value', value);
+      const put = () => withinLimits(client, () => putNext(client, keys, bytes, options), options);
       const turn = { signal: options?.signal, limit_ms: options?.timeoutMs };
-      await withinLimits(client, () => inTurn(client, `enqueue ${keys}`, turn, put), options);
+      await inTurn(client, `enqueue ${keys}`, turn, put);
     },
     dequeue: (options = {}) => dequeue(client, prefix, readFirst, options),
   };
@@ -50,14 +52,14 @@ function sequenceNumberOf(prefix: string, { key }: KeyValue): number | undefined
  * higher number since the read. After a loss, the call tries several numbers at once (contention.ts). Each put also
  * writes the key `__<prefix>`, which tells etcd's recipes that their read is outdated.
  */
-async function putNext(client: Client, prefix: string, value: Bytes, options?: CallOptions): Promise<void> {
+async function putNext(client: Client, prefix: string, value: Uint8Array, options?: CallOptions): Promise<void> {
   const clock = clockOf(client);
   const highestFirst: GetOptions = { prefix: true, sortTarget: 'key', sortOrder: 'descend', keysOnly: true };
   const read = (range: GetOptions) => client.kv.get(`${prefix}/`, { ...range, ...options });
   const isNumbered = (kv: KeyValue): boolean => sequenceNumberOf(prefix, kv) !== undefined;
   // The numbers below this were found to be taken.
   let lowest = 0;
-  const limit = new WidthLimit(widthFor(asBytes(value).length));
+  const limit = new WidthLimit(widthFor(value.length));
   const backoff = new Backoff(client);
   for (let losses = 0; ; losses++) {
     const began_ms = clock.now_ms();

@@ -100,7 +100,7 @@ class Transaction<T> {
 
   async commit(): Promise<Transacted<T>> {
     const { client, options, signal } = this;
-    await this.#read(options.prefetch ?? []);
+    await this.#read((options.prefetch ?? []).map(ownCopy));
     let committed = await this.#run();
     if (committed === undefined && this.#contested !== undefined) {
       const turn = { signal, limit_ms: TURN_MS_MAX, latest_ms: this.#pausesEnd_ms };

@@ -23,6 +23,8 @@ const WAIT_MS = 900;
 const SHARE_OF_TIMEOUT = 0.75;
 /** The interval at which waiting requests are tried again. */
 const CHECK_MS = 25;
+/** Waiters of one lane whose waits end within this time of each other belong to one burst. */
+const BURST_GAP_MS = 250;
 /** The size of the requests that may wait for one meter. */
 const WAITING_BYTES_MAX = 4 * 1024 * 1024;
 /** About the memory that an empty request or operation takes. */
@@ -50,6 +52,11 @@ interface Waiter {
 function laneOf({ batch, principal }: PendingRequest): string | null {
   if (!batch?.orderedBy) return null;
   return toName(batch.orderedBy) + (principal.type === 'user' ? principal.name : '');
+}
+
+/** A recipe repeats a rejected transaction, so the rest of its burst must not pass it. */
+function sharesRejection({ pending, lane, end_ms }: Waiter, rejected_ms = -Infinity): boolean {
+  return lane !== null && pending.request.op === 'kv.txn' && end_ms - rejected_ms <= BURST_GAP_MS;
 }
 
 export class RateGate {
@@ -104,11 +111,14 @@ export class RateGate {
   check({ admitsAll }: { readonly admitsAll: boolean }): void {
     const now_ms = this.ports.clock.now_ms();
     const waiters = this.#waiters;
+    /** For each lane, the end of the wait of its last rejected request. */
+    const rejected_ms = new Map<string | null, number>();
     this.clear();
     for (const waiter of waiters) {
       const { pending, costs, exits, lane } = waiter;
       const blocker = admitsAll ? undefined : this.#blockingMeter(costs, lane, now_ms);
-      if (blocker !== undefined && now_ms < waiter.end_ms) {
+      const isOver = now_ms >= waiter.end_ms || sharesRejection(waiter, rejected_ms.get(lane));
+      if (blocker !== undefined && !isOver) {
         this.#addWaiter(waiter, blocker);
         continue;
       }
@@ -116,6 +126,7 @@ export class RateGate {
       pending.trace?.enter('queue', now_ms);
       pending.stage = undefined;
       if (blocker !== undefined) {
+        rejected_ms.set(lane, waiter.end_ms);
         exits.reject(pending, blocker);
         continue;
       }

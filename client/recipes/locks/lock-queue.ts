@@ -14,10 +14,11 @@ import type { Claim, QueuePosition } from '../../../machines/client/contender.ma
 import { compareBytes } from '../../../common/base/bytes.js';
 import { clockOf } from '../../clock.js';
 import { type RequestOptions, UNTIL_OUTCOME } from '../../connection/call.js';
+import { inOrder } from '../../connection/send/ordered-writes.js';
 import { compare, op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
 import type { EventCause } from '../../watch-types.js';
-import { asBytes, firstMatch, kvsOf, getWithRetry } from '../reads.js';
+import { asBytes, firstMatch, kvsOf, getWithRetry, textOf } from '../reads.js';
 import type { Session } from '../session.js';
 import { awaitDeletion } from '../wait-for-event.js';
 import { retryUntilDone, withinLimits } from '../../connection/wait.js';
@@ -93,12 +94,17 @@ function putOrFind<Key extends Bytes>(
   return retryUntilDone(clockOf(client), signal, async () => {
     const getOldest = op.get(queue, { ...firstCreated, keysOnly: true });
     const put = op.put(key, value ?? defaultValue, { lease });
-    const { succeeded, responses, header } = await client.kv
-      .txn()
-      .if(compare.createRevision(key).equals(0))
-      .then(put, getOldest)
-      .else(op.get(key), getOldest)
-      .commit(untilOutcome);
+    const send = (call: CallOptions) =>
+      client.kv
+        .txn()
+        .if(compare.createRevision(key).equals(0))
+        .then(put, getOldest)
+        .else(op.get(key), getOldest)
+        .commit(call);
+    // Only a signal could end a wait behind other claims. The server has none, and its callers have no common order.
+    const { succeeded, responses, header } = await (options.signal === undefined
+      ? send(untilOutcome)
+      : inOrder(client, { name: textOf(asBytes(queue)), call: untilOutcome }, send));
     const found = succeeded ? undefined : kvsOf(responses[0])[0];
     const revision = found?.createRevision ?? header.revision;
     const [oldest] = kvsOf(responses[1]);

@@ -2,22 +2,23 @@
  * A lock for several holders. Each contender puts a key below `PREFIX/permits/N/`, and the N oldest keys hold the
  * permits. N is part of the key, so that the transaction that puts a key can check that all others have the same N.
  */
-import type { Claim, QueuePosition } from '../../../machines/client/contender.machine.js';
+import type { Claim } from '../../../machines/client/contender.machine.js';
 import { badRequest, errorOf, QuorateError } from '../../../common/api/errors.js';
 import { compareBytes, concatBytes, NUL, prefixEnd } from '../../../common/base/bytes.js';
 import { checkSession, describe } from '../../arguments/kinds.js';
 import { optionsOf } from '../../arguments/options.js';
 import { clockOf, nextTimestamp } from '../../clock.js';
-import { type RequestOptions, UNTIL_OUTCOME } from '../../connection/call.js';
+import { UNTIL_OUTCOME } from '../../connection/call.js';
+import { inOrder } from '../../connection/send/ordered-writes.js';
 import { retryUntilDone } from '../../connection/wait.js';
 import { keyMissing, op } from '../../txn.js';
-import type { Client, GetOptions } from '../../types.js';
+import type { CallOptions, Client, GetOptions } from '../../types.js';
 import { asBytes, kvsOf, textOf } from '../reads.js';
 import type { Session } from '../session.js';
 import { firstEvent } from '../wait-for-event.js';
 import { createContender } from './contender.js';
 import { ownerRecord } from './lock-owner.js';
-import { firstCreated, isStill, stillHolds } from './lock-queue.js';
+import { isStill, stillHolds } from './lock-queue.js';
 import { createLock, type Lock, RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
 
 interface Semaphore {
@@ -27,6 +28,18 @@ interface Semaphore {
   /** The prefix of the contenders' keys. */
   readonly queue: string;
 }
+
+interface Queued extends Claim {
+  /**
+   * [safety] The end of the range that held all keys when this key was put, and so holds all older keys. Keys begin
+   * with their creation time, so few later keys lie in it, and a read at the head of a long queue is short.
+   */
+  readonly rangeEnd: Uint8Array;
+}
+
+const LAST_KEYS: GetOptions = { sortTarget: 'key', sortOrder: 'descend', keysOnly: true };
+
+const after = (key: Uint8Array): Uint8Array => concatBytes([key, NUL]);
 
 /**
  * A lock under `prefix` that admits up to `permits` holders, in the order of asking. Each `acquire()` takes one permit.
@@ -41,7 +54,7 @@ export function createSemaphore(session: Session, prefix: string, permits: numbe
   const { inspect } = optionsOf('createSemaphore', options, RECIPE_OPTIONS);
   const semaphore = { session, prefix, permits, queue: `${prefix}/permits/${permits}/` };
   return createLock(session, () => {
-    let queued: Claim | undefined;
+    let queued: Queued | undefined;
     return createContender({
       session,
       id: `semaphore ${prefix}`,
@@ -54,7 +67,7 @@ export function createSemaphore(session: Session, prefix: string, permits: numbe
       },
       value: () => null,
       queuePrefix: () => semaphore.queue,
-      awaitTurn: (position, signal) => awaitPermit(semaphore, position, signal),
+      awaitTurn: (_, signal) => awaitPermit(semaphore, queued as Queued, signal),
       timeoutText: `no permit of the semaphore ${prefix} was acquired`,
       expiredError: () => errorOf('SessionExpired'),
     });
@@ -62,28 +75,32 @@ export function createSemaphore(session: Session, prefix: string, permits: numbe
 }
 
 /** Puts a new key, and counts the queue in the same transaction. */
-async function join({ session, prefix, permits, queue }: Semaphore, signal: AbortSignal): Promise<Claim> {
+async function join({ session, prefix, permits, queue }: Semaphore, signal: AbortSignal): Promise<Queued> {
   const { client, lease } = session;
   const all = `${prefix}/permits/`;
-  const key = `${queue}${nextTimestamp(client)}-${lease.toString(16)}`;
+  let key = '';
   const allAgree = [
     keyMissing(all).withRange(queue),
     keyMissing(prefixEnd(asBytes(queue))).withRange(prefixEnd(asBytes(all))),
   ];
-  const putOnce = op.txn([keyMissing(key)], [op.put(key, ownerRecord(false), { lease })]);
-  const untilOutcome: RequestOptions = { signal, [UNTIL_OUTCOME]: true };
-  const { succeeded, responses } = await retryUntilDone(clockOf(client), signal, () =>
-    client.kv
+  const send = (call: CallOptions) => {
+    key ||= `${queue}${nextTimestamp(client)}-${lease.toString(16)}`;
+    const putOnce = op.txn([keyMissing(key)], [op.put(key, ownerRecord(false), { lease })]);
+    return client.kv
       .txn()
       .if(...allAgree)
-      .then(putOnce, op.get(key, { keysOnly: true }), op.get(queue, { prefix: true, countOnly: true }))
+      .then(putOnce, op.get(key, { keysOnly: true }), op.get(queue, { ...LAST_KEYS, prefix: true, limit: 1 }))
       .else(op.get(all, { prefix: true, keysOnly: true, limit: 1 }))
-      .commit(untilOutcome),
-  );
+      .commit(call);
+  };
+  // A key that is named long before it is put would be far from its place among other clients' keys.
+  const order = { name: queue, call: { signal, [UNTIL_OUTCOME]: true }, isPaced: true };
+  const { succeeded, responses } = await retryUntilDone(clockOf(client), signal, () => inOrder(client, order, send));
   const [found] = kvsOf(responses[succeeded ? 1 : 0]);
   const counted = responses[2];
   if (found !== undefined && counted?.type === 'get') {
-    return { key, revision: found.createRevision, first: counted.count <= permits };
+    const rangeEnd = after((counted.kvs[0] ?? found).key);
+    return { key, revision: found.createRevision, first: counted.count <= permits, rangeEnd };
   }
   const [other] = textOf(found?.key ?? NUL)
     .slice(all.length)
@@ -95,23 +112,41 @@ async function join({ session, prefix, permits, queue }: Semaphore, signal: Abor
   );
 }
 
-/** Reads the nearest older keys, up to twice as many as there are permits. Undefined if the contender's key is gone. */
-async function readAhead({ session: { client }, permits, queue }: Semaphore, own: QueuePosition, signal: AbortSignal) {
-  const limit = Math.min(2 * permits, Number.MAX_SAFE_INTEGER);
-  const older: GetOptions = { ...firstCreated, sortOrder: 'descend', maxCreateRevision: own.revision - 1, limit };
-  const read = op.get(queue, { ...older, keysOnly: true });
+const newestBefore = ({ revision }: Queued): GetOptions => ({
+  sortTarget: 'create',
+  sortOrder: 'descend',
+  maxCreateRevision: revision - 1,
+  keysOnly: true,
+});
+
+/** Reads the nearest older keys, about twice as many as there are permits. Undefined if the contender's key is gone. */
+async function readAhead(
+  { session: { client }, permits, queue }: Semaphore,
+  own: Queued,
+  signal: AbortSignal,
+  choice: GetOptions = newestBefore(own),
+) {
+  const limit = Math.min(2 * permits + 1, Number.MAX_SAFE_INTEGER);
+  const read = op.get(queue, { ...choice, rangeEnd: own.rangeEnd, limit });
   const { succeeded, responses, header } = await retryUntilDone(clockOf(client), signal, () =>
     client.kv.txn().if(isStill(own)).then(read).commit({ signal }),
   );
-  return succeeded ? { keys: kvsOf(responses[0]).map(({ key }) => key), revision: header.revision } : undefined;
+  if (!succeeded) return undefined;
+  const older = kvsOf(responses[0]).filter(({ createRevision }) => createRevision < own.revision);
+  return { keys: older.map(({ key }) => key), revision: header.revision };
 }
 
 /**
  * A waiter watches only the keys that it has read, and reads again when fewer of them are left than there are permits.
  * So the cost of a release does not grow with the queue. [safety] As for a mutex, only a read grants the permit.
  */
-async function awaitPermit(semaphore: Semaphore, own: QueuePosition, signal: AbortSignal): Promise<boolean> {
+async function awaitPermit(semaphore: Semaphore, own: Queued, signal: AbortSignal): Promise<boolean> {
   const { session, permits } = semaphore;
+  // Sorting by age reads all keys ahead, so a waiter first waits for the last keys by name. They may miss older keys.
+  const last = await readAhead(semaphore, own, signal, LAST_KEYS);
+  if (last !== undefined && last.keys.length >= permits) {
+    await awaitFewer(session.client, last.keys, permits, last.revision + 1, signal);
+  }
   for (;;) {
     const sent_ms = clockOf(session.client).now_ms();
     const ahead = await readAhead(semaphore, own, signal);
@@ -132,7 +167,7 @@ async function awaitFewer(
   const left = new Set(keys.map(textOf));
   // Keys begin with their creation time, so few other keys lie in this range.
   const sorted = keys.toSorted(compareBytes);
-  const rangeEnd = concatBytes([sorted.at(-1) ?? NUL, NUL]);
+  const rangeEnd = after(sorted.at(-1) ?? NUL);
   await firstEvent(client, sorted[0] ?? NUL, { rangeEnd, startRevision, filters: ['noput'], signal }, ({ kv }) => {
     left.delete(textOf(kv.key));
     return left.size < count;
