@@ -102,8 +102,9 @@ export class PartitionWorker {
 
   async #follow(): Promise<void> {
     const { client, signal } = this.#timed.session;
+    const source = { key: this.#keys.workers, prefix: true, secondPrefix: this.#keys.claims };
     let obstacle: string | undefined;
-    for await (const step of mirror(client, { key: this.#keys.all, prefix: true, decode: decodeBytes, signal })) {
+    for await (const step of mirror(client, { ...source, decode: decodeBytes, signal })) {
       this.#roster.apply(step);
       this.#rollCall.update();
       this.#updateSoon();

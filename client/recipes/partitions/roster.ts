@@ -19,7 +19,6 @@ export const PARTITIONS_MAX = 16_384;
 export type PartitionList = number | readonly string[];
 
 export const keysOf = (name: string) => ({
-  all: `${name}/partition`,
   workers: `${name}/partition-worker-`,
   claims: `${name}/partition/`,
 });

@@ -241,6 +241,20 @@ test('a permission for the name suffices, also in a namespace, and without one t
   assert.deepEqual([fleet.sharesOf(a, b), outside.call?.error?.code], [[2, 2], 'PermissionDenied']);
 });
 
+test('a worker reads no keys but its own, and needs no permission for others', async (t) => {
+  const { cluster, fleet, admin } = await start(t);
+  await admin.auth.roleAdd('app');
+  for (const prefix of ['jobs/partition/', 'jobs/partition-worker-']) {
+    await admin.auth.roleGrantPermission('app', prefix, 'readwrite', { prefix: true });
+  }
+  await admin.auth.userAdd('app', 'secret');
+  await admin.auth.userGrantRole('app', 'app');
+  await enableAuthWithRoot(admin.auth, 'secret');
+  const client = await cluster.client({ username: 'app', userPassword: 'secret' });
+  const [a, b] = [await fleet.join(4, { client }), await fleet.join(4, { client })];
+  assert.deepEqual([fleet.sharesOf(a, b), a.errors, b.errors], [[2, 2], [], []]);
+});
+
 test('a worker whose list would be too large without its hung partition runs the others', async (t) => {
   const cluster = await startMemoryCluster({ members: 1, seed: 1, settings: { request_bytes_max: 1_024 } });
   t.after(() => cluster.close());
