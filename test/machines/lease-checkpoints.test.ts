@@ -124,10 +124,6 @@ describe('a handover', () => {
     assert.deepEqual(handoverCheckpoints(granted(2_000), 0, nobody), [{ id: 0n, remaining_ms: 2_000 }]);
   });
 
-  test('[safety] does not restore the TTL of an overdue lease', () => {
-    assert.deepEqual(handoverCheckpoints(granted(2_000), 2_000, nobody), [{ id: 0n, remaining_ms: 1 }]);
-  });
-
   test('skips a renewed lease until twice its longest pause has passed, or ten minutes', () => {
     for (const [pause_ms, patience_ms] of [
       [1_000, 2_000],
@@ -152,12 +148,12 @@ describe('a handover', () => {
 
   test('checkpoints a limited number of leases, first those that end soonest', () => {
     const most = limits.leases_noted_at_handover_max;
-    const timers = startTimers([...leases(most + 5, MONTH), lease(-1, HOUR), lease(-2, MINUTE), lease(-3, 1)], 0);
+    const timers = startTimers([...leases(most + 5, MONTH), lease(-1, HOUR), lease(-2, MINUTE), lease(-3, 1)], MONTH);
     let asked = 0;
-    const ids = idsOf(handoverCheckpoints(timers, 1_000, () => (asked++, false)));
+    const ids = idsOf(handoverCheckpoints(timers, MONTH + 1_000, () => (asked++, false)));
     assert.deepEqual(ids.slice(0, 4), [-3, -2, -1, 0]);
     assert.equal(ids.length, most);
     assert.equal(asked, most + 3, 'the others cost next to nothing');
-    assert.equal(renewLease(timers, BigInt(most - 1), 1_000), 'renewed');
+    assert.equal(renewLease(timers, BigInt(most - 1), MONTH + 1_000), 'renewed');
   });
 });

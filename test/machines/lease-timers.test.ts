@@ -5,6 +5,7 @@ import type { Lease } from '../../common/api/leases.js';
 import { limits } from '../../common/limits.js';
 import {
   addLease,
+  checkpointOf,
   confirmCleared,
   dropLease,
   type Due,
@@ -140,6 +141,11 @@ describe('checkpoints', () => {
     assert.deepEqual(notesOf(pass(timers, 6_510, 9_000)), [1_000]);
   });
 
+  test('the checkpoint of an overdue lease does not restore its TTL', () => {
+    const [timer] = startTimers([lease(1, 8_000)], 0).rows.values();
+    assert.deepEqual(timer && checkpointOf(timer, 8_000), { id: 1n, remaining_ms: 1 });
+  });
+
   test('a resumed lease is checkpointed again when its remaining time reaches the next eighth of its TTL', () => {
     const timers = startTimers([lease(1, 8_000, 2_500)], 0);
     assert.deepEqual(notesOf(pass(timers, 0, 3_000)), [2_000, 1_000]);
@@ -157,6 +163,15 @@ describe('renewals', () => {
       assert.equal(remainingOf(timers, 1n, 5_000), 1_000);
       assert.equal(renewLease(timers, 1n, 5_100), 'renewed');
     }
+  });
+
+  test('a timer remembers the longest pause before a renewal', () => {
+    const timers = startTimers([lease(1, 10_000)], 0);
+    const pauses = [1_000, 4_000, 4_500].map((at_ms) => {
+      renewLease(timers, 1n, at_ms);
+      return timers.rows.get(1n)?.pause_ms;
+    });
+    assert.deepEqual(pauses, [1_000, 3_000, 3_000]);
   });
 
   test('renewing 100,000 leases moves no timer on the wheel', () => {
