@@ -5,7 +5,8 @@ import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client } from '../types.js';
 import { kvsOf } from './reads.js';
 import type { Session } from './session.js';
-import { retryUntilDone, withinLimits } from '../connection/wait.js';
+import { inOrder } from '../connection/send/ordered-writes.js';
+import { retryUntilDone } from '../connection/wait.js';
 
 export interface UniqueKey {
   readonly key: string;
@@ -24,8 +25,9 @@ export async function putUnique(
   for (;;) {
     const key = `${prefix}/${nextTimestamp(client)}`;
     const put = op.put(key, bytes);
-    const create = () => client.kv.txn().if(compare.createRevision(key).equals(0)).then(put).commit(options);
-    const { succeeded, header } = await withinLimits(client, create, options);
+    const create = (call: CallOptions) =>
+      client.kv.txn().if(compare.createRevision(key).equals(0)).then(put).commit(call);
+    const { succeeded, header } = await inOrder(client, { name: prefix, call: options }, create);
     if (succeeded) return { key, revision: header.revision };
   }
 }
@@ -41,15 +43,19 @@ export async function putUniqueOnLease(
   signal: AbortSignal,
 ): Promise<UniqueKey> {
   const { client, lease } = session;
+  // A lock's readers and writers have different prefixes below its name, and one order.
+  const line = prefix.slice(0, prefix.lastIndexOf('/'));
   for (;;) {
     const key = `${prefix}/${nextTimestamp(client)}`;
-    const { succeeded, header, responses } = await retryUntilDone(clockOf(client), signal, () =>
+    const create = (call: CallOptions) =>
       client.kv
         .txn()
         .if(compare.createRevision(key).equals(0))
         .then(op.put(key, value, { lease }))
         .else(op.get(key))
-        .commit({ signal }),
+        .commit(call);
+    const { succeeded, header, responses } = await retryUntilDone(clockOf(client), signal, () =>
+      inOrder(client, { name: line, call: { signal } }, create),
     );
     if (succeeded) return { key, revision: header.revision };
     const [found] = kvsOf(responses[0]);
