@@ -13,7 +13,7 @@ import { copyOf } from '../convert/responses.js';
 import { withJson } from '../convert/to-json.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, Client, Comparison, GetResponse, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
-import { Backoff } from './contention.js';
+import { Backoff, LOSSES_MANY } from './contention.js';
 import { asBytes, kvsOf } from './reads.js';
 import { inTurn } from './turns.js';
 import { pause, unlessAborted, WAIT_OPTIONS, type WaitOptions, withinLimits, withTimeout } from '../connection/wait.js';
@@ -87,6 +87,8 @@ class Transaction<T> {
   #contested: string | undefined;
   readonly #pausesEnd_ms: number;
   #backoff: Backoff;
+  /** The runs in which the function has thrown `Compacted`, although no read of `stm` had failed. */
+  #ownCompactedErrors = 0;
 
   constructor(
     private readonly client: Client,
@@ -149,6 +151,9 @@ class Transaction<T> {
     } catch (error) {
       // If the revision being read was compacted meanwhile, start again.
       if (!isAnyError(error) || error.message !== errors.Compacted.message) throw error;
+      // The function may have read an old revision itself, and would then fail so for ever.
+      if (!attempt.hasFailedRead()) this.#ownCompactedErrors++;
+      if (this.#ownCompactedErrors > LOSSES_MANY) throw error;
       this.#known = new Map();
     }
     return undefined;
@@ -204,12 +209,6 @@ function readsOf(keys: readonly Bytes[], responses: TxnResponse['responses']): R
 /** The function may change or reuse the buffers that it has given or got. */
 const ownCopy = <T>(given: T): T | Uint8Array => (isBytes(given) ? copyOf(given) : given);
 
-/** A function that fails at one read never awaits its other reads, which then fail too. */
-function markHandled<T>(read: Promise<T>): Promise<T> {
-  read.catch(() => undefined);
-  return read;
-}
-
 const LATE_WRITE =
   'a put or delete came after the function of transact had returned, and may not be committed; ' +
   'let the function await all its work, for example with Promise.all instead of forEach';
@@ -242,14 +241,20 @@ function newAttempt(client: Client, isolation: Isolation, known: Reads, signal: 
     const written = writes.get(keyName(key));
     return ownCopy(written === undefined ? (await read(key)).kv?.value : written.value);
   };
+  let hasFailedRead = false;
+  // A function that fails at one read never awaits its other reads, which must not become unhandled rejections.
+  const noteFailure = <T>(reading: Promise<T>): Promise<T> => {
+    reading.catch(() => (hasFailedRead = true));
+    return reading;
+  };
   let hasReturned = false;
   const write = (key: Bytes, value: Uint8Array | undefined, operation: Op): void => {
     if (hasReturned) warnOnce('a late write of transact', LATE_WRITE);
     writes.set(keyName(key), { key, value, operation });
   };
   const stm: Stm = {
-    get: (key) => markHandled(get(ownCopy(key))),
-    revision: (key) => markHandled(read(ownCopy(key)).then(({ kv }) => kv?.modRevision ?? 0)),
+    get: (key) => noteFailure(get(ownCopy(key))),
+    revision: (key) => noteFailure(read(ownCopy(key)).then(({ kv }) => kv?.modRevision ?? 0)),
     put: (givenKey, givenValue, options) => {
       const key = ownCopy(givenKey);
       const value = ownCopy(givenValue);
@@ -262,6 +267,7 @@ function newAttempt(client: Client, isolation: Isolation, known: Reads, signal: 
   };
   return {
     stm,
+    hasFailedRead: (): boolean => hasFailedRead,
     commit: (): Promise<TxnResponse> => {
       hasReturned = true;
       return client.kv

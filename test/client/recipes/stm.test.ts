@@ -218,3 +218,20 @@ test('a write that comes after the function has returned is reported', async (t)
   result.stm.put('a', '1');
   assert.match(String(warning.mock.calls[0]?.arguments[0]), /after the function of transact had returned/);
 });
+
+test("the function's own read of a compacted revision ends the call, but a read of stm never does", async () => {
+  const { client } = modelCluster();
+  const compact = async () => client.kv.compact((await client.kv.put('c', '1')).header.revision);
+  await compact();
+  await assert.rejects(
+    transact(client, () => client.kv.get('a', { revision: 1 })),
+    /has been compacted/,
+  );
+  let runs = 0;
+  await transact(client, async (stm) => {
+    await stm.get('a');
+    if (runs++ < 30) await compact();
+    await stm.get('b');
+  });
+  assert.equal(runs, 31);
+});
