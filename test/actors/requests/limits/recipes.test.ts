@@ -6,12 +6,15 @@ import {
   createMutex,
   createPriorityQueue,
   createQueue,
+  createSemaphore,
+  type HeldLock,
   observeLeader,
   openSession,
   openView,
   transact,
 } from '../../../../client/index.js';
 import { toText } from '../../../../common/base/bytes.js';
+import { follow } from '../../../client/client-of.js';
 import { start } from './limited-cluster.js';
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, n) => n);
@@ -97,4 +100,25 @@ test('the workers of a long queue take its items in order, and seldom read all o
   };
   assert.deepEqual(await run(takeSome()), numbers(200));
   assert.equal(gets.mock.calls.filter((call) => call.arguments[1]?.prefix).length, 6);
+});
+
+test("the bytes that a member reads to pass on a permit do not grow with the semaphore's queue", async (t) => {
+  const bytesOfTwentyPermits = async (waiters: number): Promise<number> => {
+    const { client, cluster, open, run } = await start(t, { '/a/': { 'read-bytes-per-second': 1e12 } });
+    const sessions = [await run(openSession(client)), await run(openSession(await open()))];
+    const holds: HeldLock[] = [];
+    for (const session of sessions) {
+      const pool = createSemaphore(session, '/a/pool', 3);
+      for (let n = 0; n < waiters / 2; n++) follow(pool.acquire().then((held) => holds.push(held)));
+    }
+    await cluster.advance(6_000);
+    for (const n of numbers(20)) {
+      await run(holds[n]?.release() ?? Promise.resolve());
+      assert.ok(await cluster.until(() => holds.length === n + 4, 1_000));
+    }
+    const { rows } = await run(client.maintenance.usage('n1'));
+    return rows[0]?.uses.find(({ name }) => name === 'read-bytes-per-second')?.used ?? NaN;
+  };
+  const [short, long] = [await bytesOfTwentyPermits(50), await bytesOfTwentyPermits(200)];
+  assert.ok(long < 1.5 * short, `${short} bytes in a short queue, and ${long} in a long one`);
 });
