@@ -2,12 +2,18 @@
 
 export interface LockKey {
   readonly name: string;
-  readonly mode: 'lock' | 'read' | 'write';
+  readonly mode: 'lock' | 'read' | 'write' | 'permit';
   /** False if the key is named after a lease other than its own: a waiter in the lock service, or no lock at all. */
   readonly is_certain: boolean;
 }
 
-/** Reads `NAME/LEASE_IN_HEX`, `NAME/read/NANOSECONDS` and `NAME/write/NANOSECONDS`. */
+/** The keys of a semaphore with N permits are below `NAME/permits/N`, which is their `LockKey.name`. */
+export function readSemaphoreName(name: string): { readonly name: string; readonly permits: number } | undefined {
+  const found = /\/permits\/([1-9]\d{0,14})$/.exec(name);
+  return found === null ? undefined : { name: name.slice(0, found.index), permits: Number(found[1]) };
+}
+
+/** Reads `NAME/LEASE_IN_HEX`, `NAME/read/NANOSECONDS`, `NAME/write/NANOSECONDS` and a semaphore's keys. */
 export function readLockKey(key: string, lease: bigint): LockKey | undefined {
   const slash = key.lastIndexOf('/');
   if (slash < 0 || lease === 0n) return undefined;
@@ -17,6 +23,8 @@ export function readLockKey(key: string, lease: bigint): LockKey | undefined {
     const is_certain = last === lease.toString(16) || last === BigInt.asUintN(64, lease).toString(16);
     return { name, mode: 'lock', is_certain };
   }
+  const isPermit = last.endsWith(`-${lease.toString(16)}`) && readSemaphoreName(name) !== undefined;
+  if (isPermit) return { name, mode: 'permit', is_certain: true };
   if (!/^\d{18,19}$/.test(last)) return undefined;
   const mode = (['read', 'write'] as const).find((each) => name.endsWith(`/${each}`));
   return mode && { name: name.slice(0, -mode.length - 1), mode, is_certain: true };

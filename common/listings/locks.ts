@@ -4,12 +4,12 @@ import { counted } from '../text/amounts.js';
 import { durationText } from '../text/durations.js';
 import { printable, shownBytes } from '../text/escaping.js';
 
-export function holderOf({ kind, key, value, host, pid, holders }: ListedLock): string {
+export function holderOf({ kind, key, value, host, pid, holders, permits }: ListedLock): string {
   if (kind === 'blocked') return `the key ${shownBytes(key)}`;
   if (kind === 'election') return shownBytes(value);
   const process = pid === 0 ? '' : ` (pid ${pid})`;
   const first = host === '' ? 'an unnamed client' : `${printable(host)}${process}`;
-  return holders > 1 ? `${first} and ${counted(holders - 1, 'other reader')}` : first;
+  return holders > 1 ? `${first} and ${counted(holders - 1, permits > 0 ? 'other holder' : 'other reader')}` : first;
 }
 
 export const heldFor = ({ held_ms, is_lower_bound }: ListedLock): string =>
@@ -37,7 +37,7 @@ export const lockTable = ({ locks, more }: LockList) => ({
   columns: ['NAME', 'KIND', 'HOLDER', 'HELD FOR', 'LEASE LEFT', 'WAITING', 'TO FREE IT'],
   rows: locks.map((lock) => [
     shownBytes(lock.name),
-    lock.kind,
+    lock.permits > 0 ? `semaphore of ${lock.permits}` : lock.kind,
     holderOf(lock),
     heldFor(lock),
     lock.ttl_ms < 0 ? 'no lease' : durationText(lock.ttl_ms),

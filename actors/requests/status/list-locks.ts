@@ -6,7 +6,13 @@
  * from `SeenQueue`, in which this member notes when it applied each key.
  */
 import { defaultRange } from '../../../common/api/default-requests.js';
-import { type LockKey, type LockOwner, readLockKey, type SeenQueue } from '../../../common/api/lock-keys.js';
+import {
+  type LockKey,
+  type LockOwner,
+  readLockKey,
+  readSemaphoreName,
+  type SeenQueue,
+} from '../../../common/api/lock-keys.js';
 import type { Principal } from '../../../common/api/principal.js';
 import { fromName, toName } from '../../../common/api/ranges.js';
 import type { KeyValue } from '../../../common/api/store-types.js';
@@ -50,6 +56,8 @@ export function listLocks(node: Node, prefix: Uint8Array, principal: Principal):
 export async function awaitedLocks(node: Node): Promise<readonly ListedLock[]> {
   const before_ms = node.ports.clock.now_ms() - LONG_WAIT_MS;
   const mayHaveOldWaiter = (name: string, { keys }: SeenQueue): boolean => {
+    // A long queue is what a semaphore is for.
+    if (readSemaphoreName(name) !== undefined) return false;
     const [first, second] = keys.values();
     if (first === undefined || first.queued_ms > before_ms) return false;
     if (second !== undefined && second.queued_ms <= before_ms) return true;
@@ -154,18 +162,19 @@ function describeLock(
 
   const kind = kindOf(first, oldest, leases);
   const holder = kind === 'blocked' ? oldest : first.kv;
-  const holders = countHolders(kind, queue);
-  const waiter = firstWaiter(kind, queue.slice(holders));
+  const semaphore = first.mode === 'permit' ? readSemaphoreName(name) : undefined;
   // The page may not have all the keys.
   const contenders = Math.max(queue.length, page.more ? seen.keys.size : 0);
+  const holders = semaphore ? Math.min(semaphore.permits, contenders) : countHolders(kind, queue);
+  const waiter = firstWaiter(kind, queue.slice(holders));
   const since_ms = Math.max(seen.passed_ms, first.queued_ms ?? -Infinity);
   // Only times from this member's leadership are exact: a follower may apply a change long after it was made.
   const wasSeenAsLeader = first.is_loaded === false && since_ms >= leases.since_ms;
-  // A reader may have shared the lock before it reached the head of the queue.
-  const isExact = wasSeenAsLeader && kind !== 'read' && kind !== 'blocked';
+  // A reader or a semaphore's holder may have shared the lock before it reached the head of the queue.
+  const isExact = wasSeenAsLeader && kind !== 'read' && kind !== 'blocked' && semaphore === undefined;
   const { host = '', pid = 0 } = ownerOf(holder) ?? {};
   return {
-    name: fromName(name),
+    name: fromName(semaphore?.name ?? name),
     kind,
     key: holder.key,
     rev: holder.create_revision,
@@ -173,6 +182,7 @@ function describeLock(
     host,
     pid,
     holders,
+    permits: semaphore?.permits ?? 0,
     held_ms: Math.floor(now_ms - since_ms),
     is_lower_bound: !isExact,
     lease: holder.lease,
@@ -193,6 +203,7 @@ function contendersAmong(kvs: readonly KeyValue[], name: string, seen: SeenQueue
 
 /** A lock is blocked if an ordinary key below its name is older than its first contender. */
 function kindOf(first: Contender, oldest: KeyValue, leases: KnownLeases): Kind {
+  if (first.mode === 'permit') return 'lock';
   const isBlocked = oldest.create_revision < first.kv.create_revision && first.mode !== 'read';
   // Candidates run by the client library ignore an ordinary key, but candidates in the lock service wait for it.
   if (isBlocked && leases.waiting.has(first.kv.lease)) return 'blocked';

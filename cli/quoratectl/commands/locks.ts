@@ -13,7 +13,7 @@ const description = `Shows the holder, the time left on its lease, the number of
 lock. Locks of etcd clients are included. You see only the locks whose keys you may read.`;
 
 export const locksCommand = (): Command =>
-  defineCommand('locks', 'List locks and elections with their holders', locks, ['keys'])
+  defineCommand('locks', 'List locks, semaphores and elections with their holders', locks, ['keys'])
     .usage('[prefix]')
     .summary(description);
 
@@ -39,6 +39,7 @@ const locksOutput: Output<LockList> = {
     locks: locks.map((lock) => ({
       ...lock,
       name: toText(lock.name) ?? shownBytes(lock.name),
+      kind: lock.permits > 0 ? 'semaphore' : lock.kind,
       lease: leaseHex(lock.lease),
       free_command: freeingCommand(lock),
     })),

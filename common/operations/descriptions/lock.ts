@@ -41,6 +41,7 @@ export const listedLock: Record<keyof ListedLock, string> = {
   host: 'the host name that the holder gave, or empty',
   pid: 'the process id that the holder gave, or 0',
   holders: 'the number of holders',
+  permits: "a semaphore's number of permits, or else 0",
   held_ms: 'how long it has been held',
   is_lower_bound: 'it may have been held for longer than `held_ms`',
   lease: "the id of the holder's lease",

@@ -3,7 +3,15 @@ import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { test, type TestContext } from 'node:test';
 import { createClient, openConnection } from '../../../../client/client.js';
-import { createElection, createMutex, createRwMutex, exclusively, op, openSession } from '../../../../client/index.js';
+import {
+  createElection,
+  createMutex,
+  createRwMutex,
+  createSemaphore,
+  exclusively,
+  op,
+  openSession,
+} from '../../../../client/index.js';
 import { listLocks } from '../../../../client/recipes/locks/list-locks.js';
 import { createReader, send } from '../../../../client/operation-call.js';
 import { MEMBER } from '../../../../common/api/principal.js';
@@ -36,11 +44,19 @@ async function start(t: TestContext) {
     await done(client.lease.grant(600_000, { id }));
     await done(client.kv.put(`${name}/${id.toString(16)}`, value, { lease: id }));
   };
-  return { cluster, connection, client, done, begin, list, rows, queue, session: () => done(openSession(client)) };
+  const findings = async () => {
+    const read = createReader('maintenance.report', (_, { awaited_locks }) => ({ awaited_locks }));
+    const n1 = await done(
+      send(connection, { op: 'maintenance.report', body: { try_logins: false } }, { member: 'n1' }, read),
+    );
+    return diagnose(examined({ reports: { n1 } })).findings.map(({ what }) => what);
+  };
+  const session = () => done(openSession(client));
+  return { cluster, connection, client, done, begin, list, rows, queue, session, findings };
 }
 
 test('each kind of lock is listed, and only a wait that is no standby is a finding', async (t) => {
-  const { cluster, connection, client, done, begin, rows, queue, session } = await start(t);
+  const { cluster, client, done, begin, rows, queue, session, findings } = await start(t);
   for (const each of [await session(), await session()]) {
     await begin(createMutex(each, 'mutex').lock());
     await begin(createElection(each, 'election').campaign('10.0.0.1'));
@@ -50,13 +66,6 @@ test('each kind of lock is listed, and only a wait that is no standby is a findi
   await begin(createRwMutex(await session(), 'rw').write.lock());
   await queue('registry', 1n, '{"Op":0,"Addr":"10.0.0.2","Metadata":null}');
   await done(client.kv.put('sessions/abc', '', { ttlMs: 600_000 }));
-  const findings = async () => {
-    const read = createReader('maintenance.report', (_, { awaited_locks }) => ({ awaited_locks }));
-    const n1 = await done(
-      send(connection, { op: 'maintenance.report', body: { try_logins: false } }, { member: 'n1' }, read),
-    );
-    return diagnose(examined({ reports: { n1 } })).findings.map(({ what }) => what);
-  };
   assert.deepEqual(await findings(), []);
   await cluster.advance(125_000);
   assert.deepEqual(await rows(), [
@@ -155,4 +164,17 @@ test('a long list is cut, and says so', async (t) => {
   }
   const [all, many] = [await list(), await list('many/')];
   assert.deepEqual([all.locks.length, all.more, many.locks.length, many.more], [1_000, true, 1_000, false]);
+});
+
+test('a semaphore is listed with its holders and waiters, and its queue is no finding', async (t) => {
+  const { cluster, done, begin, list, rows, session, findings } = await start(t);
+  const pool = createSemaphore(await session(), 'limits/exports', 2);
+  const first = await done(pool.acquire());
+  assert.deepEqual(await rows('limits/exports'), [`limits/exports|semaphore of 2|${ME}|at least 0 ms|0`]);
+  for (let n = 0; n < 4; n++) await begin(pool.acquire());
+  await done(first.release());
+  await cluster.advance(120_000);
+  assert.deepEqual(await rows(), [`limits/exports|semaphore of 2|${ME} and 1 other holder|at least 2 min|2 (2 min)`]);
+  assert.equal((await list()).locks[0]?.kind, 'lock', 'a word that released clients know');
+  assert.deepEqual(await findings(), []);
 });

@@ -102,3 +102,17 @@ test('another number of permits is rejected while the semaphore is in use', asyn
     assert.throws(() => createSemaphore(own, 'pool', permits as number), /must be a whole number above 0/);
   }
 });
+
+test('[safety] an older key holds its permit wherever its name sorts', async (t) => {
+  const { cluster, session } = await start(t);
+  const { client, lease } = await session();
+  const keys = ['9', '0', '8', '7'].map((digit) => `pool/permits/2/${digit.repeat(19)}-${lease.toString(16)}`);
+  for (const key of keys) await client.kv.put(key, '', { lease });
+  const call = follow(createSemaphore(await session(), 'pool', 2).acquire());
+  for (const key of keys.toReversed().slice(0, 3)) {
+    await cluster.settle();
+    assert.equal(call.state, 'open');
+    await client.kv.delete(key);
+  }
+  await cluster.until(() => call.state === 'ok', { within: '1s' });
+});
