@@ -21,6 +21,8 @@ type Renew = (ids: readonly bigint[], options: { readonly timeoutMs: number }) =
 
 export interface Keeper {
   keep(id: bigint, options?: KeepAliveOptions): KeepAlive;
+  /** When the next lease will have missed two renewals. Work under a lock is told to stop at that time. */
+  readonly renewalNeeded_ms: () => number;
   /** Reports every lease as lost. */
   readonly loseAll: (reason: Error) => void;
 }
@@ -101,6 +103,12 @@ export function openKeeper(parts: KeeperParts): Keeper {
   const state: KeeperState = { ...parts, kept: new Set(), timer: null, armed_ms: Infinity };
   return {
     keep: (id, options) => keep(state, id, options ?? {}),
+    renewalNeeded_ms() {
+      let needed_ms = Infinity;
+      for (const lease of state.kept)
+        needed_ms = Math.min(needed_ms, expiryOf(lease) - lease.ttl_ms / RENEWALS_PER_TTL);
+      return needed_ms;
+    },
     loseAll(reason) {
       for (const lease of [...state.kept]) lose(state, lease, reason);
     },

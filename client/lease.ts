@@ -59,6 +59,7 @@ export function createLeaseApi(
     explainWait: () => errorOfOpenRenewal(connection),
   });
   connection.state.lifecycle.onCutOff(keeper.loseAll);
+  connection.state.routeCheck.protectLeases(keeper.renewalNeeded_ms);
   const leases: Leases = {
     grant: (ttl, options) =>
       rejectOnThrow(() => {

@@ -34,6 +34,7 @@ import { type ClientLink, LinkError } from '../../transport/ports/link.js';
 import type { RequestOptions, Submission, Submit, Succeeded } from './call.js';
 import { rejectAtCaller } from './caller-stack.js';
 import { ClusterSearch } from './checks/cluster-search.js';
+import { RouteCheck } from './checks/routes.js';
 import { ClusterIdentity } from './cluster-identity.js';
 import type { Destination } from './destination.js';
 import { Lifecycle } from './lifecycle.js';
@@ -171,6 +172,13 @@ function createState(settings: ConnectionSettings, credentials: Credentials | un
     members,
     discovery: new MemberDiscovery({ ...settings, members, lifecycle, submit: submitCall, link: () => state.link }),
     search: new ClusterSearch(identity, queues, settings.replica),
+    routeCheck: new RouteCheck({
+      ...settings,
+      identity,
+      members,
+      link: () => state.link,
+      isWatching: () => state.history.isWatched,
+    }),
     callResponseLimit: new ResponseLimit(CALL_LIMIT_KEPT_MS),
     watchResponseLimit: new ResponseLimit(WATCH_LIMIT_KEPT_MS),
   };

@@ -11,6 +11,7 @@ import { clusterSubject } from '../../transport/subjects.js';
 import { MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
 import type { Attempt } from './attempt.js';
 import type { Call } from './call.js';
+import type { Silence } from './checks/routes.js';
 import { isViaReplica, namesMember } from './destination.js';
 import { isWithdrawn } from './errors.js';
 import { decide, type Facts, type Failure, type Preparation } from './retry-policy.js';
@@ -98,14 +99,22 @@ export function resendOverdue(state: ConnectionState, attempt: Attempt, now_ms: 
 }
 
 function noteSilence(state: ConnectionState, attempt: Attempt): void {
-  const { queue, subject } = attempt;
-  queue.reach.note('overdue');
-  if (mustBeServed(state, attempt)) state.link.unserved?.(subject, state.identity.header, () => queue.reach.isSilent);
+  const { reach } = attempt.queue;
+  reach.note('overdue');
+  checkRoutes(state, attempt, { since_ms: attempt.sent_ms, lasts: () => reach.isSilent });
 }
 
-/** Whether the attempt's subject always has a subscriber while the cluster has a leader. */
-const mustBeServed = ({ discovery }: ConnectionState, { member, queue, calls }: Attempt): boolean =>
-  member === undefined && !namesMember(queue.destination) && !discovery.isOptional(calls[0]);
+/** The attempt's subject is silent, so the client's NATS server may have lost its routes. */
+export function checkRoutes(state: ConnectionState, attempt: Attempt, silence: Omit<Silence, 'subject'>): void {
+  if (!mustBeServed(state, attempt)) return;
+  // A member that the client has chosen may be gone, but some member must serve the read.
+  const subject = attempt.member === undefined ? attempt.subject : clusterSubject(state.cluster, 'batch.read');
+  void state.routeCheck.report({ ...silence, subject });
+}
+
+/** Whether some member serves the attempt's calls while the cluster has a leader. */
+const mustBeServed = ({ discovery }: ConnectionState, { queue, calls }: Attempt): boolean =>
+  !namesMember(queue.destination) && !discovery.isOptional(calls[0]);
 
 /**
  * Resends the open calls of an attempt without a pause. [safety] The calls keep their request ids. The attempt still
@@ -156,7 +165,7 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
   if (reason === 'noResponders' || reason === 'disconnected') queue.reach.note(reason);
   else if (!isCutShort) queue.reach.note('served');
   if (isDeniedForGood(error) && member !== undefined) state.members.markDenied(member, state.clock.now_ms());
-  const isMissed = reason === 'noResponders' && mustBeServed(state, attempt);
+  const isMissed = reason === 'noResponders' && member === undefined && mustBeServed(state, attempt);
   const failure: Failure = { type: 'ended', error: isAnyError(error) ? error : undefined };
   for (const call of calls) handleFailure(state, attempt, call, failure);
   if (reason === 'noResponders') resendSentBefore(state, subject, attempt.sent_ms);

@@ -5,6 +5,7 @@ import type { TransientMap } from '../../common/base/transient-map.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { Attempt } from './attempt.js';
 import type { ClusterSearch } from './checks/cluster-search.js';
+import type { RouteCheck } from './checks/routes.js';
 import type { ClusterIdentity } from './cluster-identity.js';
 import type { Lifecycle } from './lifecycle.js';
 import type { Login } from './login.js';
@@ -62,6 +63,7 @@ export interface ConnectionState extends ConnectionSettings {
   readonly members: KnownMembers;
   readonly discovery: MemberDiscovery;
   readonly search: ClusterSearch;
+  readonly routeCheck: RouteCheck;
   /** Whether NATS passes on only one response to a call, and to the opening of a watch stream. */
   readonly callResponseLimit: ResponseLimit;
   readonly watchResponseLimit: ResponseLimit;

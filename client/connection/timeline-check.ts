@@ -13,8 +13,8 @@ import { NUL } from '../../common/base/bytes.js';
 import type { Position, Verdict } from '../../common/operations/timeline.js';
 import type { Request, Result } from '../../transport/ports/client-api.js';
 import { clusterSubject } from '../../transport/subjects.js';
-import { decodeAnswer, headerNames } from '../../transport/wire/codec.js';
-import { PROBE_BODY, PROBE_HEADERS } from '../../transport/wire/probe.js';
+import { decodeAnswer } from '../../transport/wire/codec.js';
+import { PROBE_BODY, timelineProbe } from '../../transport/wire/probe.js';
 import type { Succeeded } from './call.js';
 import { subjectPrefixOf, TO_LEADER } from './destination.js';
 import { isWithdrawn } from './errors.js';
@@ -95,7 +95,7 @@ async function askOnWatchSubject(parts: AskParts, position: Position): Promise<S
   const { history, identity, link } = parts;
   if (!history.isWatched) return 'failed';
   const subject = clusterSubject(subjectPrefixOf(parts, { type: 'anyMember' }), 'watch.create');
-  const headers = new Map([...PROBE_HEADERS, [headerNames.timeline, JSON.stringify(position)]]);
+  const headers = timelineProbe(position);
   identity.addTo(headers);
   try {
     const { body } = await link.request(subject, PROBE_BODY, headers, ASK_TIMEOUT_MS);

@@ -327,10 +327,11 @@ function checkTimeout(stream: StreamState): void {
   // A member holds a new watcher back until it has the client's log index, which may be of an abandoned history.
   if (watchers.oldestCreating !== undefined && connection.replica === undefined) connection.history.verify();
   const { attachment } = stream;
-  if (attachment.session === null && attachment.member === undefined) {
-    const isSilent = (): boolean => attachment.session === null;
-    connection.link.unserved?.(anyMemberSubject(connection), connection.identity.header, isSilent);
-  }
+  void connection.routeCheck.report({
+    subject: anyMemberSubject(connection),
+    since_ms: attachment.received_ms + (attachment.session === null ? 0 : limits.watch_heartbeat_ms),
+    lasts: () => attachment.session === null && !watchers.isEmpty,
+  });
   loseMember(stream, reason);
 }
 

@@ -43,6 +43,8 @@ export type ConnectionEvent =
   | { readonly type: 'close' }
   /** Nobody serves a subject that the cluster should serve, or another cluster does. */
   | { readonly type: 'unserved' }
+  /** The same, but the owner has already waited, and has found that no slow member explains it. */
+  | { readonly type: 'unreachable' }
   /** A node's echoes have stopped for too long, or are back. */
   | { readonly type: 'silent' | 'heard' }
   /** NATS has refused a subscription. */
@@ -169,6 +171,7 @@ const toBackingOff = { target: '#natsConnection.backingOff', actions: 'countFail
 const toOtherServer = '#natsConnection.leaving';
 const toMoving = { target: 'moving', actions: 'noteNearer' } as const;
 const toUnserved = { target: 'unserved', actions: 'forgetRouteTests' } as const;
+const toRouteTest = { target: 'unserved.testing', actions: 'forgetRouteTests' } as const;
 const toSwitched = { target: CONNECTED, actions: 'switchLogin' } as const;
 const toReplacing = {
   silent: '#natsConnection.open.replacing',
@@ -200,6 +203,7 @@ const open = base.createStateConfig({
       on: {
         ...onDoubt,
         unserved: toUnserved,
+        unreachable: toRouteTest,
         nearer: toMoving,
         compareSoon: { target: 'connected', reenter: true, actions: 'resetComparisons' },
       },
@@ -246,6 +250,7 @@ const open = base.createStateConfig({
       on: {
         ...onDoubt,
         unserved: toUnserved,
+        unreachable: toRouteTest,
         nearer: toMoving,
         nearest: { target: 'connected', actions: 'countClearResult' },
         inconclusive: 'connected',

@@ -167,7 +167,9 @@ export class RequestHandler {
       if (isWaiting) return;
     }
     if (message.header(headerNames.repeat) !== '') return answerRepeatedly(message);
-    message.reply(EMPTY, PROBE_HEADERS);
+    const server = this.options.serverId?.();
+    const headers = server === undefined ? PROBE_HEADERS : new Map([...PROBE_HEADERS, [headerNames.server, server]]);
+    message.reply(EMPTY, headers);
   }
 
   #refuse(message: RequestMessage, thrown: unknown, known?: Omit<RejectedRequest, 'origin'>): void {

@@ -56,6 +56,8 @@ export interface RequestHandlerOptions {
    * responders" unless there is a foreign subscriber. False if nothing was sent.
    */
   probeUnused?(session: string): boolean;
+  /** The id of the NATS server; undefined while disconnected. */
+  serverId?(): string | undefined;
   /** The server's `max_payload`; 0 while disconnected. */
   maxPayload(): number;
   /** Bytes that were sent and have not passed the server. */

@@ -9,7 +9,9 @@
 import { createInbox, type NatsConnection } from 'nats';
 import type { Server } from '../../machines/nats/connection.machine.js';
 import type { ClientLink, LinkError, LinkMessage } from '../ports/link.js';
-import { isServedBy, PROBE_BODY, PROBE_HEADERS, probeService } from '../wire/probe.js';
+import { headerNames } from '../wire/codec.js';
+import { isAnyTrue, isServedBy, PROBE_BODY, PROBE_HEADERS, probeService } from '../wire/probe.js';
+import type { RouteSearch } from './connection/checks.js';
 import { Connection, type ConnectionSettings } from './connection/connection.js';
 import type { Login } from './dial/login.js';
 import { DialError, mayPass } from './errors.js';
@@ -20,6 +22,10 @@ import { NatsLink, withLink } from './link/nats-link.js';
 const GREETING_KEPT_MS = 65_000;
 /** The responses to a single call, and to the client's search for the nearest member, come within this time. */
 const ONE_CALL = { ms: 1_000, round_trips: 10 };
+/** The timeout of the probes around a route test, beyond a round trip. Earlier probes have had longer. */
+const LAST_PROBE_MS = 300;
+/** A working server still gives a share of a queue group's requests to the members behind a hanging route. */
+const COPIES = 5;
 /** Service discovery and sessions take no probes. */
 const TAKES_NO_PROBES = /^\$|\.watch\.[0-9a-f]{24}$/;
 /** No request has these tokens. */
@@ -39,6 +45,7 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
   /** When the first response arrived. Null once a later response shows that the program makes more than one call. */
   #first_ms: number | undefined | null;
   #isAtAnnouncedServer = false;
+  #hasMemberAtServer = false;
   #onEcho = (): void => undefined;
 
   /** `refused` is called for the first rejected login, unless a server has accepted a login before. */
@@ -52,6 +59,7 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
       {
         attach: ({ nats, server }, isMove) => {
           this.#first ??= server;
+          this.#hasMemberAtServer = false;
           // The echo before a move has proved that both servers belong to one system.
           this.#isAtAnnouncedServer = !server.isGiven && (!isMove || this.#isAtAnnouncedServer);
           // A move to another address of the same name must change `server` too.
@@ -86,6 +94,10 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
     return this.connection.server !== undefined && this.#isAtAnnouncedServer;
   }
 
+  get hasMemberAtServer(): boolean {
+    return this.#hasMemberAtServer;
+  }
+
   markUrgent(): void {
     this.connection.dialler.markUrgent();
   }
@@ -101,13 +113,22 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
 
   override unserved(subject: string, cluster_id: string, isSilent?: () => boolean): void {
     super.unserved(subject, cluster_id, isSilent);
-    // Silence far more often means a slow member. So it causes a login elsewhere only if the server announces no other.
-    if (isSilent !== undefined && !this.hasNoRoutes) return;
+    // Silence far more often means a slow member. The client finds that out first, and may then call `testRoutes`.
+    if (isSilent !== undefined) return;
     this.#missed = subject;
     this.connection.unserved({
-      isCutOff: () => this.#isUnserved(subject, isSilent),
+      isCutOff: async () => (await probeService(this, subject)) === 'unserved',
       isReached: (other) => this.#isServedAt(other, subject, cluster_id),
     });
+  }
+
+  testRoutes(subject: string, cluster_id: string): void {
+    this.#missed = subject;
+    const search: RouteSearch = {
+      isCutOff: () => this.#staysSilent(subject),
+      isReached: (other) => this.#isServedAt(other, subject, cluster_id, COPIES),
+    };
+    this.connection.unserved(search, 'unreachable');
   }
 
   misled(cluster_id: string): void {
@@ -150,8 +171,15 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
     return super.receive(token, (subject) => {
       if (subject !== this.#served && !TAKES_NO_PROBES.test(subject)) this.#served = subject;
       if (this.#first_ms !== null && this.#served !== undefined) this.#noteUse();
-      return read(subject);
+      const message = read(subject);
+      if (message.body.length === 0) this.#notePlace(message);
+      return message;
     });
+  }
+
+  #notePlace({ headers }: LinkMessage): void {
+    const server = headers.get(headerNames.server);
+    if (server !== undefined && server === this.connection.nats?.info?.server_id) this.#hasMemberAtServer = true;
   }
 
   /** A program that makes a single call compares only the servers that its first dial has reached. */
@@ -178,18 +206,19 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
     }
   }
 
-  /** Silence counts only after a pong: the probe may wait behind an upload, or its response behind a download. */
-  async #isUnserved(subject: string, isSilent?: () => boolean): Promise<boolean> {
-    if (isSilent !== undefined && !(isSilent() && this.hasNoRoutes)) return false;
-    const outcome = await probeService(this, subject);
-    if (outcome !== 'unknown' || isSilent === undefined) return outcome === 'unserved';
-    await this.admitted();
-    return isSilent();
+  /** A stalled member may have resumed since the client's own probes. */
+  async #staysSilent(subject: string): Promise<boolean> {
+    const { least_ms } = this.connection.dialler.pool.roundTrip;
+    const outcome = await probeService(this, subject, LAST_PROBE_MS + least_ms);
+    return outcome === 'silent' || outcome === 'unserved';
   }
 
   /** [safety] The address of a former server may now belong to another system. */
-  #isServedAt({ nats }: Login, subject: string, cluster_id: string): Promise<boolean> {
-    return withLink(nats, this.#newInbox(), this.clock, (other) => isServedBy(other, subject, cluster_id));
+  #isServedAt({ nats }: Login, subject: string, cluster_id: string, copies = 1): Promise<boolean> {
+    return withLink(nats, this.#newInbox(), this.clock, (other) => {
+      const requests = Array.from({ length: copies }, () => isServedBy(other, subject, cluster_id));
+      return isAnyTrue(requests);
+    });
   }
 
   #newInbox(): string {

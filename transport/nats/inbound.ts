@@ -102,6 +102,7 @@ export function withHandler<Parts extends Omit<NatsResponder, 'handler' | 'misdi
       const reply = sessionSubject(self.cluster_name, session);
       return !line.isDenied && line.fits(subject, reply) && link.publish(subject, EMPTY, { reply });
     },
+    serverId: () => link.nats?.info?.server_id,
     maxPayload: () => link.max_payload,
     unsentBytes: () => link.unsent_bytes,
   });

@@ -38,6 +38,8 @@ export interface ClientLink {
   readonly isClustered?: boolean;
   /** The server is configured for a NATS cluster, but announces no other server. */
   readonly hasNoRoutes?: boolean;
+  /** A member has responded to a probe from the link's own server, and so needs no route to be reached. */
+  readonly hasMemberAtServer?: boolean;
   /** The server as `host:port`, if the link has dialled it. */
   readonly server?: string | undefined;
   readonly serverVersion?: string;
@@ -75,9 +77,11 @@ export interface ClientLink {
   /**
    * Reports that nothing serves `subject`. If that lasts, the link moves to a server that reaches the cluster.
    * `cluster_id` is as in the header; if it is empty, any cluster will do. `isSilent` is given if the sign was
-   * silence instead of "no responders", and tells whether it lasts. That counts only with `hasNoRoutes`.
+   * silence instead of "no responders", and tells whether it lasts. The link then only renews its subscription.
    */
   unserved?(subject: string, cluster_id: string, isSilent?: () => boolean): void;
+  /** Logs in at another server at once, and moves there if `subject` is served there but stays silent here. */
+  testRoutes?(subject: string, cluster_id: string): void;
   /** Reports a foreign cluster at an announced server. If that lasts, the link moves to a given or correct server. */
   misled?(cluster_id: string): void;
   /** Opens a link to another known server, whose address it adds to `visited`. Rejects if none is left. */

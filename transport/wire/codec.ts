@@ -54,6 +54,8 @@ export const headerNames = {
   session: 'Quorate-Session',
   /** `yes`: the sender only tests whether NATS lets it publish here. The answer is empty, with this header. */
   probe: 'Quorate-Probe',
+  /** In the response to a probe: the id of the NATS server that the member is connected to. */
+  server: 'Quorate-Server',
   /** `yes`, with an empty message to a session: the client no longer waits for the responses. */
   declined: 'Quorate-Declined',
   /** `yes`: the client always sets `declined` when it declines. An empty reply without it is from another program. */

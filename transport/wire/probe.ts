@@ -1,6 +1,7 @@
 /** Probes: requests that ask nothing, and show only whether a member serves a subject. */
 import { errors } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';
+import type { Position } from '../../common/operations/timeline.js';
 import { type ClientLink, LinkError, type LinkMessage } from '../ports/link.js';
 import { memberSubject } from '../subjects.js';
 import { headerNames, NO_HEADERS } from './codec.js';
@@ -9,21 +10,31 @@ import { headerNames, NO_HEADERS } from './codec.js';
 export const PROBE_BODY = fromText('{"probe":true}');
 export const PROBE_HEADERS: ReadonlyMap<string, string> = new Map([[headerNames.probe, 'yes']]);
 
-const ANSWER_WITHIN_MS = 1_000;
+/** The headers of a probe that also asks for the verdict of `kv.timeline`. */
+export const timelineProbe = (position: Position): Map<string, string> =>
+  new Map([...PROBE_HEADERS, [headerNames.timeline, JSON.stringify(position)]]);
+
+export const ANSWER_WITHIN_MS = 1_000;
 /** No member has this name. */
 const NOBODY = '.nobody';
 
-/** `unserved`: NATS reports that the subject has no subscriber. Never rejects. */
-export const probeService = (
+/** `unserved`: the subject has no subscriber. `failed`: the link is down. Never rejects. */
+export async function probeService(
   link: Pick<ClientLink, 'request'>,
   subject: string,
-): Promise<'served' | 'unserved' | 'unknown'> =>
-  link.request(subject, PROBE_BODY, PROBE_HEADERS, ANSWER_WITHIN_MS).then(
+  timeout_ms = ANSWER_WITHIN_MS,
+): Promise<'served' | 'unserved' | 'silent' | 'denied' | 'failed'> {
+  try {
+    const { headers } = await link.request(subject, PROBE_BODY, PROBE_HEADERS, timeout_ms);
     // Without the header, the reply may be from a member of 0.8.0 or earlier, or from any other subscriber.
-    async ({ headers }) =>
-      headers.has(headerNames.probe) || (await isServedBy(link, subject, '')) ? 'served' : 'unknown',
-    (error: unknown) => (error instanceof LinkError && error.reason === 'noResponders' ? 'unserved' : 'unknown'),
-  );
+    return headers.has(headerNames.probe) || (await isServedBy(link, subject, '')) ? 'served' : 'silent';
+  } catch (error) {
+    const reason = error instanceof LinkError ? error.reason : undefined;
+    if (reason === 'timeout') return 'silent';
+    if (reason === 'noResponders') return 'unserved';
+    return reason === 'denied' ? 'denied' : 'failed';
+  }
+}
 
 /**
  * Whether a request to a cluster has failed because no member listens. A timeout counts if another subscriber keeps
@@ -87,3 +98,10 @@ export async function isLimitedToOneResponse(link: Pick<ClientLink, 'requestMany
   }
   return !isRefuted;
 }
+
+/** Resolves with true at the first true answer, and otherwise when all have ended. A rejection counts as false. */
+export const isAnyTrue = (answers: readonly Promise<boolean>[]): Promise<boolean> =>
+  new Promise((resolve) => {
+    const noted = answers.map(async (answer) => (await answer) && resolve(true));
+    void Promise.allSettled(noted).then(() => resolve(false));
+  });

@@ -12,7 +12,7 @@ import { LinkError } from '../../../transport/ports/link.js';
 import type { Attempt } from '../attempt.js';
 import { fetchHeader } from '../members/fetch-header.js';
 import { noteTerm } from '../receive.js';
-import { probeSubjectOf, resendAttempt, resendSentBefore } from '../resend.js';
+import { checkRoutes, probeSubjectOf, resendAttempt, resendSentBefore } from '../resend.js';
 import type { LocalMember } from '../server-options.js';
 import type { ConnectionState } from '../state.js';
 
@@ -140,6 +140,10 @@ export class LateResponseCheck {
       const isBulkToLeader = attempt.upload !== undefined && attempt.queue.destination.type === 'leader';
       const isUnderWay = attempt.subject === subject && !attempt.hasFailed;
       if (isBulkToLeader && isUnderWay) attempt.progressed(clock.now_ms());
+      // A deposed leader at a cut-off server goes on reporting its open writes, so they are never overdue.
+      const isReported = (): boolean => attempt.hasOpenCalls && clock.now_ms() - attempt.reported_ms < REPORT_VALID_MS;
+      if (isUnderWay && isReported())
+        checkRoutes(this.#state, attempt, { since_ms: clock.now_ms(), lasts: isReported });
     }
   }
 }

@@ -73,8 +73,8 @@ test('silence shows which member is absent', async () => {
     probeService(link, absent),
     isServedBy(link, absent, ''),
   ]);
-  assert.deepEqual(outcomes, [true, 'unknown', false]);
+  assert.deepEqual(outcomes, [true, 'silent', false]);
   assert.equal(await probeService(link, subjectOf('batch')), 'served');
   const fresh = await connectLink({ servers: cluster.servers }, realClock);
-  assert.equal(await probeService(fresh, absent).finally(() => fresh.close()), 'unknown');
+  assert.equal(await probeService(fresh, absent).finally(() => fresh.close()), 'silent');
 });

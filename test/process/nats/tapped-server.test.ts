@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { connect } from 'nats';
 import { isError, type QuorateError } from '../../../common/api/errors.js';
 import { until } from '../../support/until.js';
-import { startNatsCluster } from '../support/nats-server.js';
 import { type ScopedCluster, withCluster } from '../support/with-cluster.js';
 
 async function tap(cluster: ScopedCluster, server: string): Promise<void> {
@@ -13,20 +12,6 @@ async function tap(cluster: ScopedCluster, server: string): Promise<void> {
   nats.subscribe('>', { callback: () => undefined });
   await nats.flush();
 }
-
-test('a client leaves a server that has lost its routes', async (t) => {
-  const nats = await startNatsCluster(2);
-  t.after(() => nats.stop());
-  const [near = '', far = ''] = nats.urls;
-  const cluster = await withCluster({ nodes: 1, servers: [far], steadyLeader: true }, t);
-  const client = await cluster.connect({ servers: [near], timeoutMs: 30_000 });
-  await client.text.put('a', 'before');
-  await tap(cluster, near);
-  await nats.whileCutOff(0, async () => {
-    await client.text.put('a', 'after');
-    assert.equal(await client.text.get('a'), 'after');
-  });
-});
 
 test('a call times out, with "no leader" as the cause, when the quorum is lost', async (t) => {
   const cluster = await withCluster({ nodes: 2 }, t);

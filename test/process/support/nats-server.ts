@@ -82,6 +82,8 @@ export interface TestNatsCluster {
   readonly servers: readonly TestNatsServer[];
   /** For each connection whose name begins so, the index of its server. No server may be frozen. */
   placesOf(name: string): Promise<readonly number[]>;
+  /** How many connections whose name ends so the servers have accepted, open or closed. No server may be frozen. */
+  loginsOf(name: string): Promise<number>;
   whileFrozen(server: number, work: () => Promise<void>): Promise<void>;
   /** The server keeps its clients, and loses its routes to a wrong password. After `work`, it is restarted. */
   whileCutOff(server: number, work: () => Promise<void>): Promise<void>;
@@ -150,6 +152,10 @@ export async function startNatsCluster(count: number, options: NatsClusterOption
       (await fromEach<{ connections: { name?: string }[] }>('connz')).flatMap(({ connections }, index) =>
         connections.filter(({ name }) => name?.startsWith(wanted)).map(() => index),
       ),
+    loginsOf: async (wanted) =>
+      (await fromEach<{ connections: { name?: string }[] }>('connz?state=all'))
+        .flatMap(({ connections }) => connections)
+        .filter(({ name }) => name?.endsWith(wanted)).length,
     whileFrozen: async (index, work) => {
       const { pid } = servers[index] as TestNatsServer;
       process.kill(pid, 'SIGSTOP');

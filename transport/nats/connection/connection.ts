@@ -164,9 +164,9 @@ export class Connection implements PoolUser {
   }
 
   /** Reports that nothing serves a subject. Routes are tested for as long as these calls keep coming. */
-  unserved(search: RouteSearch): void {
+  unserved(search: RouteSearch, type: 'unserved' | 'unreachable' = 'unserved'): void {
     this.#search = search;
-    if (this.chart.getSnapshot().can({ type: 'unserved' })) this.send({ type: 'unserved' });
+    if (this.chart.getSnapshot().can({ type })) this.send({ type });
   }
 
   send(event: ConnectionEvent): void {
