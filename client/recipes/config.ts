@@ -11,7 +11,7 @@ import { InvalidValueError } from '../values/errors.js';
 import { mirror } from '../values/mirror.js';
 import { isSchema, type Schema } from '../values/schema.js';
 import { toJson } from './records.js';
-import { withinLimits } from '../connection/wait.js';
+import { inOrder } from '../connection/send/ordered-writes.js';
 
 /** Returns `value` as a configuration, or throws an error that says why it is invalid. */
 export type Validate<T> = (value: unknown) => T;
@@ -134,7 +134,7 @@ export async function openConfig<T>(
       // `current` gets what readers will decode, which a schema may have transformed.
       const read = await decode(fromText(text.value), key);
       if (!('value' in read)) throw new InvalidValueError(key, 0, read);
-      const { header } = await withinLimits(client, () => client.kv.put(key, text.value, call), call);
+      const { header } = await inOrder(client, { name: key, call }, (next) => client.kv.put(key, text.value, next));
       accept({ value: read.value, modRevision: header.revision }, header.clusterId);
       return header;
     },

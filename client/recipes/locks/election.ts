@@ -5,6 +5,7 @@ import { SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkClient, checkSession, objectOf } from '../../arguments/kinds.js';
 import { checkOptions, optionsOf } from '../../arguments/options.js';
 import { causedBy, isForeign } from '../../connection/errors.js';
+import { inOrder } from '../../connection/send/ordered-writes.js';
 import { type Closing, disposable } from '../../disposable.js';
 import { op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
@@ -120,10 +121,8 @@ function createElectionApi(
       const held = contender.position;
       if (held === undefined || !contender.held) throw notLeader();
       const put = op.put(held.key, value, { lease: session.lease });
-      const { succeeded, header } = await withinLimits(
-        client,
-        () => client.kv.txn().if(isStill(held)).then(put).commit(options),
-        options,
+      const { succeeded, header } = await inOrder(client, { name: held.key, call: options }, (call) =>
+        client.kv.txn().if(isStill(held)).then(put).commit(call),
       );
       if (succeeded) return header;
       contender.depose();
