@@ -9,7 +9,7 @@ import { toText } from '../../../../common/base/bytes.js';
 import { numbers } from '../../../client/recipes/crowd.js';
 import { start } from './limited-cluster.js';
 
-const CALLS = 16;
+const CALLS = 24;
 
 /** Makes the n-th call, which appends n to `served` when its turn comes. */
 type Call = (session: quorate.Session, n: number, served: number[]) => Promise<unknown>;
@@ -24,12 +24,19 @@ const holding =
 const enqueueing =
   (queueOf: (client: quorate.Client) => quorate.PriorityQueue): Call =>
   async ({ client }, n, served) => {
-    await queueOf(client).enqueue(String(n), 1);
+    await queueOf(client).enqueue(String(n).padEnd(80), 1);
     if (n < CALLS - 1) return;
     while (served.length < CALLS) served.push(Number(toText(await queueOf(client).dequeue())));
   };
 
 const calls: Record<string, Call> = {
+  'items of a queue': enqueueing((client) => {
+    const queue = quorate.createQueue(client, '/a/q');
+    return { ...queue, enqueue: (value) => queue.enqueue(value) };
+  }),
+  'holders of a read-write mutex': holding(
+    (session, n) => quorate.createRwMutex(session, '/a/rw')[n % 2 ? 'read' : 'write'],
+  ),
   'items of one priority': enqueueing((client) => quorate.createPriorityQueue(client, '/a/q')),
   'holders of a mutex': holding((session) => quorate.createMutex(session, '/a/mutex')),
   'holders of a semaphore': holding((session) => quorate.createSemaphore(session, '/a/pool', 1)),
@@ -42,8 +49,8 @@ const calls: Record<string, Call> = {
 
 /** Each limit, with the time between two calls. */
 const cases: (readonly [LimitValues, number])[] = [
-  [{ 'writes-per-second': 4 }, 0],
-  [{ 'write-bytes-per-second': 150 }, 15],
+  [{ 'writes-per-second': 2 }, 0],
+  [{ 'write-bytes-per-second': 40 }, 150],
 ];
 
 for (const [name, call] of Object.entries(calls)) {
