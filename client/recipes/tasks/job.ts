@@ -87,8 +87,13 @@ export async function withJob(
   const logFull = ({ message }: Error): void => console.error(`quorate: ${worker} is waiting for space: ${message}`);
   const onError = options.onError ?? logError;
   const onFull = options.onFull ?? logFull;
-  const report: Job['report'] = (error, task) =>
-    notify('the onError of work', () => onError.call(options, error, task && copyOf(task)), fail);
+  const report: Job['report'] = (error, task) => {
+    const onFailure = (thrown: unknown): void => {
+      if (thrown !== error) logError(error, task);
+      fail(thrown);
+    };
+    notify('the onError of work', () => onError.call(options, error, task && copyOf(task)), onFailure);
+  };
   const clock = clockOf(client);
   await work({
     name,

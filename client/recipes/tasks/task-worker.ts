@@ -23,6 +23,8 @@ export class Worker {
   readonly #failed = new AbortController();
   /** Aborts when the worker is to claim no more tasks. */
   readonly #stop: AbortSignal;
+  /** Aborts when the client closes. */
+  readonly #closing: AbortSignal;
   /** Resumes the loop that claims. */
   #wake = (): void => undefined;
 
@@ -31,6 +33,7 @@ export class Worker {
     private readonly session: Session,
   ) {
     this.#stop = AbortSignal.any([session.signal, this.#failed.signal, job.stop]);
+    this.#closing = shutdownOf(session.client).signal;
     this.#backlog = new Backlog(job.prefix, job.records, job.places);
     this.#claimer = new Claimer(job, session, this.#backlog, (task, refusal) => this.#skip(task, refusal));
   }
@@ -44,7 +47,8 @@ export class Worker {
     const done = new AbortController();
     // The last tasks can still be canceled, so the backlog is followed until they have ended.
     const following = this.#follow(done.signal).catch((error: unknown) => {
-      if (!this.#stop.aborted) this.#failed.abort(error);
+      const isExpected = this.session.signal.aborted || (this.#stop.aborted && this.#closing.aborted);
+      if (!isExpected) this.#failed.abort(error);
     });
     await this.#claimTasks().catch((error: unknown) => this.#failed.abort(error));
     await Promise.all(this.#attempts);
@@ -64,9 +68,8 @@ export class Worker {
 
   async #claimTasks(): Promise<void> {
     const { places, space } = this.job;
-    const closing = shutdownOf(this.session.client).signal;
     while (!this.#stop.aborted) {
-      if (places.free === 0 || !this.#claimer.isReady || closing.aborted) {
+      if (places.free === 0 || !this.#claimer.isReady || this.#closing.aborted) {
         await this.#nextChange();
         continue;
       }
