@@ -4,6 +4,7 @@ import { badRequest, isError, QuorateError } from '../../../common/api/errors.js
 import { CALL_OPTIONS, SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkOptions, type OptionNames, optionsOf } from '../../arguments/options.js';
 import { checkClient, checkSession, describe, isSession } from '../../arguments/kinds.js';
+import { inOrder } from '../../connection/send/ordered-writes.js';
 import { keyExists, keyMissing, op } from '../../txn.js';
 import type { CallOptions, Client, Op } from '../../types.js';
 import { isInvalid } from '../../values/codec.js';
@@ -207,16 +208,13 @@ function createSchedule(client: Client, prefix: string): TaskScheduler['schedule
     const puts = delay_ms === 0 ? [record] : [record, delayClaim(prefix, name, delay_ms)];
     const spareClaim = op.txn([isNew], [op.put(claimKey(prefix, ''), '')]);
     const commit = (...otherwise: readonly Op[]) =>
-      withinLimits(
-        client,
-        () =>
-          client.kv
-            .txn()
-            .if(isNew)
-            .then(...puts)
-            .else(...otherwise)
-            .commit(call),
-        call,
+      inOrder(client, { name: prefix, call }, (ordered) =>
+        client.kv
+          .txn()
+          .if(isNew)
+          .then(...puts)
+          .else(...otherwise)
+          .commit(ordered),
       );
     const leavesSpace = mayWriteClaims && settings.removeAfterMs !== undefined && delay_ms === 0;
     const { succeeded } = await (leavesSpace ? commit(spareClaim) : commit()).catch((error: unknown) => {

@@ -123,6 +123,15 @@ test('workers and queues do with few operations in a transaction', async (t) => 
   assert.equal(ran.mock.callCount(), 20);
 });
 
+test('tasks that are scheduled at once keep their order under a rate limit', async (t) => {
+  const { run, served, tasks } = await stage(t, { '/t/': { 'writes-per-second': 10 } });
+  assert.equal(await served(80, (n) => tasks.schedule(String(n), n)), 80);
+  assert.deepEqual(
+    (await run(tasks.list())).map(({ work }) => work),
+    numbers(80),
+  );
+});
+
 test('a producer needs no permission for claims', async (t) => {
   const { client, open, run } = await start(t, {});
   const { auth } = client;
