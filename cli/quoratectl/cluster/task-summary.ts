@@ -1,9 +1,9 @@
 /** Counts the tasks of a scheduler, and retries failed ones. Loaded on demand. */
 import { readTasks, retryTask } from '../../../client/recipes/tasks/operations.js';
-import { isCanceled, STATES, type Task, taskDecoder } from '../../../client/recipes/tasks/task-records.js';
+import { isCanceled, recordKey, STATES, type Task, taskDecoder } from '../../../client/recipes/tasks/task-records.js';
 import type { Client } from '../../../client/types.js';
 import { type Decode, isInvalid } from '../../../client/values/codec.js';
-import { isTooLarge } from '../../../common/api/errors.js';
+import { isError, isTooLarge } from '../../../common/api/errors.js';
 import { after } from '../../../common/base/eventually.js';
 
 /** A task without its input and its result, which may be large. */
@@ -25,13 +25,21 @@ export interface TaskSummary {
 /** Retries that are under way at a time. */
 const RETRIES_MAX = 128;
 
+/** The shell's completion ends a prefix with a slash, which most schedulers do not have. */
+export async function prefixMeantBy(client: Client, typed: string): Promise<string> {
+  if (!typed.endsWith('/')) return typed;
+  // A narrow permission covers only the right prefix.
+  const found = await client.kv.get(recordKey(typed, ''), { prefix: true, countOnly: true }).catch((error: unknown) => {
+    if (!isError(error, 'PermissionDenied')) throw error;
+  });
+  return found?.count ? typed : typed.slice(0, -1);
+}
+
 export async function summarize(client: Client, prefix: string): Promise<TaskSummary> {
   const decodeTask = taskDecoder(prefix);
   const decode: Decode<TaskRow> = (bytes, key) =>
     after(decodeTask(bytes, key), (task) => ('value' in task ? { value: rowOf(task.value) } : task));
   const found = await readTasks(client, prefix, { decode });
-  // The shell's completion ends a prefix with a slash.
-  if (found.length === 0 && prefix.endsWith('/')) return summarize(client, prefix.slice(0, -1));
   const tasks = found.flatMap((record) => (isInvalid(record) ? [] : record));
   const inState = (state: string) => tasks.filter(({ value }) => value.state === state);
   const failed = inState('Failed').sort((a, b) => b.modRevision - a.modRevision);

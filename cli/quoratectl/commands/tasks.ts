@@ -39,20 +39,22 @@ export const tasksCommand = (): Command =>
     .addOption(boolFlag('--retry', false, 'Schedule the named failed tasks again'))
     .addOption(boolFlag('--retry-all', false, 'Schedule all failed tasks again, except canceled ones'));
 
-const tasks: Run<TasksFlags> = async (context, [prefix, ...names], { limit, retry, retryAll }) => {
-  if (prefix === undefined) throw usageWithExample('tasks needs an argument', "a scheduler's prefix", 'tasks jobs');
+const tasks: Run<TasksFlags> = async (context, [typed, ...names], { limit, retry, retryAll }) => {
+  if (typed === undefined) throw usageWithExample('tasks needs an argument', "a scheduler's prefix", 'tasks jobs');
   if (retry && retryAll) throw badArguments('--retry and --retry-all cannot be used together');
   if (retry && names.length === 0) throw usageWithExample('--retry needs an argument', 'names', 'tasks jobs --retry a');
   if (!retry && names.length > 0) throw usageWithExample('too many arguments for tasks', 'a prefix', 'tasks jobs');
   if (limit < 0) throw badArguments(`--limit is ${limit}; it must be 0 or more`);
   const format = context.format();
   if (!(format in (retry || retryAll ? retriedOutput : listingOutput))) throw unsupportedFormat(format);
-  const { summarize } = await import('../cluster/task-summary.js');
-  const summary = await summarize(await context.client(), prefix);
-  if (retry) return retryTasks(context, summary.prefix, [...new Set(names)]);
+  const { prefixMeantBy, summarize } = await import('../cluster/task-summary.js');
+  const client = await context.client();
+  const prefix = await prefixMeantBy(client, typed);
+  if (retry) return retryTasks(context, prefix, [...new Set(names)]);
+  const summary = await summarize(client, prefix);
   if (retryAll) {
     const failed = summary.failed.flatMap(({ name, canceled }) => (canceled ? [] : name));
-    return retryTasks(context, summary.prefix, failed.reverse());
+    return retryTasks(context, prefix, failed.reverse());
   }
   const listing = { ...summary, shown: summary.failed.slice(0, limit || undefined) };
   if (format === 'table' && listing.shown.length > TABLE_ROWS_MAX) {
