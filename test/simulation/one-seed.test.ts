@@ -5,7 +5,8 @@ import { test } from 'node:test';
 import { runCluster } from './engine/cluster-run.js';
 
 test('a cluster under faults is linearizable, and its seed gives the same history again', async () => {
-  const first = await runCluster(1, { faulty_ms: 3_000 });
+  const options = { faulty_ms: 3_000, users: true };
+  const first = await runCluster(1, options);
   assert.equal(first.failure, null, first.failure?.message);
-  assert.deepEqual(await runCluster(1, { faulty_ms: 3_000 }), first);
+  assert.deepEqual(await runCluster(1, options), first);
 });

@@ -7,7 +7,7 @@ import { bySize } from '../size.js';
 test('where hardly anybody asks for anything, all of it holds as well', async () => {
   let answered = 0;
   for (const seed of bySize([1, 2], [1, 2, 3, 4])) {
-    const { failure, counts } = await runCluster(seed, { pace: 'calm', faulty_ms: 20_000 });
+    const { failure, counts } = await runCluster(seed, { pace: 'calm', faulty_ms: 20_000, users: false });
     assert.equal(failure, null, `seed ${seed}: ${failure?.message}`);
     answered += counts['answered'] ?? 0;
   }
@@ -23,6 +23,7 @@ test('states come with snapshots, and nodes start again on them', async () => {
       kinds: ['partition', 'crash'],
       clients: { clients: 8, pause_ms: 10 },
       sessions: 0,
+      users: false,
     };
     const { failure, counts } = await runCluster(seed, options);
     assert.equal(failure, null, `seed ${seed}: ${failure?.message}`);

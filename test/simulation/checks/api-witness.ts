@@ -23,6 +23,7 @@ export class ApiWitness {
     private readonly member: string,
     private readonly court: Court,
     private readonly incarnation: Incarnation,
+    private readonly onArrival: (request: Request) => void,
   ) {}
 
   /** The requests that have no response yet. */
@@ -58,6 +59,7 @@ export class ApiWitness {
     const asked = { at: this.member, request, asked_ms: world.now_ms(), committed: truth.state.revision };
     const send = pending.answer.bind(pending);
     this.#open.add(pending);
+    this.onArrival(request);
     pending.answer = (answer) => {
       this.#judge(() => {
         must(this.#open.delete(pending), 'a request is answered once', { ...asked });
@@ -102,13 +104,14 @@ export class ApiWitness {
 }
 
 /** Tells the watchers of one stream apart. Those that leave their id to the member are not judged. */
-class StreamJudge {
+export class StreamJudge {
   readonly #asked = new Map<number, WatchCreate | 'twice'>();
   readonly #watchers = new Map<number, WatchJudge>();
 
   constructor(
     private readonly model: StoreModel,
     private readonly at: string,
+    private readonly compacted?: () => number,
   ) {}
 
   asked(create: WatchCreate): void {
@@ -136,6 +139,6 @@ class StreamJudge {
     const create = this.#asked.get(id);
     if (create === undefined || create === 'twice') return;
     this.#asked.delete(id);
-    this.#watchers.set(id, new WatchJudge(this.model, { at: this.at, create }, revision));
+    this.#watchers.set(id, new WatchJudge(this.model, { at: this.at, create }, revision, this.compacted));
   }
 }

@@ -160,15 +160,19 @@ export function createTruth(now_ms: () => number): Truth {
     return { ...nothing(null), body: 'body' in decision ? decision.body : undefined };
   };
 
+  const know = (member: string, entry: Entry): Known => {
+    const before = known.get(entry.index);
+    if (before !== undefined) return before;
+    must(entry.index === known.size + 1, 'entries are decided without gaps', { member, index: entry.index });
+    const learned = learn(entry);
+    known.set(entry.index, learned);
+    leasesAt.push(model.now.leases);
+    return learned;
+  };
+
   const judge = (member: string, entry: Entry, decided: AppliedEntry | undefined): void => {
     must(decided?.index === entry.index, 'entries are decided in order', { member, index: entry.index });
-    let truth = known.get(entry.index);
-    if (truth === undefined) {
-      must(entry.index === known.size + 1, 'entries are decided without gaps', { member, index: entry.index });
-      truth = learn(entry);
-      known.set(entry.index, truth);
-      leasesAt.push(model.now.leases);
-    }
+    const truth = know(member, entry);
     const facts = { member, index: entry.index, term: entry.term, other: truth.term };
     must(truth.term === entry.term && truth.digest === digestOf(entry), 'state machine safety', facts);
     if (entry.kind !== 'command' || truth.output === null || decided.result === null) return;
@@ -194,6 +198,8 @@ export function createTruth(now_ms: () => number): Truth {
     watch(member, kv) {
       if (this.hasSecondHistory) return kv;
       const apply: KvStore['apply'] = async (entries) => {
+        // First, because reads see the earlier entries while a later one waits for the disk.
+        for (const entry of entries) if (entry.index === known.size + 1) know(member, entry);
         const decided = await kv.apply(entries);
         entries.forEach((entry, i) => judge(member, entry, decided[i]));
         const last = entries[decided.length - 1];

@@ -23,6 +23,8 @@ export interface ClientSettings {
 
 export interface Load {
   readonly counts: { called: number; answered: number; unknown: number; attempts: number; local: number };
+  /** One more client compacts, in the same history. */
+  compact(revision: number): void;
   /** Ask no more. */
   stop(): void;
 }
@@ -70,6 +72,10 @@ export function startClients(
     const input = client.expired >= EXPIRED_IN_A_ROW ? readOfNow : drawn;
     counts.called++;
     if (isRead(input) && input.serializable) return readLocally(client, input);
+    call(client, input, () => pause(client));
+  };
+
+  const call = (client: Client, input: Input, then: () => void): void => {
     const since = seen.index;
     client.numbered++;
     const id: RequestId | null =
@@ -84,7 +90,7 @@ export function startClients(
         look(output);
       }
       end(output);
-      pause(client);
+      then();
       if (id !== null && chance.happens(0.15)) askAgainLate(input, id);
     };
     attempt(client, input, id, until_ms, finish);
@@ -182,7 +188,15 @@ export function startClients(
     const client: Client = { name: `c${i}`, identity: chance.bytes(16), numbered: 0, expired: 0 };
     world.after(settings.pause_ms * chance.fraction(), () => next(client));
   }
-  return { counts, stop: () => void (stopped = true) };
+  let compactor: Client | undefined;
+  let isCompacting = false;
+  const compact = (revision: number): void => {
+    if (stopped || isCompacting || !settings.ids) return;
+    compactor ??= { name: 'compactor', identity: chance.bytes(16), numbered: 0, expired: 0 };
+    isCompacting = true;
+    call(compactor, { type: 'compact', revision: Math.max(1, revision) }, () => (isCompacting = false));
+  };
+  return { counts, compact, stop: () => void (stopped = true) };
 }
 
 function drawInput(

@@ -2,7 +2,7 @@
  * Runs one seed of a whole cluster: client load with faults, then without, then checks of the history and the states.
  */
 // First: the rest reads these limits when it is loaded.
-import { request_window, withRealSnapshotChunks } from './small-limits.js';
+import { drawLimits, realSnapshotChunks, request_window, withLimits } from './small-limits.js';
 import { oldestForgotten } from '../../../store/tables/request-dedup.js';
 import type { RaftEvent } from '../../../common/raft-types.js';
 import { checkHistory, type Recorded } from '../checks/checker.js';
@@ -22,6 +22,8 @@ import { currentMachines, isDismissed } from '../members/machines.js';
 import { startOperator } from '../members/operator.js';
 import type { Report } from './raft-run.js';
 import { type Sessions, startSessions } from './sessions.js';
+import { openWork } from '../checks/open-work.js';
+import { startUsers, type Users } from '../users/users.js';
 import type { Truth } from '../checks/committed-log.js';
 
 /**
@@ -40,6 +42,8 @@ export interface ClusterRunOptions {
   readonly clients?: Partial<ClientSettings>;
   /** How many of the product's own clients; by default none, one or two. */
   readonly sessions?: number;
+  /** Users of the whole API, a replica, tight limits, slow reads and ambushes. By default, the seed decides. */
+  readonly users?: boolean;
   /** Members come and go while the faults last. */
   readonly membership?: boolean;
   /** The links between the members are narrow, and some values are large. */
@@ -61,8 +65,14 @@ const pauses_ms: Readonly<Record<Pace, readonly number[]>> = {
 };
 
 export function runCluster(seed: number, options: ClusterRunOptions = {}): Promise<Report> {
-  return options.narrow ? withRealSnapshotChunks(() => runSeed(seed, options)) : runSeed(seed, options);
+  const users = options.users ?? (hasUsers(seed) && !options.narrow);
+  const changed = { ...(users && drawLimits(seed)), ...(options.narrow && realSnapshotChunks) };
+  options.trace?.(`limits: ${JSON.stringify(changed)}`);
+  return withLimits(changed, () => runSeed(seed, { ...options, users }));
 }
+
+/** Half of the odd seeds and half of the even ones. */
+const hasUsers = (seed: number): boolean => seed % 4 >= 2;
 
 function runSeed(seed: number, options: ClusterRunOptions): Promise<Report> {
   must(oldestForgotten(2 * request_window) === request_window, 'the small limits were there before the store', {});
@@ -76,18 +86,23 @@ function runSeed(seed: number, options: ClusterRunOptions): Promise<Report> {
   const { world } = cluster;
   trace = (what) => options.trace?.(`${world.now_ms().toFixed(1).padStart(9)}  ${what}`);
   const stage = stageOf(cluster);
-  const kinds = options.kinds ?? drawKinds(stage);
+  // Ambushes come on top of these, and users learn nothing from a cluster that is always down.
+  const kinds = options.kinds ?? drawKinds(stage).filter(() => !options.users || world.chance.happens(0.5));
   const history = createHistory();
   const largeValues = options.narrow ? narrowLinks(cluster, trace) : {};
+  if (options.users) for (const { settings } of cluster.members) Object.assign(settings, { watch_progress_ms: 700 });
   return controlled(world, async () => {
     for (const member of cluster.members) cluster.start(member);
     const load = startClients(world, cluster.clientNetwork, history, {
       ...drawClients(cluster, pace),
       ...largeValues,
+      ...(options.users && besideUsers),
       ...options.clients,
     });
     const sessions = startSessions(cluster, options.sessions ?? world.chance.pick(USUAL_SESSIONS));
     const faulty_ms = options.faulty_ms ?? usual_faulty_ms[pace];
+    const settings = { ...options, trace, faulty_ms, pause_ms: users_pause_ms[pace] };
+    const users = options.users ? await startUsers(cluster, load, settings) : null;
     const operator = options.membership ? await startOperator(cluster, faulty_ms, trace) : null;
     const members = () => (operator === null ? cluster.members : currentMachines(cluster));
     let undecided = 0;
@@ -101,10 +116,12 @@ function runSeed(seed: number, options: ClusterRunOptions): Promise<Report> {
       await makeProgress(cluster, members, load.counts);
       load.stop();
       sessions.stop();
-      await settleSessions(cluster, sessions);
+      users?.stop();
+      await settle(cluster, sessions, users);
       undecided = await agree(cluster, members, history);
       operator?.judge();
       sessions.judge(kinds.includes('drift') ? drift_max : 1);
+      await closeAll(cluster, members, Promise.all([sessions.close(), users?.close()]));
     } catch (error) {
       if (!(error instanceof SimulationFailure)) throw error;
       cluster.failure ??= error;
@@ -119,6 +136,7 @@ function runSeed(seed: number, options: ClusterRunOptions): Promise<Report> {
       counts: {
         ...load.counts,
         ...sessions.counts,
+        ...users?.counts,
         ...operator?.counts(),
         entries: cluster.truth.length,
         revision: cluster.truth.state.revision,
@@ -145,16 +163,58 @@ function narrowLinks({ world, network, members }: Cluster, trace: (what: string)
 /** By how much a node's clock may be fast (test/simulation/faults/faults.ts). */
 const drift_max = 1.4;
 
+/** The users make most of the load. These clients also compact for them, which takes request ids. */
+const besideUsers: Partial<ClientSettings> = { clients: 2, ids: true, compactions: false };
+const users_pause_ms: Readonly<Record<Pace, number>> = { busy: 60, moderate: 120, calm: 400 };
+
+/** Lets the world go on until it holds, and says whether it did in time. */
+async function comesTo(cluster: Cluster, holds: () => boolean, within_ms = peace_ms_max): Promise<boolean> {
+  const { world } = cluster;
+  const until_ms = world.now_ms() + within_ms;
+  do await advance(cluster, world.now_ms() + 250);
+  while (!holds() && world.now_ms() < until_ms);
+  return holds();
+}
+
 /** With renewals stopped, every lease must expire, and the watchers must see it. */
-async function settleSessions(cluster: Cluster, sessions: Sessions): Promise<void> {
-  const { world, truth } = cluster;
-  const until_ms = world.now_ms() + peace_ms_max;
-  do await advance(cluster, world.now_ms() + 500);
-  while (!sessions.isDone() && world.now_ms() < until_ms);
-  must(sessions.isDone(), 'leases end once nobody renews them, and watchers see everything', {
+async function settle(cluster: Cluster, sessions: Sessions, users: Users | null): Promise<void> {
+  const { truth } = cluster;
+  const isSettled = await comesTo(cluster, () => sessions.isDone() && (users?.isDone() ?? true));
+  must(isSettled, 'leases end once nobody renews them, and watchers see everything', {
     leases: [...truth.leases],
     revision: truth.state.revision,
+    usersAreDone: users?.isDone(),
   });
+}
+
+/** The clients have left, so the members must end all work, and finish their sweeps. Then they stop, and close all. */
+async function closeAll(cluster: Cluster, members: Members, clientsClosed: Promise<unknown>): Promise<void> {
+  const awaited = new Set<string>();
+  const expect = (what: string, work: Promise<unknown> | undefined): void => {
+    awaited.add(what);
+    work?.then(() => awaited.delete(what), cluster.fail);
+  };
+  expect('the clients close', clientsClosed);
+  // A machine that is no member would go on asking to join.
+  for (const machine of cluster.members.filter((each) => !members().includes(each))) {
+    machine.lost = true;
+    cluster.stop(machine, false);
+  }
+  const { compact_revision } = cluster.truth.model.now;
+  for (const { host, kv } of members()) expect(`${host} sweeps`, kv?.compacted(compact_revision));
+  const busy = () =>
+    members().flatMap((member) => Object.entries(openWork(member)).map((work) => [member.host, ...work]));
+  const isIdle = await comesTo(cluster, () => awaited.size === 0 && busy().length === 0, 2 * limits.snapshot_idle_ms);
+  must(isIdle, 'nothing stays open', { awaited: [...awaited], busy: busy() });
+
+  const storages = members().map(({ storage }) => storage);
+  for (const member of members()) {
+    member.lost = true;
+    expect(`${member.host} stops`, member.node?.stop());
+  }
+  const haveStopped = await comesTo(cluster, () => awaited.size === 0);
+  const open = storages.flatMap((storage) => storage?.open ?? []);
+  must(haveStopped && open.length === 0, 'nothing stays open', { awaited: [...awaited], open });
 }
 
 const drawClients = ({ world: { chance } }: Cluster, pace: Pace): ClientSettings => ({
@@ -166,9 +226,18 @@ const drawClients = ({ world: { chance } }: Cluster, pace: Pace): ClientSettings
   compactions: chance.happens(0.7),
 });
 
+/** Ten times what the busiest moments take. */
+const STEPS_IN_100_MS_MAX = 30_000;
+
 /** Runs the world; after each thing that happened, every promise that can settle does. */
 async function advance(cluster: Cluster, until_ms: number): Promise<void> {
-  while (cluster.failure === null && cluster.world.step(until_ms)) await settled();
+  const { world } = cluster;
+  let since = { ms: world.now_ms(), steps: world.steps };
+  while (cluster.failure === null && world.step(until_ms)) {
+    await settled();
+    if (world.now_ms() > since.ms + 100) since = { ms: world.now_ms(), steps: world.steps };
+    must(world.steps - since.steps < STEPS_IN_100_MS_MAX, 'nothing spins', since);
+  }
   if (cluster.failure !== null) throw cluster.failure;
 }
 

@@ -16,6 +16,8 @@ import { MvccStore } from '../../../store/mvcc.js';
 import type { KvStore } from '../../../store/ports.js';
 import { DamagedError, DirectoryError, RemovedError } from '../../../store/errors.js';
 import type { Disk, EngineFactory } from '../../../store/engine/ports.js';
+import type { Replica } from '../../../replica/core/replica.js';
+import type { ReplicaStore } from '../../../store/replica/replica-store.js';
 import { RaftLog } from '../../../store/log/raft-log.js';
 import { StateDirectories } from '../../../store/snapshot/state-directories.js';
 import { MemoryNetwork, type MemoryPolicy } from '../../../transport/memory/network.js';
@@ -33,6 +35,8 @@ import { SimulationFailure } from '../checks/failure.js';
 import { createIncarnation, type Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import { createNetwork, type Network } from '../faults/network.js';
+import { momentOf, momentsOf, withMoments } from '../faults/moments.js';
+import { type ReadDelay, Storage } from './storage.js';
 import { createRaftChecks, type RaftChecks } from '../checks/raft-checks.js';
 import { createTruth, type Truth } from '../checks/committed-log.js';
 import { replace } from '../../model/replace.js';
@@ -58,6 +62,8 @@ export interface IncarnationTwist {
   readonly rewriteMessage?: (to: string, message: EventObject) => readonly EventObject[];
   /** What the others see in place of an actor's read-only view. */
   readonly rewriteView?: (of: string, view: unknown) => unknown;
+  /** Changes a replica that has just started. */
+  readonly replica?: (replica: Replica, store: ReplicaStore) => void;
 }
 export type ClusterTwist = (member: string) => IncarnationTwist;
 
@@ -81,8 +87,9 @@ export interface ClusterMember {
   /** How long after its last stop NATS still took it for connected. */
   closing_ms: number;
   clientApi: MemoryClientApi | null;
-  /** That of its last incarnation. */
+  /** Those of its last incarnation. */
   apiWitness: ApiWitness | null;
+  storage: Storage | null;
   role: Role;
   readonly witness: ClusterWitness;
   /** The voters of the configuration in force at it; null until it has one. */
@@ -104,13 +111,16 @@ export interface Cluster {
   readonly checks: RaftChecks;
   /** The configurations that some member has applied, in order. */
   readonly configurations: readonly ConfigurationAt[];
-  readonly counts: { boots: number; installed: number; restored: number };
+  readonly counts: { boots: number; installed: number; restored: number; ambushes: number };
   readonly members: readonly ClusterMember[];
   /** What members and the product's clients say to each other. */
   readonly switchboard: MemoryNetwork;
   /** Something went wrong that must not. */
   readonly fail: (error: unknown) => void;
   failure: SimulationFailure | null;
+  /** Is told when a member is at a moment where a fault would hurt. */
+  onMoment: ((moment: string, member: ClusterMember) => void) | null;
+  readDelay: ReadDelay;
   /** A further machine with an empty disk, not yet started. It may have the name of another. */
   add(name: string, settings: Partial<NodeSettings>): ClusterMember;
   start(member: ClusterMember): void;
@@ -188,6 +198,7 @@ const emptyMember = (world: World, name: string, settings: Partial<NodeSettings>
   closing_ms: 0,
   clientApi: null,
   apiWitness: null,
+  storage: null,
   role: 'follower',
   witness: createClusterWitness(),
   voters: null,
@@ -224,6 +235,7 @@ export function createCluster(seed: number, size: number, options: ClusterOption
   const configurations: ConfigurationAt[] = [];
   const observe = (member: ClusterMember, effect: Effect): void => {
     const { node, role } = member;
+    if (cluster.onMoment !== null) for (const moment of momentsOf(effect, role)) cluster.onMoment(moment, member);
     if (effect.type === 'persist' && role === 'leader' && node !== null)
       judge(() => checkAppended(node.system, effect));
     if (effect.type === 'apply') noteConfigurations(configurations, effect.entries);
@@ -243,11 +255,13 @@ export function createCluster(seed: number, size: number, options: ClusterOption
     truth,
     checks,
     configurations,
-    counts: { boots: 0, installed: 0, restored: 0 },
+    counts: { boots: 0, installed: 0, restored: 0, ambushes: 0 },
     members,
     switchboard,
     fail,
     failure: null,
+    onMoment: null,
+    readDelay: () => 0,
     add(name, settings) {
       const namesakes = members.filter((other) => other.name === name).length;
       const member = emptyMember(world, name, settings, namesakes === 0 ? name : `${name}#${namesakes + 1}`);
@@ -365,7 +379,7 @@ function createSwitchboard(world: World, network: Network, members: readonly Clu
     for (const delay_ms of network.deliveries(from, to, isAside ? aside : world.chance, bytes.length)) {
       world.after(delay_ms, () => {
         world.note(to);
-        if (to === clients) return deliver();
+        if (to.startsWith(clients)) return deliver();
         members.find((member) => member.host === to)?.incarnation?.reach(deliver);
       });
     }
@@ -416,10 +430,10 @@ function portsOf(
 ): NodePorts {
   const { world, clientNetwork, truth, counts, fail } = cluster;
   const { host: name } = member;
-  const mounted = member.disk.mount(incarnation);
-  const disk = twist.disk?.(mounted) ?? mounted;
-  const engines = (of: 'state' | 'snapshots'): EngineFactory => twist.engines?.(member.engines, of) ?? member.engines;
-  member.engines.beforeWrite = (_directory, sync) => member.disk.wait(incarnation, sync);
+  const storage = new Storage(member.disk, member.engines, incarnation, () => cluster.readDelay());
+  member.storage = storage;
+  const disk = twist.disk?.(storage.disk) ?? storage.disk;
+  const engines = (of: 'state' | 'snapshots'): EngineFactory => twist.engines?.(storage.engines, of) ?? storage.engines;
   const drawn = world.chance.bytes(8).reduce((id, byte) => (id << 8n) | BigInt(byte), 0n);
   const noLock = { acquire: () => Promise.resolve(), release: () => Promise.resolve() };
   const kv = new MvccStore(engines('state'), incarnation.clock);
@@ -429,10 +443,13 @@ function portsOf(
   const requestQueue = new RequestQueue(incarnation.clock);
   const clientApi = new MemoryClientApi(switchboard, incarnation.clock, requestQueue);
   member.clientApi = clientApi;
-  member.apiWitness = new ApiWitness(name, cluster, incarnation);
+  member.apiWitness = new ApiWitness(name, cluster, incarnation, (request) =>
+    cluster.onMoment?.(momentOf(request, truth.model), member),
+  );
   const log = (level: string) => (what: string, facts?: Record<string, unknown>) => {
     trace?.(`${name} ${level} ${what} ${factsOf(facts)}`);
     if (facts?.['code'] === 'assertion-failed') fail(facts['error']);
+    if (what === 'request failed' && !member.excused && !member.damaged) fail(facts?.['error']);
   };
   const ports: NodePorts = {
     identity: new FileIdentity(disk, noLock, () => twist.identity ?? (drawn as MemberId)),
@@ -450,7 +467,7 @@ function portsOf(
     secrets: instantSecrets,
     drill: null,
   };
-  const twisted = twist.ports?.(ports) ?? ports;
+  const twisted = withMoments(twist.ports?.(ports) ?? ports, (moment) => cluster.onMoment?.(moment, member));
   return { ...twisted, kv: countSnapshots(truth.watch(name, twisted.kv), counts) };
 }
 

@@ -1,4 +1,5 @@
 /** The globals that libraries take time and chance from (XState calls both), controlled while a simulation runs. */
+import { clientRandom } from '../../../client/clock.js';
 import type { World } from '../../../test-kit/testing/simulated/world.js';
 
 /** setImmediate as it was before anything could replace it: a turn of the loop, which handles signals and messages. */
@@ -16,13 +17,15 @@ export const settled = (): Promise<void> =>
     else process.nextTick(resolve);
   });
 
-/** Runs `body` with Date.now and Math.random taken from the world; gives them back whatever happens. */
+/** Runs `body` with Date.now, Math.random and the client's chance taken from the world, and gives them back. */
 export async function controlled<T>(world: World, body: () => T | Promise<T>): Promise<T> {
   const { now } = Date;
   const { random } = Math;
+  const realChance = { ...clientRandom };
   const chance = world.chance.fork();
   Date.now = () => 1_700_000_000_000 + Math.floor(world.now_ms());
   Math.random = () => chance.fraction();
+  Object.assign(clientRandom, { below: chance.below, bytes: chance.bytes });
   try {
     // From a turn of its own: begun within a module's loading, ticks and microtasks would take turns in another order.
     steps = 0;
@@ -31,5 +34,6 @@ export async function controlled<T>(world: World, body: () => T | Promise<T>): P
   } finally {
     Date.now = now;
     Math.random = random;
+    Object.assign(clientRandom, realChance);
   }
 }

@@ -46,6 +46,7 @@ export interface Sessions {
   isDone(): boolean;
   /** `drift`: by how much a clock may have been fast. */
   judge(drift: number): void;
+  close(): Promise<unknown>;
 }
 
 export function startSessions(cluster: Cluster, count: number): Sessions {
@@ -54,7 +55,7 @@ export function startSessions(cluster: Cluster, count: number): Sessions {
   const won: Won[] = [];
   const watched: Held[] = [];
   let stopped = false;
-  const seen: Seen = { promised, won, watched, stopped: () => stopped };
+  const seen: Seen = { promised, won, watched, clients: [], stopped: () => stopped };
   for (let i = 0; i < count; i++) startSession(cluster, `k${i}`, seen);
   return {
     counts: {
@@ -69,6 +70,7 @@ export function startSessions(cluster: Cluster, count: number): Sessions {
       },
     },
     stop: () => void (stopped = true),
+    close: () => Promise.all(seen.clients.map((client) => client.close())),
     isDone: () =>
       truth.leases.size === 0 && watched.every((one) => one.compacted || one.upTo() >= truth.state.revision),
     judge(drift) {
@@ -83,6 +85,7 @@ interface Seen {
   readonly promised: Promised[];
   readonly won: Won[];
   readonly watched: Held[];
+  readonly clients: Client[];
   stopped(): boolean;
 }
 
@@ -108,6 +111,7 @@ function startSession(cluster: Cluster, name: string, seen: Seen): void {
     const names = { link, clusterName: 'simulated', timeoutMs: 3000, watchBufferBytes: SLOW_BUFFER_BYTES };
     const options = { ...names, clock, random: world.chance.fork() };
     const client = await clientOver(options, () => Promise.resolve(link));
+    seen.clients.push(client);
     watch(cluster, client, chance, seen, null);
     watch(cluster, client, chance, seen, () => pause(chance.below(0, 200)));
     over(seen, () => holdLease(client, name, chance, () => clock.now_ms(), pause, seen)).catch(fail);

@@ -72,7 +72,10 @@ const common: Readonly<Record<string, Fault>> = {
   },
 };
 
-export function comeBack({ world: { chance }, world }: Pick<Stage, 'world'>, victim: Actor): void {
+export function comeBack(
+  { world: { chance }, world }: Pick<Stage, 'world'>,
+  victim: Pick<Actor, 'incarnation' | 'start'>,
+): void {
   world.after(chance.pick([1, 200, 3000, 6000]) * chance.fraction(), () => {
     if (victim.incarnation() === null) victim.start();
   });

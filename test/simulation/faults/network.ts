@@ -24,6 +24,8 @@ export interface Network {
   reaches(from: string, to: string): boolean;
   /** Nothing gets from `from` to `to` any more. */
   cut(from: string, to: string): void;
+  /** The same for a while, whatever else is cut or healed meanwhile. */
+  cutFor(from: string, to: string, while_ms: number): void;
   heal(): void;
 }
 
@@ -33,6 +35,7 @@ const PIECE_GAP_MS = 0.001;
 
 export function createNetwork(world: World): Network {
   const cuts = new Set<string>();
+  const cutUntil_ms = new Map<string, number>();
   /** Pieces rely on the order that NATS keeps. So nothing overtakes a message that is large enough to be one. */
   const pieceArrivals_ms = new Map<string, number>();
   const behindPieces = (path: string, bytes: number, delay_ms: number): number => {
@@ -46,7 +49,7 @@ export function createNetwork(world: World): Network {
     deliveries(from, to, chance = world.chance, bytes = 0) {
       const { weather, links } = network;
       const delay = ({ delay_ms, jitter_ms }: Weather): number => delay_ms + chance.fraction() * jitter_ms;
-      if (cuts.has(`${from}>${to}`)) return [];
+      if (!network.reaches(from, to)) return [];
       const arrivals: number[] = [];
       const queued = (delay_ms: number): number =>
         links?.carry(from, to, bytes, delay_ms) ?? behindPieces(`${from}>${to}`, bytes, delay_ms);
@@ -55,7 +58,8 @@ export function createNetwork(world: World): Network {
       if (chance.happens(weather.late)) arrivals.push(chance.fraction() * weather.late_ms);
       return arrivals;
     },
-    reaches: (from, to) => !cuts.has(`${from}>${to}`),
+    reaches: (from, to) => !cuts.has(`${from}>${to}`) && world.now_ms() >= (cutUntil_ms.get(`${from}>${to}`) ?? 0),
+    cutFor: (from, to, while_ms) => void cutUntil_ms.set(`${from}>${to}`, world.now_ms() + while_ms),
     cut: (from, to) => void cuts.add(`${from}>${to}`),
     heal: () => cuts.clear(),
   };

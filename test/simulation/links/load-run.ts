@@ -2,7 +2,7 @@
  * Runs one seed of load without faults, over links that the load fills. There must be no election and no failed call,
  * little more than the payload may cross, and the link must not stand idle.
  */
-import { withRealSnapshotChunks } from '../engine/small-limits.js';
+import { realSnapshotChunks, withLimits } from '../engine/small-limits.js';
 import type { Client } from '../../../client/index.js';
 import { clientOver } from '../../client/client-of.js';
 import { limits } from '../../../common/limits.js';
@@ -94,7 +94,7 @@ export async function runLoad(seed: number, trace?: (line: string) => void): Pro
     await stage.pass(2_000);
     mustStillLead(scene, terms);
   };
-  const failure = await withRealSnapshotChunks(() => playOn(cluster, script));
+  const failure = await withLimits(realSnapshotChunks, () => playOn(cluster, script));
   const { steps, hash } = world;
   return { seed, simulated_ms: world.now_ms(), steps, hash, faults: [inWords(load)], failure, counts };
 }

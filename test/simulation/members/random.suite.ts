@@ -12,6 +12,7 @@ test('members come and go under faults: the history is linearizable, and the mem
       pace: 'calm',
       faulty_ms: 6_000,
       sessions: 0,
+      users: false,
     });
     assert.equal(failure, null, `seed ${seed}: ${failure?.message}`);
     for (const [what, count] of missing) missing.set(what, count - (counts[what] ?? 0));

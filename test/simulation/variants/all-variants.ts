@@ -7,6 +7,7 @@ import { clusterVariants, type ClusterVariant } from './cluster-variants.js';
 import { designList } from './design-list.js';
 import { hintVariants } from './hint-variants.js';
 import { memberVariants } from './member-variants.js';
+import { serverVariants } from './server-variants.js';
 import { sessionVariants } from './session-variants.js';
 import { restoreVariants } from './restore-variants.js';
 import { successionVariants } from './succession-variants.js';
@@ -22,6 +23,7 @@ export const allVariants: readonly Variant[] = [
   ...clusterVariants,
   ...memberVariants,
   ...sessionVariants,
+  ...serverVariants,
   ...clientVariants,
   ...backupVariants,
   ...successionVariants,
@@ -35,5 +37,6 @@ export const isListed = (variant: Variant): boolean => positions.has(variant.nam
 /** The kinds of faults it runs under, in words. */
 export function faultsOf(variant: Variant): string {
   if (variant.level === 'client' || variant.play !== undefined) return 'a script';
+  if (variant.level === 'cluster' && variant.users) return 'swarm, ambushes';
   return variant.kinds?.join(', ') ?? 'swarm';
 }

@@ -51,6 +51,8 @@ export interface ClusterVariant extends BrokenVariant {
   readonly clients?: Partial<ClientSettings>;
   /** How many of the product's own clients. */
   readonly sessions?: number;
+  /** With users of the whole API, a replica and ambushes. */
+  readonly users?: boolean;
   /** A script instead of a swarm. */
   readonly play?: Script;
 }

@@ -21,8 +21,8 @@ async function run(seed: number, variant: Variant): Promise<SimulationFailure | 
   const kinds = variant.kinds === undefined ? {} : { kinds: variant.kinds };
   if (variant.level === 'raft') return (await runRaft(seed, { faulty_ms, twist: variant.twist, ...kinds })).failure;
   const clients = variant.clients === undefined ? {} : { clients: variant.clients };
-  const sessions = variant.sessions ?? 0;
-  return (await runCluster(seed, { faulty_ms, twist: variant.twist, sessions, ...kinds, ...clients })).failure;
+  const { sessions = 0, users = false } = variant;
+  return (await runCluster(seed, { faulty_ms, twist: variant.twist, sessions, users, ...kinds, ...clients })).failure;
 }
 
 /** Tries `first`, then the variant's other seeds in order. A seed on which something else fails does not count. */

@@ -11,7 +11,7 @@ import { playLeaderReturns, playRenewalAfterPause } from './scripted-leases.js';
 import { playSwitched } from './scripted-watches.js';
 import { replace } from '../../model/replace.js';
 
-const withKv = (change: (kv: KvStore) => Partial<KvStore>): IncarnationTwist => ({
+export const withKv = (change: (kv: KvStore) => Partial<KvStore>): IncarnationTwist => ({
   ports: (ports) => ({ ...ports, kv: replace(ports.kv, change(ports.kv)) }),
 });
 
@@ -72,7 +72,7 @@ function revokeInAnotherTerm(): IncarnationTwist {
   };
 }
 
-const dropped =
+export const dropped =
   (address: string, message: string): ClusterTwist =>
   () => ({ rewriteMessage: (to, given) => (to === address && given.type === message ? [] : [given]) });
 

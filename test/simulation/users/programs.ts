@@ -1,0 +1,141 @@
+/** What the users of a site do: they write, read, hold leases carelessly, watch, and keep a copy page by page. */
+import type { FollowRequest, FollowResult } from '../../../actors/requests/reads/follow-page.js';
+import { isError } from '../../../common/api/errors.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
+import type { WatchCreate } from '../../../common/api/watch-types.js';
+import type { WatcherCallbacks } from '../../../transport/etcd-api/cluster-port.js';
+import { must } from '../checks/failure.js';
+import { isSame } from '../checks/store-model.js';
+import { WatchJudge } from '../checks/watch-check.js';
+import type { Site } from './site.js';
+
+export function startPrograms(site: Site): void {
+  const { chance, draws } = site;
+  // Calls that are made together travel in one batch.
+  const burst = (draw: () => Promise<unknown>) => Promise.all(Array.from({ length: chance.pick([1, 1, 4]) }, draw));
+  site.repeat(() => burst(() => site.ask(draws.write())));
+  site.repeat(() => burst(() => site.ask(draws.read())));
+  for (let n = 0; n < 2; n++) site.repeat(() => holdLease(site));
+  for (let n = 0; n < 3; n++) site.repeat(() => watch(site));
+  site.repeat(() => follow(site));
+}
+
+/** Renews late, so that the lease has a checkpoint, or even too late. Other users have the same ids. */
+async function holdLease(site: Site): Promise<void> {
+  const { chance, draws } = site;
+  const id = draws.leaseId();
+  const ttl_ms = chance.pick([400, 800, 1_600]);
+  await site.ask({ op: 'lease.grant', body: { id, ttl_ms } });
+  for (let renewals = chance.below(0, 6); renewals > 0 && !site.crowd.isStopped(); renewals--) {
+    await site.rest(ttl_ms * chance.pick([0.3, 0.65, 0.65, 0.8, 1 + 0.1 * chance.fraction()]));
+    await site.ask({ op: 'lease.keepalive', body: { ids: [...new Set([id, chance.pick([id, draws.leaseId()])])] } });
+    if (chance.happens(0.4)) await site.ask({ op: 'lease.timetolive', body: { id, keys: true } });
+    if (chance.happens(0.2)) await site.ask({ op: 'lease.list', body: {} });
+  }
+  if (chance.happens(0.5)) await site.ask({ op: 'lease.revoke', body: { id } });
+}
+
+/** One watcher from its start to its end. One that is there when the faults end must catch up. */
+async function watch(site: Site): Promise<void> {
+  const { chance, crowd } = site;
+  const create = site.draws.watch();
+  const seen = new Seen(site, create);
+  const watcher = site.place.port.watch(create, ANONYMOUS, seen);
+  for (let turns = chance.pick([1, 4, 12]); turns > 0 && !seen.hasEnded && !crowd.isStopped(); turns--) {
+    const isPausing = chance.happens(0.3);
+    if (isPausing) watcher.pause();
+    await site.rest(8 * crowd.pause_ms * chance.fraction());
+    if (isPausing) watcher.resume();
+    if (chance.happens(0.3)) watcher.requestProgress(0);
+    // A caller resumes after this revision, so it must not be ahead of the events.
+    if (!seen.hasEnded) seen.reached(watcher.revision ?? 0);
+  }
+  const { revision } = crowd.cluster.truth.state;
+  while (crowd.isStopped() && !seen.hasEnded && seen.upTo < revision) {
+    await site.rest(200);
+    seen.reached(watcher.revision ?? 0);
+  }
+  watcher.cancel();
+}
+
+/** Passes what a watcher is told to its judge. */
+class Seen implements WatcherCallbacks {
+  hasEnded = false;
+  #judge: WatchJudge | null = null;
+
+  constructor(
+    private readonly site: Site,
+    private readonly create: WatchCreate,
+  ) {}
+
+  get upTo(): number {
+    return this.#judge?.upTo ?? 0;
+  }
+
+  readonly created: WatcherCallbacks['created'] = (_header, revision) => {
+    const { crowd, place } = this.site;
+    const watcher = { at: place.name, create: this.create };
+    crowd.counts.watchers++;
+    this.#judge ??= new WatchJudge(crowd.cluster.truth.model, watcher, revision, () => place.compacted());
+  };
+
+  readonly fragment: WatcherCallbacks['fragment'] = (_revision, events) => this.#judge?.fragment(events);
+
+  readonly dropFragments = (): void => this.#judge?.dropFragments();
+
+  readonly events = (): void => this.site.judge(() => must(false, 'a watcher that asks for whole responses gets them'));
+
+  readonly response: NonNullable<WatcherCallbacks['response']> = (_header, response) =>
+    this.site.judge(() => {
+      must(this.#judge !== null && !this.hasEnded, 'a watcher gets events only between its start and its end');
+      this.#judge.received(response);
+    });
+
+  readonly progress: WatcherCallbacks['progress'] = (_header, revision) => this.reached(revision);
+
+  readonly ended: WatcherCallbacks['ended'] = ({ compact_revision }) => {
+    this.hasEnded = true;
+    if (compact_revision > 0) this.site.judge(() => this.#judge?.endedAsCompacted(compact_revision));
+  };
+
+  reached(revision: number): void {
+    this.site.judge(() => this.#judge?.reached(revision));
+  }
+}
+
+/** Reads all keys of some ranges in pages, and then their changes. Each page may come from another member. */
+async function follow(site: Site): Promise<void> {
+  const { chance, crowd } = site;
+  const { model } = crowd.cluster.truth;
+  const ranges = site.draws.ranges();
+  const max_bytes = chance.pick([3_500, 100_000]);
+  let cursor: FollowRequest['cursor'] = null;
+  /** The revision of the last complete copy, and the events since. */
+  let copied: number | null = null;
+  let events: FollowResult['events'] = [];
+  for (let pages = chance.pick([5, 30]); pages > 0 && !crowd.isStopped(); pages--) {
+    const body: FollowRequest = { ranges, cursor, max_bytes, wait_ms: chance.pick([0, 300]) };
+    const answer = await site.ask({ op: 'watch.follow', body });
+    if (!answer.ok && isError(answer.error, 'Compacted')) return;
+    if (!('result' in answer) || answer.result.op !== 'watch.follow') {
+      await site.rest();
+      continue;
+    }
+    const page = answer.result.body;
+    crowd.counts.pages++;
+    cursor = page.cursor;
+    if (page.reset) copied = null;
+    events = page.reset ? page.events : [...events, ...page.events];
+    if (!page.complete) continue;
+    const upTo = page.cursor_revision;
+    const expected =
+      copied === null
+        ? model.pairs(ranges, upTo).map((kv) => ({ type: 'put', kv }))
+        : model.events(ranges, copied, upTo);
+    const facts = { at: site.place.name, ranges, copied, upTo, events, expected };
+    must(upTo >= (copied ?? 0) && isSame(events, expected), 'pages add up to the state of their revision', facts);
+    copied = upTo;
+    events = [];
+    await site.rest();
+  }
+}

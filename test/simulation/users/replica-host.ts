@@ -1,0 +1,206 @@
+/** A replica on a machine of its own, which crashes, pauses and is cut off. Its users call its router. */
+import { overlaps } from '../../../common/api/ranges.js';
+import { EMPTY, fromText } from '../../../common/base/bytes.js';
+import type { Clock } from '../../../common/base/clock.js';
+import { Replica } from '../../../replica/core/replica.js';
+import type { WatchSource } from '../../../replica/nats-watches.js';
+import { Router } from '../../../replica/router/router.js';
+import { openClusterClient } from '../../../server/cluster-client/cluster-client.js';
+import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
+import { ReplicaStore } from '../../../store/replica/replica-store.js';
+import { createDisk, type SimulatedDisk } from '../../../test-kit/testing/simulated/disk.js';
+import { createIncarnation, type Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
+import type { Chance } from '../../../test-kit/testing/simulated/random.js';
+import type { ClusterPort } from '../../../transport/etcd-api/cluster-port.js';
+import { MemoryLink } from '../../../transport/memory/link.js';
+import { replace } from '../../model/replace.js';
+import { must } from '../checks/failure.js';
+import { clients } from '../engine/client-api.js';
+import type { ClusterOptions } from '../engine/cluster.js';
+import { Storage } from '../engine/storage.js';
+import { PREFIXES } from './draws.js';
+import { startPrograms } from './programs.js';
+import { type Crowd, Site } from './site.js';
+import { watchAtReplica } from './streams.js';
+
+const HOST = `${clients} at the edge`;
+const lock = { acquire: () => Promise.resolve(), release: () => Promise.resolve() };
+
+interface Running {
+  readonly incarnation: Incarnation;
+  readonly link: MemoryLink;
+  readonly storage: Storage;
+  /** Null until it has started. */
+  serving: { readonly site: Site; readonly replica: Replica; close(): Promise<void> } | null;
+}
+
+export class ReplicaHost {
+  readonly #chance: Chance;
+  readonly #disk: SimulatedDisk;
+  readonly #engines = new MemoryEngineFactory();
+  #running: Running | null = null;
+  #wasFull = false;
+
+  constructor(
+    private readonly crowd: Crowd,
+    private readonly faulty_ms: number,
+    private readonly options: ClusterOptions,
+  ) {
+    this.#chance = crowd.cluster.world.chance.fork();
+    this.#disk = createDisk(crowd.cluster.world);
+    this.#start();
+    this.#disturb();
+  }
+
+  /** Its users have finished, and its copy has caught up. */
+  get isDone(): boolean {
+    const serving = this.#running?.serving;
+    if (!serving?.site.isDone) return false;
+    const { state, revision } = serving.replica.status();
+    return state === 'following' && revision === this.crowd.cluster.truth.state.revision;
+  }
+
+  async close(): Promise<void> {
+    const { serving, storage } = this.#running as Running;
+    must(serving?.replica.status().watchers === 0, 'nothing stays open', { at: HOST, ...serving?.replica.status() });
+    await serving.close();
+    must(storage.open.length === 0, 'nothing stays open', { at: HOST, open: storage.open });
+  }
+
+  #disturb(): void {
+    this.#strikeAfter(this.#chance.below(500, 3_000), () => this.#disturb());
+  }
+
+  #strikeAfter(delay_ms: number, then?: () => void): void {
+    const { world } = this.crowd.cluster;
+    world.after(delay_ms, () => {
+      if (world.now_ms() >= this.faulty_ms) return;
+      const fault = this.#strike();
+      this.options.trace?.(`replica: ${fault}`);
+      then?.();
+    });
+  }
+
+  /** Each fault ends by itself. */
+  #strike(): string {
+    const { world, network, members } = this.crowd.cluster;
+    const chance = this.#chance;
+    const incarnation = this.#running?.incarnation;
+    const fault = chance.pick(['crash', 'pause', 'cut', 'slow disk', 'full disk'] as const);
+    const while_ms = chance.pick([300, 3_500]);
+    if (fault === 'crash') this.#crash(chance.happens(0.5));
+    if (fault === 'pause') {
+      incarnation?.pause();
+      world.after(while_ms, () => incarnation?.resume());
+    }
+    if (fault === 'cut') for (const { host } of members) network.cutFor(host, HOST, while_ms);
+    if (fault === 'slow disk') {
+      const { pace } = this.#disk;
+      pace.write_ms += 40;
+      world.after(while_ms, () => (pace.write_ms -= 40));
+    }
+    if (fault === 'full disk' && this.#running?.serving) {
+      this.#wasFull = true;
+      this.#disk.full = true;
+      world.after(while_ms, () => (this.#disk.full = false));
+    }
+    return fault;
+  }
+
+  #crash(powerLoss: boolean): void {
+    if (this.#running === null) return;
+    this.#running.incarnation.end();
+    void this.#running.link.close();
+    this.#running = null;
+    this.#disk.full = false;
+    if (powerLoss) this.#disk.losePower();
+    else this.#disk.kill();
+    this.#engines.crash((unsynced) => (powerLoss ? this.#chance.below(0, unsynced + 1) : unsynced));
+    this.crowd.cluster.world.after(this.#chance.pick([1, 300, 1_500]), () => this.#start());
+  }
+
+  #start(): void {
+    const { world, switchboard, fail } = this.crowd.cluster;
+    const incarnation = createIncarnation(world);
+    // The link of an ended process still takes messages, to tell their senders that nobody listens.
+    const reach = (deliver: () => void) => (incarnation.state === 'over' ? deliver() : incarnation.reach(deliver));
+    const network = replace(switchboard, {
+      schedule: (message, deliver) => switchboard.schedule(message, () => reach(deliver)),
+    });
+    const link = new MemoryLink(network, incarnation.clock, HOST);
+    const storage = new Storage(this.#disk, this.#engines, incarnation, this.crowd.cluster.readDelay);
+    this.#running = { incarnation, link, storage, serving: null };
+    this.#serve(this.#running).catch((error: unknown) => {
+      if (incarnation.state !== 'over') fail(error);
+    });
+  }
+
+  async #serve(running: Running): Promise<void> {
+    const { incarnation, link, storage } = running;
+    const { truth, fail } = this.crowd.cluster;
+    const { clock } = incarnation;
+    const log = (what: string, facts?: Record<string, unknown>): void => {
+      if (incarnation.state === 'over') return;
+      this.options.trace?.(`replica: ${what} ${JSON.stringify(facts ?? {})}`);
+      const hasFailed = what.includes('its store has failed') && !this.#wasFull;
+      if (hasFailed || facts?.['code'] === 'replica-halted') fail(new Error(what));
+      if (what === 'the replica is copying' && this.#chance.happens(0.4))
+        this.#strikeAfter(5 * this.#chance.fraction());
+    };
+    // A restart may add or drop a prefix.
+    const prefixes = (this.#chance.happens(0.8) ? [PREFIXES[0], PREFIXES[2]] : [PREFIXES[0]]).map(fromText);
+    const parts = { clock, cluster_name: 'simulated', prefixes };
+    const store = await ReplicaStore.open({ ...parts, disk: storage.disk, engines: storage.engines, lock });
+    const client = await openClusterClient(link, 'simulated', null, clock);
+    const logger = { info: log, warn: log, error: log };
+    const settings = { name: 'edge', afresh: '', stale_reads_ms: 0, watch_progress_ms: 700 };
+    const replica = await Replica.start({ ...parts, ...settings, store, link, logger, queue: client.queue });
+    this.options.twist?.(HOST).replica?.(replica, store);
+    const router = new Router(replica, client);
+    const port = judged(router, replica, store);
+    const compacted = () => Math.max(truth.model.now.compact_revision, store.eventsFrom);
+    const site = new Site(this.crowd, { name: 'the replica', port, incarnation, compacted });
+    startPrograms(site);
+    site.repeat(() => watchAtReplica(site, watchSourceOf(replica, router, clock)));
+    const close = async (): Promise<void> => {
+      await replica.close();
+      await client.close();
+      await store.close();
+    };
+    running.serving = { site, replica, close };
+  }
+}
+
+const watchSourceOf = (replica: Replica, router: Router, clock: Clock): WatchSource => ({
+  router,
+  clock,
+  streams: new Set(),
+  header: () => replica.header(),
+  isConnected: () => replica.isConnected,
+  positions: () => replica.positions,
+});
+
+/** Checks what a replica promises beyond a member, so that its site goes on reading its own writes in an outage. */
+function judged(router: Router, replica: Replica, store: ReplicaStore): Pick<ClusterPort, 'request' | 'watch'> {
+  /** The highest revision in a response so far. */
+  let shown = 0;
+  let changesOfState = 0;
+  replica.subscribe(() => changesOfState++);
+  return {
+    watch: router.watch,
+    request: async (request, how) => {
+      const before = { shown, changesOfState };
+      const answered = await router.request(request, how);
+      if (!('result' in answered) || !request.op.startsWith('kv.')) return answered;
+      const { revision } = answered.result.body as { readonly revision: number };
+      const facts = { request, revision, before, status: replica.status() };
+      const wasConnected = replica.isConnected && changesOfState === before.changesOfState;
+      must(!wasConnected || revision >= before.shown, 'a connected replica never goes back', facts);
+      shown = Math.max(shown, revision);
+      const isOwnKey = request.op === 'kv.put' && overlaps(store.held, { key: request.body.key, range_end: EMPTY });
+      const mayBeBehind = !isOwnKey || !wasConnected || facts.status.state === 'copying';
+      must(mayBeBehind || store.revision >= revision, 'a replica has a write before it acknowledges it', facts);
+      return answered;
+    },
+  };
+}

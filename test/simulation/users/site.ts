@@ -1,0 +1,97 @@
+/** Where users make their calls: at a client of the members, or at a replica. Every response is judged here. */
+import { QuorateError } from '../../../common/api/errors.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
+import type { Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
+import type { Chance } from '../../../test-kit/testing/simulated/random.js';
+import type { ClusterPort } from '../../../transport/etcd-api/cluster-port.js';
+import type { Answer, Request } from '../../../transport/ports/client-api.js';
+import { judgeResponse } from '../checks/responses.js';
+import type { Cluster } from '../engine/cluster.js';
+import { Draws } from './draws.js';
+
+export interface UserCounts {
+  responses: number;
+  pages: number;
+  watchers: number;
+}
+
+/** What the users of all sites share. */
+export interface Crowd {
+  readonly cluster: Cluster;
+  readonly counts: UserCounts;
+  /** The mean pause between two calls of one user. */
+  readonly pause_ms: number;
+  isStopped(): boolean;
+}
+
+export interface Place {
+  readonly name: string;
+  readonly port: Pick<ClusterPort, 'request' | 'watch'>;
+  /** The users end with this process. */
+  readonly incarnation: Incarnation;
+  /** The revision before which history may be gone here. */
+  compacted(): number;
+}
+
+export class Site {
+  readonly chance: Chance;
+  readonly draws: Draws;
+  #running = 0;
+
+  constructor(
+    readonly crowd: Crowd,
+    readonly place: Place,
+  ) {
+    const { world, truth } = crowd.cluster;
+    this.chance = world.chance.fork();
+    this.draws = new Draws(this.chance, truth.model, place.name);
+  }
+
+  /** Every user has finished its last turn. */
+  get isDone(): boolean {
+    return this.#running === 0;
+  }
+
+  /** Starts a user, who takes turns until the crowd is stopped. */
+  repeat(turn: () => Promise<unknown>): void {
+    const run = async (): Promise<void> => {
+      while (!this.crowd.isStopped()) {
+        await this.rest();
+        await turn();
+      }
+      this.#running--;
+    };
+    this.#running++;
+    run().catch((error: unknown) => this.#fail(error));
+  }
+
+  rest(pause_ms = 2 * this.crowd.pause_ms * this.chance.fraction()): Promise<void> {
+    return new Promise((resolve) => this.place.incarnation.clock.setTimeout(resolve, pause_ms));
+  }
+
+  async ask(request: Request): Promise<Answer> {
+    const { cluster, counts } = this.crowd;
+    const { world, truth } = cluster;
+    const asked = { at: this.place.name, request, asked_ms: world.now_ms(), committed: truth.state.revision };
+    const how = { principal: ANONYMOUS, timeout_ms: this.chance.pick([200, 1_500, 1_500]) };
+    const answer = await this.place.port.request(request, how).catch((error: unknown): Answer => {
+      if (!(error instanceof QuorateError)) throw error;
+      return { ok: false, error };
+    });
+    if (answer.ok) counts.responses++;
+    this.judge(() => judgeResponse(truth, asked, answer));
+    return answer;
+  }
+
+  judge(check: () => void): void {
+    try {
+      check();
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #fail(error: unknown): void {
+    if (this.place.incarnation.state !== 'over') this.crowd.cluster.fail(error);
+  }
+}

@@ -1,0 +1,63 @@
+/** Users of the whole API, at a client of the members and at a replica. Their runs have slow reads and ambushes. */
+import { openClusterClient } from '../../../server/cluster-client/cluster-client.js';
+import { createIncarnation } from '../../../test-kit/testing/simulated/incarnation.js';
+import { MemoryLink } from '../../../transport/memory/link.js';
+import { clients } from '../engine/client-api.js';
+import type { Load } from '../engine/clients.js';
+import type { Cluster, ClusterOptions } from '../engine/cluster.js';
+import { ambush } from '../faults/ambush.js';
+import { startPrograms } from './programs.js';
+import { ReplicaHost } from './replica-host.js';
+import { type Crowd, Site, type UserCounts } from './site.js';
+import { watchPlainly } from './streams.js';
+
+export interface UserSettings extends ClusterOptions {
+  /** The mean pause between two calls of one user. */
+  readonly pause_ms: number;
+  readonly faulty_ms: number;
+}
+
+export interface Users {
+  readonly counts: UserCounts;
+  stop(): void;
+  /** Every user has finished, and every watcher and the replica have caught up. */
+  isDone(): boolean;
+  close(): Promise<unknown>;
+}
+
+export async function startUsers(cluster: Cluster, load: Load, settings: UserSettings): Promise<Users> {
+  const { world, switchboard, truth } = cluster;
+  const chance = world.chance.fork();
+  const slow_ms = chance.pick([2, 30, 30]);
+  cluster.readDelay = () => (chance.happens(0.2) ? slow_ms * chance.fraction() : 0.02);
+  // A long history is read in another way than a short one.
+  const compacts_ms = chance.pick([0, 0, 0.7]) * settings.faulty_ms;
+  const compact = (revision: number): void => {
+    if (world.now_ms() >= compacts_ms) load.compact(revision);
+  };
+  ambush(cluster, { compact }, settings.faulty_ms, settings.trace);
+
+  let isStopped = false;
+  const counts = { responses: 0, pages: 0, watchers: 0 };
+  const crowd: Crowd = { cluster, counts, pause_ms: settings.pause_ms, isStopped: () => isStopped };
+
+  const incarnation = createIncarnation(world);
+  const link = new MemoryLink(switchboard, incarnation.clock, clients);
+  const port = await openClusterClient(link, 'simulated', null, incarnation.clock);
+  const compacted = () => truth.model.now.compact_revision;
+  const site = new Site(crowd, { name: 'a client', port, incarnation, compacted });
+  startPrograms(site);
+  site.repeat(() => watchPlainly(site, link));
+  site.repeat(async () => {
+    await site.rest(30 * settings.pause_ms * site.chance.fraction());
+    compact(truth.state.revision - site.chance.pick([0, 1, 5, 20]));
+  });
+
+  const replica = new ReplicaHost(crowd, settings.faulty_ms, settings);
+  return {
+    counts,
+    stop: () => void (isStopped = true),
+    isDone: () => site.isDone && replica.isDone,
+    close: () => Promise.all([port.close(), replica.close()]),
+  };
+}
