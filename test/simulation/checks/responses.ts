@@ -88,7 +88,7 @@ export function judgeResponse(truth: Truth, asked: Asked, answer: Answer): void 
   }
 }
 
-export function isLinearizable({ op, body }: Request): boolean {
+function isLinearizable({ op, body }: Request): boolean {
   if (op === 'kv.range') return !body.serializable;
   if (op === 'kv.txn') return changesNothing(body) && !isSerializable(body);
   return op === 'kv.history' || op === 'watch.history';
