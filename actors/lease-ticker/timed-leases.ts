@@ -45,6 +45,8 @@ type Resume = (outcome: WaitOutcome) => void;
 const KEY_BYTES_MAX = 512;
 /** A handover that fails may be retried at each heartbeat. Its checkpoints are not repeated that often. */
 const HANDOVER_PAUSE_MS = 1_000;
+/** A member that stops waits for its proposals. Without a quorum, these would keep it for a whole request timeout. */
+const HANDOVER_TIMEOUT_MS = 900;
 
 export class TimedLeases {
   /** Replaced by `start` and `discard`, so a proposal's callback can tell that its timers are stale. */
@@ -192,7 +194,8 @@ export class TimedLeases {
     if (leases.length === 0) return done();
     while (leases.length > 0) {
       const batch = leases.splice(0, limits.leases_noted_per_tick_max);
-      this.#checkpoint(batch, leases.length === 0 ? done : () => undefined);
+      const operation = { type: 'lease.checkpoint', leases: batch } as const;
+      this.propose([{ operation, done: leases.length === 0 ? done : () => undefined, timeout_ms: HANDOVER_TIMEOUT_MS }]);
     }
   }
 

@@ -40,14 +40,13 @@ export class Proposer {
     const { status, ports } = this.context;
     const { logFormat, writes } = this.parts;
     const now_ms = ports.clock.now_ms();
-    for (const { operation, term, done } of proposals) {
+    for (const { operation, term, done, timeout_ms = limits.request_timeout_ms } of proposals) {
       const error = status.serving === term ? logFormat.errorFor(operation) : errorOf('NotLeader');
       if (error !== null) {
         done({ ok: false, error });
         continue;
       }
-      const writer = { timeout_ms: limits.request_timeout_ms, done };
-      writes.gather(writer, term, logFormat.encodeInternal(operation), now_ms);
+      writes.gather({ timeout_ms, done }, term, logFormat.encodeInternal(operation), now_ms);
     }
   }
 

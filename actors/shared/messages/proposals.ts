@@ -13,4 +13,6 @@ export interface InternalProposal {
   readonly operation: CommandBody;
   readonly term: Term;
   readonly done: (outcome: ProposalResult) => void;
+  /** Default: the timeout of a request. */
+  readonly timeout_ms?: number;
 }

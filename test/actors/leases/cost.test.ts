@@ -81,6 +81,15 @@ test('a leader serves while it checkpoints for a handover, and waits for no slow
   assert.notEqual(cluster.leader, next);
 });
 
+test('a leader without a quorum stops in about a second, although its checkpoints are pending', async (t) => {
+  const cluster = await leaseCluster(t, 3);
+  const { memory, leader } = cluster;
+  await cluster.ask('lease.grant', { id: 1n, ttl_ms: DAY });
+  for (const member of memory.members) if (member !== leader) member.kill();
+  void leader.node?.stop();
+  assert.ok(await memory.until(() => leader.node === null, 1_200));
+});
+
 test('writes go on through a handover between distant members', { timeout: 60_000 }, async (t) => {
   const cluster = await leaseCluster(t, 3);
   const { memory, leader } = cluster;
