@@ -47,6 +47,7 @@ function hasFile(zone: string): boolean {
 /** Node.js has its own table of zones, but it falls back to UTC too. So the zone's name must confirm what it shows. */
 function zoneOfNode(zone: string, time_ms: number): ReturnType<LocalZone> {
   const shown = runtimeZone(time_ms);
-  const name = zone.replace(/^(.*\/zoneinfo\/)?(posix\/|right\/)?/, '');
+  // Files of variables often leave quotes or a space around a value.
+  const name = zone.replace(/["'\s]/g, '').replace(/^(.*\/zoneinfo\/)?(posix\/|right\/)?/, '');
   return PLAIN_VALUE.test(zone) || namedZone(name)?.(time_ms) === shown?.offset_ms ? shown : undefined;
 }

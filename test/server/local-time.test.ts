@@ -33,10 +33,20 @@ test('a zone without its file is read by its name, and never as UTC', { skip: pr
   for (const [zone, hour] of Object.entries(meant)) {
     assert.equal(readIn(zone, '2020-07-01 14:00'), `2020-07-01 ${hour}:00:00Z`, zone);
   }
-  for (const zone of ['', ':UTC', 'utc', 'Z', 'GB', '/nonexistent/zoneinfo/UTC', 'GMT0BST,M3.5.0/1,M10.5.0']) {
+  for (const zone of [
+    '',
+    ':UTC',
+    'utc',
+    '"UTC"',
+    'UTC ',
+    'Z',
+    'GB',
+    '/nonexistent/zoneinfo/UTC',
+    'GMT0BST,M3.5.0/1,M10.5.0',
+  ]) {
     assert.equal(readIn(zone, '2020-01-01 14:00'), '2020-01-01 14:00:00Z', zone);
   }
-  for (const zone of ['Europe/Berln', 'Europe', 'PST', '+03:00', ':/nonexistent', '/']) {
+  for (const zone of ['Europe/Berln', 'Europe', '"Japan"', 'PST', '+03:00', ':/nonexistent', '/']) {
     assert.throws(() => readIn(zone, '2020-07-01 14:00'), /needs a time zone/, zone);
   }
   assert.equal(readIn('Europe/Berln', '2020-07-01 14:00Z'), '2020-07-01 14:00:00Z');
