@@ -40,6 +40,16 @@ export function handoverCheckpoints(timers: LeaseTimers, now_ms: number, isAwait
   return soonest.map((timer) => checkpointOf(timer, now_ms));
 }
 
+/** How long the last leader lasted. */
+export interface Tenure {
+  readonly lasted_ms: number;
+  /** False if its term began before this member started, so that it may have lasted much longer. */
+  readonly isCertain: boolean;
+}
+
+/** A tenure that is no reason to hurry. */
+export const STEADY: Tenure = { lasted_ms: Infinity, isCertain: true };
+
 /** One leader's sweeps. A sweep proposes one batch at a time, so it never outruns the followers. */
 export class Sweeps {
   #began_ms: number;
@@ -48,11 +58,10 @@ export class Sweeps {
   #batch: readonly LeaseTimer[] | undefined;
   #isProposed = false;
 
-  /** `predecessor_ms` is how long the last leader lasted, or Infinity if it has checkpointed all leases at its end. */
   constructor(
     private readonly timers: LeaseTimers,
     private readonly elected_ms: number,
-    private readonly predecessor_ms: number,
+    private readonly predecessor: Tenure,
   ) {
     this.#began_ms = elected_ms;
   }
@@ -87,7 +96,9 @@ export class Sweeps {
     if (this.timers.rows.get(timer.id) !== timer) return false;
     const bound_ms = timer.countsFrom === 'election' ? this.#inheritedBound(now_ms) : this.#bound();
     const patience_ms = Math.max(PAUSES_MISSED * timer.pause_ms, IDLE_SHARE * bound_ms);
-    return timer.ttl_ms / 2 > bound_ms && idleTimeOf(timer, now_ms) >= patience_ms;
+    // Most short leases are being renewed, so a mere restart must not cost each of them a clearing.
+    const isLong = timer.ttl_ms / 2 > (this.predecessor.isCertain ? bound_ms : this.#bound());
+    return isLong && idleTimeOf(timer, now_ms) >= patience_ms;
   }
 
   /** The bound grows with the number of leases, so that the cost of the sweeps does not. */
@@ -101,7 +112,7 @@ export class Sweeps {
 
   /** Where leaders crash before their first sweep, the leases that they inherit need earlier sweeps to get anywhere. */
   #inheritedBound(now_ms: number): number {
-    const tenure_ms = Math.max(this.predecessor_ms, now_ms - this.elected_ms);
+    const tenure_ms = Math.max(this.predecessor.lasted_ms, now_ms - this.elected_ms);
     const least_ms = Math.max(BOUND_MS_MIN, this.#affordableBound() / HASTE_MAX);
     return Math.min(this.#bound(), Math.max(least_ms, tenure_ms / 2));
   }

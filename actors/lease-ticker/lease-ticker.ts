@@ -12,6 +12,7 @@ import type { Clock } from '../../common/base/clock.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import type { EffectOf } from '../../common/raft-types.js';
+import { STEADY, type Tenure } from '../../machines/lease-checkpoints.js';
 import { leaseTickerMachine } from '../../machines/lease-ticker.machine.js';
 import { holdsBack, type Pulse } from '../../machines/lease-timers.js';
 import { type Actor, Chart, fromClass } from '../shared/actor.js';
@@ -109,9 +110,9 @@ class LeaseTicker implements Actor<LeaseTickerMessage> {
 
   #startTimers(): void {
     this.#pulse = { ticked_ms: this.input.ports.clock.now_ms(), held_ms: null };
-    const { wasPlanned, lasted_ms } = this.#predecessor;
+    const { wasPlanned, tenure } = this.#predecessor;
     const areCheckpointed = wasPlanned && this.input.ports.kv.leases.size <= limits.leases_noted_at_handover_max;
-    this.#leases.start(areCheckpointed ? Infinity : lasted_ms);
+    this.#leases.start(areCheckpointed ? STEADY : tenure);
   }
 
   #handOver(): void {
@@ -142,10 +143,12 @@ export const leaseTickerActor = fromClass(LeaseTicker, leaseTickerMachine);
 
 /** What this member has seen of the leader before the present one. */
 class Predecessor {
-  #lasted_ms = 0;
+  #tenure: Tenure = { lasted_ms: 0, isCertain: false };
   /** The term of the present leader, and since when this member knows of it. */
   #term = 0;
   #since_ms: number;
+  /** The term with which this member started. Its leader may have led for long before that. */
+  #firstTerm: number | undefined;
   /** The last term for which a leader has handed over to this member. */
   #plannedTerm = 0;
 
@@ -153,8 +156,8 @@ class Predecessor {
     this.#since_ms = clock.now_ms();
   }
 
-  get lasted_ms(): number {
-    return this.#lasted_ms;
+  get tenure(): Tenure {
+    return this.#tenure;
   }
 
   get wasPlanned(): boolean {
@@ -162,10 +165,11 @@ class Predecessor {
   }
 
   note({ term, leader, cause }: EffectOf<'reportStatus'>): void {
+    this.#firstTerm ??= term;
     if (cause.why === 'timeoutNow') this.#plannedTerm = term;
     if (leader === null || term === this.#term) return;
     const now_ms = this.clock.now_ms();
-    this.#lasted_ms = now_ms - this.#since_ms;
+    this.#tenure = { lasted_ms: now_ms - this.#since_ms, isCertain: this.#term > this.#firstTerm };
     this.#term = term;
     this.#since_ms = now_ms;
   }

@@ -13,7 +13,7 @@ import { fromName } from '../../common/api/ranges.js';
 import { hex16 } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import type { ResultBody } from '../../common/operations/registry.js';
-import { handoverCheckpoints, Sweeps } from '../../machines/lease-checkpoints.js';
+import { handoverCheckpoints, STEADY, Sweeps, type Tenure } from '../../machines/lease-checkpoints.js';
 import {
   addLease,
   confirmCleared,
@@ -51,7 +51,7 @@ const HANDOVER_TIMEOUT_MS = 900;
 export class TimedLeases {
   /** Replaced by `start` and `discard`, so a proposal's callback can tell that its timers are stale. */
   #timers = startTimers([], 0);
-  #sweeps = new Sweeps(this.#timers, 0, Infinity);
+  #sweeps = new Sweeps(this.#timers, 0, STEADY);
   #started_ms = 0;
   #handover_ms = -Infinity;
   /** The renewals that wait, by lease. */
@@ -65,18 +65,18 @@ export class TimedLeases {
     private readonly log: Pick<ExpiryLog, 'expired'>,
   ) {}
 
-  /** `predecessor_ms` sets the pace of the first sweeps. */
-  start(predecessor_ms: number): void {
+  /** `predecessor` sets the pace of the first sweeps. */
+  start(predecessor: Tenure): void {
     this.#started_ms = this.ports.clock.now_ms();
     this.#handover_ms = -Infinity;
     this.#timers = startTimers(this.ports.kv.leases.all(), this.#started_ms);
-    this.#sweeps = new Sweeps(this.#timers, this.#started_ms, predecessor_ms);
+    this.#sweeps = new Sweeps(this.#timers, this.#started_ms, predecessor);
   }
 
   /** Forgets all deadlines, and fails the renewals that wait. */
   discard(): void {
     this.#timers = startTimers([], 0);
-    this.#sweeps = new Sweeps(this.#timers, 0, Infinity);
+    this.#sweeps = new Sweeps(this.#timers, 0, STEADY);
     for (const id of [...this.#waiting.keys()]) this.#resume(id, errorOf('LeaderChanged'));
   }
 
@@ -195,7 +195,9 @@ export class TimedLeases {
     while (leases.length > 0) {
       const batch = leases.splice(0, limits.leases_noted_per_tick_max);
       const operation = { type: 'lease.checkpoint', leases: batch } as const;
-      this.propose([{ operation, done: leases.length === 0 ? done : () => undefined, timeout_ms: HANDOVER_TIMEOUT_MS }]);
+      this.propose([
+        { operation, done: leases.length === 0 ? done : () => undefined, timeout_ms: HANDOVER_TIMEOUT_MS },
+      ]);
     }
   }
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { LeaseCheckpoint } from '../../common/api/leases.js';
 import { limits } from '../../common/limits.js';
-import { handoverCheckpoints, Sweeps } from '../../machines/lease-checkpoints.js';
+import { handoverCheckpoints, STEADY, Sweeps } from '../../machines/lease-checkpoints.js';
 import {
   addLease,
   confirmCleared,
@@ -45,7 +45,8 @@ function secondsOf(sweeps: Sweeps, from_ms: number, to_ms: number): number[] {
   return seconds;
 }
 
-const steady = (timers: LeaseTimers): Sweeps => new Sweeps(timers, 0, Infinity);
+const steady = (timers: LeaseTimers): Sweeps => new Sweeps(timers, 0, STEADY);
+const lasted = (lasted_ms: number) => ({ lasted_ms, isCertain: true });
 
 describe('sweeps', () => {
   test('checkpoint a long lease every eight minutes, the first time within ten minutes of its grant', () => {
@@ -73,13 +74,14 @@ describe('sweeps', () => {
   });
 
   test('come sooner after a short-lived leader, and slow down as this leader lasts', () => {
-    const after = (predecessor_ms: number) => secondsOf(new Sweeps(inherited(1, MONTH), 0, predecessor_ms), 0, 30_000);
+    const after = (predecessor_ms: number) =>
+      secondsOf(new Sweeps(inherited(1, MONTH), 0, lasted(predecessor_ms)), 0, 30_000);
     assert.deepEqual(after(0), [2, 4, 7, 12, 20]);
     assert.deepEqual(after(20_000), [8, 16, 27]);
     assert.deepEqual(after(HOUR), []);
-    assert.deepEqual(secondsOf(new Sweeps(granted(MONTH), 0, 0), 0, 90_000), [], 'but not for its own grants');
+    assert.deepEqual(secondsOf(new Sweeps(granted(MONTH), 0, lasted(0)), 0, 90_000), [], 'but not for its own grants');
     const timers = startTimers([lease(0, MONTH)], HOUR);
-    assert.deepEqual(secondsOf(new Sweeps(timers, HOUR, 0), HOUR, HOUR + 5_000), [3_602, 3_604]);
+    assert.deepEqual(secondsOf(new Sweeps(timers, HOUR, lasted(0)), HOUR, HOUR + 5_000), [3_602, 3_604]);
   });
 
   test('take a batch at each tick, and are further apart beyond 100,000 leases', () => {
@@ -87,7 +89,7 @@ describe('sweeps', () => {
     const batches = Array.from({ length: 125 }, (_, n) => n);
     const seconds = secondsOf(steady(timers), 0, 20 * MINUTE);
     assert.deepEqual(seconds, [...batches.map((n) => 600 + n), 1_200]);
-    assert.deepEqual(secondsOf(new Sweeps(timers, 0, 0), 0, MINUTE), [60], 'also in a hurry');
+    assert.deepEqual(secondsOf(new Sweeps(timers, 0, lasted(0)), 0, MINUTE), [60], 'also in a hurry');
   });
 
   test('end although leases are granted faster than they are swept', () => {

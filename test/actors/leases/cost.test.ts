@@ -22,6 +22,23 @@ test('a lease that is renewed at each third of its TTL logs nothing, also when t
   assert.equal(cluster.entries - entries, 2 * terms, 'only the empty entry and the timeline of each term');
 });
 
+for (const members of [1, 3]) {
+  test(`a lease that is renewed logs nothing after all members were restarted: ${members} members`, async (t) => {
+    const cluster = await leaseCluster(t, members);
+    await cluster.ask('lease.grant', { id: 1n, ttl_ms: MINUTE });
+    for (const change of ['restart', 'crash'] as const) {
+      await cluster.memory.advance(20_000);
+      await cluster.ask('lease.keepalive', { ids: [1n] });
+      await cluster[change](cluster.memory.members);
+      await cluster.memory.advance(1_000);
+      const { entries } = cluster;
+      await cluster.memory.advance(19_000);
+      await cluster.ask('lease.keepalive', { ids: [1n] });
+      assert.equal(cluster.entries, entries, change);
+    }
+  });
+}
+
 test('a leader checkpoints in a hurry only if its predecessor crashed after a short time', async (t) => {
   const cluster = await leaseCluster(t, 3);
   await cluster.ask('lease.grant', { id: 1n, ttl_ms: DAY });

@@ -106,6 +106,13 @@ export class LeaseCluster {
     await this.#recover();
   }
 
+  /** The leader crashes, and returns only when another member leads. */
+  async failOver(): Promise<void> {
+    this.leader.kill();
+    assert.ok(await this.memory.until(() => this.memory.leader() !== undefined, MINUTE));
+    await this.#recover();
+  }
+
   /** The next leader gets its leases from a snapshot. */
   async moveLeaderAfterSnapshot(): Promise<void> {
     const { follower } = this;

@@ -18,6 +18,7 @@ interface Change {
 
 const restart: Change = { name: 'restart', isPlanned: true, run: (cluster) => cluster.restart() };
 const crash: Change = { name: 'crash', isPlanned: false, run: (cluster) => cluster.crash() };
+const failover: Change = { name: 'failover', isPlanned: false, run: (cluster) => cluster.failOver() };
 const move: Change = { name: 'move-leader', isPlanned: true, run: (cluster) => cluster.moveLeader() };
 const changes: readonly Change[] = [
   restart,
@@ -101,8 +102,8 @@ for (let seed = 1; seed <= SEEDS; seed++) {
 
 for (const [members, change, ttl_ms, every_ms, late_share] of [
   [3, move, 20_000, 2_000, 0.05],
-  [3, crash, 20_000, 7_000, 1],
-  [3, crash, 5 * MINUTE, MINUTE, 0.6],
+  [3, failover, 20_000, 7_000, 1],
+  [3, failover, 5 * MINUTE, MINUTE, 0.6],
   [1, crash, 30 * MINUTE, 5 * MINUTE, 0.8],
 ] as const) {
   test(`a lease of ${ttl_ms} ms ends with a ${change.name} every ${every_ms} ms: ${members} members`, async (t) => {
