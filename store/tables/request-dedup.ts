@@ -23,9 +23,6 @@ import { ClientRequests } from './client-requests.js';
 import type { Engine, EnginePair, EngineWrite } from '../engine/ports.js';
 import { PAGE_BYTES, type Pages, type ReplicatedTable, ROW_BYTES, type TableFlush } from './replicated-table.js';
 
-/** [safety] Replicated state, not a flag: this length is part of command version 1. */
-const WINDOW = limits.request_window_entries;
-
 export interface RequestRecord {
   /** The index of the log entry that applied the request. */
   readonly index: number;
@@ -44,8 +41,11 @@ interface Remembered extends Omit<RequestRecord, 'result'> {
   readonly result_bytes: number;
 }
 
-/** When the entry at `index` is applied, the records at or below the returned index are outside the window. */
-export const oldestForgotten = (index: number): number => Math.max(0, index - WINDOW);
+/**
+ * When the entry at `index` is applied, the records at or below the returned index are outside the window.
+ * [safety] Its length is replicated state, not a flag: it is part of command version 1.
+ */
+export const oldestForgotten = (index: number): number => Math.max(0, index - limits.request_window_entries);
 
 let lastClient = '';
 

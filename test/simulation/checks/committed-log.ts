@@ -26,7 +26,7 @@ import {
 } from './model.js';
 import { isSame, StoreModel } from './store-model.js';
 import { inputOf, outputOfDecision, tagOf } from '../engine/operations.js';
-import { request_window } from '../engine/small-limits.js';
+import { limits } from '../../../common/limits.js';
 
 export interface Truth {
   /** The store of a member, watched. */
@@ -113,7 +113,7 @@ export function createTruth(now_ms: () => number): Truth {
     const id = requestKey(command);
     const user = command.principal?.type === 'user' ? command.principal.name : '';
     const before = id === null ? undefined : outcomes.get(id);
-    const oldest = Math.max(0, entry.index - request_window);
+    const oldest = Math.max(0, entry.index - limits.request_window_entries);
     if (before !== undefined && before.index > oldest) {
       counts.repeated++;
       return { ...fresh, output: before.user === user ? before.output : nothing('RequestIdReused') };
