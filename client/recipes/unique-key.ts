@@ -5,6 +5,7 @@ import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client } from '../types.js';
 import { kvsOf } from './reads.js';
 import type { Session } from './session.js';
+import { UNTIL_OUTCOME } from '../connection/call.js';
 import { inOrder } from '../connection/send/ordered-writes.js';
 import { retryUntilDone } from '../connection/wait.js';
 
@@ -45,6 +46,8 @@ export async function putUniqueOnLease(
   const { client, lease } = session;
   // A lock's readers and writers have different prefixes below its name, and one order.
   const line = prefix.slice(0, prefix.lastIndexOf('/'));
+  // A put that has timed out could arrive after the key was released, and would stay for as long as the session.
+  const order = { name: line, call: { signal, [UNTIL_OUTCOME]: true } };
   for (;;) {
     const key = `${prefix}/${nextTimestamp(client)}`;
     const create = (call: CallOptions) =>
@@ -55,7 +58,7 @@ export async function putUniqueOnLease(
         .else(op.get(key))
         .commit(call);
     const { succeeded, header, responses } = await retryUntilDone(clockOf(client), signal, () =>
-      inOrder(client, { name: line, call: { signal } }, create),
+      inOrder(client, order, create),
     );
     if (succeeded) return { key, revision: header.revision };
     const [found] = kvsOf(responses[0]);
