@@ -30,6 +30,12 @@ export interface Presence extends Closing {
   leave(): Promise<void>;
 }
 
+/** How many puts of the key have begun, and how many have succeeded. The others may yet be applied. */
+interface PutCounts {
+  readonly begun: number;
+  readonly succeeded: number;
+}
+
 const OPTIONS: OptionNames<PresenceOptions> = { ttlMs: true, inspect: true };
 const DEFAULT_TTL_MS = 10_000;
 /** The pause between two tries to put the key again. */
@@ -45,7 +51,7 @@ export async function openPresence(
   value: Bytes,
   options: PresenceOptions = {},
   atClose: 'leaves' | 'expires' = 'leaves',
-): Promise<Presence> {
+): Promise<Presence & { readonly countPuts: () => PutCounts }> {
   const { ttlMs = DEFAULT_TTL_MS, inspect } = optionsOf('register, join or startWork', options, OPTIONS);
   const leaving = new AbortController();
   const kept = new KeptKey(client, key, value, { ttlMs, inspect, signal: leaving.signal });
@@ -58,11 +64,12 @@ export async function openPresence(
     leaving.abort();
     return kept.revoke();
   };
-  const presence: Omit<Presence, keyof Closing> = {
+  const presence = {
     get here() {
       return kept.exists;
     },
-    update: (next) => kept.update(next),
+    update: (next: Bytes) => kept.update(next),
+    countPuts: () => kept.countPuts(),
     leave,
   };
   // Disposal never throws: a lease that cannot be revoked expires.
@@ -74,6 +81,7 @@ class KeptKey {
   #value: Bytes;
   /** Set by the first `register`, which comes before any other use. */
   #current!: Registration;
+  readonly #puts = { begun: 0, succeeded: 0 };
 
   constructor(
     private readonly client: Client,
@@ -86,6 +94,10 @@ class KeptKey {
 
   get exists(): boolean {
     return this.#current.exists && this.#current.session.alive;
+  }
+
+  countPuts(): PutCounts {
+    return { ...this.#puts };
   }
 
   /** Puts the key under a new session, which is replaced when it is lost. */
@@ -115,7 +127,9 @@ class KeptKey {
   /** Waits out a rate limit, and returns the revision of the put. */
   async #put(): Promise<number> {
     const put = () => this.client.kv.put(this.key, this.#value, { lease: this.#current.session.lease });
+    this.#puts.begun++;
     const { header } = await withinLimits(this.client, put);
+    this.#puts.succeeded++;
     return header.revision;
   }
 

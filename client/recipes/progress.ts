@@ -38,8 +38,12 @@ export async function startWork(client: Client, key: string, options: PresenceOp
       last = percent;
       const record = encode({ percent, note });
       if (percent < 100) return presence.update(record);
-      await withinLimits(client, () => client.kv.put(key, record));
+      const putForGood = () => withinLimits(client, () => client.kv.put(key, record));
+      const { succeeded } = presence.countPuts();
+      await putForGood();
       await presence.leave();
+      // An earlier report that arrived late has put the key on the lease again, with which it was then deleted.
+      if (presence.countPuts().begun > succeeded) await putForGood();
     },
     abandon: () => presence.leave(),
   };
