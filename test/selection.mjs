@@ -25,6 +25,7 @@ const standard = [
   'server/metrics.',
   'server/peer-key.',
   'simulation/one-seed.',
+  'simulation/programs.',
   'store/',
   'support/',
   'transport/',

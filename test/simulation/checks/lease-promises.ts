@@ -60,6 +60,12 @@ export class LeasePromises {
     this.#judge(life);
   }
 
+  /** Until when members have promised the lease. */
+  promisedUntil_ms(id: bigint): number {
+    const life = this.#lives.get(id)?.at(-1);
+    return life === undefined ? 0 : life.renewed_ms + life.lease.ttl_ms;
+  }
+
   /** A response says now whether the lease exists. That must have been so at some time since it was asked. */
   reported(id: bigint, exists: boolean, asked_ms: number): void {
     const hasLivedThroughout = (this.#living.get(id)?.granted_ms ?? Infinity) < asked_ms;

@@ -309,7 +309,7 @@ function withOthers({ foreign }: Truth, recorded: readonly Recorded[]): readonly
   return [...others, ...recorded.map((operation) => ({ ...operation, id: operation.id + foreign.length }))];
 }
 
-function makeDisksWhole(cluster: Cluster): void {
+export function makeDisksWhole(cluster: Cluster): void {
   for (const { disk } of cluster.members) {
     disk.full = false;
     disk.broken = false;
@@ -322,7 +322,7 @@ const raftOf = (member: ClusterMember) => ({
   send: (event: RaftEvent) => member.incarnation?.reach(() => postToRaft(member, event)),
 });
 
-function stageOf(cluster: Cluster): Stage {
+export function stageOf(cluster: Cluster): Stage {
   const { world, network, members } = cluster;
   const memberOf = (name: string) => members.find((member) => member.host === name);
   const actorOf = (member: ClusterMember): Actor => ({

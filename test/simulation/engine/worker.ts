@@ -3,9 +3,10 @@ import { type Pace, runCluster } from './cluster-run.js';
 import { type Report, runRaft } from './raft-run.js';
 import { runLoad } from '../links/load-run.js';
 import { runOrder } from '../links/order-run.js';
+import { runPrograms } from '../programs/run.js';
 
 /** `members` is `cluster` with membership changes, and `narrow` with narrow links. The last two have no faults. */
-export const levels = ['raft', 'cluster', 'members', 'narrow', 'load', 'order'] as const;
+export const levels = ['raft', 'cluster', 'programs', 'members', 'narrow', 'load', 'order'] as const;
 export type Level = (typeof levels)[number];
 
 export interface Job {
@@ -33,6 +34,7 @@ export async function runJob({ seed, level, faulty_ms }: Job, trace?: (line: str
   const runs: Record<Level, () => Report | Promise<Report>> = {
     raft: () => runRaft(seed, options),
     cluster: () => runCluster(seed, { ...options, pace: paceOf(seed) }),
+    programs: () => runPrograms(seed, options),
     members: () => runCluster(seed, { ...options, pace: 'moderate', membership: true }),
     narrow: () => runCluster(seed, { ...options, pace: 'moderate', narrow: true }),
     load: () => runLoad(seed, trace),

@@ -1,0 +1,43 @@
+/** Scripts of the faults that seeds have found in recipes. Unlike a seed, a script outlasts changes to the product. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Client, connect, createRwMutex, openSession, startWork } from '../../../client/index.js';
+import { createIncarnation } from '../../../test-kit/testing/simulated/incarnation.js';
+import { playCluster, type Stage } from '../engine/cluster-script.js';
+import { TroubledLink } from './troubled-link.js';
+
+type Script = (stage: Stage, client: Client, lanes: TroubledLink['lanes']) => Promise<void>;
+
+async function play(timeoutMs: number, script: Script): Promise<void> {
+  const withClient = async (stage: Stage): Promise<void> => {
+    const { cluster } = stage;
+    const process = createIncarnation(cluster.world);
+    const random = cluster.world.chance.fork();
+    const link = new TroubledLink(cluster, process, random);
+    await stage.leader(cluster.members);
+    const client = await connect({ clusterName: 'simulated', link, clock: process.clock, random, timeoutMs });
+    await script(stage, client, link.lanes);
+  };
+  assert.ifError(await playCluster(1, undefined, withClient, 1));
+}
+
+test('a request for a reader-writer lock that arrives after the release leaves no key', () =>
+  play(100, async (stage, client, { requests }) => {
+    const session = await stage.done(openSession(client));
+    requests.detour(700);
+    const held = await stage.done(createRwMutex(session, 'rw').write.acquire());
+    await stage.done(held.release());
+    await stage.pass(2_000);
+    assert.equal((await stage.done(client.kv.get('rw/', { prefix: true }))).count, 0);
+  }));
+
+test('a report of progress that arrives after the last one does not take that with it', () =>
+  play(5_000, async (stage, client, { requests, responses }) => {
+    const reporter = await stage.done(startWork(client, 'work'));
+    requests.detour(5);
+    responses.stall(2_000);
+    const late = reporter.report(50);
+    await stage.pass(10);
+    await stage.done(Promise.all([late, reporter.report(100)]));
+    assert.deepEqual(await stage.done(client.json().get('work')), { percent: 100, note: '' });
+  }));

@@ -1,0 +1,190 @@
+/** Runs one seed of programs that use the real client and all its recipes, through the phases of scene.ts. */
+import { withLimits } from '../engine/small-limits.js';
+import os from 'node:os';
+import * as quorate from '../../../client/index.js';
+import { must, SimulationFailure } from '../checks/failure.js';
+import { openWork } from '../checks/open-work.js';
+import { makeDisksWhole, stageOf } from '../engine/cluster-run.js';
+import { playOn, type Stage } from '../engine/cluster-script.js';
+import { type Cluster, createCluster } from '../engine/cluster.js';
+import type { Report } from '../engine/raft-run.js';
+import { disturb, drawKinds, endFaults } from '../faults/faults.js';
+import { fairWeather } from '../faults/network.js';
+import { Fleet, PROGRAMS } from './fleet.js';
+import { KeyHistory } from './key-history.js';
+import type { Program } from './program.js';
+import type { Phase, Quorate, Scene, Use } from './scene.js';
+import { allUses } from './uses/all-uses.js';
+
+export interface ProgramsOptions {
+  readonly faulty_ms?: number;
+  /** Instead of the package itself. */
+  readonly quorate?: Quorate;
+  readonly trace?: (line: string) => void;
+}
+
+/** Without jitter, messages keep their order, as in NATS. The programs' links add their own delays. */
+const evenWeather = { ...fairWeather, jitter_ms: 0 };
+const PATIENCE_MS = 40_000;
+const PROGRESS = 'every program makes progress once faults have stopped';
+
+/** Every third seed has three members, which have faults of their own. One member leaves more time for the programs. */
+export async function runPrograms(seed: number, options: ProgramsOptions = {}): Promise<Report> {
+  const run = new Run(seed, seed % 3 === 0 ? 3 : 1, options);
+  const { cluster, counts, faults } = run;
+  const play = () => inOneProcess(cluster, () => playOn(cluster, (stage) => run.play(stage)));
+  // A short memory of requests leaves retries in doubt. With a long one, a request that comes very late is applied.
+  const failure = await withLimits({ request_window_entries: seed % 4 === 2 ? 60 : 100_000 }, play);
+  const { world } = cluster;
+  return { seed, simulated_ms: world.now_ms(), steps: world.steps, hash: world.hash, faults, failure, counts };
+}
+
+/**
+ * Locks store the name of their host and their process id, whose lengths would make a seed differ between runs. A
+ * rejection that nobody handles would end a real program. What recipes log is the programs' own mistakes.
+ */
+async function inOneProcess<T>(cluster: Cluster, run: () => Promise<T>): Promise<T> {
+  const { pid } = process;
+  const { hostname } = os;
+  const { error: logError } = console;
+  const unhandled = (error: unknown): void =>
+    cluster.fail(new SimulationFailure('no rejection is left unhandled', { error: (error as Error).stack }));
+  Object.defineProperty(process, 'pid', { value: 1 });
+  os.hostname = () => 'simulated';
+  console.error = () => undefined;
+  process.on('unhandledRejection', unhandled);
+  try {
+    return await run();
+  } finally {
+    Object.defineProperty(process, 'pid', { value: pid });
+    os.hostname = hostname;
+    console.error = logError;
+    process.off('unhandledRejection', unhandled);
+  }
+}
+
+class Run implements Scene {
+  readonly quorate: Quorate;
+  readonly cluster: Cluster;
+  readonly keys = new KeyHistory(() => this.cluster.world.now_ms());
+  readonly forced = new Set<bigint | string>();
+  readonly counts: Record<string, number> = {};
+  readonly faults: string[] = [];
+  phase: Phase = 'faults';
+  readonly #options: ProgramsOptions;
+  readonly #uses: ReadonlyMap<string, Use>;
+  readonly #fleet: Fleet;
+
+  constructor(seed: number, members: number, options: ProgramsOptions) {
+    this.#options = options;
+    this.quorate = options.quorate ?? quorate;
+    this.cluster = createCluster(seed, members, {
+      twist: () => ({ ports: (ports) => ({ ...ports, kv: this.keys.watch(ports.kv, this.cluster.fail) }) }),
+      ...(options.trace && { trace: this.#trace }),
+    });
+    this.cluster.network.weather = evenWeather;
+    this.keys.onChange('', ({ key, revision, after, cause }) =>
+      this.#trace(`revision ${revision}: ${after ? `put ${key} ${after.value}` : `delete ${key} (${cause})`}`),
+    );
+    this.#uses = new Map(Object.entries(allUses).map(([name, create]) => [name, create(this)]));
+    this.#fleet = new Fleet(this, [...this.#uses.values()], this.#trace);
+  }
+
+  get programs(): readonly Program[] {
+    return this.#fleet.programs;
+  }
+
+  readonly count = (what: string): number => {
+    const count = (this.counts[what] ?? 0) + 1;
+    this.counts[what] = count;
+    return count;
+  };
+
+  readonly #trace = (what: string): void =>
+    this.#options.trace?.(`${this.cluster.world.now_ms().toFixed(1).padStart(9)}  ${what}`);
+
+  async play(stage: Stage): Promise<void> {
+    await stage.leader(this.cluster.members);
+    await stage.done(this.#fleet.begin());
+    await this.#suffer(stage, this.#options.faulty_ms ?? 8_000);
+
+    this.#enter('peace');
+    await this.#await(stage, PROGRESS, () =>
+      this.programs.length < PROGRAMS ? { programs: this.programs.length } : namesIn(this.programs, 'unproven'),
+    );
+
+    this.#enter('quiet');
+    for (const program of this.programs) program.endLoops();
+    await this.#await(stage, PROGRESS, () => namesIn(this.programs, 'loops'));
+    await this.#await(stage, 'all work gets done, and every change is seen', () => this.#owed());
+
+    this.#enter('end');
+    for (const program of this.programs) program.stopServices();
+    await this.#await(stage, 'a recipe stops when it is told to', () => namesIn(this.programs, 'services'));
+    await this.#close(stage);
+    for (const use of this.#uses.values()) use.judge?.();
+  }
+
+  async #suffer(stage: Stage, faulty_ms: number): Promise<void> {
+    const { cluster } = this;
+    const servers = stageOf(cluster);
+    // With a clock that runs fast, a lease may end before its holder expects it.
+    const serverKinds = cluster.members.length > 1 ? drawKinds(servers).filter((kind) => kind !== 'drift') : [];
+    const kinds = this.#fleet.drawKinds();
+    this.faults.push(...kinds, ...serverKinds);
+    this.#fleet.disturb(kinds);
+    disturb(servers, serverKinds, cluster.world.now_ms() + faulty_ms, this.#trace);
+    await stage.pass(faulty_ms);
+    this.#fleet.endFaults();
+    endFaults(servers);
+    makeDisksWhole(cluster);
+    cluster.network.weather = evenWeather;
+  }
+
+  async #close(stage: Stage): Promise<void> {
+    const all = [...this.programs, ...this.#fleet.exited];
+    for (const program of this.programs) program.exit();
+    await this.#await(
+      stage,
+      'every call ends when its client closes',
+      () => namesIn(all, 'loops') ?? namesIn(all, 'services'),
+    );
+    await stage.pass(100);
+    const timers = all.filter((program) => program.timers.size > 0).map(({ name }) => name);
+    must(timers.length === 0, 'a client that is closed has no timers', { timers });
+    await this.#await(stage, 'nothing stays open', () => {
+      const { members, truth } = this.cluster;
+      const busy = members.flatMap((member) => Object.entries(openWork(member)));
+      return busy.length + truth.leases.size === 0 ? undefined : { busy, leases: [...truth.leases] };
+    });
+  }
+
+  #enter(phase: Phase): void {
+    this.phase = phase;
+    this.#trace(phase);
+  }
+
+  #owed(): object | undefined {
+    for (const [name, use] of this.#uses) {
+      const owed = use.owed?.();
+      if (owed !== undefined) return { [name]: owed };
+    }
+    return undefined;
+  }
+
+  /** Lets the world go on until nothing is `lacking`. */
+  async #await(stage: Stage, check: string, lacking: () => object | undefined): Promise<void> {
+    const { world } = this.cluster;
+    const until_ms = world.now_ms() + PATIENCE_MS;
+    for (let facts = lacking(); facts !== undefined; facts = lacking()) {
+      must(world.now_ms() < until_ms, check, { ...facts });
+      await stage.pass(100);
+    }
+  }
+}
+
+/** Undefined if all these lists are empty. */
+function namesIn(programs: readonly Program[], list: 'unproven' | 'loops' | 'services'): object | undefined {
+  const names = programs.flatMap((program) => program[list].map((name) => `${program.name} ${name}`));
+  return names.length === 0 ? undefined : { [list]: names };
+}

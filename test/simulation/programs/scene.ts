@@ -1,0 +1,44 @@
+/** What the programs of one run share, and what a use of a recipe is. */
+import type * as index from '../../../client/index.js';
+import type { Cluster } from '../engine/cluster.js';
+import type { KeyHistory, Stored } from './key-history.js';
+import type { Program } from './program.js';
+
+/** The package, or a copy of it with a slip. */
+export type Quorate = typeof index;
+
+/**
+ * - `faults`: everything goes wrong, and programs give up, throw and dawdle.
+ * - `peace`: nothing does, and calls wait without a limit. Each loop of each program must complete a round.
+ * - `quiet`: the loops end. Workers and watchers go on until all is done and seen.
+ * - `end`: those are stopped too.
+ */
+export type Phase = 'faults' | 'peace' | 'quiet' | 'end';
+
+export interface Scene {
+  readonly quorate: Quorate;
+  readonly cluster: Cluster;
+  readonly keys: KeyHistory;
+  readonly phase: Phase;
+  /** The programs that have neither crashed nor exited. */
+  readonly programs: readonly Program[];
+  /** Leases that somebody has revoked, or keys that somebody has deleted, whatever a recipe still held with them. */
+  readonly forced: Set<bigint | string>;
+  /** Counts that something has happened, and returns the count. */
+  readonly count: (what: string) => number;
+}
+
+/** What each program does with a recipe, and the promises of that recipe. A broken promise is thrown. */
+export interface Use {
+  start(program: Program): void;
+  /** In the quiet phase: the facts of what has yet to happen, if anything has. */
+  owed?(): object | undefined;
+  /** Judges the whole history. */
+  judge?(): void;
+}
+
+/** Names one life of a key. */
+export const lifeOf = ({ key, create }: Stored): string => `${key}@${create}`;
+
+export const isForced = ({ forced }: Scene, stored: Stored): boolean =>
+  forced.has(stored.lease) || forced.has(lifeOf(stored));

@@ -1,0 +1,200 @@
+/** Programs contend for a mutex, a reader-writer lock, a semaphore and a leadership, also with themselves. */
+import type { Election, Exclusive, Lock, Session, Tick } from '../../../../client/index.js';
+import { must } from '../../checks/failure.js';
+import { textOf } from '../key-history.js';
+import { Mistake, type Program } from '../program.js';
+import { isForced, lifeOf, type Scene, type Use } from '../scene.js';
+import { aFewTimes, Holds, type Won } from './holds.js';
+
+type Queue = Pick<Won, 'prefix' | 'rivals' | 'places'>;
+
+const STEP_MS = 40;
+const PERMITS = 2;
+
+/** Takes the lock in one of the ways that it offers, works, and releases it. */
+async function takeTurn(program: Program, holds: Holds, lock: Lock, queue: Queue): Promise<void> {
+  const { chance } = program;
+  if (chance.happens(0.5)) {
+    const held = await lock.acquire(program.patience());
+    const { fencingToken, isOwner } = held;
+    const won = { ...queue, fencingToken, isOwner, isHeld: () => !held.signal.aborted };
+    await holds.work(program, won, STEP_MS, aFewTimes(program));
+    stumble(program);
+    return held.release();
+  }
+  try {
+    const ask = (): Promise<number> => (program.misbehaves(0.2) ? lock.tryLock() : lock.lock(program.patience()));
+    // A caller that has given up asks again at once, while its first key is still being withdrawn.
+    const isHasty = program.misbehaves(0.3);
+    const fencingToken = await (isHasty ? lock.lock({ timeoutMs: chance.below(0, 20) }).catch(ask) : ask());
+    const guard = lock.isOwner();
+    const won = { ...queue, fencingToken, isOwner: () => guard, isHeld: () => lock.held };
+    await holds.work(program, won, STEP_MS, aFewTimes(program));
+    stumble(program);
+    await lock.unlock();
+  } finally {
+    await lock[Symbol.asyncDispose]();
+  }
+}
+
+/** The release that follows may time out, be repeated, and still arrive later. */
+function stumble(program: Program): void {
+  if (program.misbehaves(0.05)) program.link.lanes.requests.detour(400);
+}
+
+/** Runs a turn on the program's session. It may lose its place in the queue only with that session, or by force. */
+async function contend(scene: Scene, program: Program, turn: (session: Session) => Promise<void>): Promise<void> {
+  const session = await program.session();
+  const began = scene.keys.revision;
+  await turn(session).catch((error: unknown) => {
+    if (!(error instanceof Error) || !error.message.endsWith('session is expired') || !session.alive) throw error;
+    const deletions = scene.keys.changesBelow('').filter(({ revision, after }) => revision > began && !after);
+    const isExcused = deletions.some(({ before }) => before?.lease === session.lease && isForced(scene, before));
+    must(isExcused || program.quiet.aborted, 'a key leaves its queue only when its caller is done', {
+      program: program.name,
+      began,
+    });
+    throw error;
+  });
+}
+
+/** Once all callers are done, their sessions live on, and must have no key left in a queue. */
+function keysLeft({ keys }: Scene, prefix: string): object | undefined {
+  const left = keys.below(prefix).map(lifeOf);
+  return left.length === 0 ? undefined : { left };
+}
+
+/** `exclusively` contends for the same lock as the mutexes. */
+export function useMutex(scene: Scene): Use {
+  const { createMutex, exclusively } = scene.quorate;
+  const holds = new Holds(scene, 'mutex');
+  const queue = { prefix: 'mutex/' };
+  const runExclusively = async (program: Program): Promise<void> => {
+    const { client, ttlMs } = program;
+    let outcome: { readonly token: number; readonly isLost: boolean } | undefined;
+    const work = program.judging(async ({ signal, fencingToken, isOwner }: Exclusive) => {
+      const won = { ...queue, fencingToken, isOwner, isHeld: () => !signal.aborted, margin_ms: ttlMs / 3 };
+      await holds.work(program, won, STEP_MS, aFewTimes(program));
+      if (program.misbehaves(0.1)) throw new Mistake('the work fails');
+      const expiry = scene.keys.changesBelow('mutex/').find((one) => one.before?.create === fencingToken && !one.after);
+      outcome = { token: fencingToken, isLost: expiry?.cause === 'lease expired' };
+      return fencingToken;
+    });
+    const token = await exclusively(client, 'mutex', work, { ttlMs, ...program.patience() });
+    must(outcome?.token === token && !outcome.isLost, 'work that has lost its lock does not succeed', { token });
+  };
+  return {
+    start(program) {
+      const round = () =>
+        contend(scene, program, (session) => takeTurn(program, holds, createMutex(session, 'mutex'), queue));
+      program.loop('mutex', 900, round);
+      program.loop('mutex', 900, round);
+      program.loop('exclusively', 1_500, () => runExclusively(program));
+    },
+    owed: () => keysLeft(scene, 'mutex/'),
+  };
+}
+
+export function useRwMutex(scene: Scene): Use {
+  const holds = new Holds(scene, 'rw');
+  const round = (program: Program, session: Session): Promise<void> => {
+    const { read, write } = scene.quorate.createRwMutex(session, 'rw');
+    if (program.chance.happens(0.5)) return takeTurn(program, holds, read, { prefix: 'rw/read', rivals: 'rw/write' });
+    return takeTurn(program, holds, write, { prefix: 'rw/write', rivals: 'rw/' });
+  };
+  return {
+    start: (program) => program.loop('rw', 500, () => contend(scene, program, (session) => round(program, session))),
+    owed: () => keysLeft(scene, 'rw/'),
+  };
+}
+
+export function useSemaphore(scene: Scene): Use {
+  const holds = new Holds(scene, 'semaphore');
+  const round = async (program: Program, session: Session): Promise<void> => {
+    // Now and then, a program has another number in its configuration.
+    const places = program.misbehaves(0.05) ? PERMITS - 1 : PERMITS;
+    const semaphore = scene.quorate.createSemaphore(session, 'semaphore', places);
+    await takeTurn(program, holds, semaphore, { prefix: `semaphore/permits/${places}/`, rivals: 'semaphore/', places });
+  };
+  scene.keys.onChange('semaphore/permits/', ({ revision }) => {
+    const limits = new Set(scene.keys.below('semaphore/permits/').map(({ key }) => key.split('/')[2]));
+    must(limits.size <= 1, 'all users of a semaphore agree on its permits', { revision });
+  });
+  return {
+    start(program) {
+      const turn = () => contend(scene, program, (session) => round(program, session));
+      program.loop('semaphore', 600, turn);
+      program.loop('semaphore', 600, turn);
+    },
+    owed: () => keysLeft(scene, 'semaphore/permits/'),
+  };
+}
+
+export function useElection(scene: Scene): Use {
+  const { keys, quorate, count } = scene;
+  const holds = new Holds(scene, 'election');
+  const leaderAt = (revision: number) => keys.below('election/', revision).sort((a, b) => a.create - b.create)[0];
+  const proclaim = async (election: Election, fencingToken: number): Promise<void> => {
+    const value = `proclaimed ${count('proclaimed')}`;
+    const { revision } = await election.proclaim(value);
+    const leader = leaderAt(revision);
+    must(leader?.create === fencingToken && leader.value === value, 'only the leader proclaims', { value, leader });
+  };
+  const lead = async (program: Program, session: Session): Promise<void> => {
+    let election = quorate.createElection(session, 'election');
+    try {
+      const fencingToken = await election.campaign(program.name, program.patience());
+      const { key = '' } = election;
+      if (program.chance.happens(0.2)) election = quorate.resumeElection(session, 'election', { key, fencingToken });
+      const guard = election.isLeader();
+      const won = { prefix: 'election/', fencingToken, isOwner: () => guard, isHeld: () => election.leading };
+      await holds.work(program, won, STEP_MS, aFewTimes(program));
+      if (program.chance.happens(0.5)) await proclaim(election, fencingToken);
+      await election.resign();
+    } finally {
+      await election[Symbol.asyncDispose]();
+    }
+  };
+  const observe = async (program: Program, signal: AbortSignal): Promise<void> => {
+    let seen = keys.revision;
+    let last = 0;
+    for await (const kv of quorate.observeLeader(program.client, 'election', signal)) {
+      const facts = { program: program.name, key: textOf(kv.key), mod: kv.modRevision, seen };
+      const at = keys.firstRevision(seen, (revision) => leaderAt(revision)?.mod === kv.modRevision);
+      must(at !== undefined && kv.modRevision !== last, 'an observer sees leaders only, once and in order', facts);
+      seen = at;
+      last = kv.modRevision;
+      count('observed');
+      if (program.misbehaves(0.1)) await program.sleep(500);
+    }
+  };
+  return {
+    start(program) {
+      program.loop('election', 600, () => contend(scene, program, (session) => lead(program, session)));
+      program.serve('observeLeader', (signal) => observe(program, signal));
+    },
+    owed: () => keysLeft(scene, 'election/'),
+  };
+}
+
+export function useTicks(scene: Scene): Use {
+  const holds = new Holds(scene, 'tick');
+  const ticks = new Set<number>();
+  let hasTickedInPeace = false;
+  const serve = (program: Program, signal: AbortSignal): Promise<void> => {
+    const { client, ttlMs } = program;
+    const work = program.judging(async ({ startMs, signal, fencingToken, isOwner }: Tick) => {
+      must(!ticks.has(startMs), 'a tick runs once', { program: program.name, startMs });
+      ticks.add(startMs);
+      hasTickedInPeace ||= scene.phase !== 'faults';
+      const won = { prefix: 'tick/lock/', fencingToken, isOwner, isHeld: () => !signal.aborted, margin_ms: ttlMs / 3 };
+      await holds.work(program, won, STEP_MS, aFewTimes(program));
+      if (program.misbehaves(0.2)) throw new Mistake('the tick fails');
+    });
+    return scene.quorate.oncePerTick(client, 'tick', work, { everyMs: 700, ttlMs, signal, onError: () => undefined });
+  };
+  return {
+    start: (program) => program.serve('oncePerTick', (signal) => serve(program, signal)),
+    owed: () => (hasTickedInPeace ? undefined : { ticks: ticks.size }),
+  };
+}

@@ -1,0 +1,59 @@
+/** Programs share partitions. Their lists differ at times, and their functions throw, return early and stop late. */
+import type { OwnedPartition } from '../../../../client/index.js';
+import { must } from '../../checks/failure.js';
+import { Mistake, type Program } from '../program.js';
+import type { Scene, Use } from '../scene.js';
+import { Holds } from './holds.js';
+
+const PARTITIONS = ['a', 'a/b', 'b', 'c', 'd'];
+/** With more workers than partitions, every worker that leaves changes who is next for each free partition. */
+const WORKERS_PER_PROGRAM = 2;
+
+interface Worker {
+  readonly program: Program;
+  readonly list: readonly string[];
+  /** The fencing tokens of the functions that run, by partition. */
+  readonly running: Map<string, number>;
+}
+
+const prefixOf = (partition: string): string => `group/partition/${encodeURIComponent(partition)}/`;
+
+export function usePartitions(scene: Scene): Use {
+  const holds = new Holds(scene, 'group');
+  const workers = new Set<Worker>();
+  const serve = async (program: Program, signal: AbortSignal): Promise<void> => {
+    const { client, ttlMs, chance } = program;
+    const list = program.misbehaves(0.2) ? chance.shuffled(PARTITIONS).slice(2) : PARTITIONS;
+    const worker: Worker = { program, list, running: new Map() };
+    const { running } = worker;
+    const work = program.judging(async ({ partition, signal, fencingToken, isOwner }: OwnedPartition<string>) => {
+      const facts = { program: program.name, partition };
+      must(list.includes(partition) && !running.has(partition), 'a worker runs its own partitions, once each', facts);
+      running.set(partition, fencingToken);
+      const won = { prefix: prefixOf(partition), fencingToken, isOwner, isHeld: () => !signal.aborted };
+      await holds.work(program, { ...won, margin_ms: ttlMs / 3 }, 400, () => !program.misbehaves(0.02), signal);
+      running.delete(partition);
+      if (program.misbehaves(0.2)) throw new Mistake('the function fails');
+    });
+    workers.add(worker);
+    const options = { ttlMs, signal, onError: () => undefined };
+    await scene.quorate.sharePartitions(client, 'group', list, work, options).finally(() => workers.delete(worker));
+    must(running.size === 0, 'a worker ends after its functions', { program: program.name });
+  };
+  const owns = ({ running }: Worker, partition: string): boolean =>
+    scene.keys.below(prefixOf(partition)).some(({ create }) => create === running.get(partition));
+  return {
+    start(program) {
+      for (let started = 0; started < WORKERS_PER_PROGRAM; started++)
+        program.serve('sharePartitions', (signal) => serve(program, signal));
+    },
+    owed() {
+      const live = [...workers].filter(({ program }) => scene.programs.includes(program));
+      const wanted = new Set(live.flatMap(({ list }) => list));
+      const idle = [...wanted].filter((partition) => !live.some((worker) => owns(worker, partition)));
+      const shares = live.filter(({ list }) => list === PARTITIONS).map(({ running }) => running.size);
+      const isUneven = Math.max(...shares) - Math.min(...shares) > 1;
+      return idle.length > 0 || isUneven ? { idle, shares } : undefined;
+    },
+  };
+}
