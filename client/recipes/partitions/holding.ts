@@ -24,6 +24,8 @@ export interface Job {
 
 export class Holding {
   readonly position: QueuePosition;
+  /** Resolves when the key is gone and the function has returned. */
+  readonly ended: Promise<void>;
   readonly #job: Job;
   readonly #timed: TimedSession;
   readonly #partition: string;
@@ -47,6 +49,7 @@ export class Holding {
     };
     const options = actorOptions(`partition ${partition} of ${job.name}`, job.inspect);
     this.#chart = createActor(partitionMachine, { ...options, input, clock: clockOf(timed.session.client) });
+    this.ended = new Promise((resolve) => this.#chart.subscribe({ complete: resolve }));
   }
 
   get state() {
@@ -59,14 +62,16 @@ export class Holding {
     return this.#chart.getSnapshot().matches({ running: 'overdue' });
   }
 
-  /** Calls `onChange` at each change of state. Resolves when the key is gone and the function has returned. */
-  start(onChange: () => void): Promise<void> {
-    return new Promise((resolve) => {
-      this.#chart.subscribe({ next: onChange, complete: resolve });
-      this.#chart.start();
-      whenAborted(this.#unwanted.signal, () => this.#send('unwanted'));
-      whenAborted(this.#gone.signal, () => this.#send('gone'));
-    });
+  /** Calls `listener` at each change of state, and after `ended` has resolved. */
+  onChange(listener: () => void): void {
+    this.#chart.subscribe(listener);
+    void this.ended.then(listener);
+  }
+
+  start(): void {
+    this.#chart.start();
+    whenAborted(this.#unwanted.signal, () => this.#send('unwanted'));
+    whenAborted(this.#gone.signal, () => this.#send('gone'));
   }
 
   /** Stops the function, so that the key can be released. By default the reason is a move to another worker. */

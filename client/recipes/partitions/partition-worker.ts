@@ -33,8 +33,8 @@ export interface WorkerJob extends Job {
   readonly list: PartitionList;
   /** Ends the call with this error, and aborts `stop`. */
   readonly fail: (error: unknown) => void;
-  /** For each partition that is held, in this or an earlier session: a promise that resolves when it is released. */
-  readonly unfinished: Map<string, Promise<void>>;
+  /** The holdings that have not ended, of this and of earlier sessions, by partition. */
+  readonly unfinished: Map<string, Holding>;
 }
 
 /** One transaction. Each of its steps is a nested transaction, which succeeds or fails by itself. */
@@ -91,7 +91,7 @@ export class PartitionWorker {
       for (const holding of this.#holdings.values()) holding.giveUp(stop.reason);
       this.#updateSoon();
     });
-    for (const earlier of unfinished.values()) void earlier.then(this.#updateSoon);
+    for (const earlier of unfinished.values()) earlier.onChange(this.#updateSoon);
     // If the roster fails, the worker must stop. It would otherwise keep a share that it never claims.
     this.#follow().catch((error: unknown) => this.#end(error));
     await finished;
@@ -151,13 +151,14 @@ export class PartitionWorker {
     const key = keyUnder(this.#keys.claims + partition, session);
     const holding = new Holding(this.#job, this.#timed, partition, { key, revision });
     this.#holdings.set(partition, holding);
+    unfinished.set(partition, holding);
     if (stop.aborted || this.#shouldMove(partition)) holding.giveUp();
-    const ended = holding.start(this.#updateSoon).then(() => {
+    void holding.ended.then(() => {
       this.#holdings.delete(partition);
       unfinished.delete(partition);
-      this.#updateSoon();
     });
-    unfinished.set(partition, ended);
+    holding.onChange(this.#updateSoon);
+    holding.start();
   }
 
   #holdingsIn(state: Holding['state']): readonly Holding[] {
@@ -173,6 +174,7 @@ export class PartitionWorker {
     const steps = released.map(({ position }) => op.txn([isStill(position)], [op.delete(position.key)]));
     if (stop.aborted || steps.length > 0) return { steps };
     if (!this.#rollCall.isOver) return { steps: hasKey ? [] : [this.#listing([])] };
+    if (!hasKey && this.#isTooEarlyToRejoin()) return { steps: [] };
     const runnable = this.#runnable();
     const leavesOut = runnable !== list;
     if (this.#roster.lists(leavesOut ? JSON.stringify(runnable) : this.#wholeListText)) return this.#claims();
@@ -184,17 +186,20 @@ export class PartitionWorker {
     return op.txn([], [op.put(this.#key, workerRecord(list), { lease: this.#timed.session.lease })]);
   }
 
-  /** Leaves out each partition whose function has outlasted its claim, so that other workers run it meanwhile. */
+  /** Whether another worker would hand back a partition whose earlier function is still stopping here, and may hang. */
+  #isTooEarlyToRejoin(): boolean {
+    return [...this.#job.unfinished].some(
+      ([partition, { isOverdue }]) => !this.#holdings.has(partition) && !isOverdue && !this.#roster.isFree(partition),
+    );
+  }
+
+  /** Leaves out each partition whose function hangs without a claim, so that other workers run it meanwhile. */
   #runnable(): PartitionList {
     const { list, unfinished } = this.#job;
-    const isStuck = (partition: string): boolean => {
-      const holding = this.#holdings.get(partition);
-      const isOfEarlierSession = holding === undefined;
-      return isOfEarlierSession || (holding.isOverdue && !this.#roster.own.has(partition));
-    };
-    const stuck = new Set([...unfinished.keys()].filter(isStuck));
-    if (stuck.size === 0 || !this.#mayLeaveOut) return list;
-    return namesIn(list).filter((partition) => !stuck.has(partition));
+    const isStuck = (partition: string): boolean =>
+      !this.#roster.own.has(partition) && unfinished.get(partition)?.isOverdue === true;
+    if (!this.#mayLeaveOut || ![...unfinished.keys()].some(isStuck)) return list;
+    return namesIn(list).filter((partition) => !isStuck(partition));
   }
 
   #claims(): Write {

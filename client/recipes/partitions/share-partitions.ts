@@ -131,7 +131,7 @@ export async function sharePartitions<P extends number | string>(
     pause_ms: REPEAT_PAUSE_MS,
     mayRevokeLost: () => job.unfinished.size === 0,
   }).catch(failUnlessStopped);
-  await Promise.all(job.unfinished.values());
+  await Promise.all([...job.unfinished.values()].map(({ ended }) => ended));
   hasSettled = true;
   unhookSignal?.();
   unhookShutdown();

@@ -2,6 +2,9 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { testCluster } from 'quorate/testing';
+import { clockOf } from '../../../../client/clock.js';
+import { pause } from '../../../../client/connection/wait.js';
+import type { Client } from '../../../../client/index.js';
 import { bySize } from '../../../size.js';
 import { numbers } from '../crowd.js';
 import { Fleet, type Run, TTL_MS, untilAborted } from './fleet.js';
@@ -119,4 +122,35 @@ test('the records of each version are read, and only those that promise an answe
     entries.map(({ value }) => value).filter((value) => samples.includes(value)),
     [samples[0]],
   );
+});
+
+/** Revokes the lease of the worker that has joined last. */
+async function revokeNewest(admin: Client): Promise<void> {
+  const { entries } = await admin.text.list('jobs/partition-worker-');
+  const [newest] = [...entries].sort((a, b) => b.createRevision - a.createRevision);
+  await admin.lease.revoke(newest?.lease ?? 0n);
+}
+
+const revisionAt = async (admin: Client): Promise<number> => (await admin.kv.get('x')).header.revision;
+
+test('after a lost lease, functions that stop in time cost no more than a claim each', async (t) => {
+  const { cluster, fleet, admin } = await start(t);
+  const work = (run: Run) => untilAborted(run).then(() => pause(clockOf(admin), 1_100 + 100 * Number(run.partition)));
+  const a = await fleet.join(8, { work });
+  await revokeNewest(admin);
+  const revision = await revisionAt(admin);
+  await cluster.advance(TTL_MS);
+  assert.deepEqual([fleet.sharesOf(a), (await revisionAt(admin)) - revision], [[8], 1 + 8]);
+});
+
+test('after a lost lease, a worker takes back no partition whose function is yet to be found hung', async (t) => {
+  const { cluster, fleet, admin } = await start(t);
+  const a = await fleet.join(4);
+  const b = await fleet.join(4, { work: hangs });
+  await revokeNewest(admin);
+  for (let time_ms = 0; time_ms < TTL_MS; time_ms += 250) {
+    await cluster.advance(250);
+    assert.equal(fleet.active.length, 4);
+  }
+  assert.deepEqual(fleet.sharesOf(a, b), [2, 2]);
 });
