@@ -66,7 +66,7 @@ export class PartitionWorker {
   #hasReportedLimit = false;
   #finish = (): void => undefined;
 
-  constructor(job: WorkerJob, timed: TimedSession) {
+  constructor(job: WorkerJob, timed: TimedSession, isNewcomer: boolean) {
     const id = timed.session.lease.toString(16);
     this.#job = job;
     this.#timed = timed;
@@ -74,7 +74,7 @@ export class PartitionWorker {
     this.#key = this.#keys.workers + id;
     this.#wholeListText = JSON.stringify(job.list);
     this.#roster = new Roster(this.#keys, id);
-    this.#rollCall = new RollCall(timed.session, this.#roster, this.#updateSoon);
+    this.#rollCall = new RollCall(timed.session, this.#roster, isNewcomer, this.#updateSoon);
   }
 
   /** Resolves when the session is lost, or when the worker has stopped its functions and revoked its lease. */

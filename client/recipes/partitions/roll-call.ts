@@ -1,6 +1,7 @@
 /**
  * Before a worker joins, it finds out which of the others are dead. A dead worker's key lasts for a TTL, so each start
- * of a process in a crash loop would otherwise be handed one more share.
+ * of a process in a crash loop would otherwise be handed one more share. A worker that only lost its lease makes no
+ * call: after an outage all rejoin at once, and the first to finish would claim the partitions of all.
  *
  * The newcomer *calls* by putting its key with no partitions. The others *answer* by renewing their leases, which takes
  * no log entry. The newcomer deletes the keys of the absent in the write that lists its partitions. It so takes the
@@ -21,13 +22,14 @@ export class RollCall {
   readonly #roster: Roster;
   readonly #onOver: () => void;
   readonly #started_ms: number;
-  #state: 'due' | 'calling' | 'over' = 'due';
+  #state: 'due' | 'calling' | 'over';
   #absent: readonly string[] = [];
   #answeredRevision = 0;
 
-  constructor(session: Session, roster: Roster, onOver: () => void) {
+  constructor(session: Session, roster: Roster, isNewcomer: boolean, onOver: () => void) {
     this.#session = session;
     this.#roster = roster;
+    this.#state = isNewcomer ? 'due' : 'over';
     this.#onOver = onOver;
     this.#started_ms = clockOf(session.client).now_ms();
   }

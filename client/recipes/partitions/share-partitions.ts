@@ -123,11 +123,12 @@ export async function sharePartitions<P extends number | string>(
   const shutdown = shutdownOf(client);
   const unhookSignal = signal && whenAborted(signal, () => stop.abort(signal.reason));
   const unhookShutdown = shutdown.onBegin(() => failUnlessStopped(shutdown.signal.reason));
+  let sessions = 0;
   await workAcrossSessions(client, {
     ttlMs,
     stop: stop.signal,
     space: new SpaceWaiter(clockOf(client), job.report),
-    workDuring: (timed) => new PartitionWorker(job, timed).run(),
+    workDuring: (timed) => new PartitionWorker(job, timed, ++sessions === 1).run(),
     pause_ms: REPEAT_PAUSE_MS,
     mayRevokeLost: () => job.unfinished.size === 0,
   }).catch(failUnlessStopped);

@@ -154,3 +154,14 @@ test('after a lost lease, a worker takes back no partition whose function is yet
   }
   assert.deepEqual(fleet.sharesOf(a, b), [2, 2]);
 });
+
+test('after an outage, each partition starts once', async (t) => {
+  const { cluster, fleet } = await start(t);
+  const workers = [await fleet.join(12), await fleet.join(12), await fleet.join(12), await fleet.join(12)];
+  const starts = fleet.runs.length;
+  cluster.kill('n1');
+  await cluster.advance(1.5 * TTL_MS);
+  cluster.heal();
+  await cluster.advance(TTL_MS);
+  assert.deepEqual([fleet.sharesOf(...workers), fleet.runs.length - starts], [[3, 3, 3, 3], 12]);
+});
