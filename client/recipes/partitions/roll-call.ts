@@ -62,25 +62,25 @@ export class RollCall {
     client.lease.keepAliveOnce(lease, { signal }).catch(() => undefined);
   }
 
-  async #collectAnswers(called: readonly string[]): Promise<void> {
+  async #collectAnswers(called: readonly bigint[]): Promise<void> {
     const { client, signal } = this.#session;
     this.#state = 'calling';
     let silent = called;
     for (const pause_ms of PAUSES_MS) {
       if (pause_ms > 0) await pause(clockOf(client), pause_ms, signal, 'background').catch(() => undefined);
-      const areSilent = await Promise.all(silent.map((id) => this.#isSilent(id)));
+      const areSilent = await Promise.all(silent.map((lease) => this.#isSilent(lease)));
       silent = silent.filter((_, at) => areSilent[at]);
       if (silent.length === 0) break;
     }
-    this.#absent = silent;
+    this.#absent = silent.map((lease) => lease.toString(16));
     this.#state = 'over';
     this.#onOver();
   }
 
-  /** Whether the worker's lease was last renewed before this worker started. False if that cannot be told. */
-  async #isSilent(id: string): Promise<boolean> {
+  /** Whether the lease was last renewed before this worker started. False if that cannot be told. */
+  async #isSilent(id: bigint): Promise<boolean> {
     const { client, signal } = this.#session;
-    const lease = await client.lease.timeToLive(BigInt(`0x${id}`), { signal }).catch(() => undefined);
+    const lease = await client.lease.timeToLive(id, { signal }).catch(() => undefined);
     if (lease === undefined || lease.ttlMs < 0) return false;
     // The remaining time is rounded down.
     const unrenewed_ms = lease.grantedTtlMs - (lease.ttlMs + 1);

@@ -54,6 +54,7 @@ interface Joined extends Candidate {
   readonly revision: number;
   /** Its list as JSON, by which equal lists are found. */
   readonly text: string;
+  readonly lease: bigint;
   readonly answers: boolean;
 }
 
@@ -61,8 +62,8 @@ export class Roster {
   readonly #keys: Keys;
   readonly #id: string;
   readonly #workers = new Map<string, Joined>();
-  /** The last parts of the keys below each partition. There are several only if another program has put one. */
-  readonly #claims = new Map<string, Set<string>>();
+  /** The last part and the lease of each key below a partition. There are several only if another program has put one. */
+  readonly #claims = new Map<string, Map<string, bigint | undefined>>();
   readonly #own = new Map<string, number>();
   /** Undefined if it must be computed again. */
   #plan: { readonly assignment: Assignment; readonly share: ReadonlySet<string> } | undefined;
@@ -88,9 +89,9 @@ export class Roster {
     return (this.#workers.get(this.#id)?.partitions.length ?? 0) > 0;
   }
 
-  /** The ids of the other workers that answer a roll call. */
-  get callable(): readonly string[] {
-    return [...this.#workers.values()].filter(({ id, answers }) => answers && id !== this.#id).map(({ id }) => id);
+  /** The leases of the other workers that answer a roll call. */
+  get callable(): readonly bigint[] {
+    return [...this.#workers.values()].filter(({ id, answers }) => answers && id !== this.#id).map(({ lease }) => lease);
   }
 
   /** When another worker has last begun a roll call. */
@@ -117,9 +118,9 @@ export class Roster {
     return !this.#claims.has(partition);
   }
 
-  /** Whether a key of another program would keep the next owner from claiming the partition. */
+  /** Whether a key that never expires would keep the next owner from claiming the partition. */
   isBlocked(partition: string): boolean {
-    return (this.#claims.get(partition)?.size ?? 0) > 1;
+    return [...(this.#claims.get(partition)?.values() ?? [])].includes(0n);
   }
 
   /** Whether this worker's key has exactly this list, which is given as JSON. */
@@ -146,7 +147,8 @@ export class Roster {
     if (!isList(list)) return;
     const text = JSON.stringify(list);
     const partitions = [...this.#workers.values()].find((other) => other.text === text)?.partitions ?? namesIn(list);
-    this.#workers.set(id, { id, partitions, text, answers: answers === true, revision: entry.createRevision });
+    const { lease, createRevision: revision } = entry;
+    this.#workers.set(id, { id, lease, partitions, text, answers: answers === true, revision });
     if (partitions.length === 0 && id !== this.#id) this.#lastCallRevision = this.#revision;
   }
 
@@ -155,8 +157,8 @@ export class Roster {
     if (slash < 0) return;
     const partition = path.slice(0, slash);
     const id = path.slice(slash + 1);
-    const ids = this.#claims.get(partition) ?? new Set();
-    if (exists) ids.add(id);
+    const ids = this.#claims.get(partition) ?? new Map<string, bigint | undefined>();
+    if (exists) ids.set(id, entry?.lease);
     else ids.delete(id);
     if (ids.size > 0) this.#claims.set(partition, ids);
     else this.#claims.delete(partition);
@@ -173,7 +175,7 @@ export class Roster {
     const workers = [...this.#workers.values()].sort((a, b) => a.revision - b.revision);
     const owners = new Map<string, string>();
     for (const [partition, ids] of this.#claims) {
-      for (const id of ids) if (this.#workers.has(id)) owners.set(partition, id);
+      for (const id of ids.keys()) if (this.#workers.has(id)) owners.set(partition, id);
     }
     const assignment = assignPartitions(workers, owners);
     const share = new Set<string>();

@@ -4,8 +4,9 @@ import { test, type TestContext } from 'node:test';
 import { testCluster } from 'quorate/testing';
 import { clockOf } from '../../../../client/clock.js';
 import { pause } from '../../../../client/connection/wait.js';
-import type { Client } from '../../../../client/index.js';
+import { type Client, exclusively } from '../../../../client/index.js';
 import { bySize } from '../../../size.js';
+import { follow } from '../../client-of.js';
 import { numbers } from '../crowd.js';
 import { Fleet, type Run, TTL_MS, untilAborted } from './fleet.js';
 import { crashInLoops, recoverFromFaults } from './unruly-groups.js';
@@ -109,8 +110,8 @@ test('the records of each version are read, and only those that promise an answe
     '{"host":"a","pid":3,"partitions":[],"answers":true}',
   ];
   const a = await fleet.join(6);
-  for (const sample of samples) {
-    const { id } = await admin.lease.grant(60_000);
+  for (const [at, sample] of samples.entries()) {
+    const { id } = await admin.lease.grant(60_000, { id: BigInt(-1 - at) });
     await admin.kv.put(`jobs/partition-worker-${id.toString(16)}`, sample, { lease: id });
   }
   await cluster.advance(100);
@@ -164,4 +165,13 @@ test('after an outage, each partition starts once', async (t) => {
   cluster.heal();
   await cluster.advance(TTL_MS);
   assert.deepEqual([fleet.sharesOf(...workers), fleet.runs.length - starts], [[3, 3, 3, 3], 12]);
+});
+
+test("a program that waits for a partition's lock gets it when the partition is to move", async (t) => {
+  const { fleet, cluster, admin } = await start(t);
+  await fleet.join(2);
+  const waiter = follow(exclusively(admin, 'jobs/partition/1', () => undefined));
+  await cluster.settle();
+  const b = await fleet.join(2);
+  assert.deepEqual([waiter.state, fleet.partitionsOf(b)], ['ok', [1]]);
 });
