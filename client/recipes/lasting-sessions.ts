@@ -13,28 +13,29 @@ export interface LastingWork {
   readonly stop: AbortSignal;
   /** Waits while a full store refuses the lease. */
   readonly space: SpaceWaiter;
-  /** Resolves when the session is lost, or the work has stopped and closed it. `client.close()` waits for it. */
-  readonly workDuring: (timed: TimedSession) => Promise<void>;
+  /**
+   * Resolves when the session is lost, or the work has stopped and closed it. `client.close()` waits for it. It may call
+   * `revokeLost` once nothing relies on the lease of the session before, which is otherwise left to expire.
+   */
+  readonly workDuring: (timed: TimedSession, revokeLost: () => void) => Promise<void>;
   /** The pause between two sessions; by default there is none. */
   readonly pause_ms?: number;
-  /** Whether nothing relies on the lost lease any more, so that it is revoked. By default it is left to expire. */
-  readonly mayRevokeLost?: () => boolean;
 }
 
 /** Resolves only when `stop` has aborted. Rejects if the work does, or if the client closes first. */
 export async function workAcrossSessions(client: Client, work: LastingWork): Promise<void> {
-  const { ttlMs, stop, space, workDuring, pause_ms, mayRevokeLost } = work;
-  let lost: { readonly lease: bigint; readonly history: number } | undefined;
+  const { ttlMs, stop, space, workDuring, pause_ms } = work;
+  let last: { readonly lease: bigint; readonly history: number } | undefined;
   while (!stop.aborted) {
     const timed = await openUnlessStopped(client, ttlMs, stop).catch((error) => space.waitAfter(error, stop));
     if (timed === undefined) continue;
-    // A new leader extends all leases, so after an outage the lost lease would hold its keys for another TTL.
-    // [safety] In a restored cluster, its keys may stand for work that another worker still does.
-    if (lost?.history === historyOf(client) && mayRevokeLost?.() === true) {
-      client.lease.revoke(lost.lease).catch(() => undefined);
-    }
-    lost = { lease: timed.session.lease, history: historyOf(client) };
-    await shutdownOf(client).waitFor(workDuring(timed));
+    const lost = last;
+    last = { lease: timed.session.lease, history: historyOf(client) };
+    const revokeLost = (): void => {
+      // [safety] In a restored cluster, its keys may stand for work that another worker still does.
+      if (lost?.history === historyOf(client)) client.lease.revoke(lost.lease).catch(() => undefined);
+    };
+    await shutdownOf(client).waitFor(workDuring(timed, revokeLost));
     if (pause_ms !== undefined) await pause(clockOf(client), pause_ms, stop, 'background').catch(() => undefined);
   }
 }

@@ -78,7 +78,7 @@ export class PartitionWorker {
   }
 
   /** Resolves when the session is lost, or when the worker has stopped its functions and revoked its lease. */
-  async run(): Promise<void> {
+  async run(revokeLost: () => void): Promise<void> {
     const { session } = this.#timed;
     const { stop, unfinished } = this.#job;
     const finished = new Promise<void>((resolve) => (this.#finish = resolve));
@@ -93,18 +93,21 @@ export class PartitionWorker {
     });
     for (const earlier of unfinished.values()) earlier.onChange(this.#updateSoon);
     // If the roster fails, the worker must stop. It would otherwise keep a share that it never claims.
-    this.#follow().catch((error: unknown) => this.#end(error));
+    this.#follow(revokeLost).catch((error: unknown) => this.#end(error));
     await finished;
     unhook();
     // [safety] A session that ended while functions were running leaves its lease to expire.
     if (!session.signal.aborted) await shutdownOf(session.client).withinGrace(session[Symbol.asyncDispose]());
   }
 
-  async #follow(): Promise<void> {
+  async #follow(revokeLost: () => void): Promise<void> {
     const { client, signal } = this.#timed.session;
     const source = { key: this.#keys.workers, prefix: true, secondPrefix: this.#keys.claims };
     let obstacle: string | undefined;
     for await (const step of mirror(client, { ...source, decode: decodeBytes, signal })) {
+      // A new leader extends all leases, so after an outage the lost lease would hold its keys for another TTL. If it
+      // were revoked before this worker can put its key, the others would claim its share and have to hand it back.
+      if (this.#roster.revision === 0 && this.#job.unfinished.size === 0) revokeLost();
       this.#roster.apply(step);
       this.#rollCall.update();
       this.#updateSoon();

@@ -128,9 +128,8 @@ export async function sharePartitions<P extends number | string>(
     ttlMs,
     stop: stop.signal,
     space: new SpaceWaiter(clockOf(client), job.report),
-    workDuring: (timed) => new PartitionWorker(job, timed, ++sessions === 1).run(),
+    workDuring: (timed, revokeLost) => new PartitionWorker(job, timed, ++sessions === 1).run(revokeLost),
     pause_ms: REPEAT_PAUSE_MS,
-    mayRevokeLost: () => job.unfinished.size === 0,
   }).catch(failUnlessStopped);
   await Promise.all([...job.unfinished.values()].map(({ ended }) => ended));
   hasSettled = true;
