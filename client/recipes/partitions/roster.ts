@@ -91,7 +91,9 @@ export class Roster {
 
   /** The leases of the other workers that answer a roll call. */
   get callable(): readonly bigint[] {
-    return [...this.#workers.values()].filter(({ id, answers }) => answers && id !== this.#id).map(({ lease }) => lease);
+    return [...this.#workers.values()]
+      .filter(({ id, answers }) => answers && id !== this.#id)
+      .map(({ lease }) => lease);
   }
 
   /** When another worker has last begun a roll call. */
