@@ -76,6 +76,11 @@ const TURN_MS_MAX = 1_000;
 /** A call pauses or waits for its turn only in this first share of its timeout. After that it retries at once. */
 const PAUSING_SHARE = 1 / 4;
 
+const COMPACTED_PAUSE_MS = 100;
+const COMPACTED_READ =
+  'the function of transact keeps reading a compacted revision, and is run again each time; ' +
+  'let it read a newer revision, or catch that error';
+
 /** One call of `transact`. */
 class Transaction<T> {
   /** The next run begins with these reads. */
@@ -151,12 +156,18 @@ class Transaction<T> {
     } catch (error) {
       // If the revision being read was compacted meanwhile, start again.
       if (!isAnyError(error) || error.message !== errors.Compacted.message) throw error;
-      // The function may have read an old revision itself, and would then fail so for ever.
-      if (!attempt.hasFailedRead()) this.#ownCompactedErrors++;
-      if (this.#ownCompactedErrors > LOSSES_MANY) throw error;
+      if (!attempt.hasFailedRead()) await this.#noteOwnCompactedError();
       this.#known = new Map();
     }
     return undefined;
+  }
+
+  /** The function has read an old revision itself, and may do so for ever. */
+  async #noteOwnCompactedError(): Promise<void> {
+    this.#ownCompactedErrors++;
+    if (this.#ownCompactedErrors <= LOSSES_MANY) return;
+    warnOnce('a compacted read in transact', COMPACTED_READ);
+    await pause(clockOf(this.client), COMPACTED_PAUSE_MS, this.signal);
   }
 
   async #read(keys: readonly Bytes[]): Promise<void> {

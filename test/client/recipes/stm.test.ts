@@ -219,19 +219,21 @@ test('a write that comes after the function has returned is reported', async (t)
   assert.match(String(warning.mock.calls[0]?.arguments[0]), /after the function of transact had returned/);
 });
 
-test("the function's own read of a compacted revision ends the call, but a read of stm never does", async () => {
-  const { client } = modelCluster();
+test("the function's own reads of a compacted revision are reported, but those of stm are not", async (t) => {
+  const { client, clock } = modelCluster();
+  const warning = t.mock.method(process, 'emitWarning', () => undefined);
   const compact = async () => client.kv.compact((await client.kv.put('c', '1')).header.revision);
-  await compact();
-  await assert.rejects(
-    transact(client, () => client.kv.get('a', { revision: 1 })),
-    /has been compacted/,
-  );
   let runs = 0;
   await transact(client, async (stm) => {
     await stm.get('a');
     if (runs++ < 30) await compact();
     await stm.get('b');
   });
-  assert.equal(runs, 31);
+  assert.deepEqual([runs, warning.mock.callCount()], [31, 0]);
+  runs = 0;
+  const reading = transact(client, () => client.kv.get('a', { revision: runs++ < 25 ? 1 : 0 }));
+  await new Promise(setImmediate);
+  await clock.pass(100);
+  await reading;
+  assert.match(String(warning.mock.calls[0]?.arguments[0]), /keeps reading a compacted revision/);
 });
