@@ -29,7 +29,16 @@ export const bounds = {
 /** A symbol, so that recipes of either package can pass it with the public options. */
 export const UNTIL_OUTCOME = Symbol.for('quorate.untilOutcome');
 
+export const ROUND = Symbol.for('quorate.round');
+
+/** Writes that must not pass each other under a rate limit (send/ordered-writes.ts). */
+export interface Round {
+  /** The number of its first call, which sets it. */
+  number?: number;
+}
+
 export interface RequestOptions extends CallOptions {
+  readonly [ROUND]?: Round | undefined;
   /** Once the write may have reached a node, it is resent under its id through an outage of any length. */
   readonly [UNTIL_OUTCOME]?: boolean | undefined;
   /** The principal whose token is sent, read again for each attempt. The default is the connection's principal. */
@@ -89,6 +98,8 @@ export class Call {
   /** The call's timeout. */
   readonly budget_ms: number;
   readonly untilOutcome: boolean;
+  /** The number of its `Round`. */
+  readonly round: number | undefined;
 
   readonly #owner: Owner;
   /** Null once settled, so that the result can be collected. */
@@ -119,6 +130,9 @@ export class Call {
     this.bytes = terms.bytes;
     this.budget_ms = terms.budget_ms;
     this.untilOutcome = options?.[UNTIL_OUTCOME] === true;
+    const round = options?.[ROUND];
+    if (round !== undefined) round.number ??= terms.number;
+    this.round = round?.number;
     this.#owner = owner;
     this.#caller = submission;
     this.#destination = submission.destination;

@@ -30,6 +30,7 @@ import {
 import { tooLarge } from '../ports/message-size.js';
 import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { decodeBatch } from '../wire/batch.js';
+import { readRounds } from '../wire/rounds.js';
 import { decodeRequest, type Encoding, encodingOf, headerNames } from '../wire/codec.js';
 import { createMessageBudgets, type HeldMessages } from '../held-messages.js';
 import { acknowledgingStream } from '../wire/jetstream-ack.js';
@@ -232,6 +233,7 @@ export class RequestHandler {
     const { client, items, encoding } = decodeBatch(message.body, !mayBeOurClient(message));
     const originAt = originsIn(message);
     const senders = this.#senders.ofBatch(message, items.length, originAt);
+    const rounds = readRounds(message.header(headerNames.rounds), items.length);
     const orderedBy = message.header(headerNames.unordered) === '' ? client : null;
     const shared = principalIn(message);
     const principals = items.map((item) => ('token' in item ? principalIn(message, item.token) : shared));
@@ -277,6 +279,7 @@ export class RequestHandler {
         sender: senders[at],
         isPublisher: message.isPublished,
         id: client !== null && isWrite(item.request) ? { client, number, since: item.since } : null,
+        round: rounds[at],
         batch,
         arrived_ms,
         deadline_ms,

@@ -8,6 +8,7 @@
 import { endOf } from '../../../common/api/deadline.js';
 import { txnBytes } from '../../../common/api/sizes.js';
 import { toName } from '../../../common/api/ranges.js';
+import { setNewest } from '../../../common/base/set-newest.js';
 import { declarationOf } from '../../../common/operations/registry.js';
 import { type Costs, costsOf } from '../../../machines/limits/costs.js';
 import type { Meter } from '../../../machines/limits/meter.js';
@@ -23,8 +24,8 @@ const WAIT_MS = 900;
 const SHARE_OF_TIMEOUT = 0.75;
 /** The interval at which waiting requests are tried again. */
 const CHECK_MS = 25;
-/** Waiters of one lane whose waits end within this time of each other belong to one burst. */
-const BURST_GAP_MS = 250;
+/** How many rounds with a rejected write are remembered. */
+const ROUNDS_MAX = 4_096;
 /** The size of the requests that may wait for one meter. */
 const WAITING_BYTES_MAX = 4 * 1024 * 1024;
 /** About the memory that an empty request or operation takes. */
@@ -54,9 +55,30 @@ function laneOf({ batch, principal }: PendingRequest): string | null {
   return toName(batch.orderedBy) + (principal.type === 'user' ? principal.name : '');
 }
 
-/** A recipe repeats a rejected transaction, so the rest of its burst must not pass it. */
-function sharesRejection({ pending, lane, end_ms }: Waiter, rejected_ms = -Infinity): boolean {
-  return lane !== null && pending.request.op === 'kv.txn' && end_ms - rejected_ms <= BURST_GAP_MS;
+/**
+ * A client repeats the rejected writes of a *round* (client/connection/send/ordered-writes.ts). So that none is passed,
+ * the later writes of its round are rejected too, also those that were still on their way.
+ */
+class RejectedRounds {
+  /** The first rejected write of each round. */
+  readonly #first = new Map<string, { readonly number: number; readonly meter: Meter }>();
+
+  note(pending: PendingRequest, meter: Meter): void {
+    const round = roundOf(pending);
+    if (round === null || pending.id === null || this.#first.has(round)) return;
+    setNewest(this.#first, round, { number: pending.id.number, meter }, ROUNDS_MAX);
+  }
+
+  /** The meter that has rejected an earlier write of the request's round. */
+  meterBefore(pending: PendingRequest): Meter | undefined {
+    const round = roundOf(pending);
+    const first = round === null ? undefined : this.#first.get(round);
+    return first !== undefined && first.number < (pending.id?.number ?? 0) ? first.meter : undefined;
+  }
+}
+
+function roundOf({ round, id }: PendingRequest): string | null {
+  return round === undefined || id === null ? null : `${toName(id.client)}${round}`;
 }
 
 export class RateGate {
@@ -66,6 +88,7 @@ export class RateGate {
   readonly #blocked = new Set<Meter>();
   /** The lanes that have a waiter, each with the meter that holds it back. */
   readonly #lanes = new Map<string, Meter>();
+  readonly #rejectedRounds = new RejectedRounds();
   #timer: unknown = null;
   /** A check is already requested ahead of the timer. */
   #checksSoon = false;
@@ -86,6 +109,11 @@ export class RateGate {
     const { op, body } = pending.request;
     const operation = pending.principal.type === 'member' ? null : declarationOf(op).keys.chargedAs(body);
     if (operation === null) return true;
+    const rejectedBy = this.#rejectedRounds.meterBefore(pending);
+    if (rejectedBy !== undefined) {
+      exits.reject(pending, rejectedBy);
+      return false;
+    }
     const costs = costsOf(this.rates.meters, this.ports.kv, pending.principal, operation, now_ms);
     const heldBy = this.#blockingMeter(costs, this.#lanes.size === 0 ? null : laneOf(pending), now_ms);
     if (heldBy === undefined) {
@@ -94,6 +122,7 @@ export class RateGate {
     }
     const bytes = txnBytes({ compare: [], success: [operation], failure: [] }, OVERHEAD_BYTES);
     if (heldBy.waiting_bytes >= WAITING_BYTES_MAX) {
+      this.#rejectedRounds.note(pending, heldBy);
       exits.reject(pending, heldBy);
       return false;
     }
@@ -111,14 +140,12 @@ export class RateGate {
   check({ admitsAll }: { readonly admitsAll: boolean }): void {
     const now_ms = this.ports.clock.now_ms();
     const waiters = this.#waiters;
-    /** For each lane, the end of the wait of its last rejected request. */
-    const rejected_ms = new Map<string | null, number>();
     this.clear();
     for (const waiter of waiters) {
       const { pending, costs, exits, lane } = waiter;
-      const blocker = admitsAll ? undefined : this.#blockingMeter(costs, lane, now_ms);
-      const isOver = now_ms >= waiter.end_ms || sharesRejection(waiter, rejected_ms.get(lane));
-      if (blocker !== undefined && !isOver) {
+      const rejectedBy = this.#rejectedRounds.meterBefore(pending);
+      const blocker = rejectedBy ?? (admitsAll ? undefined : this.#blockingMeter(costs, lane, now_ms));
+      if (blocker !== undefined && rejectedBy === undefined && now_ms < waiter.end_ms) {
         this.#addWaiter(waiter, blocker);
         continue;
       }
@@ -126,7 +153,7 @@ export class RateGate {
       pending.trace?.enter('queue', now_ms);
       pending.stage = undefined;
       if (blocker !== undefined) {
-        rejected_ms.set(lane, waiter.end_ms);
+        this.#rejectedRounds.note(pending, blocker);
         exits.reject(pending, blocker);
         continue;
       }

@@ -1,25 +1,20 @@
 /**
  * Keeps a recipe's concurrent writes in order, although a rate limit rejects some of them and they are repeated.
  *
- * Writes are sent at once until a member holds one back. Later writes then wait here, and leave in *rounds*: the oldest
- * first, when all earlier writes have a response. A member that rejects a write of a round rejects the rest of it too
- * (actors/requests/limits/rate-gate.ts), so no write passes another.
+ * Each write is sent in a *round*. A member that rejects a write rejects the rest of its round too
+ * (actors/requests/limits/rate-gate.ts), so no write passes another. Until a rejection, all writes are sent at once, in
+ * one round. After it they wait here, and the oldest leave in a new round when the last round has its responses.
  */
 import { errorOf, isOverRate } from '../../../common/api/errors.js';
 import type { CallOptions } from '../../base-types.js';
 import { clockOf } from '../../clock.js';
-import type { RequestOptions } from '../call.js';
-import { onTimeoutOrAbort, withinLimits } from '../wait.js';
-
-/** After a rejection a round has one write. Each further round has twice as many, up to this. */
-const ROUND_MAX = 64;
+import { type RequestOptions, ROUND, type Round } from '../call.js';
+import { isLimitedForNow, onTimeoutOrAbort, withinLimits } from '../wait.js';
 
 interface OrderOptions {
   /** A client's writes with the same name keep their order. */
   readonly name: string;
   readonly call: RequestOptions | undefined;
-  /** No more than one round is in flight, even without a rate limit. */
-  readonly isPaced?: boolean;
 }
 
 const linesOfClients = new WeakMap<object, Map<string, Line>>();
@@ -27,12 +22,12 @@ const linesOfClients = new WeakMap<object, Map<string, Line>>();
 /** Like `withinLimits`. `send` must make one request, with the options that it gets. */
 export async function inOrder<T>(
   client: object,
-  { name, call, isPaced = false }: OrderOptions,
+  { name, call }: OrderOptions,
   send: (call: CallOptions) => Promise<T>,
 ): Promise<T> {
   const clock = clockOf(client);
   const lines = linesOfClients.get(client) ?? new Map<string, Line>();
-  const line = lines.get(name) ?? new Line(isPaced);
+  const line = lines.get(name) ?? new Line();
   linesOfClients.set(client, lines.set(name, line));
   const write = line.join();
   const deadline_ms = clock.now_ms() + (call?.timeoutMs ?? Infinity);
@@ -50,10 +45,9 @@ export async function inOrder<T>(
         resolve();
       });
     });
-  // The option is not enumerable, because it is not one that a program may give.
-  const options = Object.defineProperty({ ...call }, 'onHeld', { value: () => line.close() });
   const sendOnce = async (): Promise<T> => {
     if (!line.admits(write)) await awaitRound();
+    const options: RequestOptions = { ...call, [ROUND]: line.round };
     try {
       return await send(options);
     } catch (error) {
@@ -78,12 +72,16 @@ class Line {
   /** The writes without an outcome, oldest first. */
   readonly #writes = new Set<Write>();
   readonly #sent = new Set<Write>();
-  /** New writes may be sent at once. A closed line stays closed until it is empty. */
+  /** No write waits, so a new write joins the current round at once. */
   #isOpen = true;
-  #round_max = ROUND_MAX;
+  #round: Round = {};
+  /** After a rejection a round has one write, and each further round has twice as many. */
+  #round_max = 1;
   #rejection: Error | undefined;
 
-  constructor(private readonly isPaced: boolean) {}
+  get round(): Round {
+    return this.#round;
+  }
 
   get isEmpty(): boolean {
     return this.#writes.size === 0;
@@ -101,13 +99,8 @@ class Line {
   }
 
   admits(write: Write): boolean {
-    if (this.isPaced && this.#sent.size >= ROUND_MAX) this.close();
     if (this.#isOpen) this.#sent.add(write);
     return this.#isOpen;
-  }
-
-  close(): void {
-    this.#isOpen = false;
   }
 
   wait(write: Write, begin: () => void): void {
@@ -116,7 +109,10 @@ class Line {
   }
 
   rejected(write: Write, error: Error): void {
-    this.close();
+    this.#round = {};
+    // A limit of 0 rejects each write for good, so none need wait for another.
+    if (!isLimitedForNow(error)) return;
+    this.#isOpen = false;
     this.#sent.delete(write);
     this.#rejection = error;
     this.#round_max = 1;
@@ -137,6 +133,9 @@ class Line {
       write.begin();
       write.begin = undefined;
     }
-    if (this.#sent.size > 0) this.#round_max = Math.min(2 * this.#round_max, ROUND_MAX);
+    if (this.#sent.size === 0) return;
+    this.#round = {};
+    this.#round_max = Math.max(this.#round_max, 2 * this.#sent.size);
+    this.#isOpen = this.#sent.size === this.#writes.size;
   }
 }

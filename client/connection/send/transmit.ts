@@ -8,6 +8,7 @@ import type { LinkMessage } from '../../../transport/ports/link.js';
 import { headerNames } from '../../../transport/wire/codec.js';
 import { writeOrigins } from '../../../transport/wire/origins.js';
 import { PROBE_BODY, PROBE_HEADERS } from '../../../transport/wire/probe.js';
+import { writeRounds } from '../../../transport/wire/rounds.js';
 import type { Attempt } from '../attempt.js';
 import { bounds } from '../call.js';
 import { announce, type Outgoing, sendLarge, wholeBytes } from './large-request.js';
@@ -28,8 +29,8 @@ export function transmit(
 ): Promise<void> {
   const { link, uplink } = state;
   const { queue, subject, upload, calls } = attempt;
-  const origins = writeOrigins(calls, wholeBytes(link) - body.length);
-  const request = { subject, body, headers: requestHeaders(state, attempt, token, origins, timeout_ms) };
+  const free_bytes = wholeBytes(link) - body.length;
+  const request = { subject, body, headers: requestHeaders(state, attempt, token, free_bytes, timeout_ms) };
   const isInChunks = body.length > wholeBytes(link) || (calls.length === 1 && uplink.prefersChunks(body.length));
   if (upload === undefined || !isInChunks) return sendLast(state, attempt, request, timeout_ms);
   queue.chunked.begin(upload);
@@ -113,9 +114,9 @@ function sendLast(state: ConnectionState, attempt: Attempt, last: Outgoing, time
 
 function requestHeaders(
   { identity, unordered }: Pick<ConnectionState, 'identity' | 'unordered'>,
-  { requestsOneResponse }: Attempt,
+  { requestsOneResponse, calls }: Attempt,
   token: string,
-  origins: string,
+  free_bytes: number,
   timeout_ms: number,
 ): ReadonlyMap<string, string> {
   const fields = new Map<string, string>([
@@ -128,6 +129,9 @@ function requestHeaders(
   identity.addTo(fields);
   if (unordered) fields.set(headerNames.unordered, 'yes');
   if (token !== '') fields.set(headerNames.token, token);
+  const origins = writeOrigins(calls, free_bytes);
   if (origins !== '') fields.set(headerNames.origins, origins);
+  const rounds = writeRounds(calls, free_bytes - origins.length);
+  if (rounds !== '') fields.set(headerNames.rounds, rounds);
   return fields;
 }

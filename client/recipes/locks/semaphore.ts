@@ -78,23 +78,20 @@ export function createSemaphore(session: Session, prefix: string, permits: numbe
 async function join({ session, prefix, permits, queue }: Semaphore, signal: AbortSignal): Promise<Queued> {
   const { client, lease } = session;
   const all = `${prefix}/permits/`;
-  let key = '';
+  const key = `${queue}${nextTimestamp(client)}-${lease.toString(16)}`;
   const allAgree = [
     keyMissing(all).withRange(queue),
     keyMissing(prefixEnd(asBytes(queue))).withRange(prefixEnd(asBytes(all))),
   ];
-  const send = (call: CallOptions) => {
-    key ||= `${queue}${nextTimestamp(client)}-${lease.toString(16)}`;
-    const putOnce = op.txn([keyMissing(key)], [op.put(key, ownerRecord(false), { lease })]);
-    return client.kv
+  const putOnce = op.txn([keyMissing(key)], [op.put(key, ownerRecord(false), { lease })]);
+  const send = (call: CallOptions) =>
+    client.kv
       .txn()
       .if(...allAgree)
       .then(putOnce, op.get(key, { keysOnly: true }), op.get(queue, { ...LAST_KEYS, prefix: true, limit: 1 }))
       .else(op.get(all, { prefix: true, keysOnly: true, limit: 1 }))
       .commit(call);
-  };
-  // A key that is named long before it is put would be far from its place among other clients' keys.
-  const order = { name: queue, call: { signal, [UNTIL_OUTCOME]: true }, isPaced: true };
+  const order = { name: queue, call: { signal, [UNTIL_OUTCOME]: true } };
   const { succeeded, responses } = await retryUntilDone(clockOf(client), signal, () => inOrder(client, order, send));
   const [found] = kvsOf(responses[succeeded ? 1 : 0]);
   const counted = responses[2];

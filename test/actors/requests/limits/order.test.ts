@@ -86,3 +86,58 @@ test('a write that waits for its round ends with its timeout or signal, and the 
   await cluster.advance(10_000);
   assert.equal((await run(client.kv.get('/a/pool/', { prefix: true }))).count, 5);
 });
+
+test('a write that is on its way when an earlier one is rejected does not pass it', async (t) => {
+  const { client, run } = await start(t, { '/a/': { 'writes-per-second': 100 } });
+  const queue = quorate.createQueue(client, '/a/q');
+  const enqueue = (n: number) => pause(clockOf(client), 3 * n).then(() => queue.enqueue(String(n)));
+  await run(Promise.all(numbers(400).map(enqueue)));
+  const { kvs } = await run(client.kv.get('/a/q/', { prefix: true, sortTarget: 'create', sortOrder: 'ascend' }));
+  assert.deepEqual(
+    kvs.map(({ value }) => Number(toText(value))),
+    numbers(400),
+  );
+});
+
+test('a plain transaction is rejected no sooner than a plain put', async (t) => {
+  const countServed = async (write: (client: quorate.Client) => Promise<unknown>): Promise<number> => {
+    const { client, served } = await start(t, { '/a/': { 'writes-per-second': 10 } });
+    return served(60, (n) => pause(clockOf(client), 20 * n).then(() => write(client)));
+  };
+  assert.equal(
+    await countServed((client) => client.kv.txn().then(quorate.op.put('/a/k', '')).commit()),
+    await countServed((client) => client.kv.put('/a/k', '')),
+  );
+});
+
+test('a plain put does not pass items that a limit only delays', async (t) => {
+  const { client, cluster, run } = await start(t, { '/a/': { 'writes-per-second': 10 } });
+  const queue = quorate.createQueue(client, '/a/q');
+  const first = numbers(13).map(() => queue.enqueue(''));
+  await cluster.advance(60);
+  const [, done] = await run(Promise.all([queue.enqueue('last'), client.kv.put('done', ''), ...first]));
+  assert.equal((await run(client.kv.get('/a/q/', { prefix: true, revision: done.header.revision }))).count, 14);
+});
+
+test('a limit of 0 rejects a steady stream of items in time, and none once it is lifted', async (t) => {
+  const { client, cluster, served, setRules } = await start(t, { '/a/': { 'writes-per-second': 0 } });
+  const queue = quorate.createQueue(client, '/a/q');
+  const stream = () => served(100, (n) => pause(clockOf(client), 20 * n).then(() => queue.enqueue('')));
+  const began_ms = cluster.now_ms;
+  assert.equal(await stream(), 0);
+  assert.ok(cluster.now_ms - began_ms < 4_000);
+  setRules({});
+  await cluster.advance(2_000);
+  assert.equal(await stream(), 100);
+});
+
+test("another client's later call does not pass a burst at a semaphore", async (t) => {
+  const { client, open, run } = await start(t, {});
+  const [one, other] = await run(Promise.all([client, await open()].map((each) => quorate.openSession(each))));
+  const hold = holding((session) => quorate.createSemaphore(session, 'pool', 1));
+  const served: number[] = [];
+  const burst = numbers(200).map((n) => hold(one as quorate.Session, n, served));
+  const late = client.kv.get('k').then(() => hold(other as quorate.Session, 200, served));
+  await run(Promise.all([...burst, late]));
+  assert.deepEqual(served, numbers(201));
+});
