@@ -5,7 +5,7 @@
  *
  * | what the probes show | the likely cause | the link tests another server |
  * |---|---|---|
- * | a majority responds | one member is slow | no |
+ * | a majority responds | one member is slow, or an election is under way | no |
  * | a voter reaches the leader, but the client does not | one route is lost | at once |
  * | no majority responds, but not all voters are silent | the routes are lost | at once |
  * | all are silent, and none is at the client's server | the routes are lost | at once |
@@ -35,7 +35,7 @@ export interface Silence {
   readonly lasts: () => boolean;
 }
 
-type Cause = 'members' | 'routes' | 'unknown';
+type Cause = 'members' | 'election' | 'routes' | 'unknown';
 
 interface RouteCheckParts {
   readonly clock: Clock;
@@ -85,7 +85,7 @@ export class RouteCheck {
       if (outcome !== 'silent' || cause === 'members') return false;
       if (cause === 'routes' && isLinkFree) return true;
       if (!silence.lasts()) return false;
-      if (link.hasNoRoutes === true || !this.#mayWait(silence)) return true;
+      if (link.hasNoRoutes === true || !this.#mayWait(silence)) return cause !== 'election';
     }
   }
 
@@ -107,17 +107,21 @@ export class RouteCheck {
     this.#wasDenied ||= outcomes.includes('denied');
     if (isLeaderOutOfReach) return 'routes';
     const responding = outcomes.filter((outcome) => outcome === 'served').length;
-    if (responding > voters.length / 2) return needsLeader ? 'unknown' : 'members';
+    if (responding > voters.length / 2) return needsLeader ? 'election' : 'members';
     if (responding > 0 || outcomes.includes('unserved')) return 'routes';
     return outcomes.includes('silent') && link.hasMemberAtServer !== true ? 'routes' : 'unknown';
   }
 
-  /** The client uses these subjects anyway. A single voter that is silent is more likely stalled than cut off. */
+  /**
+   * Only subjects that work for this client: its login or its account's imports may lack the others. A single voter
+   * that is silent is more likely stalled than cut off.
+   */
   #voterSubjects(): readonly string[] {
     const { cluster, members, isWatching } = this.#parts;
     if (this.#wasDenied || members.names.length < 2) return [];
-    const endpoint = isWatching() ? 'watch.create' : 'batch.read';
-    return members.names.map((name) => memberSubject(cluster, name, endpoint));
+    if (isWatching()) return members.names.map((name) => memberSubject(cluster, name, 'watch.create'));
+    const hasReachedOne = members.names.some((name) => members.distances.has(name));
+    return hasReachedOne ? members.names.map((name) => memberSubject(cluster, name, 'batch.read')) : [];
   }
 
   /** A client that no member has responded to yet has nothing to wait for: it may have chosen a cut-off server. */

@@ -24,6 +24,8 @@ interface Case {
   readonly served_ms?: number;
   readonly ttl_ms?: number;
   readonly isNew?: boolean;
+  /** No voter has ever responded on its own subject. */
+  readonly lacksSubjects?: boolean;
   readonly link?: Partial<ClientLink>;
   readonly pong_ms?: number;
 }
@@ -61,6 +63,7 @@ async function run({ voters, subject = 'c.batch', served_ms = Infinity, ttl_ms, 
   if (given.isNew !== true) identity.pin(1n as ClusterId);
   const members = new KnownMembers(0);
   members.setVoters(voters.map((_, index) => ({ id: BigInt(index), name: String(index) })));
+  if (given.lacksSubjects !== true) for (const name of members.names) members.distances.set(name, 1);
   const check = new RouteCheck({ clock, cluster: 'c', identity, members, link: () => link, isWatching: () => false });
   const renew = () => new Promise<never>(() => undefined);
   const keeper = openKeeper({ clock, stalls: new Stalls(clock), renew, explainWait: () => undefined });
@@ -78,6 +81,7 @@ async function run({ voters, subject = 'c.batch', served_ms = Infinity, ttl_ms, 
 }
 
 const SILENT: readonly Voter[] = ['silent', 'silent', 'silent'];
+const ELECTING: readonly Voter[] = ['silent', 'responds', 'responds'];
 
 const AWAY = { hasMemberAtServer: false };
 
@@ -87,7 +91,9 @@ const CASES: Record<string, readonly [Case, tested_ms?: number]> = {
   'two of five voters respond': [{ voters: [...SILENT, 'responds', 'responds'] }, 2_000],
   'a voter reaches the leader': [{ voters: ['silent', 'leads', 'responds'] }, 2_000],
   'a voter reaches a leader that the client reaches too': [{ voters: ['silent', 'leads', 'leads'], served_ms: 1_000 }],
-  'a majority responds, and elects a leader late': [{ voters: ['silent', 'responds', 'responds'], served_ms: 6_000 }],
+  'a majority responds, and elects a leader late': [{ voters: ELECTING, served_ms: 20_000 }],
+  'the same while a lock needs a renewal': [{ voters: ELECTING, served_ms: 20_000, ttl_ms: 5_000 }],
+  'the same at a server that announces no other': [{ voters: ELECTING, served_ms: 6_000, link: { hasNoRoutes: true } }],
   'a majority responds to a watcher': [{ voters: ['silent', 'leads', 'leads'], subject: 'c.watch.create' }],
   'all voters stall for six seconds': [{ voters: SILENT, served_ms: 6_000 }],
   'all are silent, and none is at its server': [{ voters: SILENT, link: AWAY }, 2_000],
@@ -108,7 +114,15 @@ for (const [name, [given, tested_ms]] of Object.entries(CASES)) {
   });
 }
 
-test('voters that NATS denies are probed in one round only', async () => {
+for (const [lack, voter] of Object.entries({ permission: 'denied', import: 'gone' } as const)) {
+  test(`a client without the ${lack} for the voters' subjects does not probe them`, async () => {
+    const { tests_ms, probed } = await run({ voters: [voter, voter, voter], lacksSubjects: true });
+    assert.deepEqual(tests_ms, [7_000]);
+    assert.deepEqual(new Set(probed), new Set(['c.batch']));
+  });
+}
+
+test('voters that NATS begins to deny are probed in one round only', async () => {
   const { tests_ms, probed } = await run({ voters: ['denied', 'denied', 'denied'], subject: 'c.batch.read' });
   assert.deepEqual(tests_ms, [7_000]);
   assert.equal(probed.filter((subject) => subject.includes('.member.')).length, 3);
