@@ -179,7 +179,7 @@ async function comesTo(cluster: Cluster, holds: () => boolean, within_ms = peace
 /** With renewals stopped, every lease must expire, and the watchers must see it. */
 async function settle(cluster: Cluster, sessions: Sessions, users: Users | null): Promise<void> {
   const { truth } = cluster;
-  const isSettled = await comesTo(cluster, () => sessions.isDone() && (users?.isDone() ?? true));
+  const isSettled = await comesTo(cluster, () => sessions.isDone() && (users?.isDone() ?? true), 3 * peace_ms_max);
   must(isSettled, 'leases end once nobody renews them, and watchers see everything', {
     leases: [...truth.leases],
     revision: truth.state.revision,

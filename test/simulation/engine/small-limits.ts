@@ -42,7 +42,8 @@ const tight: SomeLimits = {
   request_timeout_ms: 400,
   leases_expired_per_tick_max: 1,
   leases_noted_per_tick_max: 1,
-  watch_window_bytes_max: 3_000,
+  // A client that has asked for more acknowledges only at heartbeats, so this is also its rate per second.
+  watch_window_bytes_max: 20_000,
   watch_message_bytes: 300,
   watch_fragment_bytes: 400,
   watch_slice_events: 3,

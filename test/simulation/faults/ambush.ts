@@ -7,7 +7,7 @@ import { postToRaft } from '../engine/cluster-script.js';
 import type { Load } from '../engine/clients.js';
 import { comeBack } from './faults.js';
 
-const MOMENT_REST_MS = 5_000;
+const MOMENT_REST_MS = 3_000;
 
 type Compacting = Pick<Load, 'compact'>;
 type Strike = (cluster: Cluster, member: ClusterMember, load: Compacting) => void;
@@ -38,10 +38,12 @@ const strikes: Readonly<Record<string, Strike>> = {
     comeBack(cluster, { incarnation: () => member.incarnation, start: () => cluster.start(member) });
   },
   pause,
-  'stalled disk': ({ world }, { disk }) => {
-    const { pace } = disk;
-    pace.sync_ms += 500;
-    world.after(5, () => (pace.sync_ms -= 500));
+  // The leader stays, and commits nothing.
+  'stalled disks': ({ world, members }) => {
+    for (const { pace } of members.map(({ disk }) => disk)) {
+      pace.sync_ms += 600;
+      world.after(20, () => (pace.sync_ms -= 600));
+    }
   },
   compaction: ({ truth }, _member, load) => load.compact(truth.state.revision),
 };
@@ -50,8 +52,15 @@ const strikes: Readonly<Record<string, Strike>> = {
 function strikesAt(moment: string): readonly string[] {
   if (moment.startsWith('reading')) return ['compaction', 'compaction', 'isolation'];
   if (moment.includes('lease'))
-    return ['transfer', 'hanging transfer', 'hanging transfer', 'isolation', 'pause', 'stalled disk'];
+    return ['transfer', 'hanging transfer', 'hanging transfer', 'isolation', 'pause', 'stalled disks', 'stalled disks'];
   return Object.keys(strikes);
+}
+
+/** The reads of this instant end only after the compaction has been flushed and swept. */
+function stallReads(cluster: Cluster): void {
+  const { readDelay } = cluster;
+  cluster.readDelay = () => 400;
+  cluster.world.after(0, () => (cluster.readDelay = readDelay));
 }
 
 export function ambush(cluster: Cluster, load: Compacting, until_ms: number, trace?: (what: string) => void): void {
@@ -64,11 +73,12 @@ export function ambush(cluster: Cluster, load: Compacting, until_ms: number, tra
     const now_ms = world.now_ms();
     if (now_ms < Math.max(ready_ms, rested_ms.get(moment) ?? 0) || now_ms >= until_ms) return;
     // Otherwise the most frequent moment would always come first.
-    const isUsual = !/lease|snapshot|compact/.test(moment);
+    const isUsual = !/lease|snapshot|compact|reading events/.test(moment);
     if (!chance.happens(isUsual ? 0.03 : 0.6)) return;
     ready_ms = now_ms + rest_ms;
     rested_ms.set(moment, now_ms + MOMENT_REST_MS);
     const name = chance.pick(strikesAt(moment));
+    if (name === 'compaction') stallReads(cluster);
     const { incarnation } = member;
     world.after(chance.pick([0, 0, 1, 3]) * chance.fraction(), () => {
       if (member.incarnation !== incarnation) return;

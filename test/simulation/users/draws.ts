@@ -19,11 +19,12 @@ import type { StoreModel } from '../checks/store-model.js';
 export const PREFIXES = ['p/', 'q/', 'r/'] as const;
 /** One key begins with another, and the prefix itself is a key. */
 const NAMES = ['', '1', '1\0', '10', '2', '3', '4', '5'];
-const LEASE_IDS = [1n, 2n, 3n, 4n];
+const LEASE_IDS = [1n, 2n, 3n, 4n, 5n, 6n, 7n, 8n];
 
 /** Looks at the model, to aim at the values and revisions where an answer changes. */
 export class Draws {
   #written = 0;
+  #lastWatch: WatchCreate | null = null;
 
   constructor(
     private readonly chance: Chance,
@@ -60,9 +61,13 @@ export class Draws {
 
   watch(): WatchCreate {
     const { chance } = this;
+    // Watchers that differ only in their start share their responses and reads.
+    if (this.#lastWatch?.initial_state === false && chance.happens(0.6)) {
+      return { ...this.#lastWatch, start_revision: chance.pick([0, this.#revision(), this.model.now.revision + 3]) };
+    }
     const ranges = this.ranges();
     const initial_state = chance.happens(0.25);
-    return {
+    this.#lastWatch = {
       ...defaultWatch(ranges[0] as KeyRange),
       ranges,
       start_revision: initial_state ? 0 : this.#maybeRevision(0.6),
@@ -72,10 +77,17 @@ export class Draws {
       progress_notify: chance.happens(0.3),
       fragment: chance.happens(0.5),
     };
+    return this.#lastWatch;
   }
 
   ranges(): readonly KeyRange[] {
     return [this.#range(), ...this.#some(2, () => this.#rangeIn(this.chance.pick(PREFIXES)))];
+  }
+
+  /** A key of the lease's own, which no other put takes from it. */
+  attach(lease: bigint): Request {
+    const key = fromText(`${this.chance.pick(PREFIXES)}lease ${lease}`);
+    return { op: 'kv.put', body: { ...defaultPut(key), lease } };
   }
 
   leaseId(): bigint {

@@ -16,35 +16,42 @@ export function startPrograms(site: Site): void {
   site.repeat(() => burst(() => site.ask(draws.write())));
   site.repeat(() => burst(() => site.ask(draws.read())));
   for (let n = 0; n < 2; n++) site.repeat(() => holdLease(site));
-  for (let n = 0; n < 3; n++) site.repeat(() => watch(site));
+  for (let n = 0; n < 3; n++) site.repeat(() => watch(site, chance.pick([1, 4, 12]), 8));
+  site.repeat(() => watch(site, 1, 1));
   site.repeat(() => follow(site));
 }
 
-/** Renews late, so that the lease has a checkpoint, or even too late. Other users have the same ids. */
+/** Renews late, so that its leases have checkpoints, or even too late. Other users have the same ids. */
 async function holdLease(site: Site): Promise<void> {
   const { chance, draws } = site;
   const id = draws.leaseId();
-  const ttl_ms = chance.pick([400, 800, 1_600]);
-  await site.ask({ op: 'lease.grant', body: { id, ttl_ms } });
+  const ttl_ms = chance.pick([400, 400, 800, 1_600]);
+  const ids = [...new Set([id, chance.happens(0.7) ? draws.leaseId() : id])];
+  await Promise.all(ids.map((each) => site.ask({ op: 'lease.grant', body: { id: each, ttl_ms } })));
+  await site.ask(draws.attach(id));
   for (let renewals = chance.below(0, 6); renewals > 0 && !site.crowd.isStopped(); renewals--) {
     await site.rest(ttl_ms * chance.pick([0.3, 0.65, 0.65, 0.8, 1 + 0.1 * chance.fraction()]));
-    await site.ask({ op: 'lease.keepalive', body: { ids: [...new Set([id, chance.pick([id, draws.leaseId()])])] } });
+    await site.ask({ op: 'lease.keepalive', body: { ids } });
     if (chance.happens(0.4)) await site.ask({ op: 'lease.timetolive', body: { id, keys: true } });
     if (chance.happens(0.2)) await site.ask({ op: 'lease.list', body: {} });
   }
-  if (chance.happens(0.5)) await site.ask({ op: 'lease.revoke', body: { id } });
+  if (chance.happens(0.3)) return;
+  // What the leader proposes for the old lease in this moment must not hit the new one.
+  await site.rest(ttl_ms * chance.pick([0.5, 0.75, 1]));
+  const revoked = site.ask({ op: 'lease.revoke', body: { id } });
+  await Promise.all([revoked, site.ask({ op: 'lease.grant', body: { id, ttl_ms } })]);
 }
 
-/** One watcher from its start to its end. One that is there when the faults end must catch up. */
-async function watch(site: Site): Promise<void> {
+/** One watcher, for some turns of at most `pauses` each. One that is there when the faults end must catch up. */
+async function watch(site: Site, turns: number, pauses: number): Promise<void> {
   const { chance, crowd } = site;
   const create = site.draws.watch();
   const seen = new Seen(site, create);
   const watcher = site.place.port.watch(create, ANONYMOUS, seen);
-  for (let turns = chance.pick([1, 4, 12]); turns > 0 && !seen.hasEnded && !crowd.isStopped(); turns--) {
+  for (let turn = 0; turn < turns && !seen.hasEnded && !crowd.isStopped(); turn++) {
     const isPausing = chance.happens(0.3);
     if (isPausing) watcher.pause();
-    await site.rest(8 * crowd.pause_ms * chance.fraction());
+    await site.rest(pauses * crowd.pause_ms * chance.fraction());
     if (isPausing) watcher.resume();
     if (chance.happens(0.3)) watcher.requestProgress(0);
     // A caller resumes after this revision, so it must not be ahead of the events.
@@ -62,11 +69,14 @@ async function watch(site: Site): Promise<void> {
 class Seen implements WatcherCallbacks {
   hasEnded = false;
   #judge: WatchJudge | null = null;
+  readonly #judgeStart: (revision: number) => void;
 
   constructor(
     private readonly site: Site,
     private readonly create: WatchCreate,
-  ) {}
+  ) {
+    this.#judgeStart = site.expectNoOlder({ create });
+  }
 
   get upTo(): number {
     return this.#judge?.upTo ?? 0;
@@ -76,6 +86,7 @@ class Seen implements WatcherCallbacks {
     const { crowd, place } = this.site;
     const watcher = { at: place.name, create: this.create };
     crowd.counts.watchers++;
+    if (this.create.start_revision === 0) this.site.judge(() => this.#judgeStart(revision));
     this.#judge ??= new WatchJudge(crowd.cluster.truth.model, watcher, revision, () => place.compacted());
   };
 

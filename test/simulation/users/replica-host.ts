@@ -1,5 +1,4 @@
 /** A replica on a machine of its own, which crashes, pauses and is cut off. Its users call its router. */
-import { overlaps } from '../../../common/api/ranges.js';
 import { EMPTY, fromText } from '../../../common/base/bytes.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { Replica } from '../../../replica/core/replica.js';
@@ -96,8 +95,10 @@ export class ReplicaHost {
     if (fault === 'cut') for (const { host } of members) network.cutFor(host, HOST, while_ms);
     if (fault === 'slow disk') {
       const { pace } = this.#disk;
-      pace.write_ms += 40;
-      world.after(while_ms, () => (pace.write_ms -= 40));
+      // With the longer time, the copy falls so far behind that responses no longer wait for it.
+      const slower_ms = chance.pick([40, 4_500]);
+      pace.sync_ms += slower_ms;
+      world.after(while_ms, () => (pace.sync_ms -= slower_ms));
     }
     if (fault === 'full disk' && this.#running?.serving) {
       this.#wasFull = true;
@@ -157,9 +158,19 @@ export class ReplicaHost {
     const replica = await Replica.start({ ...parts, ...settings, store, link, logger, queue: client.queue });
     this.options.twist?.(HOST).replica?.(replica, store);
     const router = new Router(replica, client);
-    const port = judged(router, replica, store);
+    let changesOfState = 0;
+    replica.subscribe(() => changesOfState++);
+    const connection = () => (replica.isConnected ? changesOfState : null);
+    const port = { watch: router.watch, request: checkingOwnWrites(router, replica, store) };
     const compacted = () => Math.max(truth.model.now.compact_revision, store.eventsFrom);
-    const site = new Site(this.crowd, { name: 'the replica', port, incarnation, compacted });
+    const site = new Site(this.crowd, {
+      name: 'the replica',
+      port,
+      incarnation,
+      compacted,
+      connection,
+      hasStaleReads: false,
+    });
     startPrograms(site);
     site.repeat(() => watchAtReplica(site, watchSourceOf(replica, router, clock)));
     const close = async (): Promise<void> => {
@@ -180,27 +191,14 @@ const watchSourceOf = (replica: Replica, router: Router, clock: Clock): WatchSou
   positions: () => replica.positions,
 });
 
-/** Checks what a replica promises beyond a member, so that its site goes on reading its own writes in an outage. */
-function judged(router: Router, replica: Replica, store: ReplicaStore): Pick<ClusterPort, 'request' | 'watch'> {
-  /** The highest revision in a response so far. */
-  let shown = 0;
-  let changesOfState = 0;
-  replica.subscribe(() => changesOfState++);
-  return {
-    watch: router.watch,
-    request: async (request, how) => {
-      const before = { shown, changesOfState };
-      const answered = await router.request(request, how);
-      if (!('result' in answered) || !request.op.startsWith('kv.')) return answered;
-      const { revision } = answered.result.body as { readonly revision: number };
-      const facts = { request, revision, before, status: replica.status() };
-      const wasConnected = replica.isConnected && changesOfState === before.changesOfState;
-      must(!wasConnected || revision >= before.shown, 'a connected replica never goes back', facts);
-      shown = Math.max(shown, revision);
-      const isOwnKey = request.op === 'kv.put' && overlaps(store.held, { key: request.body.key, range_end: EMPTY });
-      const mayBeBehind = !isOwnKey || !wasConnected || facts.status.state === 'copying';
-      must(mayBeBehind || store.revision >= revision, 'a replica has a write before it acknowledges it', facts);
-      return answered;
-    },
+/** The copy serves reads in an outage, and its site must then read its own writes. Only a new copy is not awaited. */
+function checkingOwnWrites(router: Router, replica: Replica, store: ReplicaStore): ClusterPort['request'] {
+  return async (request, how) => {
+    const answered = await router.request(request, how);
+    const isOwnKey = request.op === 'kv.put' && replica.holds({ key: request.body.key, range_end: EMPTY });
+    if (!isOwnKey || replica.status().state !== 'following') return answered;
+    const facts = { request, revision: answered.header.revision, copy: store.revision };
+    must(facts.copy >= facts.revision, 'a replica has a write before it acknowledges it', facts);
+    return answered;
   };
 }

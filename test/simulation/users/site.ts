@@ -5,6 +5,7 @@ import type { Incarnation } from '../../../test-kit/testing/simulated/incarnatio
 import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import type { ClusterPort } from '../../../transport/etcd-api/cluster-port.js';
 import type { Answer, Request } from '../../../transport/ports/client-api.js';
+import { must } from '../checks/failure.js';
 import { judgeResponse } from '../checks/responses.js';
 import type { Cluster } from '../engine/cluster.js';
 import { Draws } from './draws.js';
@@ -31,12 +32,18 @@ export interface Place {
   readonly incarnation: Incarnation;
   /** The revision before which history may be gone here. */
   compacted(): number;
+  /** While this number stays the same, no response is older than an earlier one. Null: there is no such promise now. */
+  connection(): number | null;
+  /** Serializable reads are an exception to that. */
+  readonly hasStaleReads: boolean;
 }
 
 export class Site {
   readonly chance: Chance;
   readonly draws: Draws;
   #running = 0;
+  /** The highest revision in a response so far. */
+  #shown = 0;
 
   constructor(
     readonly crowd: Crowd,
@@ -74,13 +81,29 @@ export class Site {
     const { world, truth } = cluster;
     const asked = { at: this.place.name, request, asked_ms: world.now_ms(), committed: truth.state.revision };
     const how = { principal: ANONYMOUS, timeout_ms: this.chance.pick([200, 1_500, 1_500]) };
+    const judgeRevision = this.expectNoOlder({ request });
     const answer = await this.place.port.request(request, how).catch((error: unknown): Answer => {
       if (!(error instanceof QuorateError)) throw error;
       return { ok: false, error };
     });
     if (answer.ok) counts.responses++;
     this.judge(() => judgeResponse(truth, asked, answer));
+    if (!('result' in answer) || !request.op.startsWith('kv.')) return answer;
+    const { revision } = answer.result.body as { readonly revision: number };
+    if (!this.place.hasStaleReads) this.judge(() => judgeRevision(revision));
+    this.#shown = Math.max(this.#shown, revision);
     return answer;
+  }
+
+  /** Returns the check for the revision of a response to something that is asked now. */
+  expectNoOlder(asked: Record<string, unknown>): (revision: number) => void {
+    const { place } = this;
+    const shown = this.#shown;
+    const connection = place.connection();
+    return (revision) => {
+      const isPromised = connection !== null && connection === place.connection();
+      must(!isPromised || revision >= shown, 'a site never goes back', { at: place.name, ...asked, revision, shown });
+    };
   }
 
   judge(check: () => void): void {

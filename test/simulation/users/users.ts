@@ -28,8 +28,12 @@ export interface Users {
 export async function startUsers(cluster: Cluster, load: Load, settings: UserSettings): Promise<Users> {
   const { world, switchboard, truth } = cluster;
   const chance = world.chance.fork();
-  const slow_ms = chance.pick([2, 30, 30]);
-  cluster.readDelay = () => (chance.happens(0.2) ? slow_ms * chance.fraction() : 0.02);
+  // The longest reads outlast a compaction with its flush and its sweep.
+  const slow = chance.pick([
+    { share: 0.2, read_ms: 30 },
+    { share: 0.04, read_ms: 400 },
+  ]);
+  cluster.readDelay = () => (chance.happens(slow.share) ? slow.read_ms * chance.fraction() : 0.02);
   // A long history is read in another way than a short one.
   const compacts_ms = chance.pick([0, 0, 0.7]) * settings.faulty_ms;
   const compact = (revision: number): void => {
@@ -45,7 +49,14 @@ export async function startUsers(cluster: Cluster, load: Load, settings: UserSet
   const link = new MemoryLink(switchboard, incarnation.clock, clients);
   const port = await openClusterClient(link, 'simulated', null, incarnation.clock);
   const compacted = () => truth.model.now.compact_revision;
-  const site = new Site(crowd, { name: 'a client', port, incarnation, compacted });
+  const site = new Site(crowd, {
+    name: 'a client',
+    port,
+    incarnation,
+    compacted,
+    connection: () => 1,
+    hasStaleReads: true,
+  });
   startPrograms(site);
   site.repeat(() => watchPlainly(site, link));
   site.repeat(async () => {

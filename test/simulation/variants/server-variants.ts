@@ -38,7 +38,7 @@ const slip = (name: string, breaks: string, check: string, twist: ClusterTwist):
   breaks,
   check,
   twist,
-  seeds: 8,
+  seeds: 16,
   users: true,
 });
 
