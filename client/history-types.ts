@@ -102,7 +102,7 @@ export interface UndoResponse {
 export interface UndoPlanOptions extends UndoOptions {
   /** Undo all keys that begin with the key. */
   readonly prefix?: boolean | undefined;
-  /** Gets a line of text for people, often, while keys are compared and written. */
+  /** Gets a line of text for people, often, while keys are compared and written. If it throws, the undo stops. */
   readonly onProgress?: ((progress: string) => void) | undefined;
   /** Supplies the keys as they were, for example from a backup. It is called if the revision is compacted. */
   readonly readCompacted?: ((revision: number) => Promise<readonly OldPair[]>) | undefined;

@@ -2,7 +2,7 @@
 import { clientClock } from '../clock.js';
 import { warnOnce } from './options.js';
 
-const VALIDATION_SLOW_MS = 10_000;
+const SLOW_MS = 10_000;
 
 /** The default report. `what` names the culprit, as in "the onChange of openConfig". */
 export function logFailure(what: string, error: unknown): void {
@@ -41,11 +41,11 @@ function catchFailure(call: () => unknown, onFailure: (error: unknown) => void):
   }
 }
 
-/** Waits for a validator's verdict, and warns if it seems to hang. The clock is the real one, as for the validator. */
-export function awaitVerdict<T>(validator: object, verdict: PromiseLike<T>): Promise<T> {
-  const text = `a validator has not returned for ${VALIDATION_SLOW_MS} ms; its call or view waits for it`;
-  const timer = clientClock.setTimeout(() => warnOnce(validator, text), VALIDATION_SLOW_MS);
-  return Promise.resolve(verdict).finally(() => clientClock.clearTimeout(timer));
+/** Waits for the `result` of a `callback`, and warns once if it seems to hang. Both run on the real clock. */
+export function warnIfSlow<T>(what: string, callback: object, result: T | PromiseLike<T>): Promise<T> {
+  const text = `${what} has not returned for ${SLOW_MS} ms; the client keeps waiting for it`;
+  const timer = clientClock.setTimeout(() => warnOnce(callback, text), SLOW_MS);
+  return Promise.resolve(result).finally(() => clientClock.clearTimeout(timer));
 }
 
 /** Copies plain objects and arrays at any depth, for a function that may change them. Other objects stay shared. */

@@ -10,7 +10,7 @@ import {
 } from '../../common/api/errors.js';
 import { prefixEnd } from '../../common/base/bytes.js';
 import { counted, grouped } from '../../common/text/amounts.js';
-import { logRejection, notify } from '../arguments/callbacks.js';
+import { logRejection } from '../arguments/callbacks.js';
 import { checkClient } from '../arguments/kinds.js';
 import { CALL_OPTIONS } from '../arguments/option-names.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
@@ -34,8 +34,6 @@ const PLAN_OPTIONS: OptionNames<UndoPlanOptions & CallOptions> = {
   readCompacted: true,
 };
 
-const ON_PROGRESS = 'the onProgress of planUndo';
-
 /** Compares a key or a prefix with an earlier revision. Nothing is written until you call `write` on the plan. */
 export async function planUndo(
   client: Pick<Client, 'kv' | 'lease' | 'cluster' | 'maintenance'>,
@@ -49,8 +47,7 @@ export async function planUndo(
   const isPrefix = scope.rangeEnd !== undefined;
   const lack = isPrefix ? await findShortage(client, () => steps.filter(isWrite), scope.options) : undefined;
   const shortage = lack === undefined ? undefined : noSpaceError(`nothing was written: the undo ${lack}`);
-  // A listener that throws ends the planning, but must not leave the keys half written.
-  const writer = new UndoWriter({ ...scope, report: (line) => notify(ON_PROGRESS, () => scope.report(line)) });
+  const writer = new UndoWriter(scope);
   let writing: Promise<void> | undefined;
   return {
     to,
@@ -106,7 +103,7 @@ async function plan(client: UndoClient, given: Bytes, planOptions: UndoPlanOptio
   const to = atLeast(1, 'to', await toRevision(client.kv, target, options));
   if (seen !== undefined) atLeast(1, 'seen', seen);
   const rangeEnd = prefix === true ? prefixEnd(key) : undefined;
-  const report = (progress: string): void => logRejection(ON_PROGRESS, onProgress?.(progress));
+  const report = (progress: string): void => logRejection('the onProgress of planUndo', onProgress?.(progress));
   const scope: Scope = { client, key, rangeEnd, options, report };
 
   const { header } = await paced(scope, () => client.kv.get(key, { ...options, countOnly: true }));

@@ -1,7 +1,7 @@
 /** Configuration as JSON under one key: validated at the start, then watched. An invalid value never takes effect. */
 import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';
-import { awaitVerdict, deepCopy, logFailure, logRejection, notify } from '../arguments/callbacks.js';
+import { logFailure, logRejection, notify, warnIfSlow } from '../arguments/callbacks.js';
 import { checkClient, hasMethods } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { type Closing, disposable } from '../disposable.js';
@@ -178,9 +178,9 @@ function codecOf<T>(validate: Validate<T | Promise<T>>): Codec<T> {
   return {
     decode: jsonCodec(schema).decode,
     encode: async (config) => {
-      const verdict = validate(deepCopy(config));
-      // An await would give the caller time to change an instance of a class, which is not copied.
-      const valid = hasMethods(verdict, 'then') ? await awaitVerdict(validate, verdict as Promise<T>) : verdict;
+      const verdict = validate(config);
+      // An await would give the caller time to change the value.
+      const valid = hasMethods(verdict, 'then') ? await warnIfSlow('a validator', validate, verdict) : verdict;
       const value = toJson(valid, 'a configuration') as string | undefined;
       return value === undefined ? { reason: 'the validator returned nothing; it must return the value' } : { value };
     },

@@ -2,7 +2,7 @@
 import { toText } from '../../common/base/bytes.js';
 import { after, type Eventually } from '../../common/base/eventually.js';
 import { messageOf } from '../../common/base/realms.js';
-import { awaitVerdict } from '../arguments/callbacks.js';
+import { warnIfSlow } from '../arguments/callbacks.js';
 import type { KeyValue } from '../base-types.js';
 import { InvalidValueError, type Problem } from './errors.js';
 import { stringify } from './json.js';
@@ -64,7 +64,8 @@ export function validating<T>(decode: Decode<unknown>, schema: Schema<unknown, T
 function validate<T>(schema: Schema<unknown, T>, value: unknown): Eventually<Outcome<T>> {
   try {
     const result = schema['~standard'].validate(value);
-    return 'then' in result ? awaitVerdict(schema, result).then(outcomeOf).catch(thrown) : outcomeOf(result);
+    if ('then' in result) return warnIfSlow('a validator', schema, result).then(outcomeOf).catch(thrown);
+    return outcomeOf(result);
   } catch (error) {
     return thrown(error);
   }

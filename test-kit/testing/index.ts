@@ -4,7 +4,6 @@
  */
 import { inspect } from 'node:util';
 import type { Logger } from '../../actors/shared/ports.js';
-import { logFailure, notify } from '../../client/arguments/callbacks.js';
 import { clockOf } from '../../client/clock.js';
 import type { Client } from '../../client/types.js';
 import { badArgument, checkOptions, durationOf, refuseFurtherTargets, testError, wholeNumberOf } from './arguments.js';
@@ -39,19 +38,12 @@ export async function testCluster(options: TestClusterOptions = {}): Promise<Tes
   const seed = options.seed === undefined ? defaultSeed() : seedOf('seed', options.seed);
   printSeedOnFailure(seed, options.seed !== undefined);
   const { log } = options;
-  // Outside `advance` and `until`, no promise can take a failure. `close` rejects with the first, to fail the test.
-  const failed = new AbortController();
-  const onFailure = (error: unknown): void => {
-    if (!failed.signal.aborted) logFailure('the test cluster', error);
-    failed.abort(error);
-  };
   let now = (): number => 0;
-  const write = (line: string): void => notify('log', () => log?.(`${now()} ms ${line}`), onFailure);
-  const logger = log && ((member: string) => loggerTo((line) => write(`${member} ${line}`)));
-  const core = await startMemoryCluster({ members, seed, logger, onFailure });
+  const logger = log && ((member: string) => loggerTo((line) => log(`${now()} ms ${member} ${line}`)));
+  const core = await startMemoryCluster({ members, seed, logger });
   now = () => Math.round(core.now_ms);
   core.scheduler.follower = options.onAdvance;
-  return new RunningCluster(core, failed.signal);
+  return new RunningCluster(core);
 }
 
 function loggerTo(log: (line: string) => void): Logger {
@@ -64,14 +56,12 @@ class RunningCluster implements TestCluster {
   readonly seed: number;
   readonly #core: MemoryCluster;
   readonly #callers: Callers;
-  readonly #failed: AbortSignal;
   /** By their clocks, which a client shares with its namespaces. */
   readonly #clients = new Map<object, HostedClient>();
   #clientCount = 0;
   #closed: Promise<void> | undefined;
 
-  constructor(core: MemoryCluster, failed: AbortSignal) {
-    this.#failed = failed;
+  constructor(core: MemoryCluster) {
     this.seed = core.scheduler.world.seed;
     clusters.open++;
     this.#core = core;
@@ -197,7 +187,6 @@ class RunningCluster implements TestCluster {
     const living = [...this.#clients.values()].filter(({ host }) => host.incarnation.state !== 'over');
     for (const { host } of living) host.resume();
     await Promise.all([this.#core.close(), ...living.map(({ client }) => client.close())]);
-    this.#failed.throwIfAborted();
   }
 
   #beginAction(): void {

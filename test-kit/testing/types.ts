@@ -91,6 +91,6 @@ export interface TestCluster extends AsyncDisposable {
   /** Ends the faults of one target, or of all. Killed members start again. */
   heal(target?: Target): void;
 
-  /** Closes the clients and stops the members. Rejects with a failure of `log` or `onAdvance` that no call has got. */
+  /** Closes the clients and stops the members. */
   close(): Promise<void>;
 }

@@ -1,7 +1,6 @@
 /** A periodic job that runs in one process of many, and at most once for each tick of the wall clock. */
 import { badRequest } from '../../../common/api/errors.js';
-import type { Clock } from '../../../common/base/clock.js';
-import { logFailure, logRejection } from '../../arguments/callbacks.js';
+import { logFailure, warnIfSlow } from '../../arguments/callbacks.js';
 import { checkClient, checkFunction } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
@@ -26,10 +25,7 @@ export interface TickOptions {
   readonly ttlMs?: number | undefined;
   /** Ends the job in this process, and aborts the work's signal. */
   readonly signal?: AbortSignal | undefined;
-  /**
-   * Gets what the work throws before its signal aborts; default `console.error`. The job waits up to 5 s for it, and
-   * ends only if it throws in that time.
-   */
+  /** Gets what the work throws before its signal aborts; default `console.error`. The job ends only if this throws. */
   readonly onError?: ((error: unknown) => unknown) | undefined;
 }
 
@@ -37,7 +33,6 @@ const OPTIONS: OptionNames<TickOptions> = { everyMs: true, ttlMs: true, signal: 
 
 /** The wall clock may be set during a long pause. */
 const PAUSE_MAX_MS = 60_000;
-const HANDLER_WAIT_MS = 5_000;
 
 /**
  * Runs `work` once per tick among all processes that call this with the same `name`, beginning with the current tick,
@@ -58,7 +53,6 @@ export async function oncePerTick(
   if (!Number.isSafeInteger(everyMs) || everyMs < 1)
     throw badRequest(`client: everyMs is ${String(everyMs)}; it must be a whole number of milliseconds above 0`);
   const clock = clockOf(client);
-  const report = (error: unknown) => awaitHandler(clock, `the onError of ${name}`, async () => await onError(error));
   let due_ms = 0;
   const lead = async (lock: Exclusive): Promise<void> => {
     while (!lock.signal.aborted) {
@@ -71,22 +65,12 @@ export async function oncePerTick(
       try {
         if (outcome === 'claimed') await work({ ...lock, startMs });
       } catch (error) {
-        if (!lock.signal.aborted) await report(error);
+        if (!lock.signal.aborted) await warnIfSlow(`the onError of ${name}`, onError, onError(error));
         else if (!isAbortOf(lock.signal, error)) logError(error);
       }
     }
   };
   await exclusively(client, `${name}/lock`, lead, { ttlMs, signal, repeat: true });
-}
-
-/** Settles like the handler. One that hangs would keep the lock, and so stop the job in all processes. */
-async function awaitHandler(clock: Clock, what: string, handle: () => Promise<unknown>): Promise<void> {
-  const handled = new AbortController();
-  const handling = handle().finally(() => handled.abort());
-  await Promise.race([handling, pause(clock, HANDLER_WAIT_MS, handled.signal, 'background').catch(() => handling)]);
-  if (handled.signal.aborted) return;
-  console.error('quorate: %s has not returned for %d ms; the job goes on', what, HANDLER_WAIT_MS);
-  logRejection(what, handling);
 }
 
 /**

@@ -70,7 +70,7 @@ class Subject {
   }
 }
 
-const isNeeded = ({ role }: Row): boolean => role === 'needed' || role === 'validator';
+const isNeeded = ({ role }: Row): boolean => role === 'needed' || role === 'timed';
 
 /** Runs the row's program for ten seconds in a new cluster, and then tells it to stop. */
 async function play(t: TestContext, row: Row, conduct: Conduct) {
@@ -133,7 +133,7 @@ for (const row of ROWS) {
         assert.ok(isReported || hasTimedOut, 'the failure was not reported');
         if (isNeeded(row)) assert.doesNotMatch(outcome.stored, /done/);
         else if (row.role === 'listener' || !hasStopped) assert.deepEqual(outcome, usual);
-        if (row.role === 'validator' && conduct === 'hangs') assert.match(reports, /a validator has not returned/);
+        if (row.role === 'timed' && conduct === 'hangs') assert.match(reports, /has not returned/);
       });
     }
   });

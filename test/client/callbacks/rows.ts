@@ -1,5 +1,4 @@
 /** A small program for each function that a program can hand to the client. contract.test.ts makes it misbehave. */
-import assert from 'node:assert/strict';
 import * as quorate from '../../../client/index.js';
 import type { Client, ConnectOptions, Inspect } from '../../../client/index.js';
 import type { LimitValues } from '../../../common/api/limit-rules.js';
@@ -25,9 +24,9 @@ export interface Row {
    * - `listener`: nothing depends on it.
    * - `stopper`: the same, but its failure may end the call that it was given to.
    * - `needed`: the client waits for it. The program stores `done` only if it has succeeded.
-   * - `validator`: the same, and it is reported if it hangs.
+   * - `timed`: the same, and it is reported if it hangs.
    */
-  readonly role: 'listener' | 'stopper' | 'needed' | 'validator';
+  readonly role: 'listener' | 'stopper' | 'needed' | 'timed';
   /** The program runs in another cluster's time, so the test has to wait for it. */
   readonly hasOwnCluster?: true;
   readonly run: (stage: Stage) => Promise<unknown>;
@@ -41,6 +40,7 @@ export const NO_CALLBACKS: Readonly<Record<string, string>> = {
   'Random.': STAND_IN,
   'ClientLink.': STAND_IN,
   'LinkStream.': STAND_IN,
+  'TestClusterOptions.': 'its failure must fail the test, even one that never closes its cluster',
   'NatsConnectionLike.': 'the methods of a NATS library; transport/nats/ turns their failures into errors of calls',
 };
 
@@ -131,7 +131,7 @@ const connectionRows: readonly Row[] = [
   },
   {
     name: 'UndoPlanOptions.onProgress',
-    role: 'listener',
+    role: 'stopper',
     run: async ({ client, callback }) => {
       const { header } = await client.kv.put('first', '');
       await Promise.all(Array.from({ length: 130 }, (_, n) => client.kv.put(`keys/${n}`, '')));
@@ -159,13 +159,13 @@ const valueRows: readonly Row[] = [
   {
     name: 'Schema.~standard.validate',
     where: 'put',
-    role: 'validator',
+    role: 'timed',
     run: (stage) => stage.client.json(schemaOf(stage)).put('key', done()),
   },
   {
     name: 'Schema.~standard.validate',
     where: 'view',
-    role: 'validator',
+    role: 'timed',
     run: async (stage) => {
       const view = await quorate.openView(stage.client, 'key', { schema: schemaOf(stage) });
       await view.reached(await stage.client.json().put('key', { a: 1 }));
@@ -176,7 +176,7 @@ const valueRows: readonly Row[] = [
   {
     name: 'openConfig(validate)',
     where: 'save',
-    role: 'validator',
+    role: 'timed',
     run: async ({ client, callback }) => {
       const validate = callback((value: unknown) => structuredClone(value));
       const config = await quorate.openConfig(client, 'key', validate, { initial: done() });
@@ -186,7 +186,7 @@ const valueRows: readonly Row[] = [
   {
     name: 'openConfig(validate)',
     where: 'watch',
-    role: 'validator',
+    role: 'timed',
     run: async (stage) => {
       const validate = stage.callback(() => 'done');
       const config = await quorate.openConfig(stage.client, 'value', validate, { initial: 'initial' });
@@ -262,7 +262,7 @@ const lockRows: readonly Row[] = [
   },
   {
     name: 'TickOptions.onError',
-    role: 'stopper',
+    role: 'timed',
     run: async ({ client, callback, signal }) => {
       let ticks = 0;
       const tick = () => (++ticks === 1 ? failing() : client.kv.put('key', 'done'));
@@ -317,36 +317,15 @@ const workerRows: readonly Row[] = [
   },
 ];
 
-/** Makes a call that needs time, in a test cluster of its own. */
-async function useTestCluster({ client }: Stage, options: Parameters<typeof testCluster>[0]): Promise<void> {
-  const cluster = await testCluster({ members: 1, seed: 1, ...options });
-  try {
-    const queue = quorate.createQueue(await cluster.client(), 'empty');
-    await assert.rejects(queue.dequeue({ timeoutMs: 20 }), { code: 'DeadlineExceeded' });
-  } finally {
-    await cluster.close();
-  }
-  await client.kv.put('key', 'done');
-}
-
-const testKitRows: readonly Row[] = [
-  { name: 'TestClusterOptions.log', role: 'stopper', run: (s) => useTestCluster(s, { log: s.callback() }) },
-  { name: 'TestClusterOptions.onAdvance', role: 'needed', run: (s) => useTestCluster(s, { onAdvance: s.callback() }) },
-  {
-    name: 'TestCluster.until(condition)',
-    role: 'needed',
-    run: async ({ client, callback }) => {
-      const cluster = await testCluster({ members: 1, seed: 1 });
-      await cluster.until(callback(done), { within: '1s' }).finally(() => cluster.close());
-      await client.kv.put('key', 'done');
-    },
+const testKitRow: Row = {
+  name: 'TestCluster.until(condition)',
+  role: 'needed',
+  hasOwnCluster: true,
+  run: async ({ client, callback }) => {
+    const cluster = await testCluster({ members: 1, seed: 1 });
+    await cluster.until(callback(done), { within: '1s' }).finally(() => cluster.close());
+    await client.kv.put('key', 'done');
   },
-];
+};
 
-export const ROWS: readonly Row[] = [
-  ...connectionRows,
-  ...valueRows,
-  ...lockRows,
-  ...workerRows,
-  ...testKitRows.map((row): Row => ({ ...row, hasOwnCluster: true })),
-];
+export const ROWS: readonly Row[] = [...connectionRows, ...valueRows, ...lockRows, ...workerRows, testKitRow];

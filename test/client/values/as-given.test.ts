@@ -4,8 +4,7 @@ import { test } from 'node:test';
 import * as quorate from '../../../client/index.js';
 import { testCluster } from '../../../test-kit/testing/index.js';
 
-const later = <T>(value: T): Promise<T> => Promise.resolve(value);
-const slowSchema: quorate.Schema = { '~standard': { validate: (value) => later({ value }) } };
+const slowSchema: quorate.Schema = { '~standard': { validate: (value) => Promise.resolve({ value }) } };
 
 class Settings {
   state = 'given';
@@ -31,15 +30,6 @@ const WRITES: Readonly<Record<string, (client: quorate.Client) => Write | Promis
   save: async (client) => {
     const config = await quorate.openConfig<unknown>(client, 'config', (value) => value, { initial: 0 });
     return (_, object) => config.save(object);
-  },
-  'save with a slow validator': async (client) => {
-    const config = await quorate.openConfig<unknown>(client, 'config', later, { initial: 0 });
-    return (_, object) => {
-      const plain = { state: object.state };
-      const saving = config.save([plain]);
-      plain.state = 'later';
-      return saving;
-    };
   },
 };
 
