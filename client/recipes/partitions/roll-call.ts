@@ -16,6 +16,8 @@ import type { Roster } from './roster.js';
 
 /** The pause before each look at the leases. Answers usually race with the first looks, and get one second in all. */
 const PAUSES_MS = [0, 0, 0, 50, 200, 750];
+/** Each look counts towards the user's rate of reads. A worker in a crash loop is among the last to have joined. */
+const CALLED_MAX = 8;
 
 export class RollCall {
   readonly #session: Session;
@@ -54,7 +56,7 @@ export class RollCall {
     if (this.#state !== 'due') return;
     const { callable, hasKey } = roster;
     if (callable.length === 0) this.#state = 'over';
-    else if (hasKey) void this.#collectAnswers(callable);
+    else if (hasKey) void this.#collectAnswers(callable.slice(0, CALLED_MAX));
   }
 
   #answer(): void {

@@ -89,10 +89,11 @@ export class Roster {
     return (this.#workers.get(this.#id)?.partitions.length ?? 0) > 0;
   }
 
-  /** The leases of the other workers that answer a roll call. */
+  /** The leases of the other workers that list partitions and answer a roll call, the newest first. */
   get callable(): readonly bigint[] {
     return [...this.#workers.values()]
-      .filter(({ id, answers }) => answers && id !== this.#id)
+      .filter(({ id, answers, partitions }) => answers && partitions.length > 0 && id !== this.#id)
+      .sort((a, b) => b.revision - a.revision)
       .map(({ lease }) => lease);
   }
 

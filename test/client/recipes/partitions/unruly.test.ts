@@ -102,7 +102,7 @@ test('each failure of onError rejects the call or is logged, with the error that
   assert.deepEqual(messages, ['work 1', 'second', 'work 2', 'late']);
 });
 
-test('the records of each version are read, and only those that promise an answer are deleted', async (t) => {
+test('the records of each version are read, and only those with a share that promise an answer are deleted', async (t) => {
   const { cluster, fleet, admin } = await start(t);
   const samples = [
     '{"host":"a","pid":1,"partitions":6}',
@@ -121,7 +121,7 @@ test('the records of each version are read, and only those that promise an answe
   const { entries } = await admin.text.list('jobs/partition-worker-');
   assert.deepEqual(
     entries.map(({ value }) => value).filter((value) => samples.includes(value)),
-    [samples[0]],
+    [samples[0], samples[2]],
   );
 });
 
@@ -174,4 +174,17 @@ test("a program that waits for a partition's lock gets it when the partition is 
   await cluster.settle();
   const b = await fleet.join(2);
   assert.deepEqual([waiter.state, fleet.partitionsOf(b)], ['ok', [1]]);
+});
+
+test('in a large group, a restart reads few leases, and still replaces its predecessor', async (t) => {
+  const { cluster, fleet } = await start(t);
+  for (let count = 0; count < 11; count++) await fleet.join(12);
+  fleet.kill(await fleet.join(12));
+  await cluster.advance(100);
+  const client = await cluster.client();
+  const looks = t.mock.method(client.lease, 'timeToLive');
+  await fleet.join(12, { client });
+  await cluster.advance(1_500);
+  assert.equal(new Set(looks.mock.calls.map((call) => call.arguments[0])).size, 8);
+  assert.equal((await client.text.list('jobs/partition-worker-')).count, 12);
 });
