@@ -62,7 +62,7 @@ export class Roster {
   readonly #keys: Keys;
   readonly #id: string;
   readonly #workers = new Map<string, Joined>();
-  /** The last part and the lease of each key below a partition. There are several only if another program has put one. */
+  /** The last part and the lease of each key below a partition. Only other programs put a second key there. */
   readonly #claims = new Map<string, Map<string, bigint | undefined>>();
   readonly #own = new Map<string, number>();
   /** Undefined if it must be computed again. */

@@ -102,7 +102,7 @@ test('each failure of onError rejects the call or is logged, with the error that
   assert.deepEqual(messages, ['work 1', 'second', 'work 2', 'late']);
 });
 
-test('the records of each version are read, and only those with a share that promise an answer are deleted', async (t) => {
+test('the records of each version are read, and only shares that promise an answer are deleted', async (t) => {
   const { cluster, fleet, admin } = await start(t);
   const samples = [
     '{"host":"a","pid":1,"partitions":6}',
