@@ -14,8 +14,8 @@ export interface LastingWork {
   /** Waits while a full store refuses the lease. */
   readonly space: SpaceWaiter;
   /**
-   * Resolves when the session is lost, or the work has stopped and closed it. `client.close()` waits for it. It may call
-   * `revokeLost` once nothing relies on the lease of the session before, which is otherwise left to expire.
+   * Resolves when the session is lost, or the work has stopped and closed it. `client.close()` waits for it. It may
+   * call `revokeLost` once nothing relies on the lease of the session before, which is otherwise left to expire.
    */
   readonly workDuring: (timed: TimedSession, revokeLost: () => void) => Promise<void>;
   /** The pause between two sessions; by default there is none. */
