@@ -5,7 +5,7 @@ import { checkClient, checkFunction, describe } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import type { Client } from '../../types.js';
-import { workAcrossSessions } from '../lasting-sessions.js';
+import { type LastingWork, workAcrossSessions } from '../lasting-sessions.js';
 import type { Exclusive } from '../locks/exclusively.js';
 import { DEFAULT_TTL_MS, REPEAT_PAUSE_MS } from '../locks/guard.js';
 import type { Inspect } from '../session.js';
@@ -123,12 +123,17 @@ export async function sharePartitions<P extends number | string>(
   const shutdown = shutdownOf(client);
   const unhookSignal = signal && whenAborted(signal, () => stop.abort(signal.reason));
   const unhookShutdown = shutdown.onBegin(() => failUnlessStopped(shutdown.signal.reason));
-  let sessions = 0;
+  let isNewcomer = true;
+  const workDuring: LastingWork['workDuring'] = (timed, revokeLost) => {
+    const worker = new PartitionWorker(job, timed, isNewcomer);
+    isNewcomer = false;
+    return worker.run(revokeLost);
+  };
   await workAcrossSessions(client, {
     ttlMs,
     stop: stop.signal,
     space: new SpaceWaiter(clockOf(client), job.report),
-    workDuring: (timed, revokeLost) => new PartitionWorker(job, timed, ++sessions === 1).run(revokeLost),
+    workDuring,
     pause_ms: REPEAT_PAUSE_MS,
   }).catch(failUnlessStopped);
   await Promise.all([...job.unfinished.values()].map(({ ended }) => ended));
