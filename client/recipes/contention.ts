@@ -142,8 +142,6 @@ export class Crowd {
   }
 }
 
-/** So few rivals write few entries in vain, and a pause would only lose time. */
-const RIVALS_TOLERATED = 8;
 /** The longest pause, in attempts. */
 const BACKOFF_ATTEMPTS = 24;
 
@@ -160,8 +158,9 @@ export class Backoff {
 
   constructor(private readonly client: Client) {}
 
+  /** A call tolerates one more rival with each loss, so newer calls give way to it. */
   get isCrowded(): boolean {
-    return this.#rivals > RIVALS_TOLERATED;
+    return this.#rivals > this.#losses;
   }
 
   /** A call tries twice between its pauses, so that it can count its rivals from the first try to the second. */

@@ -20,10 +20,10 @@ function slowCopy(client: Client, from: string, disturb: (runs: number) => unkno
   return { apply, paused };
 }
 
-/** A write that wins, and twenty that lose. */
-function race(client: Client, key: string): Promise<unknown> {
+/** A write that wins, and others that lose. */
+function race(client: Client, key: string, losers = 20): Promise<unknown> {
   const lose = () => client.kv.txn().if(compare.version(key).equals(-1)).then(op.put(key, '')).commit();
-  return Promise.all([client.kv.put(key, ''), ...numbers(20).map(lose)]);
+  return Promise.all([client.kv.put(key, ''), ...numbers(losers).map(lose)]);
 }
 
 for (const key of ['k', 'other']) {
@@ -48,6 +48,13 @@ test('a call gives way to many rivals only at first', async (t) => {
   const { apply, paused } = slowCopy(client, 'k', (runs) => runs < 60 && race(client, 'k'));
   await run(transact(client, apply));
   assert.ok(paused().length >= 8 && Math.max(...paused()) <= 25, `it paused after the runs ${paused().join(', ')}`);
+});
+
+test('a call gives way to a few rivals, until it has lost as often as they are many', async (t) => {
+  const { client, run } = await startCrowd(t, 0);
+  const { apply, paused } = slowCopy(client, 'k', (runs) => runs < 30 && race(client, 'k', 6));
+  await run(transact(client, apply));
+  assert.ok(paused().length > 0 && Math.max(...paused()) <= 7, `it paused after the runs ${paused().join(', ')}`);
 });
 
 test("beside a plain writer, a client's calls do not wait for each other", async (t) => {
