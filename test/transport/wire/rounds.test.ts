@@ -1,3 +1,4 @@
+/** The header that names the round of each request of a batch. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readRounds, writeRounds } from '../../../transport/wire/rounds.js';
