@@ -2,13 +2,13 @@
  * A worker's places, one for each task that it runs at a time, and the choice of tasks for the free places.
  *
  * A task whose worker has died is a *suspect*: it may have crashed that worker, or only have run beside the task that
- * did. Suspects that were retried together would die together, until all had failed for good. So they start one by one,
- * while other tasks go on, and a suspect's last attempt runs by itself. Each of these waits has a limit, because a task
- * may hang.
+ * did. Suspects that were retried together would die together, until all had failed for good. Most workers die for other
+ * reasons, so suspects with attempts to spare keep their turn, and only start in quick succession. A suspect's last
+ * attempt runs by itself. Each of these waits has a limit, because a task may hang.
  */
 import type { Clock } from '../../../common/base/clock.js';
 import type { OpenTask } from './backlog.js';
-import { isSuspect } from './task-records.js';
+import { hasLostWorkerBefore, isSuspect } from './task-records.js';
 
 type Kind = 'ordinary' | 'suspect' | 'lastChance';
 
@@ -18,7 +18,7 @@ const LONG_MS = 300_000;
 /** For how long a running task of one kind keeps a task of another kind from starting. */
 const APART_MS: Readonly<Record<Kind, Readonly<Record<Kind, number>>>> = {
   ordinary: { ordinary: 0, suspect: 0, lastChance: BRIEF_MS },
-  suspect: { ordinary: 0, suspect: BRIEF_MS, lastChance: LONG_MS },
+  suspect: { ordinary: 0, suspect: 0, lastChance: LONG_MS },
   lastChance: { ordinary: BRIEF_MS, suspect: LONG_MS, lastChance: LONG_MS },
 };
 
@@ -41,6 +41,8 @@ export class Places {
   readonly #ofSuspects = new Set<Place>();
   /** The ids of the tasks that were running when the last session was lost. They have not crashed this worker. */
   #survived = new Set<string>();
+  /** The suspect that has just started. Nothing else starts during its head start. */
+  #ahead: { readonly place: Place; readonly timer: unknown } | undefined;
   #onFreed = (): void => undefined;
 
   constructor(
@@ -52,16 +54,21 @@ export class Places {
     return this.concurrency - this.#taken.size;
   }
 
-  /** Replaces the earlier callback. */
+  /** Also called when a head start ends. Replaces the earlier callback. */
   onFreed(callback: () => void): void {
     this.#onFreed = callback;
   }
 
-  /** Up to `count` of the tasks, of which any may start now. A suspect comes first, and alone. */
+  /** Up to `count` of the tasks, of which any may start now. A suspect comes alone. */
   choose(oldestFirst: Iterable<OpenTask>, count: number): OpenTask[] {
+    if (this.#ahead !== undefined) return [];
     const found: Record<Kind, OpenTask[]> = { ordinary: [], suspect: [], lastChance: [] };
     for (const task of oldestFirst) {
-      if (!this.#taken.has(idOf(task))) found[this.#kindOf(task)].push(task);
+      if (this.#taken.has(idOf(task))) continue;
+      const kind = this.#kindOf(task);
+      // A suspect overtakes no older task that is ordinary.
+      if (kind !== 'ordinary' && found.ordinary.length > 0) break;
+      found[kind].push(task);
       if (found.ordinary.length === count) break;
     }
     if (found.suspect.length > 0 && this.#mayJoin('suspect', this.#ofSuspects)) return found.suspect.slice(0, 1);
@@ -78,11 +85,13 @@ export class Places {
     const freed = stopped.then(() => {
       this.#taken.delete(id);
       this.#ofSuspects.delete(place);
+      if (this.#ahead?.place === place) this.#endHeadStart();
       this.#onFreed();
     });
     const place = { name: task.value.name, kind: this.#kindOf(task), taken_ms: this.clock.now_ms(), cancel, freed };
     this.#taken.set(id, place);
     if (place.kind !== 'ordinary') this.#ofSuspects.add(place);
+    if (place.kind === 'suspect') this.#giveHeadStart(place);
   }
 
   runs(name: string): boolean {
@@ -103,9 +112,22 @@ export class Places {
 
   #kindOf(task: OpenTask): Kind {
     if (!isSuspect(task.value)) return 'ordinary';
-    // A task that blocks the event loop loses the session without a crash.
-    if (task.value.attempt + 1 === task.value.attemptsMax) return 'lastChance';
-    return this.#survived.has(idOf(task)) ? 'ordinary' : 'suspect';
+    const isLast = task.value.attempt + 1 === task.value.attemptsMax;
+    if (!this.#survived.has(idOf(task))) return isLast ? 'lastChance' : 'suspect';
+    // One lost session is taken for an outage. If it happens again, a task may be blocking the event loop.
+    return isLast && hasLostWorkerBefore(task.value) ? 'lastChance' : 'ordinary';
+  }
+
+  /** The head starts of all places add up to `BRIEF_MS`. */
+  #giveHeadStart(place: Place): void {
+    const timer = this.clock.setTimeout(() => this.#endHeadStart(), BRIEF_MS / this.concurrency);
+    this.#ahead = { place, timer };
+  }
+
+  #endHeadStart(): void {
+    this.clock.clearTimeout(this.#ahead?.timer);
+    this.#ahead = undefined;
+    this.#onFreed();
   }
 
   #mayJoin(kind: Kind, places: Iterable<Place>): boolean {

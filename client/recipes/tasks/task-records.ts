@@ -125,6 +125,9 @@ const isAbandoned = ({ state }: Task): boolean => state === 'Starting' || state 
 export const isSuspect = (task: Task): boolean =>
   task.attempt < task.attemptsMax && (isAbandoned(task) || task.failures.at(-1)?.error === WORKER_GONE);
 
+export const hasLostWorkerBefore = ({ failures }: Task): boolean =>
+  failures.some((failure) => failure?.error === WORKER_GONE);
+
 /** The task's failures, followed by that of its current attempt. */
 export function failuresWith(task: Task, failure: Failure): FailedAttempt[] {
   const all = [...task.failures, { attempt: task.attempt, worker: task.worker ?? '?', ...failure }];

@@ -44,21 +44,45 @@ for (const { names, attemptsMax = 3, workers = 1, crash_ms = 200, work_ms = 1_00
   });
 }
 
-test('the tasks of a dead worker start one by one, and hold up no other task for long', async (t) => {
-  const { cluster, work, scheduleAll } = await stage(t);
-  const doomed = await cluster.client();
-  await scheduleAll('abc');
-  work({ run: never, concurrency: 3, ttlMs: 3_000 }, doomed);
-  await cluster.advance('1s');
-  cluster.kill(doomed);
-  await cluster.advance('5s');
-  await scheduleAll('d');
-  let started = '';
-  work({ run: ({ name }) => ((started += name), never()), concurrency: 4 });
-  await cluster.advance('1s');
-  assert.equal(started, 'ad');
-  await cluster.advance('11s');
-  assert.equal(started, 'adbc');
+for (const [trouble, attemptsMax] of [
+  ['kill', 3],
+  ['outage', 2],
+] as const) {
+  test(`after one ${trouble}, tasks with ${attemptsMax} attempts soon run again, in their order`, async (t) => {
+    const { cluster, work, scheduleAll } = await stage(t);
+    const names = Array.from({ length: 30 }, (_, n) => String(n));
+    let started: string[] = [];
+    const run = ({ name }: Task, { signal }: TaskHold) => (started.push(name), once(signal, 'abort').then(() => null));
+    const first = await cluster.client();
+    await scheduleAll(names.slice(0, 25), { attemptsMax });
+    work({ run, concurrency: 30, ttlMs: 3_000 }, first);
+    await cluster.advance('1s');
+    cluster[trouble === 'kill' ? 'kill' : 'cutOff'](first);
+    await cluster.advance('6s');
+    await scheduleAll(names.slice(25));
+    started = [];
+    if (trouble === 'kill') work({ run, concurrency: 30 });
+    else cluster.heal();
+    await cluster.until(() => started.length > 0);
+    await cluster.advance('5s');
+    assert.deepEqual(started, names);
+  });
+}
+
+test('a task that crashes its worker at once costs the others only one attempt', async (t) => {
+  const { cluster, tasks, work, scheduleAll } = await stage(t);
+  await scheduleAll('aBcd');
+  for (let life = 0; life < 4; life++) {
+    const own = await cluster.client();
+    const run = async ({ name }: Task): Promise<void> => {
+      await pause(clockOf(own), name === 'B' ? 100 : 500, undefined, 'background');
+      if (name === 'B') cluster.kill(own);
+    };
+    work({ run, concurrency: 4, ttlMs: 3_000 }, own);
+    await cluster.advance('10s');
+  }
+  const ends = (await tasks.list()).map(({ state, attempt }) => `${state} ${attempt}`);
+  assert.deepEqual(ends, ['Finished 2', 'Failed 3', 'Finished 2', 'Finished 2']);
 });
 
 test('after an outage, a hanging task keeps one place, and the other tasks start again together', async (t) => {
