@@ -133,12 +133,19 @@ export class Attempt implements TaskSteps {
   async #waitForSpace(record: Task): Promise<Task | null> {
     const clock = clockOf(this.#session.client);
     const due_ms = clock.now_ms() + retryDelayOf(record);
-    const stored = await this.#job.space.retry(this.#stop, (isLastTry) =>
-      this.#write(record, this.#claimChange(record, isLastTry ? 0 : due_ms - clock.now_ms())),
-    );
+    const stored = await this.#job.space.retry(this.#stop, async (isLastTry) => {
+      // A full store refuses the write before it compares the claim, so the write cannot tell that the task is deleted.
+      if (!(await this.#isStillClaimed())) return null;
+      return this.#write(record, this.#claimChange(record, isLastTry ? 0 : due_ms - clock.now_ms()));
+    });
     if (stored !== 'stopped') return stored;
     await this.#release();
     return null;
+  }
+
+  async #isStillClaimed(): Promise<boolean> {
+    const { kvs } = await this.#retry(() => this.#session.client.kv.get(this.#claimKey));
+    return kvs[0]?.modRevision === this.#claimed.fencingToken;
   }
 
   /** After an attempt, the claim is deleted: at once, or when the next attempt is due. */

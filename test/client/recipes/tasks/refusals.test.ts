@@ -103,3 +103,16 @@ for (const [what, expected] of [
     assert.deepEqual([working.state, (await run(tasks.task('a')))?.state, fill.mock.callCount()], [...expected, 1]);
   });
 }
+
+test('deleting a task that waits for space frees its place', async (t) => {
+  const { cluster, client, run } = await start(t, { '/t/': { bytes: 10_000 } });
+  const tasks = createTaskScheduler(client, '/t/jobs');
+  await run(tasks.schedule('large', 'x'.repeat(6_000)));
+  await run(tasks.schedule('small', ''));
+  const onFull = t.mock.fn();
+  follow(tasks.work({ name: 'w', run: () => 'done', onFull }));
+  await cluster.advance(5_000);
+  await run(tasks.delete('large'));
+  await cluster.advance(5_000);
+  assert.deepEqual([onFull.mock.callCount(), (await run(tasks.task('small')))?.result], [1, 'done']);
+});
