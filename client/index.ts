@@ -30,6 +30,7 @@ export type { FailedAttempt, Task } from './recipes/tasks/task-records.js';
 export { UnrecoverableError } from './recipes/tasks/failures.js';
 export {
   createTaskScheduler,
+  type ManagedTaskScheduler,
   type ScheduleOptions,
   type TaskListOptions,
   type TaskScheduler,

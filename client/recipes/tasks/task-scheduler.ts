@@ -61,18 +61,6 @@ export interface TaskScheduler<Work = unknown> {
   schedule(name: string, work: Work, options?: ScheduleOptions): Promise<void>;
   /** The task's current record; undefined if there is none. Rejects if the value is not a task. */
   task(name: string, options?: CallOptions): Promise<Task<Work> | undefined>;
-  /** The tasks, the oldest first. It reads every record, so do not call it for each task. */
-  list(options?: TaskListOptions): Promise<Task<Work>[]>;
-  /**
-   * Schedules a failed or canceled task again, with one more attempt if it has none left. Resolves with false if there
-   * is no such task.
-   */
-  retry(name: string, options?: CallOptions): Promise<boolean>;
-  /**
-   * Ends a task as `Failed` with `canceled: true`, and aborts the signal of its running attempt. Resolves with false if
-   * the task has ended already, or does not exist.
-   */
-  cancel(name: string, options?: CallOptions): Promise<boolean>;
   /**
    * Deletes the task's record, and resolves with whether there was one. An attempt that is under way goes on, but its
    * outcome is discarded.
@@ -90,6 +78,22 @@ export interface TaskScheduler<Work = unknown> {
   work(options: LastingWorkerOptions<Work>): Promise<void>;
   /** Like `work` without a session, but it also resolves when the session ends, as after a long outage. */
   work(session: Session, options: WorkerOptions<Work>): Promise<void>;
+}
+
+/** What `createTaskScheduler` returns: a scheduler that also lists, retries and cancels its tasks. */
+export interface ManagedTaskScheduler<Work = unknown> extends TaskScheduler<Work> {
+  /** The tasks, the oldest first. It reads every record, so do not call it for each task. */
+  list(options?: TaskListOptions): Promise<Task<Work>[]>;
+  /**
+   * Schedules a failed or canceled task again, with one more attempt if it has none left. Resolves with false if there
+   * is no such task.
+   */
+  retry(name: string, options?: CallOptions): Promise<boolean>;
+  /**
+   * Ends a task as `Failed` with `canceled: true`, and aborts the signal of its running attempt. Resolves with false if
+   * the task has ended already, or does not exist.
+   */
+  cancel(name: string, options?: CallOptions): Promise<boolean>;
 }
 
 const SCHEDULE_OPTIONS: OptionNames<ScheduleOptions> = {
@@ -113,8 +117,8 @@ export function createTaskScheduler<Work = unknown>(
   client: Client,
   prefix: string,
   records?: RecordOptions,
-): TaskScheduler<Work>;
-export function createTaskScheduler(client: Client, prefix: string, records: RecordOptions = {}): TaskScheduler {
+): ManagedTaskScheduler<Work>;
+export function createTaskScheduler(client: Client, prefix: string, records: RecordOptions = {}): ManagedTaskScheduler {
   checkClient('createTaskScheduler', client, prefix);
   records = optionsOf('createTaskScheduler', records, RECORD_OPTIONS);
   return {

@@ -4,7 +4,13 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { createTaskScheduler, type Task, type TaskHold, UnrecoverableError } from '../../../../client/index.js';
+import {
+  createTaskScheduler,
+  type Task,
+  type TaskHold,
+  type TaskScheduler,
+  UnrecoverableError,
+} from '../../../../client/index.js';
 import { outcomeOfThrown } from '../../../../client/recipes/tasks/failures.js';
 import { projectRoot } from '../../../support/directories.js';
 import { never, stage } from './stage.js';
@@ -205,4 +211,12 @@ test('a worker needs no permission beside its records and claims, however many t
   await cluster.advance('1m');
   await (await cluster.client({ username: 'root', userPassword: 'secret' })).auth.disable();
   assert.deepEqual(await namesIn('Finished'), [...names, 'now']);
+});
+
+test('a stand-in for a TaskScheduler needs no list, retry or cancel', async (t) => {
+  const { tasks } = await stage(t);
+  const older: Omit<typeof tasks, 'list' | 'retry' | 'cancel'> = tasks;
+  const standIn: TaskScheduler = older;
+  await standIn.schedule('a', 1);
+  assert.equal((await tasks.list()).length, 1);
 });
