@@ -2,9 +2,9 @@
  * A worker's places, one for each task that it runs at a time, and the choice of tasks for the free places.
  *
  * A task whose worker has died is a *suspect*: it may have crashed that worker, or only have run beside the task that
- * did. Suspects that were retried together would die together, until all had failed for good. Most workers die for other
- * reasons, so suspects with attempts to spare keep their turn, and only start in quick succession. A suspect's last
- * attempt runs by itself. Each of these waits has a limit, because a task may hang.
+ * did. Suspects that were retried together would die together, until all had failed for good. Most workers die for
+ * other reasons, so suspects with attempts to spare keep their turn, and only start in quick succession. A suspect's
+ * last attempt runs by itself. Each of these waits has a limit, because a task may hang.
  */
 import type { Clock } from '../../../common/base/clock.js';
 import type { OpenTask } from './backlog.js';
