@@ -13,10 +13,12 @@ import { hasMethods, listOf, objectOf } from '../arguments/kinds.js';
 import { RANGE_OPTIONS, WATCH_OPTIONS } from '../arguments/option-names.js';
 import type { WatchOptions, WatchRange } from '../watch-types.js';
 
-/** Bytes are copied: a request is sent later, and perhaps again, while the caller may reuse its buffer. */
+/** Copies a buffer: a write is sent later, and perhaps again, while the caller may reuse its own. */
+export const ownCopy = <T>(given: T): T | Uint8Array => (isBytes(given) ? new Uint8Array(given) : given);
+
 export function toBytes(what: string, value: Bytes): Uint8Array {
   if (typeof value === 'string') return fromText(value);
-  if (isBytes(value)) return new Uint8Array(value);
+  if (isBytes(value)) return value;
   const given: unknown = value;
   const wrong = `client: ${what} is ${given === null ? 'null' : typeof given}; it must be a string or a Uint8Array`;
   if (hasMethods(given, 'then')) throw badRequest(`${wrong}; await the promise first`);

@@ -3,7 +3,7 @@ import { badRequest } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
 import { clockOf } from '../clock.js';
 import { pause, withinLimits } from '../connection/wait.js';
-import { toBytes } from '../convert/requests.js';
+import { ownCopy, toBytes } from '../convert/requests.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, KeyValue } from '../types.js';
 import { Backoff, type Choice, firstOf, takenIn, widthFor, WidthLimit } from './contention.js';
@@ -31,7 +31,7 @@ export function createPriorityQueue(client: Client, prefix: string): PriorityQue
         throw badRequest(`client: the priority is ${priority}; it must be a whole number from 0 to ${PRIORITY_MAX}`);
       }
       const keys = `${prefix}/${String(priority).padStart(5, '0')}`;
-      const bytes = toBytes('the value', value);
+      const bytes = toBytes('the value', ownCopy(value));
       const put = () => withinLimits(client, () => putNext(client, keys, bytes, options), options);
       const turn = { signal: options?.signal, limit_ms: options?.timeoutMs };
       await inTurn(client, `enqueue ${keys}`, turn, put);

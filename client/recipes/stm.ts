@@ -3,13 +3,13 @@
  * until its writes commit without a conflict. After a conflict at a key that it updates, it takes turns with this
  * client's other calls (turns.ts), and backs off if it has many rivals (contention.ts).
  */
-import { isAnyError, isBytes } from '../../common/base/realms.js';
+import { isAnyError } from '../../common/base/realms.js';
 import { toHex } from '../../common/base/bytes.js';
 import { errors } from '../../common/api/errors.js';
 import { checkClient, checkFunction } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf, warnOnce } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
-import { copyOf } from '../convert/responses.js';
+import { ownCopy } from '../convert/requests.js';
 import { withJson } from '../convert/to-json.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, Client, Comparison, GetResponse, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
@@ -216,9 +216,6 @@ function readsOf(keys: readonly Bytes[], responses: TxnResponse['responses']): R
   });
   return new Map(reads.map((read) => [keyName(read.key), read]));
 }
-
-/** The function may change or reuse the buffers that it has given or got. */
-const ownCopy = <T>(given: T): T | Uint8Array => (isBytes(given) ? copyOf(given) : given);
 
 const LATE_WRITE =
   'a put or delete came after the function of transact had returned, and may not be committed; ' +

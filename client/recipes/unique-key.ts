@@ -1,6 +1,6 @@
 /** Creates unique keys with a timestamp in their name, as etcd's recipes do. */
 import { clockOf, nextTimestamp } from '../clock.js';
-import { toBytes } from '../convert/requests.js';
+import { ownCopy, toBytes } from '../convert/requests.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client } from '../types.js';
 import { kvsOf } from './reads.js';
@@ -22,7 +22,7 @@ export async function putUnique(
   value: Bytes,
   options?: CallOptions,
 ): Promise<UniqueKey> {
-  const bytes = toBytes('the value', value);
+  const bytes = toBytes('the value', ownCopy(value));
   for (;;) {
     const key = `${prefix}/${nextTimestamp(client)}`;
     const put = op.put(key, bytes);

@@ -2,7 +2,7 @@
 import { badRequest } from '../../common/api/errors.js';
 import { compareBytes, concatBytes, NUL, prefixEnd } from '../../common/base/bytes.js';
 import { describe } from '../arguments/kinds.js';
-import { toBytes } from '../convert/requests.js';
+import { ownCopy, toBytes } from '../convert/requests.js';
 import { BARE_PAIRS, withJson } from '../convert/to-json.js';
 import { disposable } from '../disposable.js';
 import { compare, op } from '../txn.js';
@@ -35,7 +35,7 @@ function createValues<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): 
     return decoded && withJson(decoded);
   };
   const write = async <Result>(key: Bytes, value: unknown, send: (key: Bytes, text: string) => Promise<Result>) => {
-    const keyBytes = toBytes('the key', key);
+    const keyBytes = toBytes('the key', ownCopy(key));
     const encoding = encode(value);
     // Without an await, the write keeps its place among the calls of this turn.
     const encoded = encoding instanceof Promise ? await encoding : encoding;

@@ -1,11 +1,11 @@
 /** An election in etcd's key scheme: candidates queue under a prefix, and the first leads and publishes a value. */
 import { errorOf, QuorateError } from '../../../common/api/errors.js';
-import { isBytes } from '../../../common/base/realms.js';
 import { SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkClient, checkSession, objectOf } from '../../arguments/kinds.js';
 import { checkOptions, optionsOf } from '../../arguments/options.js';
 import { causedBy, isForeign } from '../../connection/errors.js';
 import { inOrder } from '../../connection/send/ordered-writes.js';
+import { ownCopy } from '../../convert/requests.js';
 import { type Closing, disposable } from '../../disposable.js';
 import { op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
@@ -92,7 +92,7 @@ function createCandidate(session: Session, prefix: string, options: RecipeOption
   });
   const campaign = async (newValue: Bytes, wait: WaitOptions = {}): Promise<number> => {
     // A second call is rejected, and must not change the value of the first.
-    if (!contender.isContending) value = isBytes(newValue) ? new Uint8Array(newValue) : newValue;
+    if (!contender.isContending) value = ownCopy(newValue);
     return (await contender.contend(true, wait)).revision;
   };
   return { election: createElectionApi(session, prefix, contender, campaign), contender };
@@ -120,7 +120,7 @@ function createElectionApi(
     proclaim: async (value, options) => {
       const held = contender.position;
       if (held === undefined || !contender.held) throw notLeader();
-      const put = op.put(held.key, value, { lease: session.lease });
+      const put = op.put(held.key, ownCopy(value), { lease: session.lease });
       const { succeeded, header } = await inOrder(client, { name: held.key, call: options }, (call) =>
         client.kv.txn().if(isStill(held)).then(put).commit(call),
       );

@@ -15,7 +15,6 @@ type Write = (bytes: Buffer, object: Settings) => Promise<unknown>;
 /** Each prepares a write, which stores `bytes` or `object` without a wait of its own. */
 const WRITES: Readonly<Record<string, (client: quorate.Client) => Write | Promise<Write>>> = {
   'kv.put': (client) => (bytes) => client.kv.put(bytes, bytes),
-  'op.put': (client) => (bytes) => client.kv.txn().then(quorate.op.put(bytes, bytes)).commit(),
   'json().put': (client) => (bytes, object) => client.json(slowSchema).put(bytes, object),
   compareAndSet: (client) => (bytes, object) => client.json(slowSchema).compareAndSet(bytes, 0, object),
   enqueue: (client) => (bytes) => quorate.createQueue(client, 'queue').enqueue(bytes),
@@ -49,6 +48,17 @@ for (const [name, prepare] of Object.entries(WRITES)) {
     assert.doesNotMatch(stored, /later/);
   });
 }
+
+test('an operation that is committed again reads its buffer again', async () => {
+  await using cluster = await testCluster({ members: 1, seed: 1 });
+  const client = await cluster.client();
+  const bytes = Buffer.from('first');
+  const put = quorate.op.put('key', bytes);
+  await cluster.until(client.kv.txn().then(put).commit());
+  bytes.write('later');
+  await cluster.until(client.kv.txn().then(put).commit());
+  assert.equal(await client.text.get('key'), 'later');
+});
 
 test('each place that stores JSON warns of what it loses, and stores the rest', async (t) => {
   const warn = t.mock.method(process, 'emitWarning', () => undefined);
