@@ -102,7 +102,7 @@ export function createRaftChecks(witnesses: () => readonly Witness[]): RaftCheck
         must(durable, 'a vote is durable before it is sent', { from: from.id, to, message });
         voted(from.id, message.term, to);
       }
-      if (message.type === 'appendEntriesResponse' && hardState.currentTerm === message.term) {
+      if (message.type === 'appendEntriesResponse' && hardState.currentTerm <= message.term) {
         const durable = from.log.last >= message.matchIndex;
         must(durable, 'entries are durable before they are acknowledged', { from: from.id, message });
       }
@@ -201,12 +201,14 @@ function furtherThan({ log: a }: Witness, { log: b }: Witness): boolean {
   return termA > termB || (termA === termB && a.last > b.last);
 }
 
-/** Messages that would be broken promises if their sender forgot the term. */
+/**
+ * Messages that would be broken promises if their sender forgot the term. An acknowledgement is none: a leader commits
+ * by counting only entries of its own term, and those become durable together with the term.
+ */
 const promisesTerm = (message: PeerMessage): boolean =>
   message.type === 'requestVote' ||
   message.type === 'appendEntries' ||
   message.type === 'heartbeat' ||
-  message.type === 'appendEntriesResponse' ||
   (message.type === 'requestVoteResponse' && message.voteGranted);
 
 function digestOf(entry: Entry): number {
