@@ -3,7 +3,7 @@ import type { Client } from '../../../client/index.js';
 import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 
 import { Program } from './program.js';
-import { lifeOf, type Scene, type Use } from './scene.js';
+import { deleteByForce, type Scene, type Use } from './scene.js';
 import { noTrouble, type Trouble } from './troubled-link.js';
 
 export const PROGRAMS = 4;
@@ -102,7 +102,7 @@ export class Fleet {
   disturb(kinds: readonly string[]): void {
     const { world } = this.scene.cluster;
     const { chance } = world;
-    const mean_ms = chance.pick([100, 150, 300]);
+    const mean_ms = chance.pick([250, 400, 600]);
     // A program that is replaced at every turn gets nothing done.
     const weighted = kinds.flatMap((kind) => (kind === 'die' || kind === 'exit' ? [kind] : [kind, kind, kind]));
     const again = (): void => {
@@ -116,21 +116,29 @@ export class Fleet {
     world.after(mean_ms, again);
     this.#deleteSomeKeys();
     this.#redeploy();
+    this.#stutter();
   }
 
-  /** As an operator frees a lock, or a careless script cleans up: often just after the key was put. */
+  /** Short stalls cost no lease, so they can be frequent. Others act between a program's read and its write. */
+  #stutter(): void {
+    const { world } = this.scene.cluster;
+    const { chance } = world;
+    if (this.scene.phase !== 'faults') return;
+    world.after(chance.below(0, 200), () => this.#stutter());
+    const lanes = this.programs.flatMap(({ link }) => Object.values(link.lanes));
+    if (lanes.length > 0) chance.pick(lanes).stall(chance.below(20, 250));
+  }
+
+  /** Often just after the key was put. */
   #deleteSomeKeys(): void {
-    const { keys, forced, quorate } = this.scene;
+    const { keys } = this.scene;
     const operator = this.#operator;
     keys.onChange('', ({ before, after }) => {
       if (before !== undefined || after === undefined || after.lease === 0n || !operator.misbehaves(0.1)) return;
       this.#byHand(operator, async (client) => {
         await operator.sleep(operator.chance.pick([30, 300, 1_500]));
         const now = keys.get(after.key);
-        if (now?.create !== after.create || now.lease === 0n) return;
-        forced.add(lifeOf(after));
-        const isSame = quorate.compare.modRevision(now.key).equals(now.mod);
-        await client.kv.txn().if(isSame).then(quorate.op.delete(after.key)).commit();
+        if (now?.create === after.create && now.lease !== 0n) await deleteByForce(this.scene, client, now);
       });
     });
   }

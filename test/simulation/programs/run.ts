@@ -20,6 +20,8 @@ export interface ProgramsOptions {
   readonly faulty_ms?: number;
   /** Instead of the package itself. */
   readonly quorate?: Quorate;
+  /** The names of some of `allUses`, instead of all. */
+  readonly uses?: readonly string[];
   readonly trace?: (line: string) => void;
 }
 
@@ -86,7 +88,8 @@ class Run implements Scene {
     this.keys.onChange('', ({ key, revision, after, cause }) =>
       this.#trace(`revision ${revision}: ${after ? `put ${key} ${after.value}` : `delete ${key} (${cause})`}`),
     );
-    this.#uses = new Map(Object.entries(allUses).map(([name, create]) => [name, create(this)]));
+    const chosen = Object.entries(allUses).filter(([name]) => options.uses?.includes(name) ?? true);
+    this.#uses = new Map(chosen.map(([name, create]) => [name, create(this)]));
     this.#fleet = new Fleet(this, [...this.#uses.values()], this.#trace);
   }
 

@@ -40,5 +40,12 @@ export interface Use {
 /** Names one life of a key. */
 export const lifeOf = ({ key, create }: Stored): string => `${key}@${create}`;
 
+/** Deletes a key as an operator frees a lock, or a careless script cleans up. */
+export async function deleteByForce({ quorate, forced }: Scene, client: index.Client, stored: Stored): Promise<void> {
+  forced.add(lifeOf(stored));
+  const isUnchanged = quorate.compare.modRevision(stored.key).equals(stored.mod);
+  await client.kv.txn().if(isUnchanged).then(quorate.op.delete(stored.key)).commit();
+}
+
 export const isForced = ({ forced }: Scene, stored: Stored): boolean =>
   forced.has(stored.lease) || forced.has(lifeOf(stored));

@@ -4,6 +4,8 @@ import { isCaughtBy } from './broken-variant.js';
 import { runCluster } from '../engine/cluster-run.js';
 import type { SimulationFailure } from '../checks/failure.js';
 import { runRaft } from '../engine/raft-run.js';
+import { runPrograms } from '../programs/run.js';
+import { clientWith } from './plant-slip.js';
 
 export interface Catch {
   readonly variant: Variant;
@@ -17,6 +19,8 @@ const faulty_ms = 8_000;
 
 async function run(seed: number, variant: Variant): Promise<SimulationFailure | null> {
   if (variant.level === 'client') return variant.play();
+  if (variant.level === 'programs')
+    return (await runPrograms(seed, { quorate: await clientWith(variant), uses: variant.uses })).failure;
   if (variant.play !== undefined) return variant.play(seed, variant.twist as never);
   const kinds = variant.kinds === undefined ? {} : { kinds: variant.kinds };
   if (variant.level === 'raft') return (await runRaft(seed, { faulty_ms, twist: variant.twist, ...kinds })).failure;

@@ -24,7 +24,7 @@ test('every way of losing data that the design lists has a variant', () => {
 test('the table has a row for each variant, in order, and no other', () => {
   const rows = readFileSync(path, 'utf8')
     .split('\n')
-    .filter((line) => /^\| .* \| (raft|cluster|client) \|/.test(line));
+    .filter((line) => /^\| .* \| (raft|cluster|client|programs) \|/.test(line));
   const beginnings = allVariants.map(beginningOf);
   assert.equal(rows.length, beginnings.length, 'rows: node dist/test/simulation/main.js --variants --write');
   rows.forEach((row, i) => assert.ok(row.startsWith(beginnings[i] as string), `${row}\nis not\n${beginnings[i]}`));
@@ -37,7 +37,7 @@ test('the table has a row for each variant, in order, and no other', () => {
 for (const [name, play] of Object.entries({ ...scripts, ...leaseScripts, playSwitched, playCutResponse })) {
   test(`the honest cluster passes ${name}`, async () => {
     // The small size keeps each seed that is known to catch a variant.
-    const catching = allVariants.filter((variant) => variant.play === play).map(recordedSeed);
+    const catching = allVariants.filter((variant) => 'play' in variant && variant.play === play).map(recordedSeed);
     for (const seed of new Set([...bySize([1], [1, 2]), ...catching]))
       assert.equal((await play(seed))?.message, undefined, `seed ${seed}`);
   });

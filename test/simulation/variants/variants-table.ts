@@ -54,7 +54,7 @@ function tableOf(catches: readonly Catch[]): string {
     'A broken variant is the product with one part replaced by a faulty one, in tests only. Each must be caught,',
     'which shows that the simulation can find that kind of bug.',
     '',
-    '- **level**: bare Raft machines, a cluster of whole nodes, or the client over a store.',
+    '- **level**: bare Raft machines, a cluster of whole nodes, the client over a store, or whole programs.',
     '- **caught by**: the check, or the error of the product, that the variant names. No other failure counts.',
     '- **faults**: a fixed set, a set drawn from the seed (swarm), or a script that the real product passes.',
     '- **seed**: the first seed, counting from 1, that catches the variant.',

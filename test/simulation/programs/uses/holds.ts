@@ -3,7 +3,7 @@ import type { Comparison } from '../../../../client/index.js';
 import { must } from '../../checks/failure.js';
 import type { Change, Stored } from '../key-history.js';
 import type { Program } from '../program.js';
-import { isForced, lifeOf, type Scene } from '../scene.js';
+import { deleteByForce, isForced, lifeOf, type Scene } from '../scene.js';
 
 export interface Won {
   /** The prefix of its key. */
@@ -57,6 +57,8 @@ export class Holds {
     const hold = this.#begin(program, won);
     const cutEnd_ms = program.misbehaves(0.02) ? cutOff(program) : 0;
     try {
+      if (program.misbehaves(0.1))
+        await program.tolerate('by hand', deleteByForce(this.#scene, program.client, hold.stored));
       while (this.#isAssured(hold) && (program.process.clock.now_ms() < cutEnd_ms || goesOn())) {
         await program.sleep(step_ms, signal);
         if (program.chance.happens(0.15)) await this.#writeGuarded(hold);

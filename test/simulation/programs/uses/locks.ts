@@ -149,7 +149,7 @@ export function useElection(scene: Scene): Use {
       const guard = election.isLeader();
       const won = { prefix: 'election/', fencingToken, isOwner: () => guard, isHeld: () => election.leading };
       await holds.work(program, won, STEP_MS, aFewTimes(program));
-      if (program.chance.happens(0.5)) await proclaim(election, fencingToken);
+      if (program.chance.happens(0.8)) await proclaim(election, fencingToken);
       await election.resign();
     } finally {
       await election[Symbol.asyncDispose]();
@@ -191,7 +191,7 @@ export function useTicks(scene: Scene): Use {
       await holds.work(program, won, STEP_MS, aFewTimes(program));
       if (program.misbehaves(0.2)) throw new Mistake('the tick fails');
     });
-    return scene.quorate.oncePerTick(client, 'tick', work, { everyMs: 700, ttlMs, signal, onError: () => undefined });
+    return scene.quorate.oncePerTick(client, 'tick', work, { everyMs: 1_500, ttlMs, signal, onError: () => undefined });
   };
   return {
     start: (program) => program.serve('oncePerTick', (signal) => serve(program, signal)),

@@ -54,6 +54,8 @@ export function useRegistry(scene: Scene): Use {
   return {
     start(program) {
       program.serve('register', (signal) => register(program, signal));
+      // Also in peace, when no restart puts it back.
+      program.loop('delete an endpoint', 5_000, () => program.client.kv.delete('service/a'));
       program.serve('registry watch', (signal) => watch(program, signal));
     },
     owed() {

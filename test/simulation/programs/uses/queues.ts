@@ -66,7 +66,9 @@ function useAnyQueue(scene: Scene, name: string, priorities: number[], open: (pr
       program.loop(`${name} enqueue`, 700, () =>
         program.chance.happens(0.3) ? allOf([enqueue(), enqueue()]) : enqueue(),
       );
-      program.serve(`${name} dequeue`, (signal) => consume(program, queue, signal));
+      program.serve(`${name} dequeue`, async (signal) => {
+        while (!signal.aborted) await consume(program, queue, signal);
+      });
     },
     owed: () => (keys.below(`${name}/`).length === 0 ? undefined : { left: keys.below(`${name}/`) }),
     judge: () => must(removals.size <= delivered.size + unknown, 'no item is lost', { name, unknown }),
