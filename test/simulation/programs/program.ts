@@ -1,13 +1,33 @@
 /** One process of an application: a real client with its own clock and connection, and the loops that use it. */
 
+import type * as index from '../../../client/index.js';
 import type { Client, Session, WaitOptions } from '../../../client/index.js';
 import { QuorateError } from '../../../common/api/errors.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { createIncarnation, type Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import { must, SimulationFailure } from '../checks/failure.js';
-import type { Scene } from './scene.js';
+import type { Cluster } from '../engine/cluster.js';
 import { TroubledLink } from './troubled-link.js';
+
+/** The package, or a copy of it with a slip. */
+export type Quorate = typeof index;
+
+/**
+ * - `faults`: everything goes wrong, and programs give up, throw and dawdle.
+ * - `peace`: nothing does, and calls wait without a limit. Each loop of each program must complete a round.
+ * - `quiet`: the loops end. Workers and watchers go on until all is done and seen.
+ * - `end`: those are stopped too.
+ */
+export type Phase = 'faults' | 'peace' | 'quiet' | 'end';
+
+export interface Surroundings {
+  readonly quorate: Quorate;
+  readonly cluster: Cluster;
+  readonly phase: Phase;
+  /** The programs that have neither crashed nor exited. */
+  readonly programs: readonly Program[];
+}
 
 const PEACE_REST_MS = 400;
 /** For how long a service that was stopped stays away. */
@@ -33,7 +53,7 @@ export class Program {
   readonly unproven: string[] = [];
   /** The client's timers that are set. */
   readonly timers = new Set<unknown>();
-  readonly #scene: Scene;
+  readonly #scene: Surroundings;
   readonly #trace: (line: string) => void;
   readonly #quiet = new AbortController();
   /** The services that run, with their names. */
@@ -42,7 +62,7 @@ export class Program {
   #session: Promise<Session> | undefined;
   #isExiting = false;
 
-  constructor(scene: Scene, name: string, trace: (line: string) => void) {
+  constructor(scene: Surroundings, name: string, trace: (line: string) => void) {
     const { world } = scene.cluster;
     this.#scene = scene;
     this.#trace = trace;

@@ -1,4 +1,4 @@
-/** Runs one seed of programs that use the real client and all its recipes, through the phases of scene.ts. */
+/** Runs one seed of programs that use the real client and all its recipes, through the phases of program.ts. */
 import { withLimits } from '../engine/small-limits.js';
 import os from 'node:os';
 import * as quorate from '../../../client/index.js';
@@ -12,8 +12,8 @@ import { disturb, drawKinds, endFaults } from '../faults/faults.js';
 import { fairWeather } from '../faults/network.js';
 import { Fleet, PROGRAMS } from './fleet.js';
 import { KeyHistory } from './key-history.js';
-import type { Program } from './program.js';
-import type { Phase, Quorate, Scene, Use } from './scene.js';
+import type { Phase, Program, Quorate } from './program.js';
+import type { Scene, Use } from './scene.js';
 import { allUses } from './uses/all-uses.js';
 
 export interface ProgramsOptions {

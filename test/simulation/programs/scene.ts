@@ -1,27 +1,10 @@
 /** What the programs of one run share, and what a use of a recipe is. */
-import type * as index from '../../../client/index.js';
-import type { Cluster } from '../engine/cluster.js';
+import type { Client } from '../../../client/index.js';
 import type { KeyHistory, Stored } from './key-history.js';
-import type { Program } from './program.js';
+import type { Program, Surroundings } from './program.js';
 
-/** The package, or a copy of it with a slip. */
-export type Quorate = typeof index;
-
-/**
- * - `faults`: everything goes wrong, and programs give up, throw and dawdle.
- * - `peace`: nothing does, and calls wait without a limit. Each loop of each program must complete a round.
- * - `quiet`: the loops end. Workers and watchers go on until all is done and seen.
- * - `end`: those are stopped too.
- */
-export type Phase = 'faults' | 'peace' | 'quiet' | 'end';
-
-export interface Scene {
-  readonly quorate: Quorate;
-  readonly cluster: Cluster;
+export interface Scene extends Surroundings {
   readonly keys: KeyHistory;
-  readonly phase: Phase;
-  /** The programs that have neither crashed nor exited. */
-  readonly programs: readonly Program[];
   /** Leases that somebody has revoked, or keys that somebody has deleted, whatever a recipe still held with them. */
   readonly forced: Set<bigint | string>;
   /** Counts that something has happened, and returns the count. */
@@ -41,7 +24,7 @@ export interface Use {
 export const lifeOf = ({ key, create }: Stored): string => `${key}@${create}`;
 
 /** Deletes a key as an operator frees a lock, or a careless script cleans up. */
-export async function deleteByForce({ quorate, forced }: Scene, client: index.Client, stored: Stored): Promise<void> {
+export async function deleteByForce({ quorate, forced }: Scene, client: Client, stored: Stored): Promise<void> {
   forced.add(lifeOf(stored));
   const isUnchanged = quorate.compare.modRevision(stored.key).equals(stored.mod);
   await client.kv.txn().if(isUnchanged).then(quorate.op.delete(stored.key)).commit();

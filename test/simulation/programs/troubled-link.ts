@@ -26,7 +26,7 @@ export const noTrouble: Trouble = { delay_ms: 2, lose: 0, repeat: 0, late: 0, la
 const DETOUR_MS = 1_500;
 
 /** One kind of message in one direction. */
-export class Lane {
+class Lane {
   trouble = noTrouble;
   /** How many messages were lost or overtaken. */
   mishaps = 0;

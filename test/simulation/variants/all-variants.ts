@@ -7,7 +7,7 @@ import { clusterVariants, type ClusterVariant } from './cluster-variants.js';
 import { designList } from './design-list.js';
 import { hintVariants } from './hint-variants.js';
 import { memberVariants } from './member-variants.js';
-import { type ProgramVariant, programVariants } from './program-variants.js';
+import { type ProgramVariant, programVariants } from './slips/program-variants.js';
 import { serverVariants } from './server-variants.js';
 import { sessionVariants } from './session-variants.js';
 import { restoreVariants } from './restore-variants.js';

@@ -5,7 +5,7 @@ import { runCluster } from '../engine/cluster-run.js';
 import type { SimulationFailure } from '../checks/failure.js';
 import { runRaft } from '../engine/raft-run.js';
 import { runPrograms } from '../programs/run.js';
-import { clientWith } from './plant-slip.js';
+import { clientWith } from './slips/plant-slip.js';
 
 export interface Catch {
   readonly variant: Variant;

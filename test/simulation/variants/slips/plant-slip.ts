@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { Quorate } from '../programs/scene.js';
+import type { Quorate } from '../../programs/program.js';
 
 export interface Slip {
   /** The beginning of its file's path. A folder lets the text move between files. */

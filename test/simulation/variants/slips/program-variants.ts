@@ -1,5 +1,5 @@
 /** Broken variants of the client and its recipes: one-line slips in their source, which whole programs must find. */
-import type { BrokenVariant } from './broken-variant.js';
+import type { BrokenVariant } from '../broken-variant.js';
 import type { Slip } from './plant-slip.js';
 
 export interface ProgramVariant extends BrokenVariant, Slip {
