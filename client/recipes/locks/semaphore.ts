@@ -124,7 +124,7 @@ async function readAhead(
   choice: GetOptions = newestBefore(own),
 ) {
   const limit = Math.min(2 * permits + 1, Number.MAX_SAFE_INTEGER);
-  const read = op.get(queue, { ...choice, rangeEnd: own.rangeEnd, limit });
+  const read = op.get(queue, { rangeEnd: own.rangeEnd, ...choice, limit });
   const { succeeded, responses, header } = await retryUntilDone(clockOf(client), signal, () =>
     client.kv.txn().if(isStill(own)).then(read).commit({ signal }),
   );
@@ -139,8 +139,8 @@ async function readAhead(
  */
 async function awaitPermit(semaphore: Semaphore, own: Queued, signal: AbortSignal): Promise<boolean> {
   const { session, permits } = semaphore;
-  // Sorting by age reads all keys ahead, so a waiter first waits for the last keys by name. They may miss older keys.
-  const last = await readAhead(semaphore, own, signal, LAST_KEYS);
+  // Sorting by age reads all keys ahead, so a waiter first waits for the keys before its own by name, as a hint.
+  const last = await readAhead(semaphore, own, signal, { ...LAST_KEYS, rangeEnd: own.key });
   if (last !== undefined && last.keys.length >= permits) {
     await awaitFewer(session.client, last.keys, permits, last.revision + 1, signal);
   }
