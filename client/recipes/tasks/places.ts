@@ -4,7 +4,8 @@
  * A task whose worker has died is a *suspect*: it may have crashed that worker, or only have run beside the task that
  * did. Suspects that were retried together would die together, until all had failed for good. Most workers die for
  * other reasons, so suspects with attempts to spare keep their turn, and only start in quick succession. A suspect's
- * last attempt runs by itself. Each of these waits has a limit, because a task may hang.
+ * last attempt runs by itself. Each of these waits has a limit, because a task may hang. After a task's first death,
+ * which is rarely its fault, the limit is lower.
  */
 import type { Clock } from '../../../common/base/clock.js';
 import type { OpenTask } from './backlog.js';
@@ -26,6 +27,8 @@ interface Place {
   readonly name: string;
   readonly kind: Kind;
   readonly taken_ms: number;
+  /** After this long, the task keeps no other from starting. */
+  readonly apart_ms_max: number;
   readonly cancel: () => void;
   readonly freed: Promise<void>;
 }
@@ -88,7 +91,11 @@ export class Places {
       if (this.#ahead?.place === place) this.#endHeadStart();
       this.#onFreed();
     });
-    const place = { name: task.value.name, kind: this.#kindOf(task), taken_ms: this.clock.now_ms(), cancel, freed };
+    const kind = this.#kindOf(task);
+    // After a single death, the waits of all places add up to `LONG_MS`.
+    const isFirstDeath = kind === 'lastChance' && !hasLostWorkerBefore(task.value);
+    const apart_ms_max = isFirstDeath ? LONG_MS / this.concurrency : LONG_MS;
+    const place = { name: task.value.name, kind, taken_ms: this.clock.now_ms(), apart_ms_max, cancel, freed };
     this.#taken.set(id, place);
     if (place.kind !== 'ordinary') this.#ofSuspects.add(place);
     if (place.kind === 'suspect') this.#giveHeadStart(place);
@@ -131,6 +138,7 @@ export class Places {
   }
 
   #mayJoin(kind: Kind, places: Iterable<Place>): boolean {
-    return [...places].every((place) => this.clock.now_ms() - place.taken_ms >= APART_MS[place.kind][kind]);
+    const apart_ms = (place: Place): number => Math.min(APART_MS[place.kind][kind], place.apart_ms_max);
+    return [...places].every((place) => this.clock.now_ms() - place.taken_ms >= apart_ms(place));
   }
 }

@@ -69,6 +69,21 @@ for (const [trouble, attemptsMax] of [
   });
 }
 
+test('after one kill, long tasks on their last attempt all run again within five minutes', async (t) => {
+  const { cluster, work, scheduleAll } = await stage(t);
+  const names = Array.from({ length: 20 }, (_, n) => String(n));
+  const started: string[] = [];
+  const first = await cluster.client();
+  await scheduleAll(names, { attemptsMax: 2 });
+  work({ run: never, concurrency: 20, ttlMs: 3_000 }, first);
+  await cluster.advance('1s');
+  cluster.kill(first);
+  await cluster.advance('6s');
+  work({ run: ({ name }: Task) => (started.push(name), never()), concurrency: 20 });
+  await cluster.advance('5m');
+  assert.deepEqual(started, names);
+});
+
 test('a task that crashes its worker at once costs the others only one attempt', async (t) => {
   const { cluster, tasks, work, scheduleAll } = await stage(t);
   await scheduleAll('aBcd');
