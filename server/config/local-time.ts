@@ -13,6 +13,7 @@ const DATE_TIMEOUT_MS = 10_000;
 const RULE = /^(?:[a-z]{3,}|<.+>)[+-]?\d/i;
 /** The values of TZ that Node.js reads correctly, although they are no zone's name. */
 const PLAIN_VALUE = /^(?:|Z|\/etc\/localtime|[A-Z]{3,}[+-]?\d\d?)$/;
+const MEANS_UTC = /^(?:|Z|UTC[+-]?0)$/;
 
 export const parseTypedMoment = (text: string, now_ms: number, { future = false } = {}): number =>
   parseMoment(text, now_ms, { future, local: zoneOfDate });
@@ -48,6 +49,7 @@ function hasFile(zone: string): boolean {
 function zoneOfNode(zone: string, time_ms: number): ReturnType<LocalZone> {
   const shown = runtimeZone(time_ms);
   // Files of variables often leave quotes or a space around a value.
-  const name = zone.replace(/["'\s]/g, '').replace(/^(.*\/zoneinfo\/)?(posix\/|right\/)?/, '');
+  const value = zone.replace(/["'\s]/g, '').replace(/^:/, '');
+  const name = MEANS_UTC.test(value) ? 'UTC' : value.replace(/^(.*\/zoneinfo\/)?(posix\/|right\/)?/, '');
   return PLAIN_VALUE.test(zone) || namedZone(name)?.(time_ms) === shown?.offset_ms ? shown : undefined;
 }

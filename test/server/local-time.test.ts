@@ -39,6 +39,10 @@ test('a zone without its file is read by its name, and never as UTC', { skip: pr
     'utc',
     '"UTC"',
     'UTC ',
+    '""',
+    ' ',
+    '":UTC"',
+    '"UTC0"',
     'Z',
     'GB',
     '/nonexistent/zoneinfo/UTC',
@@ -46,7 +50,7 @@ test('a zone without its file is read by its name, and never as UTC', { skip: pr
   ]) {
     assert.equal(readIn(zone, '2020-01-01 14:00'), '2020-01-01 14:00:00Z', zone);
   }
-  for (const zone of ['Europe/Berln', 'Europe', '"Japan"', 'PST', '+03:00', ':/nonexistent', '/']) {
+  for (const zone of ['Europe/Berln', 'Europe', '"Japan"', '"JST-9"', 'PST', '+03:00', ':/nonexistent', '/']) {
     assert.throws(() => readIn(zone, '2020-07-01 14:00'), /needs a time zone/, zone);
   }
   assert.equal(readIn('Europe/Berln', '2020-07-01 14:00Z'), '2020-07-01 14:00:00Z');
