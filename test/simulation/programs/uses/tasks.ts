@@ -6,7 +6,7 @@ import type { Task, TaskHold, ManagedTaskScheduler } from '../../../../client/in
 import { QuorateError } from '../../../../common/api/errors.js';
 import { must } from '../../checks/failure.js';
 import type { Change, Stored } from '../key-history.js';
-import { isInDoubt, Mistake, type Program, untilAborted } from '../program.js';
+import { isInDoubt, Mistake, type Program } from '../program.js';
 import type { Scene, Use } from '../scene.js';
 import { judgeAssurance } from './holds.js';
 
@@ -178,10 +178,14 @@ export class Tasks implements Use {
     claim: Stored,
     signal: AbortSignal,
   ): Promise<void> {
-    const { keys } = this.#scene;
+    const { keys, cluster } = this.#scene;
     await program.tolerate('cancel', tasks.cancel(name));
     const end = keys.changesBelow(claim.key).find(({ before }) => before === claim);
-    if (end && taskIn(keys.get(RECORDS + name, end.revision))?.canceled === true) await untilAborted(signal);
+    if (end === undefined || taskIn(keys.get(RECORDS + name, end.revision))?.canceled !== true) return;
+    // After a compaction, a worker sees only the latest record, which may be gone or another.
+    const mayBeMissed = (): boolean =>
+      cluster.truth.model.now.compact_revision > end.revision && keys.get(RECORDS + name)?.mod !== end.revision;
+    while (!signal.aborted && !mayBeMissed()) await program.sleep(300, signal);
   }
 
   /** Another task of its name takes the place of the one that runs. */
