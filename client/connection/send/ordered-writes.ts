@@ -52,6 +52,8 @@ export async function inOrder<T>(
       return await send(options);
     } catch (error) {
       if (isOverRate(error)) line.rejected(write, error as Error);
+      // The rejection of a write that was resent ends as a timeout.
+      else if (error instanceof Error && isOverRate(error.cause)) line.endRound();
       throw error;
     }
   };
@@ -108,8 +110,13 @@ class Line {
     this.#beginRound();
   }
 
-  rejected(write: Write, error: Error): void {
+  /** After a rejection, the member would reject every further write of the round. */
+  endRound(): void {
     this.#round = {};
+  }
+
+  rejected(write: Write, error: Error): void {
+    this.endRound();
     // A limit of 0 rejects each write for good, so none need wait for another.
     if (!isLimitedForNow(error)) return;
     this.#isOpen = false;

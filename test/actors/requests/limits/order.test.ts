@@ -141,3 +141,15 @@ test("another client's later call does not pass a burst at a semaphore", async (
   await run(Promise.all([...burst, late]));
   assert.deepEqual(served, numbers(201));
 });
+
+test('on a slow link, where a rejection ends as a timeout, later writes are not rejected for good', async (t) => {
+  const { client, cluster, run, served } = await start(t, { '/a/': { 'writes-per-second': 5 } });
+  const queue = quorate.createQueue(client, '/a/q');
+  const enqueueAfter = (delay_ms: number) => pause(clockOf(client), delay_ms).then(() => queue.enqueue(''));
+  await run(queue.enqueue(''));
+  cluster.host('client0').latency_ms = 2_000;
+  const burst = numbers(25).map(() => enqueueAfter(0));
+  const trickle = numbers(40).map((n) => enqueueAfter(500 * n));
+  void Promise.allSettled([...burst, ...trickle]);
+  assert.equal(await served(10, (n) => enqueueAfter(20_000 + 500 * n)), 10);
+});
