@@ -234,8 +234,9 @@ test('a member logs once that it catches up, and that it has', async (t) => {
   follower.restart();
   await cluster.advance(3_000);
   const lines = logged(/catching-up|caught-up/).map((line) => line.replace(/,"applied_index.*/, ''));
+  const fields = '{"code":"catching-up","subcode":"fetching-entries","entries_behind":120}';
   assert.deepEqual(lines, [
-    `${follower.name} catching up with the leader {"code":"catching-up","subcode":"fetching-entries","entries_behind":120}`,
+    `${follower.name} catching up with the leader ${fields}`,
     `${follower.name} caught up with the leader {"code":"caught-up"`,
   ]);
 });
