@@ -111,6 +111,7 @@ export type Subcode =
   | 'nats-exited'
   | 'quota-exceeded'
   | 'expensive-request'
+  | 'run-killed'
   | 'lock-expired'
   | 'lease-unrenewed';
 

@@ -21,6 +21,7 @@ const RELEASED_LINES = [
   ['leader-elected', /^following/, 'leader-followed'],
   ['lease-expired', /a lock/, 'lock-expired'],
   ['lease-expired', /first TTL/, 'lease-unrenewed'],
+  ['previous-run', /killed$/, 'run-killed'],
   ['slow-request', /a lot of data/, 'expensive-request'],
   ['other', /^NATS server exited/, 'nats-exited'],
   ['other', /quota exceeded/, 'quota-exceeded'],

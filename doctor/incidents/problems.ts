@@ -40,7 +40,7 @@ export interface Problem extends Span {
 
 /** The lines that begin, end or report each kind of problem. */
 const TOPICS: readonly (readonly [Kind, ...Topic[]])[] = [
-  ['away', 'member-silent', 'nats-unreachable', 'nats-exited', 'event-loop-stalled', 'previous-run'],
+  ['away', 'member-silent', 'nats-unreachable', 'nats-exited', 'event-loop-stalled', 'previous-run', 'run-killed'],
   ['disk', 'disk-slow', 'slow-sync'],
   ['behind', 'member-behind', 'fetching-entries', 'fetching-snapshot', 'snapshot-received', 'caught-up'],
   ['overload', 'overloaded', 'requests-expiring'],
@@ -295,10 +295,11 @@ function endText(problem: Problem, was: string): string {
   const restart = eventIn(problem, 'previous-run');
   if (isPlanned(problem)) return `${was} stopped on request`;
   if (fieldOf(restart, 'drill') !== '') return `${was} killed in a drill`;
+  if (restart && isAbout(restart, 'run-killed'))
+    return 'ended abruptly (killed, out of memory, a power cut or a stuck disk)';
   const code = fieldOf(restart, 'exit_code');
-  if (code === '') return 'ended abruptly (killed, out of memory, a power cut or a stuck disk)';
   const error = fieldOf(restart, 'error');
-  return `crashed with exit code ${code}${error && ` (${error})`}`;
+  return `crashed ${code ? `with exit code ${code}` : 'in the previous run'}${error && ` (${error})`}`;
 }
 
 export function stallText(stall: PastEvent | undefined, time: string): string {

@@ -70,7 +70,8 @@ class RunRecord {
     const isDrill = warnings.some(({ details }) => details.startsWith('drill: kill'));
     if (ended_ms < started_ms) {
       const why = 'it recorded no exit, as after SIGKILL, lack of memory, a power failure or a stuck disk';
-      logger.warn('restarted after the previous run was killed', { code, why, ...(isDrill && { drill: 'kill' }) });
+      const drill = isDrill ? { drill: 'kill' } : {};
+      logger.warn('restarted after the previous run was killed', { code, subcode: 'run-killed', why, ...drill });
     } else if (exit_code === 0) {
       logger.info('restarted after the previous run was told to stop', { code, ended_at });
     } else {

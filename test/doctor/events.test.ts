@@ -106,6 +106,12 @@ test('doctor keeps a crash and a lost lock before slow requests, and says how mu
   assert.deepEqual(lines.slice(20), ['  12 older or less important incidents left out.']);
 });
 
+test('a crash whose line has no exit code is not told as a kill', () => {
+  const n1 = reportOf([HOUR_MS, 'restarted after the previous run failed', { code: 'previous-run' }]);
+  const { events = [] } = diagnose(examined({ reports: { n1 } }));
+  assert.match(recentEventLines(events, []).join(), /n1 crashed in the previous run/);
+});
+
 test('the inspector keeps the events of a member that was killed, once each, until the cluster is another', () => {
   const known = new KnownEvents();
   const textsAfter = (given: Parameters<typeof examined>[0]): string[] => {

@@ -103,7 +103,8 @@ export class StagedNight {
     const ended_ms = this.#stops.get(member.name);
     this.#stops.delete(member.name);
     const code = 'previous-run';
-    if (ended_ms === undefined) this.#log(member.name, 'warn', 'the previous run was killed', { code });
+    if (ended_ms === undefined)
+      this.#log(member.name, 'warn', 'the previous run was killed', { code, subcode: 'run-killed' });
     else this.#log(member.name, 'info', 'it was told to stop', { code, ended_at: new Date(ended_ms).toJSON() });
     cluster.start(member);
   }

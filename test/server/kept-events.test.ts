@@ -94,8 +94,8 @@ test('only the run after the drill "kill" says that a drill ended the last one',
       .at(-1)
       ?.fields.map(({ name }) => name);
   };
-  assert.deepEqual(await fieldsOfNextRun(), ['why', 'drill']);
-  assert.deepEqual(await fieldsOfNextRun(), ['why']);
+  assert.deepEqual(await fieldsOfNextRun(), ['subcode', 'why', 'drill']);
+  assert.deepEqual(await fieldsOfNextRun(), ['subcode', 'why']);
 });
 
 test('a directory without a cluster gets no file, so that earlier versions still restore into it', async () => {
