@@ -36,6 +36,9 @@ const releases: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
   },
 };
 
+/** `settings.test.ts` stores an invalid value on purpose, and gives no handler for what its validator throws. */
+const VALIDATOR_REPORT = /^quorate: the validator of examples\/configuration failed: .*workers is -1.*\n( +at .*\n)*/;
+
 const examplesOf = (commit: string): readonly string[] =>
   git('ls-tree', '--name-only', commit, 'examples/').match(/^.*\.ts$/gm) ?? [];
 
@@ -60,7 +63,8 @@ describe('the released programs', { skip: releasedIsMissing, concurrency: true }
       const built = (path: string): string => join(folder, commit, path.replace(/\.\w+$/, '.js'));
       const cluster = await withCluster({ nodes: 1, clusterName: 'quorate' }, t);
       for (const [path, prints] of Object.entries(programs)) {
-        assert.match((await run(built(path), cluster.servers[0] ?? '')).join('\n'), prints, path);
+        const report = path.endsWith('settings.test.ts') ? VALIDATOR_REPORT : undefined;
+        assert.match((await run(built(path), cluster.servers[0] ?? '', report)).join('\n'), prints, path);
       }
 
       const expected = git('show', `${commit}:test/examples/examples.test.ts`);
