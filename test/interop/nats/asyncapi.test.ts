@@ -147,7 +147,8 @@ async function change(operation: string, body: Body): Promise<Body> {
 
 /** The subject and the request of the command that `help` gives for pasting. */
 async function pasted(operation: string): Promise<readonly [subject: string, example: Body]> {
-  const help = await nats.request('test.help', operation, { timeout: 60_000 });
+  // A member names itself in some subjects, and n4 may still respond after its removal.
+  const help = await nats.request('test.member.n1.help', operation, { timeout: 60_000 });
   const [, subject = '', example = ''] = /^ {2}nats req (\S+) '([^']*)'/m.exec(help.string()) ?? [];
   return [subject, JSON.parse(example) as Body];
 }
