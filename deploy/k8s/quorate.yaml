@@ -1,5 +1,5 @@
 # Three members of Quorate, beside your NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest b356087ff2fc.
+# Rendered by `npm run manifests` from sources with the digest 0b76536b68f6.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1
@@ -167,7 +167,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: quorate }
       containers:
         - name: quorate
-          image: "localhost/quorate:0.10.0"
+          image: "localhost/quorate:0.11.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
