@@ -1,6 +1,5 @@
 /** Keys and values: reads, writes, transactions, compaction and history. */
 import type { TxnRequest } from '../common/api/store-types.js';
-import { badRequest } from '../common/api/errors.js';
 import { toBareGet, toDelete, toGet, toPut, toTxn } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
 import { deleteRequest, ownCopy, putRequest, rangeRequest } from './convert/requests.js';
@@ -12,6 +11,7 @@ import { txnBuilder } from './txn.js';
 import type { CallOptions, Kv } from './types.js';
 import { readHeader, createReader, rejectOnThrow, send } from './operation-call.js';
 import { revisionAt } from './history/times.js';
+import { wholeNumber } from './arguments/numbers.js';
 
 const readGet = createReader('kv.range', toGet);
 const readBareGet = createReader('kv.range', toBareGet);
@@ -43,9 +43,7 @@ export function createKvApi(connection: Connection): Kv {
     txn: () => txnBuilder(commit),
     compact: (revision, options) =>
       rejectOnThrow(() => {
-        if (!Number.isSafeInteger(revision)) {
-          throw badRequest(`client: the revision to compact is ${String(revision)}; it must be a whole number`);
-        }
+        wholeNumber('the revision to compact', revision);
         const body = { revision, physical: options?.physical === true };
         return send(connection, { op: 'kv.compact', body }, options, readHeader);
       }),

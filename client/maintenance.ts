@@ -16,6 +16,7 @@ import { call, createReader, rejectOnThrow, send } from './operation-call.js';
 import type { Snapshot, SnapshotOptions } from './snapshot-types.js';
 import type { MoveLeaderResponse, CallOptions, Maintenance } from './types.js';
 import { mergeTraffic, type Top, type TrafficAnswer } from '../common/traffic/top.js';
+import { wholeNumber } from './arguments/numbers.js';
 
 const readStatus = createReader('maintenance.status', toStatus);
 const readTraffic = createReader('maintenance.traffic', (_header, body) => body);
@@ -33,9 +34,7 @@ export const createMaintenanceApi = (connection: Connection): Maintenance => ({
     ),
   hashKv: (member, revision = 0, options) =>
     rejectOnThrow(() => {
-      if (!Number.isSafeInteger(revision)) {
-        throw badRequest(`client: revision is ${String(revision)}; it must be a whole number`);
-      }
+      wholeNumber('revision', revision);
       return send(connection, { op: 'maintenance.hashkv', body: { revision } }, withMember(member, options), readHash);
     }),
   defragment: (member, options) => call(connection, 'maintenance.defragment', {}, withMember(member, options)),

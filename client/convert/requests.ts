@@ -10,6 +10,7 @@ import { limits } from '../../common/limits.js';
 import { defaultWatch } from '../../common/api/default-requests.js';
 import { WATCH_FILTERS, type WatchCreate } from '../../common/api/watch-types.js';
 import { hasMethods, listOf, objectOf } from '../arguments/kinds.js';
+import { positiveMs, wholeNumber } from '../arguments/numbers.js';
 import { RANGE_OPTIONS, WATCH_OPTIONS } from '../arguments/option-names.js';
 import type { WatchOptions, WatchRange } from '../watch-types.js';
 
@@ -43,11 +44,7 @@ export function rangeOf(key: Bytes, span: RangeOptions): Range {
   return { key: from, range_end: span.fromKey ? NUL : prefixEnd(from) };
 }
 
-function wholeNumber(name: string, value: number | undefined): number {
-  if (value === undefined) return 0;
-  if (Number.isSafeInteger(value)) return value;
-  throw badRequest(`client: ${name} is ${String(value)}; it must be a whole number`);
-}
+const numberOrZero = (name: string, value = 0): number => wholeNumber(name, value);
 
 const NO_GET_OPTIONS: GetOptions = {};
 const NO_PUT_OPTIONS: PutOptions = {};
@@ -59,17 +56,17 @@ export function rangeRequest(key: Bytes, given?: GetOptions): RangeRequest {
   return {
     key: range.key,
     range_end: range.range_end,
-    limit: wholeNumber('limit', options.limit),
-    revision: wholeNumber('revision', options.revision),
+    limit: numberOrZero('limit', options.limit),
+    revision: numberOrZero('revision', options.revision),
     sort_order: options.sortOrder ?? 'none',
     sort_target: options.sortTarget ?? 'key',
     serializable: options.serializable === true,
     keys_only: options.keysOnly === true,
     count_only: options.countOnly === true,
-    min_mod_revision: wholeNumber('minModRevision', options.minModRevision),
-    max_mod_revision: wholeNumber('maxModRevision', options.maxModRevision),
-    min_create_revision: wholeNumber('minCreateRevision', options.minCreateRevision),
-    max_create_revision: wholeNumber('maxCreateRevision', options.maxCreateRevision),
+    min_mod_revision: numberOrZero('minModRevision', options.minModRevision),
+    max_mod_revision: numberOrZero('maxModRevision', options.maxModRevision),
+    min_create_revision: numberOrZero('minCreateRevision', options.minCreateRevision),
+    max_create_revision: numberOrZero('maxCreateRevision', options.maxCreateRevision),
   };
 }
 
@@ -90,9 +87,7 @@ export function putRequest(key: Bytes, value: Bytes, given?: PutOptions): PutReq
 export const PLAUSIBLE_TTL_MS = 100;
 
 export function ttlMs(given: number): number {
-  if (!Number.isSafeInteger(given) || given <= 0) {
-    throw badRequest(`client: the TTL is ${String(given)}; it must be a whole number of milliseconds above 0`);
-  }
+  positiveMs('the TTL', given);
   if (given < PLAUSIBLE_TTL_MS) {
     warnOnce('a TTL in seconds', `a TTL of ${given} is in milliseconds; for ${given} seconds, pass ${given * 1000}`);
   }
@@ -133,7 +128,7 @@ export function toCreate(key: Bytes, options: WatchOptions): WatchCreate {
   return {
     ...defaultWatch(first),
     ranges: [first, ...others.map((range) => rangeOf(range.key, range))],
-    start_revision: wholeNumber('startRevision', options.startRevision),
+    start_revision: numberOrZero('startRevision', options.startRevision),
     prev_kv: options.prevKv === true,
     filters,
     progress_notify: options.progressNotify === true,

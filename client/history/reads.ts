@@ -1,5 +1,6 @@
 /** Reads a key's past: a page of its changes, its pair at a revision, and the difference between two revisions. */
-import { badRequest, detailedError, futureRevision, isError, QuorateError } from '../../common/api/errors.js';
+import { detailedError, futureRevision, isError, QuorateError } from '../../common/api/errors.js';
+import { atLeast } from '../arguments/numbers.js';
 import { CALL_OPTIONS } from '../arguments/option-names.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import type { Connection } from '../connection/connection.js';
@@ -8,11 +9,6 @@ import type { Bytes, CallOptions, KeyValue, Kv, ResponseHeader } from '../types.
 import { diffValues } from './diff-values.js';
 import type { DiffOptions, DiffResponse, HistoryOptions, HistoryResponse } from '../history-types.js';
 import { completeStamps, isMoment, isUnknownOperation, readPage, revisionAt, toRevision } from './times.js';
-
-export function atLeast(least: number, name: string, value: number): number {
-  if (Number.isSafeInteger(value) && value >= least) return value;
-  throw badRequest(`client: ${name} is ${String(value)}; it must be a whole number, ${least} or more`);
-}
 
 export async function readHistory(
   connection: Connection,

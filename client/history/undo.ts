@@ -20,7 +20,7 @@ import { withJson } from '../convert/to-json.js';
 import type { UndoOptions, UndoPlan, UndoPlanOptions, UndoResponse } from '../history-types.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, ResponseHeader } from '../types.js';
-import { atLeast } from './reads.js';
+import { atLeast } from '../arguments/numbers.js';
 import { toRevision } from './times.js';
 import { BatchLimits, halvesOf } from './txn-batches.js';
 import { findShortage, noSpaceError } from './undo-capacity.js';

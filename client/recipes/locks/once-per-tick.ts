@@ -1,5 +1,4 @@
 /** A periodic job that runs in one process of many, and at most once for each tick of the wall clock. */
-import { badRequest } from '../../../common/api/errors.js';
 import { logFailure, warnIfSlow } from '../../arguments/callbacks.js';
 import { checkClient, checkFunction } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
@@ -10,6 +9,7 @@ import { getWithRetry, textOf } from '../reads.js';
 import { pause, retryUntilDone } from '../../connection/wait.js';
 import { type Exclusive, exclusively } from './exclusively.js';
 import { isAbortOf } from './guard.js';
+import { positiveMs } from '../../arguments/numbers.js';
 
 /** What the work of `oncePerTick` is given. */
 export interface Tick extends Exclusive {
@@ -50,8 +50,7 @@ export async function oncePerTick(
   const logError = (error: unknown): void => logFailure(`a tick of ${name}`, error);
   const { everyMs, ttlMs, signal, onError = logError } = optionsOf('oncePerTick', options, OPTIONS);
   checkFunction('the option onError of oncePerTick', onError);
-  if (!Number.isSafeInteger(everyMs) || everyMs < 1)
-    throw badRequest(`client: everyMs is ${String(everyMs)}; it must be a whole number of milliseconds above 0`);
+  positiveMs('everyMs', everyMs);
   const clock = clockOf(client);
   let due_ms = 0;
   const lead = async (lock: Exclusive): Promise<void> => {

@@ -1,5 +1,5 @@
 /** One call of `work`: its options, and what the workers of all its sessions share. */
-import { badRequest, type QuorateError } from '../../../common/api/errors.js';
+import { type QuorateError } from '../../../common/api/errors.js';
 import { logFailure, notify } from '../../arguments/callbacks.js';
 import { checkFunction } from '../../arguments/kinds.js';
 import type { OptionNames } from '../../arguments/options.js';
@@ -10,6 +10,7 @@ import type { Inspect } from '../session.js';
 import { SpaceWaiter } from '../space.js';
 import { Places } from './places.js';
 import { copyOf, type Task } from './task-records.js';
+import { atLeast } from '../../arguments/numbers.js';
 
 /** A worker's claim on the task that it runs. */
 export interface TaskHold {
@@ -116,11 +117,6 @@ function checkWorkerOptions(options: Partial<WorkerOptions> | undefined): void {
   checkFunction('the option run of work', options?.run);
   if (options?.onError != null) checkFunction('the option onError of work', options.onError);
   if (options?.onFull != null) checkFunction('the option onFull of work', options.onFull);
-  checkPositive('concurrency', options?.concurrency);
-  checkPositive('attemptTimeoutMs', options?.attemptTimeoutMs);
-}
-
-export function checkPositive(option: string, given: number | undefined): void {
-  if (given == null || (Number.isSafeInteger(given) && given >= 1)) return;
-  throw badRequest(`client: ${option} is ${String(given)}; it must be a whole number, 1 or more`);
+  if (options?.concurrency != null) atLeast(1, 'concurrency', options.concurrency);
+  if (options?.attemptTimeoutMs != null) atLeast(1, 'attemptTimeoutMs', options.attemptTimeoutMs);
 }

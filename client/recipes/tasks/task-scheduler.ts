@@ -9,7 +9,7 @@ import { keyExists, keyMissing, op } from '../../txn.js';
 import type { CallOptions, Client, Op } from '../../types.js';
 import { isInvalid } from '../../values/codec.js';
 import { mirror } from '../../values/mirror.js';
-import { checkPositive, withJob, WORKER_OPTIONS, type WorkerOptions } from './job.js';
+import { withJob, WORKER_OPTIONS, type WorkerOptions } from './job.js';
 import { type LastingWorkerOptions, workUntilStopped } from './lasting-worker.js';
 import { cancelTask, readTask, readTasks, retryTask } from './operations.js';
 import { RECORD_OPTIONS, type RecordOptions, toJson, validOnly } from '../records.js';
@@ -28,6 +28,7 @@ import {
 } from './task-records.js';
 import { Worker } from './task-worker.js';
 import { WAIT_OPTIONS, type WaitOptions, withinLimits } from '../../connection/wait.js';
+import { atLeast } from '../../arguments/numbers.js';
 
 /** Options of `schedule`. */
 export interface ScheduleOptions extends CallOptions {
@@ -196,7 +197,7 @@ function createSchedule(client: Client, prefix: string): TaskScheduler['schedule
     if (!Number.isInteger(attemptsMax) || attemptsMax < 1) {
       throw badRequest(`client: attemptsMax is ${attemptsMax}; it must be a whole number, 1 or more`);
     }
-    checkPositive('attemptTimeoutMs', attemptTimeoutMs);
+    if (attemptTimeoutMs != null) atLeast(1, 'attemptTimeoutMs', attemptTimeoutMs);
     const delay_ms = durationOf('delayMs', delayMs) ?? 0;
     const now_ms = wallTimeOf(client);
     const settings = {
