@@ -3,6 +3,7 @@ import type { ErrorName } from '../api/errors.js';
 import type { Principal } from '../api/principal.js';
 import { compareNames, type Span, spanOf } from '../api/ranges.js';
 import type { KeyRange } from '../api/watch-types.js';
+import { countLeading } from '../base/binary-search.js';
 import { type Accounts, NATS_ROLE, type Role, ROOT, type User } from './accounts.js';
 
 type Access = 'read' | 'write';
@@ -116,13 +117,7 @@ function covers(spans: readonly Span[], range: KeyRange): boolean {
 }
 
 function spanWith(spans: readonly Span[], key: string): Span | undefined {
-  let low = 0;
-  let high = spans.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((spans[middle] as Span).from <= key) low = middle + 1;
-    else high = middle;
-  }
-  const span = spans[low - 1];
+  const begun = countLeading(spans, ({ from }) => from <= key);
+  const span = spans[begun - 1];
   return span !== undefined && key < span.to ? span : undefined;
 }

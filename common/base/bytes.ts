@@ -1,4 +1,5 @@
 /** Helpers for bytes that need no Buffer: text, hex, comparison and the ends of key ranges. */
+import { countLeading } from './binary-search.js';
 
 export const EMPTY = new Uint8Array(0);
 /** As a range end: "all keys from here on". */
@@ -58,14 +59,7 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
 
 /** How many of the sorted keys are below `key`. */
 export function countBelow(keys: readonly Uint8Array[], key: Uint8Array): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareBytes(keys[middle] as Uint8Array, key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countLeading(keys, (other) => compareBytes(other, key) < 0);
 }
 
 export const isNul = (bytes: Uint8Array): boolean => bytes.length === 1 && bytes[0] === 0;

@@ -11,6 +11,7 @@ import { errorOf, revisionTooLarge } from '../../common/api/errors.js';
 import type { KeyRange, RevisionEvents, WatchEvent } from '../../common/api/watch-types.js';
 import { limits } from '../../common/limits.js';
 import { eventsBytes, pairBytes } from '../../common/api/sizes.js';
+import { countLeading } from '../../common/base/binary-search.js';
 import { RECORD_WORK } from '../../common/base/time-slices.js';
 import { countFrom, type KeyHistory, type RevisionLocation, visitFrom } from '../state/key-history.js';
 import { keyRange, type KeyRange as Span } from '../state/key-index.js';
@@ -260,7 +261,7 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
   if (end.sub === 0 && start.main < end.main) inOrder(end.main, 0);
 }
 
-/** Scans the changes that were unflushed when the read began, up to `end`. */
+/** Scans the changes that were unflushed when the read began, up to `end`. They are in revision order. */
 async function scanUnflushed(
   { budget, overlay }: StoreState,
   changes: readonly Change[],
@@ -268,8 +269,8 @@ async function scanUnflushed(
   end: RevisionLocation,
   found: Found,
 ): Promise<void> {
-  const first = countBefore(changes, found.start);
-  const last = countBefore(changes, end);
+  const first = countLeading(changes, (change) => compare(change, found.start) < 0);
+  const last = countLeading(changes, (change) => compare(change, end) < 0);
   // After a reconnect, thousands of watchers of unchanged keys share one sort. A part of a revision is just scanned.
   if (last - first > SMALL.changes && found.request.before === undefined) {
     const keys = await overlay.sortedKeys(end.main - 1, budget.pace);
@@ -285,18 +286,6 @@ async function scanUnflushed(
     const wantsMore = found.take(eventOf(change), change);
     if (!wantsMore) return;
   }
-}
-
-/** A binary search: `changes` are in revision order. */
-function countBefore(changes: readonly Change[], location: RevisionLocation): number {
-  let low = 0;
-  let high = changes.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compare(changes[middle] as Change, location) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /**

@@ -110,6 +110,7 @@ export const layers: readonly Layer[] = [
       'inspector/page/',
       'inspector/feed.ts',
       'inspector/keys/protocol.ts',
+      'common/base/binary-search.ts',
       'common/base/bytes.ts',
       'common/base/file-text.ts',
       'common/text/',

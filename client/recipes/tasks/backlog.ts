@@ -1,4 +1,5 @@
 /** A worker's copy of the open tasks. It finds the oldest unclaimed task without looking at the others. */
+import { countLeading } from '../../../common/base/binary-search.js';
 import type { Decode } from '../../values/codec.js';
 import type { MirrorOptions, Step } from '../../values/mirror.js';
 import type { Entry } from '../../values/types.js';
@@ -115,13 +116,6 @@ export class Backlog {
 
   /** The index in `#free` that the task has, or would have. */
   #placeOf(task: OpenTask): number {
-    let low = 0;
-    let high = this.#free.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (newestFirst(this.#free[middle] as OpenTask, task) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return countLeading(this.#free, (other) => newestFirst(other, task) < 0);
   }
 }

@@ -1,4 +1,5 @@
 /** The timeline's graphics: the members' summaries over a time range as SVG paths, and their roles as bands. */
+import { countLeading } from '../../../common/base/binary-search.js';
 import { clientRequestsOf } from './activity.js';
 import type { MemberHistory, RoleSpan, EventLog } from './event-log.js';
 import { knownMatch } from './member-status.js';
@@ -102,14 +103,7 @@ function within<T extends { readonly at_ms: number }>(points: readonly T[], { fr
 }
 
 function firstAfter(points: readonly { readonly at_ms: number }[], at_ms: number): number {
-  let low = 0;
-  let high = points.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((points[middle]?.at_ms ?? Infinity) <= at_ms) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countLeading(points, (point) => point.at_ms <= at_ms);
 }
 
 /** A member without a report for this long was silent, and its curve has a gap. */
