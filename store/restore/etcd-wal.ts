@@ -9,6 +9,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DamagedError } from '../errors.js';
+import { FieldReader, type Fields } from '../etcd-file/protobuf.js';
 
 const ENTRY_RECORD = 2n;
 /** Fields of InternalRaftRequest. Requests of the v2 store have no header. */
@@ -17,8 +18,6 @@ const LEASE_GRANT = 8;
 const LEASE_REVOKE = 9;
 /** Put, delete, transaction, and enabling auth. */
 const WRITES = [4, 5, 6, 1000];
-
-type Fields = ReadonlyMap<number, bigint | Buffer>;
 
 interface LoggedWrite {
   readonly index: number;
@@ -89,32 +88,16 @@ function sliceOf(bytes: Buffer, at: number, length: number): Buffer {
 
 /** The fields of a protobuf message. Throws a RangeError if it is malformed. */
 function fieldsOf(bytes: Buffer): Fields {
-  const fields = new Map<number, bigint | Buffer>();
-  let at = 0;
-  const varint = (): bigint => {
-    let value = 0n;
-    for (let shift = 0n; shift < 70n; shift += 7n) {
-      const byte = bytes.readUInt8(at);
-      at++;
-      value |= BigInt(byte & 0x7f) << shift;
-      if (byte < 0x80) return value;
-    }
-    throw new RangeError('a number is too long');
-  };
-  while (at < bytes.length) {
-    const tag = Number(varint());
-    const number = varint();
-    if (tag < 8 || (tag % 8 !== 0 && tag % 8 !== 2)) throw new RangeError('a field is of an unknown type');
-    const value = tag % 8 === 0 ? number : sliceOf(bytes, at, Number(number));
-    if (typeof value !== 'bigint') at += value.length;
-    fields.set(tag >>> 3, value);
-  }
+  const reader = new FieldReader();
+  reader.begin(bytes, 0, bytes.length);
+  const fields = reader.rest();
+  if (!reader.isWhole) throw new RangeError('a message is malformed');
   return fields;
 }
 
 function numberIn(fields: Fields, field: number): bigint {
   const value = fields.get(field);
-  return typeof value === 'bigint' ? BigInt.asIntN(64, value) : 0n;
+  return typeof value === 'bigint' ? value : 0n;
 }
 
 function messageIn(fields: Fields, field: number): Fields {
