@@ -5,7 +5,7 @@
  * ending (`Reopening`).
  */
 import { createActor, fromPromise } from 'xstate';
-import { type Clock, orTimeout } from '../../common/base/clock.js';
+import { type Clock, orTimeout, sleep } from '../../common/base/clock.js';
 import { invariant, LostDataError } from '../../common/base/invariant.js';
 import { withDirectSteps } from '../../machines/direct-steps.js';
 import { changeMachine } from '../../machines/members/change.machine.js';
@@ -206,7 +206,7 @@ export class Reopening {
     if (this.#isCalm()) this.#first_ms = now_ms;
     this.#last_ms = now_ms;
     this.logger.warn('reopening the data directory after an error', { ...originOfFailure(error), error });
-    await new Promise<void>((resolve) => this.clock.setTimeout(resolve, PAUSE_MS));
+    await sleep(this.clock, PAUSE_MS);
   }
 
   #isCalm(): boolean {

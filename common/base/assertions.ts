@@ -23,4 +23,5 @@ export function assertionFailed(sentence: string, facts: unknown = {}): void {
 
 export const takeUnloggedFailures = (): InvariantError[] => unlogged.splice(0);
 
+/** Includes the failures that a node has logged, so that a test still finds them when it ends. */
 export const allFailures = (): InvariantError[] => [...failures.values()];

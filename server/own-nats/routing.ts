@@ -4,7 +4,7 @@ import { postIfOpen } from '../../actors/shared/messages/dispatch.js';
 import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
 import { raftNow } from '../../actors/shared/views/raft.js';
 import { membersOf } from '../../common/api/members.js';
-import type { Clock } from '../../common/base/clock.js';
+import { type Clock, sleep } from '../../common/base/clock.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials/credentials.js';
 import { every, pause, realClock } from '../system/clock.js';
@@ -167,19 +167,15 @@ export class Collisions {
     const { peers } = this;
     if (name >= this.self || this.#phases.has(name) || peers.isHeard(name)) return;
     this.#phases.set(name, 'checking');
-    await this.#pause(STEP_MS);
+    await sleep(this.clock, STEP_MS);
     peers.requestGreetings();
-    await this.#pause(STEP_MS);
+    await sleep(this.clock, STEP_MS);
     if (!peers.isHeard(name)) {
       this.#phases.set(name, 'yielding');
       peers.changed();
-      await this.#pause(YIELD_MS);
+      await sleep(this.clock, YIELD_MS);
     }
     this.#phases.delete(name);
     peers.changed();
-  }
-
-  #pause(delay_ms: number): Promise<void> {
-    return new Promise((resolve) => void this.clock.setTimeout(resolve, delay_ms));
   }
 }

@@ -1,7 +1,7 @@
 /** The real clock and random numbers. All other code of a node receives them as arguments. */
 import { randomBytes, randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
-import { orTimeout, type ProcessClock, type Random, withAnyDelay } from '../../common/base/clock.js';
+import { orTimeout, type ProcessClock, type Random, sleep, withAnyDelay } from '../../common/base/clock.js';
 
 export const realClock: ProcessClock = {
   now_ms: () => performance.now(),
@@ -20,10 +20,7 @@ export const realRandom: Random = {
 };
 
 /** Resolves after `delay_ms`. For command lines and tests; nodes wait through their Clock. */
-export const pause = (delay_ms: number, clock = realClock): Promise<void> =>
-  new Promise((resolve) => {
-    clock.setTimeout(resolve, delay_ms);
-  });
+export const pause = (delay_ms: number, clock = realClock): Promise<void> => sleep(clock, delay_ms);
 
 export const nextTurn = (): Promise<void> => new Promise((resolve) => realClock.soon(resolve));
 

@@ -62,11 +62,6 @@ export class MemoryEngineFactory implements EngineFactory {
     return files !== undefined;
   }
 
-  /** How many of a directory's batches a crash could lose now. */
-  unsyncedBatches(directory: string): number {
-    return this.#directories.get(directory)?.unsynced.length ?? 0;
-  }
-
   /**
    * Simulates a power failure: open engines die, and each directory loses its newest unsynced batches. `survive`
    * returns how many of the oldest are kept (default: none).

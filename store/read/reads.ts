@@ -14,10 +14,10 @@ import type {
 } from '../../common/api/store-types.js';
 import { type ErrorName, errorOf } from '../../common/api/errors.js';
 import { invariant } from '../../common/base/invariant.js';
-import type { Clock } from '../../common/base/clock.js';
+import { type Clock, sleep } from '../../common/base/clock.js';
 import type { Revision } from '../../common/raft-types.js';
 import { RECORD_WORK, runInTurns } from '../../common/base/time-slices.js';
-import { holdLaterSweeps, pause } from '../state/compaction.js';
+import { holdLaterSweeps } from '../state/compaction.js';
 import { keyRange } from '../state/key-index.js';
 import { SHORT_RANGE_KEYS } from '../state/range-cache.js';
 import type { StoreMark } from '../ports.js';
@@ -154,7 +154,7 @@ export const readTxn = (state: StoreState, txn: TxnRequest, tally = newTally()):
 
 export async function readLeaseKeys(state: StoreState, clock: Clock, id: bigint): Promise<readonly Uint8Array[]> {
   // [safety] Wait for the current command, because the lease table already shows part of it.
-  while (state.overlay.changes.length > 0 && !state.closed) await pause(clock, 1);
+  while (state.overlay.changes.length > 0 && !state.closed) await sleep(clock, 1);
   return withReading(state, newTally(), async ({ pace, share }) => {
     const keys: Uint8Array[] = [];
     for (const some of state.leases.keysOf(id)) {

@@ -5,12 +5,12 @@
  * here too.
  */
 import { QuorateError } from '../../common/api/errors.js';
-import type { Clock } from '../../common/base/clock.js';
+import { type Clock, sleep } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import type { EngineWrite } from '../engine/ports.js';
 import type { KvStatus } from '../ports.js';
 import { journalPrefix, numberKey, numberPartKey, pagePrefix, prefixRange } from '../rows/keys.js';
-import { pause, sweep, type Waiters } from './compaction.js';
+import { sweep, type Waiters } from './compaction.js';
 import { page } from './index-journal.js';
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
 import { countPrefixes } from './prefix-scan.js';
@@ -159,7 +159,7 @@ export async function checkpointIndex(state: StoreState, clock: Clock): Promise<
       await state.engine.write([{ type: 'put', key, value }], false);
       return following;
     });
-    if (next !== undefined) await pause(clock, limits.compaction_pause_ms);
+    if (next !== undefined) await sleep(clock, limits.compaction_pause_ms);
   }
   await state.inTurn(async () => {
     if (state.closed) return;

@@ -7,7 +7,7 @@
  */
 import { newKeyBytes } from '../../common/api/memory.js';
 import { limits } from '../../common/limits.js';
-import type { Clock } from '../../common/base/clock.js';
+import { type Clock, sleep } from '../../common/base/clock.js';
 import { compactHistory, countCompactable, isDeletedAt, type KeyHistory, locationAtNumber } from './key-history.js';
 import { FIRST_KEY, type KeyIndex, PAST_LAST_KEY } from './key-index.js';
 import type { EngineWrite } from '../engine/ports.js';
@@ -19,12 +19,12 @@ import { compactionWrite, measureRecords, writeUncounting } from './usage.js';
 export async function sweep(state: StoreState, clock: Clock): Promise<void> {
   const revision = state.flushed.compact_revision;
   const isHeld = (): boolean => [...state.sweepHolds].some((hold) => hold.revision < revision);
-  while (!state.closed && isHeld()) await pause(clock, limits.compaction_pause_ms);
+  while (!state.closed && isHeld()) await sleep(clock, limits.compaction_pause_ms);
   const lingering = { revision, bytes: 0, created_bytes: 0 };
   let next: string | undefined = FIRST_KEY;
   while (next !== undefined && !state.closed) {
     next = await sweepSome(state, next, lingering);
-    if (next !== undefined) await pause(clock, limits.compaction_pause_ms);
+    if (next !== undefined) await sleep(clock, limits.compaction_pause_ms);
   }
   if (state.closed) return;
   // Synced, because the caller of a physical compaction is promised that the data is gone.
@@ -127,9 +127,6 @@ async function sweepSome(
   });
   return next;
 }
-
-export const pause = (clock: Clock, delay_ms: number): Promise<void> =>
-  new Promise((resolve) => void clock.setTimeout(resolve, delay_ms));
 
 interface Waiter {
   readonly revision: number;

@@ -1,10 +1,9 @@
 /** Recounts the sizes of prefix-sizes.ts in one scan of the store, and provides them to admission. */
-import type { Clock } from '../../common/base/clock.js';
+import { type Clock, sleep } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import type { PrefixSizeView } from '../../common/api/limit-rules.js';
 import { fromLatin1, toLatin1 } from '../rows/bytes.js';
 import { prefixRange, revisionPrefix } from '../rows/keys.js';
-import { pause } from './compaction.js';
 import { isAliveAt, locationAt } from './key-history.js';
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
 import { PrefixCounts, PUT_RECORD_BYTES } from './prefix-sizes.js';
@@ -28,7 +27,7 @@ export async function countPrefixes(state: StoreState, clock: Clock): Promise<vo
     from = state.index.visit(from, PAST_LAST_KEY, limits.keys_per_turn_max, (key, history) => {
       if (isAliveAt(history, revision)) counts.add(fromLatin1(key), 0, 1);
     });
-    if (from !== undefined) await pause(clock, 0);
+    if (from !== undefined) await sleep(clock, 0);
   }
   sizes.finishRecount(counts);
 }

@@ -4,6 +4,7 @@
  * A *claim* is what a member tells other clusters of the same name about its own. To *yield* is to stop, and leave the
  * name to the other cluster. common/lineage.ts decides from two claims which side yields.
  */
+import { sleep } from '../../../common/base/clock.js';
 import { type NameClaim, reasonToYield } from '../../../common/lineage.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { NameInUseError } from '../../../transport/ports/peers.js';
@@ -35,7 +36,7 @@ async function* eachHeartbeat(
     yield;
     // Counted in ticks, so that a stall of this process does not end the search.
     for (let ticks = 0; ticks < timeouts * election_ticks; ticks += heartbeat_ticks) {
-      await new Promise<void>((resolve) => void clock.setTimeout(resolve, heartbeat_ticks * tick_ms));
+      await sleep(clock, heartbeat_ticks * tick_ms);
       signal.throwIfAborted();
       yield;
     }

@@ -5,8 +5,14 @@
  * A renewal may lose a message. So only the subscriptions for Raft's control messages are renewed on suspicion, and the
  * others only after that renewal has brought a member back.
  */
-import { recheckPause_ms } from '../../../common/network/recheck-pause.js';
 import type { NodePorts } from '../ports.js';
+
+const PAUSE_MS = { min: 2_000, max: 60_000 };
+const PAUSE_SHARE = 1 / 4;
+
+/** The longer a member has been missing, the less often the subscriptions are renewed for it. */
+const renewalPause_ms = (missing_ms: number): number =>
+  Math.min(PAUSE_MS.max, Math.max(PAUSE_MS.min, Math.ceil(PAUSE_SHARE * missing_ms)));
 
 export class SubscriptionRenewals {
   #missing = 0;
@@ -29,7 +35,7 @@ export class SubscriptionRenewals {
     }
     this.#missing = missing;
     const last_ms = this.#renewed_ms ?? this.#since_ms;
-    if (missing === 0 || now_ms - last_ms < recheckPause_ms(last_ms - this.#since_ms)) return;
+    if (missing === 0 || now_ms - last_ms < renewalPause_ms(last_ms - this.#since_ms)) return;
     this.#renewed_ms = now_ms;
     peers.renewSubscriptions?.('control');
   }

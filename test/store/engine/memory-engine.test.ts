@@ -21,8 +21,10 @@ test('a crash takes the unsynced batches, the last first, and no synced one', as
   await engine.write([put(1, 1)], true);
   await engine.write([put(1, 2), put(2, 2)], false);
   await engine.write([{ type: 'delete', key: Uint8Array.of(1) }, put(2, 3), put(3, 3)], false);
-  assert.equal(disk.unsyncedBatches('a'), 2);
-  disk.crash(() => 1);
+  disk.crash((unsynced) => {
+    assert.equal(unsynced, 2);
+    return 1;
+  });
   await assert.rejects(engine.write([put(1, 9)], true), /crash/);
   assert.deepEqual(await values(await disk.open('a')), [2, 2, undefined]);
   disk.crash();
