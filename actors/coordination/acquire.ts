@@ -1,6 +1,6 @@
 /**
- * Acquires a lock or wins an election for one request. common/operations/lock-queue.ts explains the queue, and has the
- * transactions named here.
+ * Acquires a lock or wins an election for one request. common/operations/lock-transactions.ts explains the queue,
+ * and has the transactions named here.
  *
  * 1. `enter` wins a free lock at once. Otherwise it queues the contender's key on a short *waiting lease*.
  * 2. The request waits until its key is the oldest (turn.ts).
@@ -19,7 +19,7 @@ import {
   take,
   taken,
   untake,
-} from '../../common/operations/lock-queue.js';
+} from '../../common/operations/lock-transactions.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import type { CampaignRequest, CoordinationResult, LockResult } from '../../common/operations/lock-types.js';
 import { errorOf, isError, QuorateError } from '../../common/api/errors.js';

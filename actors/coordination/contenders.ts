@@ -1,6 +1,6 @@
 /** The lock and campaign requests that this leader is serving, and the keys with which they wait. */
 import type { RequestId, TxnRequest } from '../../common/api/store-types.js';
-import type { Contender } from '../../common/operations/lock-queue.js';
+import type { Contender } from '../../common/operations/lock-transactions.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 
 /** The transaction that puts a contender's key into the queue. The store records its result under `id`. */

@@ -1,5 +1,6 @@
 /**
- * The actor that serves locks, elections and registrations while this member leads (common/operations/lock-queue.ts).
+ * The actor that serves locks, elections and registrations while this member leads. Its transactions are in
+ * common/operations/lock-transactions.ts.
  *
  * A lock is a queue of keys below its name. Each *contender* puts a key, and the oldest key holds the lock. An
  * *election* is a lock whose keys have values, and a *registration* is a key that lives as long as it is renewed. The
@@ -10,7 +11,7 @@ import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import { isBug, unreachable } from '../../common/base/invariant.js';
-import { leave, proclaim } from '../../common/operations/lock-queue.js';
+import { leave, proclaim } from '../../common/operations/lock-transactions.js';
 import type { CoordinationRequest } from '../../common/operations/lock-types.js';
 import { type Answer, type PendingRequest, respond } from '../../transport/ports/client-api.js';
 import { type Actor, fromClass } from '../shared/actor.js';

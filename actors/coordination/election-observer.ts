@@ -1,6 +1,6 @@
 /** Serves `election.observe`: waits for an election's next leader, or for the current leader's next value. */
 import { endOf } from '../../common/api/deadline.js';
-import { holder } from '../../common/operations/lock-queue.js';
+import { holder } from '../../common/operations/lock-transactions.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import type { ObserveRequest } from '../../common/operations/lock-types.js';
 import { hasLeaderChanged } from '../../common/api/election-leader.js';

@@ -14,7 +14,13 @@ import { errorOf, isError, QuorateError } from '../../common/api/errors.js';
 import type { LockOwner } from '../../common/api/lock-keys.js';
 import { compareBytes, EMPTY, fromText, toHex, toText } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
-import { join, type NamedContender, type LockPlace, placeOf, untake } from '../../common/operations/lock-queue.js';
+import {
+  join,
+  type NamedContender,
+  type LockPlace,
+  placeOf,
+  untake,
+} from '../../common/operations/lock-transactions.js';
 import type { Request } from '../../common/operations/registry.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import type { LockContext } from './context.js';

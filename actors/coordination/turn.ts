@@ -1,7 +1,7 @@
 /** Waits until a contender's key is the first in its queue. */
 import { errorOf } from '../../common/api/errors.js';
 import { toHex } from '../../common/base/bytes.js';
-import { look, looked, type LockPlace } from '../../common/operations/lock-queue.js';
+import { look, looked, type LockPlace } from '../../common/operations/lock-transactions.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { LockContext } from './context.js';
 import type { Succeeded } from './local-client.js';

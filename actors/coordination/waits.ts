@@ -5,7 +5,7 @@
  */
 import { toHex } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
-import { isBelow, WAITING_TTL_MS } from '../../common/operations/lock-queue.js';
+import { isBelow, WAITING_TTL_MS } from '../../common/operations/lock-transactions.js';
 import type { AppliedChanges } from '../../store/ports.js';
 import type { NodePorts } from '../shared/ports.js';
 import type { LocalClient } from './local-client.js';

@@ -10,7 +10,7 @@ import type { KeyValue } from '../api/store-types.js';
 import { asRead, asWrite, type Keys, listOfPairs, noKeys, operation, small } from './operation.js';
 import { message, propertiesOf } from '../fields/message.js';
 import type { Rights } from '../auth/rights.js';
-import { contenders } from './lock-queue.js';
+import { contenders } from './lock-transactions.js';
 import { lockList } from '../fields/lock-fields.js';
 
 const key = always(

@@ -16,7 +16,7 @@ import { grantedTtl, requestedTtl } from '../fields/lease-fields.js';
 import type { Field } from '../fields/message.js';
 import { keyRanges } from '../fields/watch-fields.js';
 import { limits } from '../limits.js';
-import { contenders, type NamedContender, placeOf } from './lock-queue.js';
+import { contenders, type NamedContender, placeOf } from './lock-transactions.js';
 import { type Keys, listOfEvents, noKeys, operation, small, watchedKeys } from './operation.js';
 
 const revision = field.headerRevision;

@@ -8,7 +8,7 @@ import { MEMBER } from '../../common/api/principal.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
 import { NUL } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
-import { contenders } from '../../common/operations/lock-queue.js';
+import { contenders } from '../../common/operations/lock-transactions.js';
 import { declarationOf, leaseEffectOf, type Request, routeOf, validate } from '../../common/operations/registry.js';
 import type { Answered, ClusterPort, RequestOptions } from '../../transport/etcd-api/cluster-port.js';
 import { linearizable } from '../../transport/etcd-api/services/fresh-reads.js';

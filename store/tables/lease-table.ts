@@ -14,7 +14,7 @@ import { readLockKey, type SeenQueue } from '../../common/api/lock-keys.js';
 import { memoryCosts } from '../../common/api/memory.js';
 import { compareNames } from '../../common/api/ranges.js';
 import { invariant } from '../../common/base/invariant.js';
-import { WAITING_TTL_MS } from '../../common/operations/lock-queue.js';
+import { WAITING_TTL_MS } from '../../common/operations/lock-transactions.js';
 import type { Engine, EnginePair, EngineWrite } from '../engine/ports.js';
 import type { LeaseChange } from '../ports.js';
 import { asBuffer, fromLatin1, readLatin1 } from '../rows/bytes.js';

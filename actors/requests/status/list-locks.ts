@@ -21,7 +21,7 @@ import { deny } from '../../../common/auth/rights.js';
 import { compareBytes, EMPTY, toText } from '../../../common/base/bytes.js';
 import { makePace, RECORD_WORK, workOfBytes } from '../../../common/base/time-slices.js';
 import type { ListedLock, LockList } from '../../../common/fields/lock-fields.js';
-import { contenders, holder } from '../../../common/operations/lock-queue.js';
+import { contenders, holder } from '../../../common/operations/lock-transactions.js';
 import type { KvStore, Page } from '../../../store/ports.js';
 import { post, type System } from '../../shared/messages/dispatch.js';
 import type { LeaseTimes } from '../../shared/messages/lease-ticker.js';

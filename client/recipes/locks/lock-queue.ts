@@ -7,7 +7,7 @@
  * it only if it was never rewritten (`winFound`, `removeUnlessWon`).
  *
  * contender.ts and server/cluster-client/lock-by-lease.ts share these steps. The server's queue
- * (common/operations/lock-queue.ts) has other transactions: it cannot see a NATS caller go away, so its keys wait on a
+ * (common/operations/lock-transactions.ts) differs: the server cannot see a NATS caller go away, so its keys wait on a
  * short lease that the leader renews.
  */
 import type { Claim, QueuePosition } from '../../../machines/client/contender.machine.js';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { createMutex, openSession } from '../../../client/index.js';
 import { fromText, toText } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
-import { placeOf } from '../../../common/operations/lock-queue.js';
+import { placeOf } from '../../../common/operations/lock-transactions.js';
 import { plainCluster } from './plain-client.js';
 
 const as = (holder: string, more: object = {}) => ({ name: 'job', holder, ttl: 30, ...more });

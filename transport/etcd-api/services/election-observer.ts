@@ -4,7 +4,7 @@
  * This election is a service for clients, not Raft's. Each contender has a key under the election's name, and the
  * *leader* is the contender with the oldest key.
  */
-import { contenders, holder } from '../../../common/operations/lock-queue.js';
+import { contenders, holder } from '../../../common/operations/lock-transactions.js';
 import type { KeyValue } from '../../../common/api/store-types.js';
 import { hasLeaderChanged } from '../../../common/api/election-leader.js';
 import { errorOf, isNoMemoryForWatcher, QuorateError } from '../../../common/api/errors.js';

@@ -1,5 +1,5 @@
 /** etcd's Election service. */
-import { leave, proclaim } from '../../../common/operations/lock-queue.js';
+import { leave, proclaim } from '../../../common/operations/lock-transactions.js';
 import { errorOf, QuorateError } from '../../../common/api/errors.js';
 import type { Service } from '../service-types.js';
 import { contend, type ContendMessage, unmapped } from './lock-acquire.js';
