@@ -30,7 +30,7 @@ const readmeOf = (folder: string): string => `${folder}/README.md`;
 const documents = [
   ...['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'DESIGN.md', 'client/recipes/README.md'],
   ...['CHANGELOG-OLD.md', 'machines/statecharts.md', 'test/bench/figures/results.md', 'test/etcd-tests.md'],
-  ...['actors/watch-hub', 'machines/raft', 'transport/nats', 'transport/wire'].map(readmeOf),
+  ...['actors/coordination', 'actors/watch-hub', 'machines/raft', 'transport/nats', 'transport/wire'].map(readmeOf),
   ...topFolders.map(readmeOf),
   ...['common/network', 'common/operations', 'deploy/client-package', 'test/kubernetes'].map(readmeOf),
   ...['actors/inspector', 'actors/requests', 'examples/test-server', 'transport/http2'].map(readmeOf),
@@ -76,7 +76,7 @@ test('links and named files are there', () => {
   assert.deepEqual(missing, []);
 });
 
-for (const folder of ['actors/requests', 'actors/watch-hub']) {
+for (const folder of ['actors/requests', 'actors/watch-hub', 'client']) {
   test(`the walk in ${readmeOf(folder)} names functions that its files have`, () => {
     const text = readFileSync(join(root, readmeOf(folder)), 'utf8');
     const rows = [...text.matchAll(/\| `(\S+\.ts)` \| (`.*?`) \|/g)];

@@ -1,7 +1,7 @@
 /**
  * A client's connection: puts its parts together, dials, and takes calls.
  *
- * client/README.md defines the terms. A call goes this way:
+ * client/README.md defines the terms, and follows a put file by file. In short, a call goes this way:
  *
  * 1. submit.ts gives it a number and a deadline, and puts it into the queue for its destination.
  * 2. send/ takes the waiting calls at the end of the turn, in the order of their numbers, and sends them as attempts.

@@ -1,6 +1,7 @@
 /**
  * etcd's Lock and Campaign calls, made of the recipes' lock queue steps. They do not use the contender's chart, which
  * follows a session until it unlocks: here the remote caller keeps the lease, and no state outlives the call.
+ * actors/coordination/README.md compares the paths to a lock.
  */
 import { concatBytes, fromText } from '../../common/base/bytes.js';
 import { errorOf } from '../../common/api/errors.js';

@@ -1,7 +1,7 @@
 /**
  * *Admission* is the way of a request from its arrival until it is proposed, read or rejected. It passes the rate
  * limits, then the line that keeps writes in order (write-line.ts). Then checks.ts decides what is to happen, and
- * `#carryOut` does that.
+ * `#carryOut` does that. The files before and after this one are listed in ../README.md, "A put, file by file".
  *
  * A `Batch` is shared by the requests of one message, so that a read sees the write before it. A *barrier* is a dummy
  * read by which a request waits until the state is recent enough.
