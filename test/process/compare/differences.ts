@@ -2,8 +2,8 @@
 import type { CommandName, SituationName } from './rows.js';
 import type { Outcome } from './run.js';
 
-/** Version 0.9.0. */
-export const LAST_RELEASE = '2c652c45';
+/** Version 0.10.0. */
+export const LAST_RELEASE = '93671519';
 
 interface Difference {
   /** It holds for each of these commands in each of these situations. */
