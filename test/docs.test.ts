@@ -29,7 +29,7 @@ const textOf = (page: string): string => readFileSync(join(root, 'docs', page), 
 const readmeOf = (folder: string): string => `${folder}/README.md`;
 const documents = [
   ...['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'DESIGN.md', 'client/recipes/README.md'],
-  ...['CHANGELOG-OLD.md', 'machines/statecharts.md', 'test/bench/figures/results.md', 'test/etcd-tests.md'],
+  ...['machines/statecharts.md', 'test/bench/figures/results.md', 'test/etcd-tests.md'],
   ...['actors/coordination', 'actors/watch-hub', 'machines/raft', 'transport/nats', 'transport/wire'].map(readmeOf),
   ...topFolders.map(readmeOf),
   ...['common/network', 'common/operations', 'deploy/client-package', 'test/kubernetes'].map(readmeOf),

@@ -5,7 +5,7 @@
 import { assign, fromPromise, setup } from 'xstate';
 import { errorFrom } from '../../common/base/realms.js';
 
-/** A task's state as it is stored, for all clients to read. */
+/** A task's state as it is stored, for all clients to read. A record may skip `Starting`. */
 export type TaskState = 'Scheduled' | 'Starting' | 'Running' | 'Finished' | 'Failed';
 
 /** The state that a step has stored. Null if the worker no longer has the claim. */
