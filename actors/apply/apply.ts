@@ -17,15 +17,13 @@ import { GroupCommit, type GroupDone } from '../shared/queues/group-commit.js';
 import { countApplied } from '../shared/services/metric-counters.js';
 import { ApplySummarizer } from './apply-summary.js';
 
-type QueuedJob = ApplyJob & { readonly queued_ms: number | undefined };
+/** A job with the time of its arrival. For entries, that is when they were known to be committed. */
+type QueuedJob = ApplyJob & { readonly arrived_ms: number | undefined };
 
-/** The result of one group of jobs. */
-export interface Applied {
-  readonly applied: readonly AppliedEntry[];
-  readonly switched: SnapshotMark | null;
-  /** Entries that are not applied yet: the store stopped early, so that large results can be sent first. */
-  readonly left: readonly Entry[];
-}
+/** The outcome of a group. Entries are `left` if the store stopped early, so that large results can be sent first. */
+type Outcome =
+  | { readonly type: 'applied'; readonly applied: readonly AppliedEntry[]; readonly left: readonly Entry[] }
+  | { readonly type: 'switched'; readonly mark: SnapshotMark };
 
 /** [safety] Entries arrive committed and durable in this node's own log, so the state never runs ahead of it. */
 class Apply implements Actor<ApplyMessage> {
@@ -34,7 +32,7 @@ class Apply implements Actor<ApplyMessage> {
   readonly #summarizer = new ApplySummarizer();
   readonly #subscribers = new Set<Subscriber>();
   /** The terms in which this member has led. Only their entries have a caller here who waits for the result. */
-  #ownTerms: readonly Term[] = [];
+  #termsLed: readonly Term[] = [];
   /** The term of the last applied entry. */
   #lastTerm = 0;
 
@@ -53,11 +51,11 @@ class Apply implements Actor<ApplyMessage> {
    * - to `raft`: `snapshot.installed`, after a `switch`
    * - to `beat`: `unflushed`, so that `state` gets ticks only while it has work
    */
-  handle(message: ApplyMessage | GroupDone<Applied>): void {
+  handle(message: ApplyMessage | GroupDone<Outcome>): void {
     switch (message.type) {
       case 'apply': // from raft
       case 'switch': // from log
-        return this.#queue.add({ ...message, queued_ms: this.input.ports.clock.now_ms() });
+        return this.#queue.add({ ...message, arrived_ms: this.input.ports.clock.now_ms() });
       case 'groupDone': // from its own queue
         return this.#finishGroup(message.outcome);
       case 'flushStarted': // from state
@@ -65,7 +63,8 @@ class Apply implements Actor<ApplyMessage> {
       case 'flushed':
         return this.#flushes.flushed(message.batches);
       case 'startServing': // from raft
-        this.#ownTerms = [...this.#ownTerms.filter((term) => term >= this.#lastTerm), message.term];
+        // Terms before that of the last applied entry have no entries left, and are forgotten.
+        this.#termsLed = [...this.#termsLed.filter((term) => term >= this.#lastTerm), message.term];
         return;
       case 'subscribe': // from coordination and eventFeed
         this.#subscribers.add(message.subscriber);
@@ -84,36 +83,42 @@ class Apply implements Actor<ApplyMessage> {
     return this.#summarizer.summary(this.input.ports.kv, this.#queue.unfinished, this.#flushes.isAwaited);
   }
 
-  async #applyGroup(jobs: readonly ApplyJob[]): Promise<Applied> {
-    const { kv, snapshots, vitals } = this.input.ports;
+  #applyGroup(jobs: readonly ApplyJob[]): Promise<Outcome> {
     const [first] = jobs;
-    if (first?.type === 'switch') {
-      // [safety] A flush meant for the old state must not run on the new one: it would report the new index to Raft.
-      await this.#flushes.allFlushed();
-      await kv.switchTo(first.stateDirectory);
-      await snapshots.sweep(first.stateDirectory);
-      return { applied: [], switched: first.mark, left: [] };
-    }
+    if (first?.type === 'switch') return this.#switchTo(first.mark, first.stateDirectory);
     const entries: Entry[] = [];
     for (const job of jobs) if (job.type === 'apply') for (const entry of job.entries) entries.push(entry);
-    // A backlog waits for each flush. Otherwise it would hold the event loop, and heartbeats would go unanswered.
-    const isBacklog = entries.length >= limits.entries_per_apply_max;
-    const unflushed_max = isBacklog ? limits.unflushed_bytes_before_flush : limits.unflushed_bytes_max;
-    const isFlushBehind = (): boolean =>
-      kv.unflushed_bytes > unflushed_max || kv.applied.index - kv.flushed.index > limits.unflushed_entries_max;
-    while (isFlushBehind()) await this.#flushes.nextFlush();
-    const ended = vitals.begin('apply');
-    const applied = await kv.apply(entries, ({ term }) => this.#ownTerms.includes(term));
-    ended();
-    this.#summarizer.noteApplied(entries, applied);
-    return { applied, switched: null, left: entries.slice(applied.length) };
+    return this.#applyEntries(entries);
   }
 
-  #finishGroup({ applied, switched, left }: Applied): void {
-    const queued_ms = this.#queue.writing[0]?.queued_ms;
-    if (switched === null) this.#announceApplied(applied, queued_ms);
-    else this.#announceSwitch(switched);
-    this.#queue.next(left.length > 0 ? { type: 'apply', entries: left, queued_ms } : undefined);
+  async #switchTo(mark: SnapshotMark, stateDirectory: string): Promise<Outcome> {
+    const { kv, snapshots } = this.input.ports;
+    // [safety] A flush meant for the old state must not run on the new one: it would report the new index to Raft.
+    await this.#flushes.allFlushed();
+    await kv.switchTo(stateDirectory);
+    await snapshots.sweep(stateDirectory);
+    return { type: 'switched', mark };
+  }
+
+  async #applyEntries(entries: readonly Entry[]): Promise<Outcome> {
+    const { kv, vitals } = this.input.ports;
+    while (isFlushBehind(kv, entries.length)) await this.#flushes.nextFlush();
+    const endTiming = vitals.begin('apply');
+    const applied = await kv.apply(entries, ({ term }) => this.#termsLed.includes(term));
+    endTiming();
+    this.#summarizer.noteApplied(entries, applied);
+    return { type: 'applied', applied, left: entries.slice(applied.length) };
+  }
+
+  #finishGroup(outcome: Outcome): void {
+    if (outcome.type === 'switched') {
+      this.#announceSwitch(outcome.mark);
+      return this.#queue.next();
+    }
+    const { applied, left } = outcome;
+    const arrived_ms = this.#queue.writing[0]?.arrived_ms;
+    this.#announceApplied(applied, arrived_ms);
+    this.#queue.next(left.length > 0 ? { type: 'apply', entries: left, arrived_ms } : undefined);
   }
 
   #announceSwitch(mark: SnapshotMark): void {
@@ -162,12 +167,20 @@ function groupSize(waiting: readonly ApplyJob[]): number {
   return waiting.length;
 }
 
-/** Reports applied batches to the state actor, and lets the apply actor wait until they are flushed. */
+/** Whether so much is unflushed that a group of this many entries must wait for a flush. */
+function isFlushBehind(kv: NodePorts['kv'], entries: number): boolean {
+  // A backlog waits for each flush. Otherwise it would hold the event loop, and heartbeats would go unanswered.
+  const isBacklog = entries >= limits.entries_per_apply_max;
+  const unflushed_max = isBacklog ? limits.unflushed_bytes_before_flush : limits.unflushed_bytes_max;
+  return kv.unflushed_bytes > unflushed_max || kv.applied.index - kv.flushed.index > limits.unflushed_entries_max;
+}
+
+/** Reports applied batches to the state actor, which schedules a flush, and lets the apply actor wait for it. */
 class FlushTracker {
   /** Batches that were reported to the state actor, and are not flushed yet. */
   #unflushed = 0;
-  /** A batch was reported since the last flush began, so another flush will follow. */
-  #isScheduled = false;
+  /** `scheduled` lasts from a report until the state actor begins the flush. */
+  #phase: 'unscheduled' | 'scheduled' = 'unscheduled';
   readonly #waiting: (() => void)[] = [];
 
   constructor(private readonly system: System) {}
@@ -177,19 +190,17 @@ class FlushTracker {
     return this.#waiting.length > 0;
   }
 
-  /**
-   * Reports an applied batch to the state actor. One flush writes all that is applied, so further batches are not
-   * reported until that flush has begun, unless the unflushed bytes call for a flush at once.
-   */
+  /** A flush writes all that is applied by its start, so a scheduled one needs another report only to start sooner. */
   applied(unflushed_bytes: number): void {
-    if (this.#isScheduled && unflushed_bytes < limits.unflushed_bytes_before_flush) return;
-    this.#isScheduled = true;
+    const isUrgent = unflushed_bytes >= limits.unflushed_bytes_before_flush;
+    if (this.#phase === 'scheduled' && !isUrgent) return;
+    this.#phase = 'scheduled';
     this.#addUnflushed(1);
     post(this.system, 'state', { type: 'applied', unflushed_bytes });
   }
 
   flushStarted(): void {
-    this.#isScheduled = false;
+    this.#phase = 'unscheduled';
   }
 
   flushed(batches: number): void {
