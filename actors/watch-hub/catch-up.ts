@@ -177,7 +177,7 @@ export class HistoryReads {
 
   /** All events up to this revision were sent to the group. Its watchers go live if they have reached their channel. */
   markSent({ bundle, watchers }: Group, upTo: number): void {
-    const published = this.context.channels.of(bundle).settled;
+    const published = this.context.channels.of(bundle).receiversChosen;
     for (const watcher of watchers) watcher.state = advance(watcher.state, { type: 'caughtUp', upTo, published });
   }
 

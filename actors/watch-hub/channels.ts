@@ -7,11 +7,11 @@ import type { Bundle } from './session.js';
 export class Channel {
   readonly #index = makeRangeIndex<Bundle>();
   #delivered: number;
-  #settled: number;
+  #receiversChosen: number;
 
   constructor(revision: number) {
     this.#delivered = revision;
-    this.#settled = revision;
+    this.#receiversChosen = revision;
   }
 
   /** Live watchers were sent everything up to this revision. */
@@ -20,8 +20,8 @@ export class Channel {
   }
 
   /** The receivers of revisions up to this one are already chosen. A new watcher must read those from the store. */
-  get settled(): number {
-    return this.#settled;
+  get receiversChosen(): number {
+    return this.#receiversChosen;
   }
 
   get isEmpty(): boolean {
@@ -41,14 +41,14 @@ export class Channel {
     this.#index.find(key, visit);
   }
 
-  markSettled(revision: number): void {
-    this.#settled = Math.max(this.#settled, revision);
+  markReceiversChosen(revision: number): void {
+    this.#receiversChosen = Math.max(this.#receiversChosen, revision);
   }
 
   markDelivered(revision: number): void {
     invariant(revision >= this.#delivered, 'a channel delivers revisions in order', revision);
     this.#delivered = revision;
-    this.markSettled(revision);
+    this.markReceiversChosen(revision);
   }
 }
 

@@ -7,6 +7,7 @@
  * watchers by key: `plain` at once, and `previous`, for watchers with `prev_kv`, after the previous values are read.
  */
 import { eventsBytes } from '../../common/api/sizes.js';
+import { grouped } from '../../common/api/sizes.js';
 import type { RevisionEvents, WatchEvent } from '../../common/api/watch-types.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
@@ -15,7 +16,7 @@ import { failIn } from '../shared/messages/dispatch.js';
 import { Backlog, type Job } from '../shared/queues/backlog.js';
 import type { Channel } from './channels.js';
 import { type HubContext, postToHub } from './context.js';
-import { type FanOut, slicesOf } from './fan-out.js';
+import type { FanOut } from './fan-out.js';
 import { passesFilters } from './session.js';
 import type { Sessions } from './sessions.js';
 
@@ -31,6 +32,10 @@ interface DeliveryContext extends Pick<HubContext, 'channels'> {
 
 type Write = AppliedChanges['events'][number];
 type Applied = Omit<AppliedChanges, 'events'>;
+
+/** Groups whole revisions into slices: as many events as the hub handles in one turn of the event loop. */
+const slicesOf = <Each extends { readonly events: readonly unknown[] }>(writes: readonly Each[]): Each[][] =>
+  grouped(writes, ({ events }) => events.length, limits.watch_slice_events);
 
 export class Delivery {
   #applied: Applied;
@@ -249,7 +254,7 @@ export class PreviousValues {
     if (writes === undefined) return;
     const wanted = watchedEvents(channel, writes);
     // [safety] A watcher that joins from now on reads these writes from the store: its previous values are not fetched.
-    channel.markSettled(writes.at(-1)?.revision ?? 0);
+    channel.markReceiversChosen(writes.at(-1)?.revision ?? 0);
     const round = this.#round;
     if (wanted.length === 0) return this.receive(round, writes);
     this.#isReading = true;

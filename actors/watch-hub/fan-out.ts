@@ -1,7 +1,10 @@
 /**
- * Sends a channel's live watchers the events of new revisions, or makes them read the events from the store.
- * A channel indexes bundles by key, and a bundle is the watchers of one session that share responses (watch-hub.ts).
- * A session is one client's stream. A live watcher gets each write as it happens, and any other reads from the store.
+ * Sends the events of new revisions to the *live* watchers, which get each write as it happens. A watcher that cannot
+ * get them now stops being live, and later catches up by reading them from the store.
+ *
+ * - A *session* is one client's stream. It has capacity until too many of its bytes are unacknowledged.
+ * - A *bundle* is those watchers of a session that have the same ranges and options, and so can share a response.
+ * - A *channel* finds the bundles that watch a key. Its live watchers were sent all revisions up to `delivered`.
  */
 import { eventsBytes, grouped } from '../../common/api/sizes.js';
 import type { StoreEvent } from '../../common/api/store-types.js';
@@ -19,17 +22,13 @@ interface FanOutContext extends Pick<HubContext, 'clock' | 'rates' | 'channels' 
   readonly sessions: Sessions;
 }
 
-/** A job yields its cost in events. Visiting this many bundles in the index costs about as much as one event. */
+/** A long job yields its cost in events, so that the hub can pause it. Visiting this many bundles costs one event. */
 export const VISITS_PER_EVENT = 8;
-
-/** Groups whole revisions into slices: as many events as the hub handles in one turn of the event loop. */
-export const slicesOf = <Write extends { readonly events: readonly unknown[] }>(writes: readonly Write[]): Write[][] =>
-  grouped(writes, ({ events }) => events.length, limits.watch_slice_events);
 
 export class FanOut {
   constructor(private readonly context: FanOutContext) {}
 
-  /** Sends in steps of whole revisions, so that a full window is noticed between two steps. */
+  /** Sends in steps of whole revisions, so that a session that runs out of capacity is noticed between two steps. */
   send(channel: Channel, writes: readonly RevisionEvents[]): void {
     if (channel.isEmpty) return channel.markDelivered(writes.at(-1)?.revision ?? channel.delivered);
     for (const step of grouped(writes, ({ events }) => eventsBytes(events), limits.watch_message_bytes)) {
@@ -37,32 +36,16 @@ export class FanOut {
     }
   }
 
-  /**
-   * For a revision that is too large to send at once: the watchers that it affects read it from the store. To shorten
-   * that read, each gets the span from its first to its last event in the revision.
-   */
+  /** For a revision that is too large to send at once: the live watchers that it affects read it from the store. */
   *divert(channels: readonly Channel[], revision: number, events: readonly StoreEvent[]): Job {
-    // [safety] This comes first, so that a watcher that is created between two steps reads this revision before it goes
-    // live.
-    for (const channel of channels) channel.markSettled(revision);
-    const spans = new Map<Bundle, Span>();
-    for (const [position, event] of events.entries()) {
-      let visits = 1;
-      const visit = (bundle: Bundle): void => {
-        visits++;
-        if (!passesFilters(bundle, event)) return;
-        const span = spans.get(bundle);
-        if (span === undefined) spans.set(bundle, { revision, from: position, to: position + 1 });
-        else span.to = position + 1;
-      };
-      for (const channel of channels) if (!channel.isEmpty) channel.find(event.kv.key, visit);
-      yield visits / VISITS_PER_EVENT;
-    }
+    // [safety] This comes first, so that a watcher that is created while the job yields reads this revision too.
+    for (const channel of channels) channel.markReceiversChosen(revision);
+    const spans = yield* spansByBundle(channels, revision, events);
     for (const [{ watchers }, span] of spans) {
       for (const watcher of watchers) {
         if (watcher.state.phase !== 'live' || watcher.state.next > revision) continue;
         watcher.span = span;
-        this.#fallBehind(watcher);
+        this.#startCatchingUp(watcher);
       }
     }
   }
@@ -72,13 +55,14 @@ export class FanOut {
     const { sessions, channels } = this.context;
     for (const session of sessions.all()) {
       for (const watcher of session.watchers.values()) {
-        if (channels.of(watcher.bundle) === channel) this.#fallBehind(watcher);
+        if (channels.of(watcher.bundle) === channel) this.#startCatchingUp(watcher);
       }
     }
     channel.markDelivered(revision);
   }
 
-  #fallBehind(watcher: WatcherRecord): void {
+  /** Queues the watcher for a read from the store. If it was live, the read begins after `delivered`. */
+  #startCatchingUp(watcher: WatcherRecord): void {
     const { delivered } = this.context.channels.of(watcher.bundle);
     watcher.state = advance(watcher.state, { type: 'passedOver', published: delivered });
     this.context.queue.add(watcher);
@@ -102,24 +86,24 @@ export class FanOut {
   /** Watchers that want all events share one response, encoded once. A watcher that starts midway is served alone. */
   #sendToBundle(bundle: Bundle, events: readonly WatchEvent[], upTo: number, now_ms: number): void {
     const { sessions, rates } = this.context;
-    const first = events[0]?.event.kv.mod_revision ?? 0;
-    const ids: number[] = [];
+    const firstRevision = events[0]?.event.kv.mod_revision ?? 0;
+    const sharingIds: number[] = [];
     for (const watcher of bundle.watchers) {
       if (watcher.state.phase !== 'live') {
         // The watcher will read these events from the store. The credit keeps that from counting against its rate.
         rates.credit(watcher, events);
         continue;
       }
-      const { next } = watcher.state;
+      const wantedFrom = watcher.state.next;
       watcher.responded_ms = now_ms;
-      if (next <= first) {
-        ids.push(watcher.id);
+      if (wantedFrom <= firstRevision) {
+        sharingIds.push(watcher.id);
         continue;
       }
-      const later = events.filter(({ event }) => event.kv.mod_revision >= next);
+      const later = events.filter(({ event }) => event.kv.mod_revision >= wantedFrom);
       if (later.length > 0) sessions.enqueueEvents(bundle, watchResponse([watcher.id], upTo, { events: later }));
     }
-    if (ids.length > 0) sessions.enqueueEvents(bundle, watchResponse(ids, upTo, { events }));
+    if (sharingIds.length > 0) sessions.enqueueEvents(bundle, watchResponse(sharingIds, upTo, { events }));
   }
 }
 
@@ -138,7 +122,25 @@ function eventsByBundle(channel: Channel, writes: readonly RevisionEvents[]): Ma
   return byBundle;
 }
 
-/** The session's window is full, so its live watchers stop, and later resume after `delivered`. */
+/** Each bundle's span: the positions in `events` from its first event to its last. It need read only that part. */
+function* spansByBundle(channels: readonly Channel[], revision: number, events: readonly StoreEvent[]) {
+  const spans = new Map<Bundle, Span>();
+  for (const [position, event] of events.entries()) {
+    let visits = 1;
+    const visit = (bundle: Bundle): void => {
+      visits++;
+      if (!passesFilters(bundle, event)) return;
+      const span = spans.get(bundle);
+      if (span === undefined) spans.set(bundle, { revision, from: position, to: position + 1 });
+      else span.to = position + 1;
+    };
+    for (const channel of channels) if (!channel.isEmpty) channel.find(event.kv.key, visit);
+    yield visits / VISITS_PER_EVENT;
+  }
+  return spans;
+}
+
+/** The session has no capacity, so its live watchers stop, and later resume after `delivered`. */
 function holdBackLive({ watchers }: Bundle, delivered: number): void {
   for (const watcher of watchers) if (watcher.state.phase === 'live') holdBack(watcher, delivered);
 }

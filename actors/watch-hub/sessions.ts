@@ -90,14 +90,14 @@ export class Sessions {
   addWatcher(session: HubSession, { id, create, principal, first }: NewWatcher): void {
     const { kv, clock, rates, memory, channels, queue } = this.context;
     const bundle = this.#bundleFor(session, create);
-    const { settled } = channels.of(bundle);
+    const { receiversChosen } = channels.of(bundle);
     const watcher: WatcherRecord = {
       id,
       principal,
       origin: create.origin,
       bundle,
       created_revision: kv.applied.revision,
-      state: create.initial_state ? { phase: 'catchingUp', next: first } : newWatcher(first, settled),
+      state: create.initial_state ? { phase: 'catchingUp', next: first } : newWatcher(first, receiversChosen),
       initial: create.initial_state ? { revision: first - 1, after: create.initial_after } : null,
       reading: false,
       span: null,

@@ -18,8 +18,8 @@
  * Invariants, which `check` and `invariant` assert where events are sent, and at each heartbeat
  * 1. A watcher gets each event once, in the order of the revisions. It has one source at a time: its channel while it
  *    is live, and the store while it catches up.
- * 2. A watcher goes live only if its next revision is beyond its channel's `settled` one. So no revision falls between
- *    the two sources.
+ * 2. A watcher goes live only if its next revision is beyond its channel's `receiversChosen`. So no revision falls
+ *    between the two sources.
  * 3. No events are kept for a slow client. When its window is full, a watcher keeps only its next revision.
  * 4. A gap is never silent. If the store has compacted a watcher's next revision, the watcher is cancelled. If a
  *    message cannot be sent, the session ends, and the client resumes at another member.
@@ -29,7 +29,7 @@
  *   full. The watcher lags with `next` = 11, and the channel goes on to 50 without it.
  * - The client acknowledges, and half of the window is free. The watcher catches up: a group reads 11 to 50.
  * - During that read the channel delivers 51, and skips the watcher. Going live after the read would lose 51. But
- *   `next` = 51 is not beyond `settled` = 51, so the watcher reads again.
+ *   `next` = 51 is not beyond `receiversChosen` = 51, so the watcher reads again.
  * - That read ends at 51. Now `next` = 52, and the watcher is live.
  */
 import type { AnyActorScope } from 'xstate';
