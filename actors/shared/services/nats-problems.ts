@@ -1,4 +1,8 @@
-/** Logs a node's problems with NATS for all its connections together, and remembers which operations NATS rejects. */
+/**
+ * Logs a node's problems with NATS for all its connections together, and remembers which operations NATS rejects.
+ * A connection is *silent* while its own test messages do not come back. A failed dial or a long silence begins an
+ * *outage*, which is logged once, and ends when no connection is silent any more.
+ */
 import type { Clock } from '../../../common/base/clock.js';
 import type { LogCode } from '../../../common/log-codes.js';
 import { natsServerName } from '../../../common/text/nats-server.js';
@@ -12,6 +16,7 @@ const REFUSALS_MAX = 16;
 /** A connection that stays silent for this long counts as unreachable, even if no dial has failed. */
 const SILENT_MAX_MS = 3_000;
 
+const RECOVERED = { code: 'recovered', ends: 'nats-unreachable' } as const;
 const ADD_ACCOUNT =
   "add the account and its users to that server's configuration, and reload it; " +
   'if its clients or new nodes then get no response, restart that server';
@@ -19,15 +24,22 @@ const ADD_ACCOUNT =
 type Link = LinkMeters['link'];
 type Connections = Pick<NodePorts['peers'], 'natsServer'> & { readonly meters: Pick<PeerMeters, 'links'> };
 
+interface Period {
+  readonly from_ms: number;
+  readonly to_ms: number;
+}
+
 export class NatsProblems {
-  /** The silent connections, and since when. A connection is silent while its own test messages do not come back. */
+  #state: { readonly type: 'reachable' } | { readonly type: 'outage'; readonly since_ms: number } = {
+    type: 'reachable',
+  };
+  /** The silent connections, and since when. */
   readonly #silent = new Map<Link, number>();
   /** The last silence that has ended. */
-  #endedSilence = { from_ms: -Infinity, to_ms: -Infinity };
-  /** When the logged outage began; null if there is none. */
-  #unreachable_ms: number | null = null;
-  /** The server that last worked, and the reconnects until then. */
+  #endedSilence: Period = { from_ms: -Infinity, to_ms: -Infinity };
+  /** What `noteServer` saw last: the server that worked, and the number of reconnects until then. */
   #server: { readonly name: string; readonly reconnects: number; readonly at_ms: number } | undefined;
+  /** The last refusal of each kind. */
   readonly #refusals = new Map<string, { readonly reason: string; readonly at_ms: number }>();
   readonly #refusalLog: LogThrottle;
   readonly #slowLog: LogThrottle;
@@ -56,39 +68,20 @@ export class NatsProblems {
     if (problem === 'slow') return this.#slowLog.note(kind, reason);
     if (problem === 'account') return this.#accountLog.note(kind, { server: kind, reason });
     this.#refusalLog.note(kind, reason);
-    if (!this.#refusals.has(kind) && this.refusals().length >= REFUSALS_MAX) return;
-    this.#refusals.set(kind, { reason, at_ms: this.clock.now_ms() });
+    const hasSpace = this.#refusals.has(kind) || this.refusals().length < REFUSALS_MAX;
+    if (hasSpace) this.#refusals.set(kind, { reason, at_ms: this.clock.now_ms() });
   };
 
   linkChanged(link: Link, state: 'silent' | 'heard'): void {
-    const now_ms = this.clock.now_ms();
-    const since_ms = this.#silent.get(link) ?? now_ms;
-    if (state === 'silent') {
-      this.#silent.set(link, since_ms);
-      return;
-    }
-    this.#endedSilence = this.lastSilence();
-    this.#silent.delete(link);
-    if (this.#unreachable_ms === null) {
-      this.logger.info('NATS connection recovered', {
-        code: 'recovered',
-        ends: 'nats-unreachable',
-        subcode: 'link-recovered',
-        link,
-        silent_ms: Math.round(now_ms - since_ms),
-      });
-    } else if (this.#silent.size === 0) {
-      const after_ms = Math.round(now_ms - this.#unreachable_ms);
-      this.logger.info('NATS is reachable again', { code: 'recovered', ends: 'nats-unreachable', after_ms });
-      this.#unreachable_ms = null;
-    }
-    if (this.#silent.size === 0) this.#refusals.clear();
+    if (state === 'heard') this.#endSilence(link);
+    else if (!this.#silent.has(link)) this.#silent.set(link, this.clock.now_ms());
   }
 
   tick(): void {
     this.#refusalLog.tick();
     this.#slowLog.tick();
     this.#accountLog.tick();
+    // A refusal explains the silence, and is logged already.
     if (this.#silent.size === 0 || this.refusals().length > 0) return;
     const silent_ms = this.clock.now_ms() - Math.min(...this.#silent.values());
     if (silent_ms >= SILENT_MAX_MS) this.#beginOutage('this node is not receiving its own test messages');
@@ -102,14 +95,15 @@ export class NatsProblems {
     const reconnects = meters.links.find(({ link }) => link === 'control')?.reconnects ?? 0;
     this.#server = { name, reconnects, at_ms: this.clock.now_ms() };
     if (before === undefined) return;
-    // The connection has left a silent server by itself, which does not count as a reconnect.
-    const hasFled = name !== before.name && this.#endedSilence.to_ms >= before.at_ms;
-    if (reconnects === before.reconnects && !hasFled) return;
+    // A connection leaves a silent server without counting a reconnect. A move without a silence was planned.
+    const wasSilentMeanwhile = this.#endedSilence.to_ms >= before.at_ms;
+    const isServerLost = reconnects !== before.reconnects || (name !== before.name && wasSilentMeanwhile);
+    if (!isServerLost) return;
     this.logger.info('reconnected to NATS', { code: 'nats-reconnected', server: before.name, to: name });
   }
 
   /** The last period in which a connection was silent. It ends now if a connection is still silent. */
-  lastSilence(): { readonly from_ms: number; readonly to_ms: number } {
+  lastSilence(): Period {
     if (this.#silent.size === 0) return this.#endedSilence;
     return { from_ms: Math.min(...this.#silent.values()), to_ms: this.clock.now_ms() };
   }
@@ -121,9 +115,28 @@ export class NatsProblems {
     return Array.from(this.#refusals.values(), ({ reason }) => reason);
   }
 
+  #endSilence(link: Link): void {
+    const now_ms = this.clock.now_ms();
+    const silent_ms = Math.round(now_ms - (this.#silent.get(link) ?? now_ms));
+    this.#endedSilence = this.lastSilence();
+    this.#silent.delete(link);
+    if (this.#state.type === 'reachable') {
+      this.logger.info('NATS connection recovered', { ...RECOVERED, subcode: 'link-recovered', link, silent_ms });
+    }
+    if (this.#silent.size > 0) return;
+    if (this.#state.type === 'outage') {
+      this.logger.info('NATS is reachable again', {
+        ...RECOVERED,
+        after_ms: Math.round(now_ms - this.#state.since_ms),
+      });
+      this.#state = { type: 'reachable' };
+    }
+    this.#refusals.clear();
+  }
+
   #beginOutage(reason: string): void {
-    if (this.#unreachable_ms !== null) return;
-    this.#unreachable_ms = Math.min(this.clock.now_ms(), ...this.#silent.values());
+    if (this.#state.type === 'outage') return;
+    this.#state = { type: 'outage', since_ms: Math.min(this.clock.now_ms(), ...this.#silent.values()) };
     this.logger.warn('NATS is unreachable', {
       code: 'nats-unreachable',
       reason,
