@@ -1,7 +1,7 @@
 /** Serves a replica's NATS clients from its router. */
 import { createLogThrottle } from '../actors/shared/logging/log-throttle.js';
 import type { Logger } from '../actors/shared/ports.js';
-import { onAbort } from '../client/internal.js';
+import { unlessAborted } from '../client/internal.js';
 import { timeLeft } from '../common/api/deadline.js';
 import { asQuorateError, errorOf } from '../common/api/errors.js';
 import { withSender } from '../common/api/origin.js';
@@ -65,36 +65,26 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(
     ...onlyForMembers,
     received: requestsTo(withLoggedRequests(router, requestLog), clock, stop.signal, failed),
     rejected: (finished) => requestLog.note(finished),
-    watching: (stream, { create, window_bytes }, principal) => {
-      if (source.streams.size >= limits.watch_sessions_max)
-        streamToEnd(source.streams, { stream, user: '' })?.end(GAVE_WAY);
-      const merged = new MergedStream(source, stream, window_bytes);
-      if (source.streams.size <= limits.watch_sessions_max) merged.received({ type: 'create', create }, principal);
-      else {
-        stream.refuse(errorOf('RequestTooManyRequests'));
-        merged.gone();
-      }
-      return merged;
-    },
+    watching: watchesAt(source),
     refused: (kind, reason) => warnings.note(kind, `NATS clients may be unable to reach this replica: ${reason}`),
     failed,
   };
-  const taken = `another replica is named ${JSON.stringify(parts.name)}: give this one a --name of its own`;
-  let isTaken = false as boolean;
+  const takenText = `another replica is named ${JSON.stringify(parts.name)}: give this one a --name of its own`;
+  let isNameTaken = false as boolean;
   const api = new NatsReplicaApi({
     ...parts,
     handlers,
     cluster: () => replica.header().cluster_id || null,
     status: () => encodeReplicaStatus(replica.status()),
     nameTaken: () => {
-      isTaken = true;
-      warnings.note('name', `NATS clients cannot reach this replica, because ${taken}`);
+      isNameTaken = true;
+      warnings.note('name', `NATS clients cannot reach this replica, because ${takenText}`);
     },
   });
   await api.open();
-  if (isTaken && parts.isNew) {
+  if (isNameTaken && parts.isNew) {
     await api.close();
-    throw new ConfigError(taken);
+    throw new ConfigError(takenText);
   }
   return {
     isConnected: () => api.connected,
@@ -115,12 +105,22 @@ const onlyForMembers = {
   link: () => undefined,
 };
 
-/** A long wait would delay the replica's stop, and then leave its caller without an answer. */
-function unlessStopped(answer: Promise<Answer>, stopped: AbortSignal, maybe_applied: boolean): Promise<Answer> {
-  return new Promise((resolve, reject) => {
-    const unhook = onAbort(stopped, () => reject(errorOf('Stopped', maybe_applied)));
-    answer.then(resolve, reject).finally(unhook);
-  });
+/** At the limit of streams, a new one takes the place of one whose client may be gone, or else is rejected. */
+function watchesAt(source: WatchSource): ClientApiHandlers['watching'] {
+  const { streams } = source;
+  const isFull = (): boolean => streams.size >= limits.watch_sessions_max;
+  return (stream, { create, window_bytes }, principal) => {
+    if (isFull()) streamToEnd(streams, { stream, user: '' })?.end(GAVE_WAY);
+    const merged = new MergedStream(source, stream, window_bytes);
+    if (isFull()) {
+      stream.refuse(errorOf('RequestTooManyRequests'));
+      merged.gone();
+    } else {
+      streams.add(merged);
+      merged.received({ type: 'create', create }, principal);
+    }
+    return merged;
+  };
 }
 
 /** As at the leader, a linearizable read sees the writes that its client has sent before it. */
@@ -146,10 +146,16 @@ function requestsTo(
     const trace = new RequestTrace(clock, arrived_ms);
     const how = { principal, origin, sender, isPublisher, id: id ?? undefined, trace, timeout_ms };
     const answer = router.request(request, how);
-    return 'wait_ms' in request.body ? unlessStopped(answer, stopped, request.op !== 'watch.follow') : answer;
+    if (!('wait_ms' in request.body)) return answer;
+    // A long wait would delay the replica's stop, and then leave its caller without an answer.
+    const maybe_applied = request.op !== 'watch.follow';
+    return unlessAborted(answer, stopped).catch((error: unknown) => {
+      throw stopped.aborted ? errorOf('Stopped', maybe_applied) : error;
+    });
   };
   return (requests) => {
     for (const pending of requests) {
+      // Empty if the client has not asked for its requests to be kept in order.
       const client = pending.batch?.orderedBy ? toName(pending.batch.orderedBy) : '';
       const route = routeOf(pending.request);
       const answered = run(pending, route === 'readIndex' ? openWrites.get(client) : undefined).then(

@@ -22,7 +22,7 @@ import type { WatchListener, WatchStream } from '../transport/ports/client-api.j
 export interface WatchSource {
   readonly router: Pick<cluster.ClusterPort, 'watch'>;
   readonly clock: Clock;
-  /** The streams that are open. */
+  /** The streams that are open. A stream removes itself when it is gone. */
   readonly streams: Set<MergedStream>;
   /** The header has the revision and the age of the replica's copy. */
   header(): Header;
@@ -55,7 +55,6 @@ export class MergedStream implements WatchListener {
     window_bytes: number,
   ) {
     this.served = new ServedStream(stream, window_bytes);
-    source.streams.add(this);
     this.timer = source.clock.setTimeout(() => this.sendHeartbeat(), limits.watch_heartbeat_ms);
   }
 
