@@ -89,5 +89,16 @@ export function electionCells({ row, quorate_ms, etcd_ms }: Elections): readonly
   ];
 }
 
+/** Reads the medians of the row `name` back from the lines of such a table. */
+export function mediansIn(lines: readonly string[], name: string): { quorate: number; other: number } | undefined {
+  const title = electionRows.find((row) => row.name === name)?.title;
+  const rows = lines.map((line) => line.split('|').slice(1));
+  const cells = rows.find(([first]) => first?.trim() === title) ?? [];
+  const figure = (column: string): number => Number(cells[electionHead.indexOf(column)]?.replaceAll(',', ''));
+  const quorate = figure('median ms');
+  const other = figure("etcd's median");
+  return quorate > 0 && other > 0 ? { quorate, other } : undefined;
+}
+
 const summary = (took_ms: readonly number[]) =>
   took_ms.length === 0 ? undefined : { median: median(took_ms), worst: Math.max(...took_ms) };

@@ -1,14 +1,15 @@
 /** The published figures are the recorded ones, and a run replaces only those that it has measured. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { electionRows } from '../election/rows.js';
 import { headlineCases } from '../headline/cases.js';
 import { ETCD, type HeadlineRow } from '../headline/ratios.js';
 import { readOptions } from '../options.js';
-import { PUTS, SYNCED, UNSYNCED } from '../real-work/jetstream-kv.js';
 import { argumentsOf, steps } from './sitting.js';
 import { figurePages, readRecorded } from './pages.js';
 import { refusalOfNats, shippedNats } from './shipped-nats.js';
-import { parts, recordsOf, type Run } from './records.js';
+import { parts, type Records, recordsOf, type Run } from './records.js';
+import { summary, winRule } from './summary.js';
 
 const emptyRun: Run = {
   ...{ taken: '2030-01-02T00:00:00Z', took_minutes: 1, notes: [], keys: 0, backup: [] },
@@ -29,21 +30,40 @@ test('the pages show the recorded figures (npm run bench -- --only none --write 
   for (const { is, shouldBe } of figurePages(readRecorded())) assert.equal(is, shouldBe);
 });
 
-test('the README has a column for each disk, and marks only clear wins', () => {
-  const slow = (sync_ms: number, high: number) =>
-    allRows.map((row) => ({ ...row, sync_ms, figures: { ...figures, ratio: 0.8, low: 0.7, high } }));
-  const slowDisk = { rows: { [ETCD]: [...slow(2, 1.1), ...slow(8, 0.9)] }, cases: {} };
-  const jetstream = [
-    { work: PUTS, client: SYNCED, figures },
-    { work: PUTS, client: UNSYNCED, figures: { ...figures, other: 999 } },
-  ];
-  const { records } = record({ slowDisk, jetstream });
-  const readme = figurePages({ ...readRecorded(), ...recordRows(allRows), ...records })[0]?.shouldBe ?? '';
-  assert.ok(readme.includes('| a fast disk | syncs of 2 ms, emulated | syncs of 8 ms, emulated |'));
-  assert.ok(readme.includes('| etcd: one put, at 500 a second | 777 vs 500 ms | 777 vs 500 ms | **777 vs 500 ms** |'));
-  assert.ok(readme.includes('| etcd: puts a second | **777 vs 500** | 777 vs 500 | 777 vs 500 |'));
-  assert.ok(readme.includes('| JetStream KV: puts a second | **777 vs 500** (999) | not measured |'));
-  assert.doesNotMatch(readme, /no reliable figure/);
+/** The README's cells for Quorate and the other store, in the row whose title contains `title`. */
+function readmeCells(records: Records, title: string): string | undefined {
+  const row = summary(records)
+    .split('\n')
+    .find((line) => line.includes(title));
+  return row
+    ?.split(/ ?\| ?/)
+    .slice(2, 4)
+    .join(' vs ');
+}
+
+test('the README marks a win of either store, if it exceeds the widest spread of any case', () => {
+  const withRange = (low: number, high: number) => {
+    const steady = allRows.map((row) => ({ ...row, figures: { ...figures, low: 1.54, high: 1.56 } }));
+    return recordRows([...steady, { work: 'another case', client: 'none', figures: { ...figures, low, high } }]);
+  };
+  assert.equal(readmeCells(withRange(1, 1.5), 'puts a second'), '**777** vs 500');
+  assert.equal(readmeCells(withRange(1, 1.5), 'at 500 a second'), '777 vs **500**');
+  assert.doesNotMatch(summary(withRange(1, 1.6)), /\*/);
+  assert.match(winRule(withRange(1, 1.6)), /a factor of 1\.60,/);
+});
+
+test('the README shows the measured failovers of a dead and of a frozen leader', () => {
+  const elections = electionRows.map((row) => ({
+    row,
+    quorate_ms: row.name === 'frozen' ? [1_000, 1_100, 1_500] : [60, 70, 90],
+    etcd_ms: [1_050, 1_200, 1_900],
+  }));
+  const records = { ...recordRows(allRows), ...record({ elections }).records };
+  assert.equal(readmeCells(records, 'dies'), '**70** vs 1,200');
+  assert.equal(readmeCells(records, 'freezes'), '1,100 vs 1,200');
+
+  const withoutEtcd = record({ elections: elections.map((each) => ({ ...each, etcd_ms: [] })) }).records;
+  assert.match(readmeCells(withoutEtcd, 'dies') ?? '', /^no reliable figure/);
 });
 
 test('a refused figure is on no page, and a run with only refused figures is not recorded', () => {
@@ -51,7 +71,7 @@ test('a refused figure is on no page, and a run with only refused figures is not
   const records = recordRows(allRows.map((row, at) => (row.work.startsWith('500 puts') && refused[at]) || row));
   assert.doesNotMatch(JSON.stringify(records), /98765/);
   for (const { shouldBe } of figurePages({ ...readRecorded(), ...records }).slice(0, 2)) {
-    assert.match(shouldBe, /^\| (etcd: one put|500 puts a second: latency).*no reliable figure/m);
+    assert.match(shouldBe, /^\| (etcd: a put|500 puts a second: latency).*no reliable figure/m);
   }
   assert.deepEqual(recordRows(refused), {});
 });

@@ -1,11 +1,11 @@
 /** The figures of the README, docs/performance.md and results.md, all written from recorded.json and the goals. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { goals, partOf } from '../goals.js';
-import { ETCD, type HeadlineRow, headlineTable, NO_FIGURE } from '../headline/ratios.js';
-import { inShort, table } from '../markdown.js';
-import { ONE_GET, ONE_PUT, PUTS, SYNCED, UNSYNCED } from '../real-work/jetstream-kv.js';
+import { ETCD, type HeadlineRow, headlineTable } from '../headline/ratios.js';
+import { table } from '../markdown.js';
 import { goalCells, goalHead } from '../report.js';
 import { type PartRecord, parts, type Records } from './records.js';
+import { summary, winRule } from './summary.js';
 
 const root = new URL('../../../../', import.meta.url);
 const recordedFile = new URL('test/bench/figures/recorded.json', root);
@@ -19,43 +19,7 @@ function recordOf(records: Records, part: string): PartRecord {
   return record;
 }
 
-const README_ROWS = [
-  { title: 'etcd: one put, at 500 a second', work: '500 puts a second: latency, ms', clients: ["etcd's"] },
-  { title: 'etcd: puts a second', work: '100 callers: puts a second', clients: ["etcd's"] },
-  { title: 'JetStream KV: one put', work: ONE_PUT, clients: [SYNCED, UNSYNCED] },
-  { title: 'JetStream KV: one get', work: ONE_GET, clients: [SYNCED] },
-  { title: 'JetStream KV: puts a second', work: PUTS, clients: [SYNCED, UNSYNCED] },
-];
-
 const rowsOf = (records: Records, part: string): readonly HeadlineRow[] => recordOf(records, part).rows ?? [];
-
-/**
- * Quorate's figure and the other store's, in bold if the whole range of their ratios favours Quorate. A second row adds
- * the other store's figure without syncs.
- */
-function sideBySide([row, unsynced]: readonly (HeadlineRow | undefined)[]): string {
-  if (row === undefined) return 'not measured';
-  if (row.figures === undefined) return NO_FIGURE;
-  const { quorate, other, low, high } = row.figures;
-  const isTime = row.work.endsWith(', ms');
-  const text = `${inShort(quorate)} vs ${inShort(other)}${isTime ? ' ms' : ''}`;
-  const isWin = isTime ? high < 1 : low > 1;
-  const aside = unsynced?.figures === undefined ? '' : ` (${inShort(unsynced.figures.other)})`;
-  return `${isWin ? `**${text}**` : text}${aside}`;
-}
-
-/** The README's table, with a column for each disk. */
-function summary(records: Records): string {
-  const rows = ['headline', 'slow-disk', 'jetstream'].flatMap((part) => rowsOf(records, part));
-  const disks = [...new Set(rows.map(({ sync_ms }) => sync_ms))];
-  const head = disks.map((sync_ms) => (sync_ms === undefined ? 'a fast disk' : `syncs of ${sync_ms} ms, emulated`));
-  const cells = README_ROWS.map(({ title, work, clients }) => {
-    const find = (disk: number | undefined, client: string) =>
-      rows.find((row) => row.work === work && row.sync_ms === disk && row.client === client);
-    return [title, ...disks.map((disk) => sideBySide(clients.map((client) => find(disk, client))))];
-  });
-  return table(['Quorate beside', ...head], 1, cells);
-}
 
 /**
  * Without the goals themselves, which are the project's concern and not a user's. A goal that is newer than the record
@@ -127,6 +91,7 @@ export function figurePages(records: Records): readonly { page: string; is: stri
     'docs/performance.md': {
       headlines: headlineTable(rowsOf(records, 'headline'), ETCD),
       'slow disks': headlineTable(slowDiskRows, ETCD),
+      wins: winRule(records),
     },
     'test/bench/figures/results.md': { parts: appendix(records) },
   };

@@ -22,7 +22,7 @@ const OTHERS = [PLAIN, SYNCED, UNSYNCED];
 
 export const ONE_PUT = 'one caller: a put, ms';
 export const ONE_GET = 'one caller: a get, ms';
-export const PUTS = '99 callers: puts a second';
+const PUTS = '99 callers: puts a second';
 
 const SYNCS_MS = [2, 8];
 const ROUNDS = 7;
