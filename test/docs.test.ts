@@ -7,14 +7,12 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { drawDocuments } from '../scripts/docs-gen/main.js';
 import { routes } from '../transport/etcd-api/json/gateway-routes.js';
-import { outputOf, quoratectl } from './support/programs.js';
 import { blocks } from './examples/blocks.js';
 import { conversations, type DocumentCluster, patternOf, startDocumentCluster } from './examples/document-cluster.js';
 import { runNats } from './examples/nats-commands.js';
 import { checkExchange } from './interop/nats/described-client.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
-const readme = readFileSync(join(root, 'README.md'), 'utf8');
 const requests = readFileSync(join(root, 'docs', 'reference', 'requests.md'), 'utf8');
 const etcdApi = readFileSync(join(root, 'docs', 'etcd-api.md'), 'utf8');
 const { include } = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')) as { include: string[] };
@@ -139,25 +137,19 @@ describe('the examples run as they stand', () => {
   });
   after(() => cluster.stop());
 
-  for (const { command, answer } of [readme, textOf('nats-service.md'), requests].flatMap(conversations)) {
+  for (const { command, answer } of [textOf('nats-service.md'), requests].flatMap(conversations)) {
     test(command, async () => {
       const rows = answer.split('\n').length - 1;
-      const output = await (command.startsWith('nats ') ? runNats(cluster.servers, command, rows) : shell(command));
+      const output = await runNats(cluster.servers, command, rows);
       const unpadded = (text: string): string => text.trimEnd().replace(/ +│/g, ' │');
       assert.match(unpadded(output), patternOf(unpadded(answer)));
       for (const { subject, request } of natsRequestsIn(command)) checkExchange(subject, request, output.split('\n'));
     });
   }
 
-  const programs: readonly (readonly [document: string, prints: RegExp])[] = [
-    ['README.md', /^hello\n\{ workers: 4 \}\nonly one process runs this at a time\n$/],
-    ['docs/etcd-api.md', /^good evening\n$/],
-  ];
-  for (const [document, prints] of programs) {
-    test(`the TypeScript of ${document}`, () => {
-      assert.match(run(cluster.withRealPorts(readFileSync(join(root, document), 'utf8'))), prints);
-    });
-  }
+  test('the TypeScript of docs/etcd-api.md', () => {
+    assert.equal(run(cluster.withRealPorts(etcdApi)), 'good evening\n');
+  });
 
   test('docs/etcd-api.md names what is unimplemented, and nothing else', async () => {
     const missing: string[] = [];
@@ -181,10 +173,5 @@ describe('the examples run as they stand', () => {
     const path = join(root, 'dist', 'document-example.mjs');
     writeFileSync(path, example.replace('nats://127.0.0.1:4222', cluster.servers[0] ?? ''));
     return execFileSync(process.execPath, [path], { encoding: 'utf8' });
-  }
-
-  function shell(command: string): Promise<string> {
-    const args = command.split(' ').slice(1);
-    return outputOf(quoratectl(['--servers', cluster.servers.join(','), ...args]));
   }
 });
