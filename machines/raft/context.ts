@@ -86,7 +86,7 @@ interface UncommittedPart {
 export interface StallCheck {
   readonly persistedIndex: Index;
   readonly persisted_tick: number;
-  /** Grows as the next commit comes closer (see `towardsCommit` in extensions/stall-check.ts). */
+  /** Grows as the next commit comes closer (see `sumOfMatches` in extensions/stall-check.ts). */
   readonly matchSum: number;
   readonly match_tick: number;
 }

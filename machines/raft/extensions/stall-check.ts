@@ -5,6 +5,9 @@ import { activeConfiguration, hasOtherVoters, isVoter } from '../membership.js';
 import { isQuorum, isRecentlyActive } from '../quorum.js';
 import { lastIndex } from '../unstable-log.js';
 
+/** Differs from every real `matchSum`, so that a new leader's first tick counts as progress. */
+const NO_SUM_YET = -1;
+
 /**
  * [safety] A leader that can only send heartbeats must step down. That is the case if
  * - a write to its own log takes an election timeout,
@@ -14,7 +17,7 @@ import { lastIndex } from '../unstable-log.js';
 export const isStalled = (c: RaftContext): boolean => {
   if (!hasOtherVoters(c)) return false;
   const { election_ticks } = c.settings;
-  const now = c.ticks + 1;
+  const now = c.ticks + 1; // The current tick is not counted yet.
   return (
     c.linksDown.size > 0 ||
     now - c.stallCheck.persisted_tick > election_ticks ||
@@ -25,21 +28,21 @@ export const isStalled = (c: RaftContext): boolean => {
 export const initialStallCheck = (c: RaftContext): StallCheck => ({
   persistedIndex: c.persistedIndex,
   persisted_tick: c.ticks,
-  matchSum: -1,
+  matchSum: NO_SUM_YET,
   match_tick: c.ticks,
 });
 
 /** Updates the ticks at which the disk and replication last made progress. Having nothing to do counts as progress. */
 export function nextStallCheck(c: RaftContext): StallCheck {
   const before = c.stallCheck;
-  const writing = c.unstable.entries.length > 0 && c.persistedIndex === before.persistedIndex;
-  const matchSum = towardsCommit(c);
-  const waiting = lastIndex(c) > c.hardState.commitIndex && matchSum === before.matchSum && quorumCouldMove(c);
+  const isWriteStuck = c.unstable.entries.length > 0 && c.persistedIndex === before.persistedIndex;
+  const matchSum = sumOfMatches(c);
+  const isCommitStuck = lastIndex(c) > c.hardState.commitIndex && matchSum === before.matchSum && quorumCouldMove(c);
   return {
     persistedIndex: c.persistedIndex,
-    persisted_tick: writing ? before.persisted_tick : c.ticks,
+    persisted_tick: isWriteStuck ? before.persisted_tick : c.ticks,
     matchSum,
-    match_tick: waiting ? before.match_tick : c.ticks,
+    match_tick: isCommitStuck ? before.match_tick : c.ticks,
   };
 }
 
@@ -49,13 +52,15 @@ export function noteTransit(c: RaftContext, to: MemberId, matchIndex: Index): St
   return isNeeded ? { ...c.stallCheck, match_tick: c.ticks } : c.stallCheck;
 }
 
+/** The first entry that can be committed. A new leader commits nothing before its own no-op. */
 const nextCommit = (c: RaftContext): number => Math.max(c.hardState.commitIndex + 1, c.noOpIndex);
 
 /**
- * A sum that grows as the next commit comes closer. Each voter's match index counts only up to the first entry that can
- * be committed, because a minority that stores later entries brings no commit.
+ * A number that changes only if the next commit moves or comes closer: its index, plus each voter's match index up to
+ * that index. With the next commit at 8 and voters at 20, 7 and 5, it is 8 + (8 + 7 + 5). The first voter's later
+ * entries do not count, because a minority that stores them brings no commit.
  */
-function towardsCommit(c: RaftContext): number {
+function sumOfMatches(c: RaftContext): number {
   const next = nextCommit(c);
   let matchSum = next;
   for (const { id } of activeConfiguration(c).voters) {
