@@ -10,6 +10,9 @@ import { type ChangeValues, directories } from '../options.js';
 import { restartStep } from '../steps.js';
 import { changedNodesSteps, type Outcome } from './outcome.js';
 
+/** The value of --quota-backend-bytes that turns the quota off. */
+const NO_QUOTA = -1;
+
 /** A rule for the application overrides the rule for all. Infinity if the folder has no limit. */
 function limitOf(cluster: ExistingCluster, app: string, limit: 'bytes' | 'keys'): number {
   const path = cluster.first.fileOf('limits-file');
@@ -26,35 +29,37 @@ export function spaceOf(cluster: ExistingCluster, app: string): string {
   return `The folder sets no limit for ${app}, so it could fill the store. --app-space sets one for each application.`;
 }
 
+/** Throws if the applications' limits together do not fit in the cluster's quota. */
 export function checkRoom(cluster: ExistingCluster): void {
   const quota = cluster.first.config.flags['quota-backend-bytes'] ?? '0';
-  if (readWhole(quota) === -1) return;
+  if (readWhole(quota) === NO_QUOTA) return;
+  const quota_bytes = readSizeBytes(quota) || limits.quota_bytes; // 0 means the default.
   const spaces = cluster.apps.map((app) => limitOf(cluster, app, 'bytes'));
-  requireRoom(spaces.filter(Number.isFinite), readSizeBytes(quota) || limits.quota_bytes);
+  requireRoom(spaces.filter(Number.isFinite), quota_bytes);
 }
 
 export function changeSpace(cluster: ExistingCluster, { 'app-space': space_bytes = 0 }: ChangeValues): Outcome {
   cluster.requireAllNodes();
-  const unlimited = cluster.nodes.filter(({ config }) => !('limits-file' in config.flags));
+  const withoutFile = cluster.nodes.filter(({ config }) => !('limits-file' in config.flags));
   for (const node of cluster.nodes) {
-    if (unlimited.includes(node)) addLimitsFile(cluster, node, space_bytes);
+    if (withoutFile.includes(node)) addLimitsFile(cluster, node, space_bytes);
     changeLimitsFile(cluster, node, space_bytes);
   }
   checkRoom(cluster);
   const restart = restartStep(
     'These nodes have had no limits file, so restart them, one at a time:',
-    unlimited.map(({ name }) => name),
+    withoutFile.map(({ name }) => name),
   );
   const installing = changedNodesSteps(
     cluster,
     "Install the limits file on each member's machine. It replaces the file there.",
   );
-  const exceptions = cluster.apps.filter((app) => limitOf(cluster, app, 'bytes') !== space_bytes);
+  const withOwnRule = cluster.apps.filter((app) => limitOf(cluster, app, 'bytes') !== space_bytes);
   const notes = [
     spaceNote('Each application', space_bytes, limitOf(cluster, '*', 'keys')),
-    ...exceptions.map((app) => `${app} keeps the limit of its own rule.`),
+    ...withOwnRule.map((app) => `${app} keeps the limit of its own rule.`),
   ];
-  return { notes, steps: [...installing, ...(unlimited.length > 0 ? [restart] : [])] };
+  return { notes, steps: [...installing, ...(withoutFile.length > 0 ? [restart] : [])] };
 }
 
 function addLimitsFile({ draft }: ExistingCluster, node: NodeFolder, space_bytes: number): void {
@@ -69,10 +74,10 @@ function changeLimitsFile(cluster: ExistingCluster, node: NodeFolder, space_byte
   const file = new YamlFile(cluster.draft, cluster.requireFile(node, 'limits-file'));
   const rule = ['prefixes', ALL_APPS];
   const earlier_bytes = readSizeBytes(file.getIn([...rule, 'bytes']) ?? '');
-  const generated = earlier_bytes === undefined ? undefined : ruleFor(earlier_bytes).keys;
+  const generatedKeys = earlier_bytes === undefined ? undefined : ruleFor(earlier_bytes).keys;
   const { bytes, keys } = ruleFor(space_bytes);
   file.setIn([...rule, 'bytes'], bytes);
   // A limit on keys that differs from the generated limit was set by the operator, and is kept.
-  if (file.getIn([...rule, 'keys']) === generated) file.setIn([...rule, 'keys'], keys);
+  if (file.getIn([...rule, 'keys']) === generatedKeys) file.setIn([...rule, 'keys'], keys);
   node.noteFile(file.path);
 }
