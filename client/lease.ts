@@ -90,7 +90,7 @@ export function createLeaseApi(
         const destination: Destination =
           options?.member === undefined
             ? { type: 'single', op: 'lease.list', member: undefined }
-            : { type: 'member', member: checkName('member name', options.member), serializable: false };
+            : { type: 'member', member: checkName('member name', options.member), endpoint: 'batch' };
         return connection.request({ op: 'lease.list', body: {} }, false, destination, options, readLeases);
       }),
   };

@@ -1,4 +1,7 @@
-/** Chooses the destination of a request, and the NATS subject for a destination. */
+/**
+ * Chooses the destination of a request, and the NATS subject for a destination. A subject ends in an *endpoint*:
+ * `batch` takes reads and writes in order, `batch.read` takes only reads, and an operation's own takes one request.
+ */
 import type { Operation, Request } from '../../transport/ports/client-api.js';
 import { clusterSubject, memberSubject, replicaRoot } from '../../transport/subjects.js';
 import { declarationOf, endpointOf, isWrite, routeOf } from '../../common/operations/registry.js';
@@ -11,7 +14,7 @@ export type Destination =
   /** A member that is nearer than the leader: linearizable reads. They go to the leader if it fails. */
   | { readonly type: 'near'; readonly member: string }
   /** One member by name. */
-  | { readonly type: 'member'; readonly member: string; readonly serializable: boolean }
+  | { readonly type: 'member'; readonly member: string; readonly endpoint: 'batch' | 'batch.read' }
   /** An operation that is not batched. It goes to a named member, or to any member. */
   | { readonly type: 'single'; readonly op: Operation; readonly member: string | undefined };
 
@@ -22,15 +25,17 @@ const TO_ANY_MEMBER: Destination = { type: 'anyMember' };
 export function destinationOf(request: Request, member?: string): Destination {
   const { op } = request;
   if (!declarationOf(op).batched) return { type: 'single', op, member };
-  const serializable = routeOf(request) === 'local';
-  if (member !== undefined) return { type: 'member', member, serializable };
-  return serializable ? TO_ANY_MEMBER : TO_LEADER;
+  const isSerializable = routeOf(request) === 'local';
+  if (member !== undefined) return { type: 'member', member, endpoint: isSerializable ? 'batch.read' : 'batch' };
+  return isSerializable ? TO_ANY_MEMBER : TO_LEADER;
 }
 
 /** Where the etcd API of `member` sends a request: to that member, unless only the leader can serve it. */
 export function forwardingDestination(request: Request, member: string | undefined): Destination {
   const route = routeOf(request);
-  const needsLeader = declarationOf(request.op).servedBy === 'leader' && route !== 'local' && route !== 'transfer';
+  // Any member serves a serializable read. As in etcd, a transfer of leadership must be sent to the leader itself.
+  if (route === 'local' || route === 'transfer') return destinationOf(request, member);
+  const needsLeader = declarationOf(request.op).servedBy === 'leader';
   return destinationOf(request, needsLeader ? undefined : member);
 }
 
@@ -40,18 +45,19 @@ export function needsRequestId(request: Request): boolean {
   return isWrite(request) && route !== 'local' && route !== 'readIndex';
 }
 
-/** Where a linearizable read goes if the client cannot use the subject `batch`. Other requests are unaffected. */
+/**
+ * These reads stay linearizable at `batch.read`, which needs no further permission. An older node rejects them there,
+ * whereas at their own endpoints it would not respond at all.
+ */
+const LINEARIZABLE_AT_BATCH_READ: readonly Operation[] = ['kv.history', 'kv.revision', 'kv.timeline'];
+
+/** Where a linearizable read goes if the client cannot use the endpoint `batch`. Other requests are unaffected. */
 export function unbatchedDestination(op: Operation, destination: Destination): Destination {
-  const isLinearizableBatch =
-    destination.type === 'leader' || (destination.type === 'member' && !destination.serializable);
-  if (!isLinearizableBatch) return destination;
-  if (op === 'kv.history' || op === 'kv.revision' || op === 'kv.timeline') {
-    // `batch.read` keeps the read linearizable, and needs no further permission. An older node rejects the operation
-    // there. On the operation's own subject, it would not respond at all.
-    return destination.type === 'leader' ? { type: 'anyMember' } : { ...destination, serializable: true };
-  }
-  if (op !== 'kv.range') return destination;
-  return { type: 'single', op, member: destination.type === 'leader' ? undefined : destination.member };
+  if (endpointAt(destination) !== 'batch') return destination;
+  const member = memberOf(destination);
+  if (op === 'kv.range') return { type: 'single', op, member };
+  if (!LINEARIZABLE_AT_BATCH_READ.includes(op)) return destination;
+  return member === undefined ? TO_ANY_MEMBER : { type: 'member', member, endpoint: 'batch.read' };
 }
 
 /** The key of a destination's queue in `SendQueues`. */
@@ -64,14 +70,16 @@ export function sendQueueName(destination: Destination): string {
     case 'near':
       return `near ${destination.member}`;
     case 'member':
-      return `${destination.serializable ? 'read' : 'batch'} ${destination.member}`;
+      return `${destination.endpoint} ${destination.member}`;
     case 'single':
       return `${destination.op} ${destination.member ?? ''}`;
   }
 }
 
-export const namesMember = (destination: Destination): boolean =>
-  'member' in destination && destination.member !== undefined;
+const memberOf = (destination: Destination): string | undefined =>
+  'member' in destination ? destination.member : undefined;
+
+export const namesMember = (destination: Destination): boolean => memberOf(destination) !== undefined;
 
 interface Route {
   readonly cluster: string;
@@ -87,19 +95,21 @@ export const isViaReplica = ({ replica }: Route, destination: Destination): bool
 
 /** `chosen` is the member picked for this attempt at `anyMember`. Without one, NATS picks. */
 export function subjectOf(prefix: string, destination: Destination, chosen: string | undefined): string {
+  const member = destination.type === 'anyMember' ? chosen : memberOf(destination);
+  const endpoint = endpointAt(destination);
+  return member === undefined ? clusterSubject(prefix, endpoint) : memberSubject(prefix, member, endpoint);
+}
+
+function endpointAt(destination: Destination) {
   switch (destination.type) {
     case 'leader':
-      return clusterSubject(prefix, 'batch');
+      return 'batch';
     case 'anyMember':
-      return chosen === undefined ? clusterSubject(prefix, 'batch.read') : memberSubject(prefix, chosen, 'batch.read');
     case 'near':
-      return memberSubject(prefix, destination.member, 'batch.read');
+      return 'batch.read';
     case 'member':
-      return memberSubject(prefix, destination.member, destination.serializable ? 'batch.read' : 'batch');
-    case 'single': {
-      const { member } = destination;
-      const op = endpointOf(destination.op);
-      return member === undefined ? clusterSubject(prefix, op) : memberSubject(prefix, member, op);
-    }
+      return destination.endpoint;
+    case 'single':
+      return endpointOf(destination.op);
   }
 }

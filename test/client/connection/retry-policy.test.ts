@@ -112,7 +112,7 @@ const tooLarge: Failure = {
   type: 'ended',
   error: new LinkError('tooLarge', '', { cause: errorOf('RequestTooLarge') }),
 };
-const AT_N2 = { type: 'member', member: 'n2', serializable: false } as const;
+const AT_N2 = { type: 'member', member: 'n2', endpoint: 'batch' } as const;
 const NEAR = { destination: { type: 'near', member: 'n2' } } as const;
 
 const decisions: readonly (readonly [string, Failure, Facts, string])[] = [
