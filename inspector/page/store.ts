@@ -4,7 +4,7 @@ import type { DrillAnswer, FeedMessage, PutAnswer } from '../feed.js';
 import { readRecordedLine } from './model/feed.js';
 import { createFreshnessTracker, mayBeCutOff, member_silent_ms } from './model/freshness.js';
 import { createRecording, type Recording } from './model/recording.js';
-import { createEventLog, type EventLog } from './model/event-log.js';
+import { EventLog } from './model/event-log.js';
 import { requestDrill, requestPut } from './orders.js';
 import { createScreen, type Known, type View } from './view.js';
 
@@ -36,7 +36,7 @@ const forget_every_frames = 200;
 
 const nothing = (): Known => ({
   recording: createRecording(),
-  eventLog: createEventLog(),
+  eventLog: new EventLog(),
   freshness: createFreshnessTracker(),
   file: null,
   cluster: '',

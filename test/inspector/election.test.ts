@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KILLED } from '../../common/api/inspection.js';
 import { graphsOf } from '../../inspector/page/model/curves.js';
-import { createEventLog, type EventLog } from '../../inspector/page/model/event-log.js';
+import { EventLog } from '../../inspector/page/model/event-log.js';
 import { rowsOf, withNewer } from '../../inspector/page/model/event-rows.js';
 import { mayBeCutOff } from '../../inspector/page/model/freshness.js';
 import { hasEnded, lastChange, leaderOf, progressText } from '../../inspector/page/model/member-status.js';
@@ -14,7 +14,7 @@ import { actor, frame, peerMessage, step, summary } from './frames.js';
 
 /** n2 leads, is killed at 2,000 ms, and n1 leads 54 ms later. */
 function failover(): EventLog {
-  const log = createEventLog();
+  const log = new EventLog();
   const peers = [
     { name: 'n2', state: 'probing', match: 0, next: 1_765, voter: true },
     { name: 'n3', state: 'streaming', match: 1_763, next: 1_764, voter: true },
@@ -107,7 +107,7 @@ test('entries on their way do not put a follower behind, but those committed a s
   const progressAt = (match: number) => {
     const peers = [{ name: 'n2', state: 'streaming', match, next: 0, voter: true }];
     const reports = [100, 300].map((commit, i) => frame('n1', i + 1, 1_000 * (i + 1), [summary({ commit, peers })]));
-    const log = createEventLog();
+    const log = new EventLog();
     for (const report of reports) log.add(report);
     return progressText(
       log,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bandsOf, graphsOf } from '../../inspector/page/model/curves.js';
 import { columnsOf, lastPut, type MessageFilter, selectMessages } from '../../inspector/page/model/messages.js';
-import { createEventLog } from '../../inspector/page/model/event-log.js';
+import { EventLog } from '../../inspector/page/model/event-log.js';
 import { actor, frame, actorMessage, peerMessage, summary, step } from './frames.js';
 
 const nameOf = (_member: string, sessionId: string): string =>
@@ -12,7 +12,7 @@ const nameOf = (_member: string, sessionId: string): string =>
 describe('what happened', () => {
   // Would be red if a short-lived role were not logged, or logged twice because the summary has it too.
   test('an election is reported step by step, in order of time', () => {
-    const eventLog = createEventLog();
+    const eventLog = new EventLog();
     eventLog.heard('n1', true, 0);
     eventLog.add(frame('n2', 1, 1_400, [summary({ leader: 'n1' })]));
     eventLog.add(frame('n1', 1, 1_000, [actor('x:1', 'raft', 'follower')]));
@@ -36,7 +36,7 @@ describe('what happened', () => {
   });
 
   test('a feed that the page closed leaves a gap, and no member is logged as silent', () => {
-    const eventLog = createEventLog();
+    const eventLog = new EventLog();
     eventLog.heard('n1', true, 600);
     eventLog.add(frame('n1', 1, 1_000, [actor('x:1', 'raft', 'leader')]));
     eventLog.suspend();
@@ -49,7 +49,7 @@ describe('what happened', () => {
 
   // Would be red if a member that never reported fell silent, or a silent one still led in the timeline.
   test('silence is logged, and is a band of its own', () => {
-    const eventLog = createEventLog();
+    const eventLog = new EventLog();
     eventLog.heard('n1', false, 500);
     eventLog.heard('n1', true, 600);
     eventLog.add(frame('n1', 1, 1_000, [actor('x:1', 'raft', 'leader')]));
@@ -76,7 +76,7 @@ describe('what happened', () => {
 
   // Would be red if the event log outgrew the recording.
   test('old entries are dropped, but the roles at the beginning are kept', () => {
-    const eventLog = createEventLog();
+    const eventLog = new EventLog();
     for (let n = 1; n <= 50; n++) eventLog.add(frame('n1', n, n * 100, [summary({ commit: n })]));
     eventLog.forget(4_000);
     assert.equal(eventLog.of('n1').summaries[0]?.at_ms, 4_000);
@@ -87,7 +87,7 @@ describe('what happened', () => {
 describe('the curves', () => {
   // Would be red if a member that counts anew had a negative rate, or a silence were drawn as a straight line.
   test('show lag as the leader knows it, and requests a second', () => {
-    const eventLog = createEventLog();
+    const eventLog = new EventLog();
     const peers = [{ name: 'n2', state: 'streaming', match: 7, next: 8, voter: true }];
     for (let n = 0; n <= 20; n++) {
       eventLog.add(

@@ -1,7 +1,7 @@
 /** The page's model of the membership: its history, its lines in the event log, and the rows of its table. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createEventLog } from '../../inspector/page/model/event-log.js';
+import { EventLog } from '../../inspector/page/model/event-log.js';
 import { membershipRows } from '../../inspector/page/model/membership-rows.js';
 import { hasLeft } from '../../inspector/page/model/membership.js';
 import { createRecording } from '../../inspector/page/model/recording.js';
@@ -20,7 +20,7 @@ const report = (index: number, members: readonly ReportedMember[], more: Partial
   ]);
 
 function logOf(...steps: readonly (readonly ReportedMember[])[]) {
-  const log = createEventLog();
+  const log = new EventLog();
   steps.forEach((members, index) => log.add(report(index + 1, members)));
   return { log, lines: () => log.entries.filter(({ member }) => member === 'n2').map(({ text }) => text) };
 }

@@ -19,7 +19,7 @@ export interface LoggedEvent {
   /** The drill that was requested. */
   readonly drill?: string | undefined;
 }
-/** The member's role from `at_ms` on. The role is '' while the member is silent. */
+/** The member's role from `at_ms` on. It is `NO_ROLE` while the member is silent. */
 export interface RoleSpan {
   readonly at_ms: number;
   readonly role: string;
@@ -36,47 +36,22 @@ export interface MemberHistory {
   readonly roles: readonly RoleSpan[];
   readonly summaries: readonly SummaryPoint[];
 }
-export interface EventLog {
-  add(frame: InspectionFrame): void;
-  /** Records whether a member is reporting, from `at_ms` on. */
-  heard(member: string, isReporting: boolean, at_ms: number): void;
-  /** Leaves a gap in every member's roles until it reports again, and logs no silence. */
-  suspend(): void;
-  /** Leaves such a gap for one member, from its last report on. */
-  gap(member: string): void;
-  /** `drill`: the line says that the member has accepted this drill. */
-  note(member: string, text: string, at_ms: number, drill?: string): void;
-  /** Drops older entries. */
-  forget(before_ms: number): void;
-  readonly entries: readonly LoggedEvent[];
-  of(member: string): MemberHistory;
-  readonly members: readonly string[];
-  membershipAt(at_ms: number): readonly ListedMember[];
-}
 
 interface TrackedHistory {
   until_ms: number;
   roles: RoleSpan[];
   summaries: SummaryPoint[];
-  /** The session ids of Raft actors, for one run of the member. */
-  raft: Set<string>;
+  /** Identifies one run of the member. Empty before its first frame. */
   life: string;
-  /** Undefined: not known yet. */
-  isReporting: boolean | undefined;
+  /** The session ids of the Raft actors of that run. */
+  raftActors: Set<string>;
+  contact: 'unknown' | 'reporting' | 'silent';
 }
 
-const entries_max = 2_000;
+const ENTRIES_MAX = 2_000;
+const NO_ROLE = '';
 
-const unheard = (): TrackedHistory => ({
-  until_ms: 0,
-  roles: [],
-  summaries: [],
-  raft: new Set(),
-  life: '',
-  isReporting: undefined,
-});
-
-const became: Readonly<Record<string, string>> = {
+const CHANGED_ROLE: Readonly<Record<string, string>> = {
   follower: 'became a follower',
   learner: 'became a learner (no vote)',
   preCandidate: 'started a pre-vote (preCandidate)',
@@ -86,82 +61,141 @@ const became: Readonly<Record<string, string>> = {
 };
 
 /** The texts for the first role that the page sees. It is not a change: the member may have had it for days. */
-const was: Readonly<Record<string, string>> = {
+const FIRST_ROLE: Readonly<Record<string, string>> = {
   follower: 'is a follower',
   learner: 'is a learner (no vote)',
   leader: 'is the leader',
 };
 
-export function createEventLog(): EventLog {
-  const members = new Map<string, TrackedHistory>();
-  const memberships: Membership[] = [];
-  let entries: LoggedEvent[] = [];
-  const log = (member: string, text: string | undefined, at_ms: number, more?: Partial<LoggedEvent>): void => {
-    if (text === undefined) return;
-    const kind = Object.values(was).includes(text) ? 'state' : undefined;
+const CHANGED_CONTACT = { reporting: 'is reachable again', silent: 'is unreachable: down, paused or partitioned' };
+
+export class EventLog {
+  readonly #histories = new Map<string, TrackedHistory>();
+  readonly #memberships: Membership[] = [];
+  #entries: LoggedEvent[] = [];
+
+  get entries(): readonly LoggedEvent[] {
+    return this.#entries;
+  }
+
+  get members(): readonly string[] {
+    return [...this.#histories.keys()].sort();
+  }
+
+  of(member: string): MemberHistory {
+    return this.#historyOf(member);
+  }
+
+  membershipAt(at_ms: number): readonly ListedMember[] {
+    return this.#memberships.findLast((each) => each.at_ms <= at_ms)?.members ?? [];
+  }
+
+  add({ member, life, at_ms, events, ended }: InspectionFrame): void {
+    const history = this.#historyOf(member);
+    if (history.life !== life) {
+      if (history.life !== '') this.#log(member, 'restarted', at_ms);
+      history.life = life;
+      history.raftActors = new Set();
+    }
+    history.until_ms = Math.max(history.until_ms, at_ms);
+    for (const event of events) this.#addEvent(member, event);
+    if (ended === KILLED) this.note(member, 'was killed', at_ms, 'kill');
+  }
+
+  /** Records whether a member is reporting, from `at_ms` on. */
+  heard(member: string, isReporting: boolean, at_ms: number): void {
+    const history = this.#historyOf(member);
+    const before = history.contact;
+    const contact = isReporting ? 'reporting' : 'silent';
+    // Only a member that was reporting can fall silent.
+    if (contact === before || (contact === 'silent' && before === 'unknown')) return;
+    history.contact = contact;
+    history.until_ms = Math.max(history.until_ms, at_ms);
+    const isRemoved = hasLeft(this.#memberships.at(-1)?.members ?? [], member, history.summaries.at(-1)?.summary.id);
+    if (before !== 'unknown' && !isRemoved) this.#log(member, CHANGED_CONTACT[contact], at_ms);
+    if (contact === 'silent') beginRole(history, isRemoved ? 'removed' : NO_ROLE, at_ms);
+  }
+
+  /** Leaves a gap in every member's roles until it reports again, and logs no silence. */
+  suspend(): void {
+    for (const [member, history] of this.#histories) {
+      if (history.contact !== 'reporting') continue;
+      history.contact = 'unknown';
+      this.gap(member);
+    }
+  }
+
+  /** Leaves such a gap for one member, from its last report on. */
+  gap(member: string): void {
+    const history = this.#historyOf(member);
+    beginRole(history, NO_ROLE, history.until_ms);
+  }
+
+  /** `drill`: the line says that the member has accepted this drill. */
+  note(member: string, text: string, at_ms: number, drill?: string): void {
+    this.#log(member, text, at_ms, { drill });
+  }
+
+  /** Drops older entries. */
+  forget(before_ms: number): void {
+    this.#entries = this.#entries.filter(({ at_ms }) => at_ms >= before_ms);
+    while ((this.#memberships[1]?.at_ms ?? Infinity) <= before_ms) this.#memberships.shift();
+    for (const history of this.#histories.values()) forgetBefore(history, before_ms);
+  }
+
+  #addEvent(member: string, event: Inspected): void {
+    const history = this.#historyOf(member);
+    const at_ms = Number(event.createdAt);
+    if (event.type === '@xstate.actor' && isRaft(event.name)) history.raftActors.add(event.sessionId);
+    if (event.type === 'quorate.standing') {
+      for (const text of changeTexts(history.summaries.at(-1)?.summary, event)) this.#log(member, text, at_ms);
+      addSummary(history, event, at_ms);
+      this.#addMembership(event);
+    }
+    if (givesUpLeader(event)) this.#log(member, 'learned from NATS that the leader disconnected (leader.gone)', at_ms);
+    this.#addRole(member, roleIn(event, history.raftActors), at_ms);
+  }
+
+  #addRole(member: string, role: string, at_ms: number): void {
+    const history = this.#historyOf(member);
+    if (role === NO_ROLE || history.roles.at(-1)?.role === role) return;
+    const lastKnown = history.roles.findLast((span) => span.role !== NO_ROLE)?.role;
+    beginRole(history, role, at_ms);
+    // After a silence the role may be unchanged.
+    if (role === lastKnown) return;
+    const firstText = lastKnown === undefined ? FIRST_ROLE[role] : undefined;
+    if (firstText !== undefined) this.#log(member, firstText, at_ms, { kind: 'state' });
+    else this.#log(member, CHANGED_ROLE[role] ?? `is ${role}`, at_ms);
+  }
+
+  #addMembership(summary: MemberSummaryReport): void {
+    const last = this.#memberships.at(-1);
+    const next = nextMembership(last, summary);
+    if (next === undefined) return;
+    this.#memberships.push(next);
+    for (const { member, text } of changesBetween(last, next))
+      this.#log(member, text, next.at_ms, { kind: 'membership' });
+  }
+
+  #log(member: string, text: string, at_ms: number, more?: Pick<LoggedEvent, 'kind' | 'drill'>): void {
     // Members' frames arrive interleaved, so entries are ordered by time.
-    const index = entries.findLastIndex((each) => each.at_ms <= at_ms) + 1;
-    entries.splice(index, 0, { at_ms, member, text, kind, ...more });
-    if (entries.length > entries_max) entries = entries.slice(-entries_max / 2);
-  };
-  const logMembership: EventLog['note'] = (member, text, at_ms) => log(member, text, at_ms, { kind: 'membership' });
-  const historyOf = (member: string): TrackedHistory => {
-    const history = members.get(member) ?? unheard();
-    members.set(member, history);
+    const index = this.#entries.findLastIndex((each) => each.at_ms <= at_ms) + 1;
+    this.#entries.splice(index, 0, { at_ms, member, text, ...more });
+    if (this.#entries.length > ENTRIES_MAX) this.#entries = this.#entries.slice(-ENTRIES_MAX / 2);
+  }
+
+  #historyOf(member: string): TrackedHistory {
+    const history = this.#histories.get(member) ?? emptyHistory();
+    this.#histories.set(member, history);
     return history;
-  };
-  return {
-    add(frame) {
-      const history = historyOf(frame.member);
-      if (history.life !== '' && history.life !== frame.life) log(frame.member, 'restarted', frame.at_ms);
-      if (history.life !== frame.life) history.raft = new Set();
-      history.life = frame.life;
-      history.until_ms = Math.max(history.until_ms, frame.at_ms);
-      for (const event of frame.events) {
-        const role = roleIn(event, history.raft);
-        const at_ms = Number(event.createdAt);
-        const logOwn = (text: string | undefined): void => log(frame.member, text, at_ms);
-        if (event.type === 'quorate.standing') {
-          addSummary(history, event, at_ms, logOwn);
-          addMembership(memberships, event, logMembership);
-        }
-        logOwn(leaderGoneText(event));
-        logOwn(addRole(history, role, at_ms));
-      }
-      if (frame.ended === KILLED) log(frame.member, 'was killed', frame.at_ms, { drill: 'kill' });
-    },
-    heard(member, isReporting, at_ms) {
-      const history = historyOf(member);
-      const isFirst = history.isReporting === undefined;
-      // A member that never reported cannot fall silent.
-      if (history.isReporting === isReporting || (isFirst && !isReporting)) return;
-      history.isReporting = isReporting;
-      const isRemoved = hasLeft(memberships.at(-1)?.members ?? [], member, history.summaries.at(-1)?.summary.id);
-      if (!isFirst && !isRemoved)
-        log(member, isReporting ? 'is reachable again' : 'is unreachable: down, paused or partitioned', at_ms);
-      history.until_ms = Math.max(history.until_ms, at_ms);
-      // The role is unknown until the member reports again.
-      if (!isReporting) history.roles.push({ at_ms, role: isRemoved ? 'removed' : '', term: termOf(history) });
-    },
-    suspend: () => members.forEach(suspend),
-    gap: (member) => beginGap(historyOf(member)),
-    note: (member, text, at_ms, drill) => log(member, text, at_ms, { drill }),
-    forget(before_ms) {
-      entries = entries.filter(({ at_ms }) => at_ms >= before_ms);
-      while ((memberships[1]?.at_ms ?? Infinity) <= before_ms) memberships.shift();
-      for (const history of members.values()) forgetBefore(history, before_ms);
-    },
-    get entries() {
-      return entries;
-    },
-    membershipAt: (at_ms) => memberships.findLast((each) => each.at_ms <= at_ms)?.members ?? [],
-    of: historyOf,
-    get members() {
-      return [...members.keys()].sort();
-    },
-  };
+  }
 }
 
+function emptyHistory(): TrackedHistory {
+  return { until_ms: 0, roles: [], summaries: [], life: '', raftActors: new Set(), contact: 'unknown' };
+}
+
+/** Keeps the role that was current at that time, and at least one summary. */
 function forgetBefore(history: TrackedHistory, before_ms: number): void {
   const first = history.roles.findLastIndex(({ at_ms }) => at_ms <= before_ms);
   history.roles = history.roles.slice(Math.max(0, first));
@@ -169,80 +203,47 @@ function forgetBefore(history: TrackedHistory, before_ms: number): void {
   history.summaries = start < 0 ? history.summaries.slice(-1) : history.summaries.slice(start);
 }
 
-function suspend(history: TrackedHistory): void {
-  if (history.isReporting !== true) return;
-  history.isReporting = undefined;
-  beginGap(history);
+/** A role is reported before its term is known here. It gets the last summary's term, which the next one corrects. */
+function beginRole(history: TrackedHistory, role: string, at_ms: number): void {
+  history.roles.push({ at_ms, role, term: history.summaries.at(-1)?.summary.term ?? 0 });
 }
 
-function beginGap(history: TrackedHistory): void {
-  history.roles.push({ at_ms: history.until_ms, role: '', term: termOf(history) });
+function addSummary({ summaries, roles }: TrackedHistory, summary: MemberSummaryReport, at_ms: number): void {
+  summaries.push({ at_ms, summary });
+  const last = roles.at(-1);
+  if (last?.role === summary.role && last.term !== summary.term)
+    roles[roles.length - 1] = { ...last, term: summary.term };
 }
 
-/** Returns a line for the log if the role is new. */
-function addRole(history: TrackedHistory, role: string, at_ms: number): string | undefined {
-  if (role === '' || history.roles.at(-1)?.role === role) return undefined;
-  // After a silence the role may be unchanged.
-  const before = history.roles.findLast((span) => span.role !== '')?.role;
-  history.roles.push({ at_ms, role, term: termOf(history) });
-  if (before === role) return undefined;
-  if (before === undefined) return was[role] ?? became[role] ?? `is ${role}`;
-  return became[role] ?? `is ${role}`;
+/** The lines for what has changed between two summaries of a member. */
+function* changeTexts(before: MemberSummaryReport | undefined, { id, leader, role, term }: MemberSummaryReport) {
+  if (before === undefined) return;
+  const hasNewId = before.id !== undefined && id !== undefined && id !== before.id;
+  if (hasNewId) yield `changed its member ID from ${shortId(before.id)} to ${shortId(id)}`;
+  const hasNewLeader = leader !== null && leader !== before.leader;
+  if (hasNewLeader && role !== 'leader') yield `follows ${leader} in term ${term}`;
 }
 
-/** Returns a line for the log if the member gives up its leader with this event. */
-function leaderGoneText(event: Inspected): string | undefined {
-  if (event.type !== 'quorate.microstep' || event.event.type !== 'leader.gone') return undefined;
-  const givesUp = event.transitions.some(({ source, targets }) => source.endsWith('.following') && targets.length > 0);
-  return givesUp ? 'learned from NATS that the leader disconnected (leader.gone)' : undefined;
+/** Whether the member stops following because NATS has reported that the leader is gone. */
+function givesUpLeader(event: Inspected): boolean {
+  if (event.type !== 'quorate.microstep' || event.event.type !== 'leader.gone') return false;
+  return event.transitions.some(({ source, targets }) => source.endsWith('.following') && targets.length > 0);
 }
 
-function addMembership(memberships: Membership[], summary: MemberSummaryReport, log: EventLog['note']): void {
-  const last = memberships.at(-1);
-  const next = nextMembership(last, summary);
-  if (next === undefined) return;
-  memberships.push(next);
-  for (const { member, text } of changesBetween(last, next)) log(member, text, next.at_ms);
-}
-
-/** The role in an event, or '' if it has none. Also adds the session ids of Raft actors to `raft`. */
-function roleIn(event: Inspected, raft: Set<string>): string {
+/** A role is a top-level state of the Raft chart. The member's summary, `quorate.standing`, names it too. */
+function roleIn(event: Inspected, raftActors: ReadonlySet<string>): string {
   switch (event.type) {
     case '@xstate.actor':
-      if (!isRaft(event.name)) return '';
-      raft.add(event.sessionId);
-      return topOf(event.snapshot.value);
+      return isRaft(event.name) ? topOf(event.snapshot.value) : NO_ROLE;
     case '@xstate.snapshot':
-      return raft.has(event.sessionId) ? topOf(event.snapshot.value) : '';
+      return raftActors.has(event.sessionId) ? topOf(event.snapshot.value) : NO_ROLE;
     case 'quorate.microstep':
-      return raft.has(event.sessionId) ? topOf(event.value) : '';
+      return raftActors.has(event.sessionId) ? topOf(event.value) : NO_ROLE;
     case 'quorate.standing':
       return event.role;
     case '@xstate.event':
     case 'quorate.mailboxes':
     case 'quorate.letter':
-      return '';
+      return NO_ROLE;
   }
-}
-
-const termOf = (history: TrackedHistory): number => history.summaries.at(-1)?.summary.term ?? 0;
-
-/** A role is reported before its term is known here; the next summary supplies the term. */
-function addSummary(
-  history: TrackedHistory,
-  summary: MemberSummaryReport,
-  at_ms: number,
-  log: (text: string) => void,
-): void {
-  const before = history.summaries.at(-1)?.summary;
-  history.summaries.push({ at_ms, summary });
-  if (before?.id !== undefined && summary.id !== undefined && before.id !== summary.id) {
-    log(`changed its member ID from ${shortId(before.id)} to ${shortId(summary.id)}`);
-  }
-  const last = history.roles.at(-1);
-  if (last !== undefined && last.role === summary.role && last.term !== summary.term) {
-    history.roles[history.roles.length - 1] = { ...last, term: summary.term };
-  }
-  if (before === undefined || before.leader === summary.leader || summary.leader === null) return;
-  if (summary.role !== 'leader') log(`follows ${summary.leader} in term ${summary.term}`);
 }
