@@ -45,6 +45,8 @@ const stop_max_ms = 10_000;
 
 /** These only compute. In a whole run they get a low priority: they use the idle time and delay no heartbeat. */
 const computesOnly = /^(simulation|machines|model-check|scenarios)\//;
+/** At a low priority, the longest file of `npm test` would be left to run alone at the end. */
+const longestFile = 'simulation/programs.test.js';
 /** These count elections under load, which other tests' load would cause. They run last, one at a time. */
 const runsAlone = /^process\/sites\//;
 /** Long files start first, so that the run does not end with one of them alone. */
@@ -299,7 +301,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, interrupt);
 process.stdout.on('error', interrupt);
 
 const isWholeRun = wanted.length === 0 && !isByChange && suite !== '--quick';
-const background = isWholeRun ? files.filter((path) => computesOnly.test(path)) : [];
+const background = isWholeRun ? files.filter((path) => computesOnly.test(path) && path !== longestFile) : [];
 const alone = files.filter((path) => runsAlone.test(path));
 const others = files.filter((path) => !background.includes(path) && !alone.includes(path));
 const foreground = runQueue(others, concurrency);

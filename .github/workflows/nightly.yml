@@ -100,7 +100,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        level: [raft, cluster, members, order]
+        level: [raft, cluster, programs, members, order]
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:

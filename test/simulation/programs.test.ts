@@ -1,9 +1,10 @@
-/** Programs that use the client and all its recipes keep their promises under faults, on a few seeds. */
+/** Programs that use the client and its recipes keep their promises under faults, on a few seeds for each. */
 import './engine/small-limits.js';
 import './programs/past-failures.suite.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runPrograms } from './programs/run.js';
+import { firstSeeds, testSeeds } from './programs/seeds.js';
+import { mixes } from './programs/uses/all-uses.js';
 
 /** A run in which something never happened proves nothing about it. */
 const EXPECTED = [
@@ -23,12 +24,15 @@ const EXPECTED = [
   ...['queue', 'priorities', 'finished', 'cancel', 'retry'],
 ];
 
-test('programs keep the promises of all recipes, and make progress once faults have stopped', async () => {
-  const missing = new Set(EXPECTED);
-  for (const seed of [1, 2, 3]) {
-    const { failure, counts } = await runPrograms(seed);
-    assert.equal(failure, null, `npm run simulate -- --level programs --from ${seed} --trace\n${failure?.message}`);
-    for (const what of Object.keys(counts)) missing.delete(what);
-  }
-  assert.deepEqual([...missing], []);
+const happened = testSeeds(firstSeeds);
+
+test('the seeds have used every recipe', () => {
+  assert.deepEqual(
+    EXPECTED.filter((what) => !happened.has(what)),
+    [],
+  );
+});
+
+test('each mix meets one member and three, and a long memory of requests and a short one', () => {
+  assert.ok(mixes.length % 2 !== 0 && mixes.length % 3 !== 0, 'add a mix: run.ts varies every third and fourth seed');
 });

@@ -1,6 +1,7 @@
-/** Runs one seed of programs that use the real client and all its recipes, through the phases of program.ts. */
+/** Runs one seed of programs that use the real client and its recipes, through the phases of program.ts. */
 import { withLimits } from '../engine/small-limits.js';
 import os from 'node:os';
+import { actorNow } from '../../../actors/shared/views/views.js';
 import * as quorate from '../../../client/index.js';
 import { must, SimulationFailure } from '../checks/failure.js';
 import { openWork } from '../checks/open-work.js';
@@ -14,13 +15,13 @@ import { Fleet, PROGRAMS } from './fleet.js';
 import { KeyHistory } from './key-history.js';
 import type { Phase, Program, Quorate } from './program.js';
 import type { Scene, Use } from './scene.js';
-import { allUses } from './uses/all-uses.js';
+import { allUses, mixOf } from './uses/all-uses.js';
 
 export interface ProgramsOptions {
   readonly faulty_ms?: number;
   /** Instead of the package itself. */
   readonly quorate?: Quorate;
-  /** The names of some of `allUses`, instead of all. */
+  /** The names of some of `allUses`, instead of the seed's mix. */
   readonly uses?: readonly string[];
   readonly trace?: (line: string) => void;
 }
@@ -88,7 +89,8 @@ class Run implements Scene {
     this.keys.onChange('', ({ key, revision, after, cause }) =>
       this.#trace(`revision ${revision}: ${after ? `put ${key} ${after.value}` : `delete ${key} (${cause})`}`),
     );
-    const chosen = Object.entries(allUses).filter(([name]) => options.uses?.includes(name) ?? true);
+    const names = options.uses ?? mixOf(seed);
+    const chosen = Object.entries(allUses).filter(([name]) => names.includes(name));
     this.#uses = new Map(chosen.map(([name, create]) => [name, create(this)]));
     this.#fleet = new Fleet(this, [...this.#uses.values()], this.#trace);
   }
@@ -155,6 +157,9 @@ class Run implements Scene {
     await stage.pass(100);
     const timers = all.filter((program) => program.timers.size > 0).map(({ name }) => name);
     must(timers.length === 0, 'a client that is closed has no timers', { timers });
+    await stage.until('every member starts', () =>
+      this.cluster.members.every(({ node }) => node !== null && actorNow(node.system, 'requests') !== undefined),
+    );
     await this.#await(stage, 'nothing stays open', () => {
       const { members, truth } = this.cluster;
       const busy = members.flatMap((member) => Object.entries(openWork(member)));

@@ -48,7 +48,7 @@ class Lane {
     this.#detourEnd_ms = this.world.now_ms() + while_ms;
   }
 
-  carry(arrive: () => void): void {
+  carry(arrive: () => void, willRepeat?: () => void): void {
     const { world, chance } = this;
     if (world.now_ms() < this.#detourEnd_ms) {
       this.mishaps++;
@@ -58,6 +58,7 @@ class Lane {
     const isRepeated = chance.happens(repeat);
     const isLate = chance.happens(late);
     const isLost = chance.happens(lose);
+    if (isRepeated) willRepeat?.();
     if (isRepeated || isLate) world.after(chance.fraction() * late_ms, arrive);
     if (isLate || isLost) return void this.mishaps++;
     // A microsecond apart, so that rounding changes no order.
@@ -72,13 +73,17 @@ export class TroubledLink extends MemoryLink {
   afterNextRequest: (() => void) | undefined;
   readonly #process: Incarnation;
   readonly #streams = new Set<string>();
+  /** The bodies of the requests that arrive twice. */
+  readonly #repeated: WeakSet<Uint8Array>;
   #isOpeningStream = false;
   #isDown = false;
   /** Counts the connections. What is on its way is lost with its connection. */
   #connection = 0;
 
   constructor({ world, switchboard }: Cluster, process: Incarnation, chance: Chance) {
-    super(fenced(switchboard, process), process.clock, clients);
+    const repeated = new WeakSet<Uint8Array>();
+    super(fenced(switchboard, process, repeated), process.clock, clients);
+    this.#repeated = repeated;
     this.#process = process;
     const lane = (): Lane => new Lane(world, chance);
     this.lanes = { requests: lane(), responses: lane(), events: lane() };
@@ -117,7 +122,10 @@ export class TroubledLink extends MemoryLink {
 
   protected override send(token: string, message: LinkMessage): undefined {
     if (this.#isOpeningStream) this.#streams.add(token);
-    this.#sendLater(() => super.send(token, message));
+    this.#sendLater(
+      () => super.send(token, message),
+      () => this.#repeated.add(message.body),
+    );
     const after = this.afterNextRequest;
     this.afterNextRequest = undefined;
     after?.();
@@ -130,18 +138,22 @@ export class TroubledLink extends MemoryLink {
     return this.#process.state !== 'over' && this.isOpen(token);
   }
 
-  #sendLater(send: () => unknown): void {
+  #sendLater(send: () => unknown, willRepeat?: () => void): void {
     if (this.#process.state === 'over') return;
     const connection = this.#connection;
     this.lanes.requests.carry(() => {
       if (connection === this.#connection) send();
-    });
+    }, willRepeat);
   }
 }
 
-/** "No responders" passes no lane, but must not reach a process that is paused or gone. */
-const fenced = (switchboard: MemoryNetwork, process: Incarnation): MemoryNetwork =>
+/**
+ * "No responders" passes no lane, but must not reach a process that is paused or gone. In NATS it proves that nobody
+ * gets the request, so a request that arrives twice never has that answer.
+ */
+const fenced = (switchboard: MemoryNetwork, process: Incarnation, repeated: WeakSet<Uint8Array>): MemoryNetwork =>
   replace(switchboard, {
+    request: (from, request) => switchboard.request(from, request) || repeated.has(request.body),
     schedule: (message, deliver) =>
       switchboard.schedule(message, message.from === 'server' ? () => process.reach(deliver) : deliver),
   });

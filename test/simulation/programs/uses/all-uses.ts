@@ -1,4 +1,4 @@
-/** Every program of every run does all of this at once. A new recipe gets a use here. */
+/** What programs can do, and which of it they do on a seed. A new recipe gets a use here. */
 import type { Scene, Use } from '../scene.js';
 import { useBarrier, useDoubleBarrier } from './barriers.js';
 import { useConfig, useViews } from './copies.js';
@@ -31,3 +31,19 @@ export const allUses: Readonly<Record<string, (scene: Scene) => Use>> = {
   liveness: useLiveness,
   progress: useProgress,
 };
+
+const names = Object.keys(allUses);
+/** These only follow what `keys` writes. */
+const followers = ['watches', 'views'];
+
+/**
+ * Each use alone, and then all at once. Alone, a use gets all the faults that aim at a request, a key or a service,
+ * which finds its bugs at a fraction of the cost. All at once share their sessions and connections.
+ */
+export const mixes: readonly (readonly string[])[] = [
+  ...names.filter((name) => name !== 'keys').map((name) => (followers.includes(name) ? ['keys', name] : [name])),
+  names,
+];
+
+/** The seeds from 1 on go round the mixes. */
+export const mixOf = (seed: number): readonly string[] => mixes[(seed - 1) % mixes.length] ?? names;

@@ -140,6 +140,12 @@ export function useElection(scene: Scene): Use {
     const leader = leaderAt(revision);
     must(leader?.create === fencingToken && leader.value === value, 'only the leader proclaims', { value, leader });
   };
+  const askWhoLeads = async (program: Program): Promise<void> => {
+    const began = keys.revision;
+    const { modRevision } = await quorate.leaderOf(program.client, 'election');
+    const at = keys.firstRevision(began, (revision) => leaderAt(revision)?.mod === modRevision);
+    must(at !== undefined, 'the leader that is named has led during the call', { began, modRevision });
+  };
   const lead = async (program: Program, session: Session): Promise<void> => {
     let election = quorate.createElection(session, 'election');
     try {
@@ -171,6 +177,7 @@ export function useElection(scene: Scene): Use {
   return {
     start(program) {
       program.loop('election', 600, () => contend(scene, program, (session) => lead(program, session)));
+      program.serve('leaderOf', () => askWhoLeads(program));
       program.serve('observeLeader', (signal) => observe(program, signal));
     },
     owed: () => keysLeft(scene, 'election/'),

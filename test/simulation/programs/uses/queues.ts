@@ -29,6 +29,8 @@ function useAnyQueue(scene: Scene, name: string, priorities: number[], open: (pr
   const { keys, count } = scene;
   const writes = new Writes(scene, `${name}/`);
   const removals = new Map<string, Change>();
+  /** Producers wait while the queue is this long. A priority uses its keys again only after it has run empty. */
+  const itemsMax = scene.cluster.world.chance.pick([1, 1, 2, 4]);
   const delivered = new Set<string>();
   /** The calls that are under way, or have ended in doubt. Each may have removed one item. */
   let unknown = 0;
@@ -38,6 +40,12 @@ function useAnyQueue(scene: Scene, name: string, priorities: number[], open: (pr
     must(after === undefined, 'an item is never overwritten', { before, after });
     removals.set(before.value, change);
     must(removals.size <= delivered.size + unknown, 'no item is lost', { item: before.value, revision });
+  });
+  // Some consumers get their read of a new item only after another has taken it, and the producers have gone on.
+  keys.onChange(`${name}/`, ({ after }) => {
+    if (after === undefined) return;
+    for (const program of scene.programs.filter((each) => each.misbehaves(0.2)))
+      program.link.lanes.responses.stall(program.chance.below(50, 300));
   });
   const consume = async (program: Program, queue: AnyQueue, signal: AbortSignal): Promise<void> => {
     const began = keys.revision;
@@ -63,9 +71,10 @@ function useAnyQueue(scene: Scene, name: string, priorities: number[], open: (pr
         const item = `${priority} item ${count('items')}`;
         return writes.follow(item, queue.enqueue(item, priority, program.patience()));
       };
-      program.loop(`${name} enqueue`, 700, () =>
-        program.chance.happens(0.3) ? allOf([enqueue(), enqueue()]) : enqueue(),
-      );
+      program.loop(`${name} enqueue`, 300, async () => {
+        while (scene.phase === 'faults' && keys.below(`${name}/`).length >= itemsMax) await program.sleep(50);
+        await (program.chance.happens(0.3) ? allOf([enqueue(), enqueue()]) : enqueue());
+      });
       program.serve(`${name} dequeue`, async (signal) => {
         while (!signal.aborted) await consume(program, queue, signal);
       });
