@@ -7,6 +7,7 @@ import { root } from '../scripts/setup/sources.mjs';
 /** These tests read files or start programs, so no import leads from them to their subject. */
 const byFolder = [
   [/\.md$/, ['docs.']],
+  [/^(README\.md|client\/index\.ts|test\/selection\.mjs)$/, ['promises.']],
   [/^(\.ci|\.github)\/|^test\/\w+\.mjs$/, ['run.']],
   [
     /^(store\/(backup|engine|log|replica|restore|snapshot)|actors\/backup(-schedule)?|cli\/restore)\//,

@@ -226,7 +226,7 @@ test('every suite is imported', () => {
 test('npm test starts no cluster of NATS servers, since the oldest server has bugs in its routes', () => {
   const startsCluster = /\b(startNatsCluster|startNatsServers|OwnNodes)\(/;
   const found = tests.filter((path) => isSelected(path, undefined, []) && startsCluster.test(read(`test/${path}`)));
-  assert.deepEqual(found, [], 'list these under opensRoutes in test/selection.mjs');
+  assert.deepEqual(found, [], 'list these under leftOut in test/selection.mjs');
 });
 
 test('a failure names the line of the source', () => {

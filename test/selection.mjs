@@ -1,24 +1,19 @@
 /** Which test files a command runs. Each entry is the beginning of a path below test/. */
 
-/** `npm test` runs these. They need no program but Node.js and the NATS server, and check each guarantee. */
+/** `npm run test:quick` runs these, and tidy.test.ts. They start no server. */
+const quick = ['actors/', 'client/', 'common/', 'machines/', 'scenarios/', 'store/'];
+
+/** `npm test` runs these. promises.test.ts checks that they cover each guarantee and each recipe. */
 const standard = [
-  // Mostly in memory.
-  'actors/',
+  ...quick,
   'auth/',
-  'bench/',
-  'cli/pod/entry.',
-  'cli/pod/volumes.',
+  'bench/calls/',
   'cli/quorate-etcd/translation.',
-  'cli/quoratectl/commands.',
-  'client/',
-  'common/',
   'deploy/files.',
-  'doctor/',
   'inspector/chart.',
-  'machines/',
   'model-check/near-starts.',
-  'replica/router.',
-  'scenarios/',
+  'promises.',
+  'replica/',
   'server/config.',
   'server/exit-codes.',
   'server/limits-file.',
@@ -26,14 +21,11 @@ const standard = [
   'server/peer-key.',
   'simulation/one-seed.',
   'simulation/programs.',
-  'store/',
   'support/',
   'transport/',
   // Real processes, on NATS and RocksDB.
-  'access/logins.',
   'conformance/etcd-api.',
   'conformance/store.',
-  'examples/reporter-machine.',
   'process/faults/chaos.',
   'process/faults/kill.',
   'process/faults/minority.',
@@ -41,43 +33,75 @@ const standard = [
   'process/syncs/',
 ];
 
-/** These lie in the folders above, but are left to `npm run test:all`. */
-const needsAnotherProgram = ['store/engine/rocks-engine.'];
-/** The set-up may find NATS 2.9, whose routes have bugs. `.ci/run` runs these on the server that Quorate packages. */
-const opensRoutes = ['transport/nats/server-pool.', 'transport/nats/connection/nearest.', 'transport/nats/renewals.'];
-/** Each takes some seconds of CPU time, which add up to too much for a first run. */
-const slow = [
+/** These lie in the folders above, but both commands leave them to `npm run test:all`. */
+const leftOut = [
+  // They need another program.
+  'store/engine/rocks-engine.',
+  'transport/http2/',
+  // They open routes, which have bugs in NATS 2.9.
+  'transport/nats/connection/',
+  'transport/nats/renewals.',
+  'transport/nats/server-pool.',
+  // Each takes some seconds of CPU time, which add up to too much for a first run.
   'actors/bounds.',
   'actors/coordination/follow.',
   'actors/coordination/hold.',
+  'actors/leases/cost.',
   'actors/leases/on-time.',
   'actors/peers/stalls.',
-  'actors/requests/limits/',
+  'actors/report.',
+  'actors/requests/limits/auto-compaction.',
+  'actors/requests/limits/cost.',
+  'actors/requests/limits/order.',
+  'actors/requests/limits/recipes.',
+  'actors/requests/limits/tasks.',
+  'actors/requests/limits/write-order.',
+  'actors/watch-hub/transfers.',
   'auth/every-way.',
+  'auth/notes.',
   'auth/wrong-clocks.',
   'client/arguments/',
   'client/callbacks/',
   'client/connection/causes.',
   'client/connection/slow-link.',
-  'client/failover/',
   'client/history/history.',
-  'client/recipes/locks/',
-  'client/recipes/partitions/',
+  'client/recipes/consumers.',
+  'client/recipes/entries.',
+  'client/recipes/locks/exclusively.',
+  'client/recipes/locks/listing.',
+  'client/recipes/locks/stopping.',
+  'client/recipes/partitions/entries.',
+  'client/recipes/partitions/unruly.',
+  'client/recipes/stm-progress.',
+  'client/recipes/tasks/isolation.',
   'client/values/recipes.',
   'client/values/results-as-json.',
+  'client/values/view.',
   'common/codec.',
   'common/overload/request-queue.',
   'common/validation.',
-  'doctor/true-incidents.',
+  'machines/raft/chart-coverage.',
   'machines/raft/direct-steps.',
+  'machines/released-raft.',
+  'replica/command.',
+  'replica/outages.',
   'store/archive/',
   'store/bolt/',
+  'store/engine/opening.',
   'store/etcd-file/',
+  'store/flipped-bits.',
+  'store/journal-replay.',
   'store/key-index.',
+  'store/large-',
   'store/memory/',
-  'store/mvcc-recovery.',
+  'store/mvcc-',
+  'store/range-cache.',
   'store/read-budget.',
+  'store/replica/replica-model.',
+  'store/restore/import-state.',
   'store/salvage/',
+  'store/space.',
+  'store/usage/',
   'transport/client-api/large-responses.',
   'transport/client-api/request-handler.',
   'transport/client-api/watch-outlet.',
@@ -85,42 +109,9 @@ const slow = [
   'transport/etcd-api/long-responses.',
   'transport/etcd-api/server.',
   'transport/etcd-api/watch-progress.',
-  'transport/http2/',
   'transport/nats/bounds.',
-  'transport/nats/connection/counts.',
-  'transport/nats/connection/seeded.',
   'transport/nats/faults.',
   'transport/nats/node-connection.',
-];
-/** `npm run test:quick` leaves these out too. */
-const long = [
-  'actors/report.',
-  'actors/watch-hub/transfers.',
-  'client/arguments/two-copies.',
-  'client/callbacks/',
-  'client/failover/cluster.',
-  'client/recipes/entries.',
-  'client/recipes/locks/disposal.',
-  'client/recipes/locks/exclusively.',
-  'client/recipes/locks/listing.',
-  'client/recipes/locks/lock-service.',
-  'client/recipes/locks/outages.',
-  'client/recipes/partitions/entries.',
-  'client/recipes/partitions/unruly.',
-  'client/values/view.',
-  'machines/raft/chart-coverage.',
-  'machines/released-raft.',
-  'store/etcd-file/export.',
-  'store/flipped-bits.',
-  'store/journal-replay.',
-  'store/large-commands.',
-  'store/large-ranges.',
-  'store/mvcc-model.',
-  'store/range-cache.',
-  'store/replica/replica-model.',
-  'store/restore/import-state.',
-  'store/space.',
-  'store/usage/',
 ];
 
 /** `--rest` leaves these out at the small size (size.ts). */
@@ -151,8 +142,6 @@ const nightly = [
   'server/own-nats/hosts.',
 ];
 
-/** `npm run test:quick` runs these. They start no server. */
-const quick = ['actors/', 'client/', 'common/', 'machines/', 'scenarios/', 'store/', 'tidy.'];
 /** These read declaration files, which the quick build does not write. */
 const readsDeclarations = [
   'client/arguments/two-copies.',
@@ -176,9 +165,9 @@ export function isSelected(path, suite, words, size) {
   const hasWords = words.length > 0;
   if (hasWords && !words.some((word) => path.includes(word))) return false;
 
-  const isStandard = isIn(standard) && ![needsAnotherProgram, opensRoutes, slow, long].some(isIn);
+  const isStandard = isIn(standard) && !isIn(leftOut) && !needsDeclarations(path);
   if (suite === '--all') return true;
   if (suite === '--rest') return !isStandard && !(size === 'small' && isIn(nightly));
-  if (suite === '--quick') return isIn(quick) && !needsDeclarations(path) && (hasWords || !isIn(long));
+  if (suite === '--quick') return isIn([...quick, 'tidy.']) && !needsDeclarations(path) && (hasWords || !isIn(leftOut));
   return hasWords || isStandard;
 }
