@@ -1,8 +1,9 @@
-/** One short simulation of a whole cluster. random.test.ts runs more seeds, and for longer. */
+/** Short simulations of a whole cluster, with one seed each. random.test.ts runs more seeds, and for longer. */
 import './engine/small-limits.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runCluster } from './engine/cluster-run.js';
+import { focusNames } from './users/focus.js';
 
 test('a cluster under faults is linearizable, and its seed gives the same history again', async () => {
   const options = { faulty_ms: 3_000, users: true };
@@ -10,3 +11,10 @@ test('a cluster under faults is linearizable, and its seed gives the same histor
   assert.equal(first.failure, null, first.failure?.message);
   assert.deepEqual(await runCluster(1, options), first);
 });
+
+for (const focus of focusNames) {
+  test(`a cluster keeps its promises in a run that focuses on ${focus}`, async () => {
+    const { failure } = await runCluster(1, { focus });
+    assert.equal(failure, null, failure?.message);
+  });
+}

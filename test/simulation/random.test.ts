@@ -3,6 +3,7 @@ import './engine/small-limits.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ClusterRunOptions, runCluster } from './engine/cluster-run.js';
+import { focusNames } from './users/focus.js';
 import { bySize } from '../size.js';
 
 /** `enough`: a run in which something never happened proves nothing about it. The small size needs half. */
@@ -28,3 +29,8 @@ test('members and a replica keep their promises about leases, reads, pages and w
   const enough = { responses: 3_000, pages: 500, watchers: 200, compacted: 30, ambushes: 80 };
   return runSeeds(bySize(8, 16), { faulty_ms: 8_000, sessions: 0, users: true }, enough);
 });
+
+for (const focus of focusNames) {
+  test(`they keep them in runs that focus on ${focus}`, () =>
+    runSeeds(bySize(6, 16), { focus }, { responses: 400, ambushes: 10 }));
+}

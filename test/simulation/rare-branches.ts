@@ -7,6 +7,7 @@ import type { Profiler } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
 import { SourceMap, type SourceMapPayload } from 'node:module';
 import { parseArgs } from 'node:util';
+import { focusOf } from './users/focus.js';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -59,10 +60,12 @@ await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed:
 // Loaded only now, because V8 counts no blocks in code that it has compiled before.
 const { runCluster } = await import('./engine/cluster-run.js');
 for (let seed = from; seed < from + seeds; seed++) {
-  const { failure } = await runCluster(seed, { users: true });
-  if (failure === null) continue;
-  console.log(`seed ${seed} failed: ${failure.message}`);
-  process.exitCode = 1;
+  for (const options of [{ users: true }, { focus: focusOf(seed) }]) {
+    const { failure } = await runCluster(seed, options);
+    if (failure === null) continue;
+    console.log(`seed ${seed} failed with ${JSON.stringify(options)}: ${failure.message}`);
+    process.exitCode = 1;
+  }
 }
 
 const { result } = await session.post('Profiler.takePreciseCoverage');

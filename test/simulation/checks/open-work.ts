@@ -9,7 +9,9 @@ const ACTORS = ['requests', 'log', 'apply', 'state', 'leaseTicker', 'watchHub', 
 export function openWork({ node, kv, apiWitness, clientApi, storage }: ClusterMember): Record<string, number> {
   if (node === null || kv === null) return { down: 1 };
   const { system } = node;
-  const { facts } = actorNow(system, 'requests')?.summary?.() as BriefSummary;
+  const requests = actorNow(system, 'requests');
+  if (requests === undefined) return { starting: 1 };
+  const { facts } = requests.summary?.() as BriefSummary;
   const hub = viewOf<() => WatchStats>(system, 'watchHub')?.();
   const amounts = {
     ...Object.fromEntries(ACTORS.map((actor) => [actor, actorNow(system, actor)?.summary?.().queued])),

@@ -70,6 +70,8 @@ export function judgeResponse(truth: Truth, asked: Asked, answer: Answer): void 
         else promises.reported(id, false, asked.asked_ms);
       }
       return;
+    case 'lease.grant':
+      return must([0n, exchange.result.id].includes(exchange.request.id), 'a response belongs to its request', facts);
     case 'lease.timetolive': {
       const { id, keys } = exchange.request;
       const exists = exchange.result.ttl_ms >= 0;
@@ -116,10 +118,16 @@ function judgeCommand(model: StoreModel, command: CommandBody, result: { revisio
   // The leader adds the id of such a lease. The command is judged in the log.
   if (puts.some(({ ttl_ms }) => ttl_ms > 0)) return;
   const leases = new Map(puts.map(({ lease: id }) => [id, { id, ttl_ms: 0, remaining_ms: 0 }]));
-  const decisions = [result.revision, result.revision - 1].map(
-    (revision) => step({ ...model.at(revision), leases }, command).decision,
+  const steps = [result.revision, result.revision - 1].map((revision) =>
+    step({ ...model.at(revision), leases }, command),
   );
-  const fits = decisions.some((decision) => 'body' in decision && isSame(result, decision.body));
+  const decisions = steps.map(({ decision }) => decision);
+  // Any put would get the same response at that revision, so its changes must be there too.
+  const made = model.events([{ key: NUL, range_end: NUL }], result.revision - 1, result.revision);
+  const fits = steps.some(
+    ({ decision, events }) =>
+      'body' in decision && isSame(result, decision.body) && (events.length === 0 || isSame(made, events)),
+  );
   const isRead = command.type === 'txn' && changesNothing(command.txn);
   must(fits, isRead ? READ : 'the response to a write is what the model says', { ...facts, decisions });
 }

@@ -23,7 +23,8 @@ import { startOperator } from '../members/operator.js';
 import type { Report } from './raft-run.js';
 import { type Sessions, startSessions } from './sessions.js';
 import { openWork } from '../checks/open-work.js';
-import { startUsers, type Users } from '../users/users.js';
+import { type Focus, focuses, type FocusName, mixed } from '../users/focus.js';
+import { prepareForUsers, startUsers, type Users } from '../users/users.js';
 import type { Truth } from '../checks/committed-log.js';
 
 /**
@@ -44,6 +45,8 @@ export interface ClusterRunOptions {
   readonly sessions?: number;
   /** Users of the whole API, a replica, tight limits, slow reads and ambushes. By default, the seed decides. */
   readonly users?: boolean;
+  /** Only some of those users, with more ambushes. By default, such a run is short, and has no other faults. */
+  readonly focus?: FocusName;
   /** Members come and go while the faults last. */
   readonly membership?: boolean;
   /** The links between the members are narrow, and some values are large. */
@@ -65,16 +68,25 @@ const pauses_ms: Readonly<Record<Pace, readonly number[]>> = {
 };
 
 export function runCluster(seed: number, options: ClusterRunOptions = {}): Promise<Report> {
-  const users = options.users ?? (hasUsers(seed) && !options.narrow);
-  const changed = { ...(users && drawLimits(seed)), ...(options.narrow && realSnapshotChunks) };
+  const focus: Focus = options.focus === undefined ? mixed : focuses[options.focus];
+  const defaults = options.focus === undefined ? { users: hasUsers(seed) && !options.narrow } : focusedRun(focus);
+  const chosen = { ...defaults, ...options };
+  const changed = { ...(chosen.users && drawLimits(seed, focus)), ...(options.narrow && realSnapshotChunks) };
   options.trace?.(`limits: ${JSON.stringify(changed)}`);
-  return withLimits(changed, () => runSeed(seed, { ...options, users }));
+  return withLimits(changed, () => runSeed(seed, chosen, focus));
 }
+
+const focusedRun = ({ faulty_ms = 4_000 }: Focus): ClusterRunOptions => ({
+  users: true,
+  sessions: 0,
+  kinds: [],
+  faulty_ms,
+});
 
 /** Half of the odd seeds and half of the even ones. */
 const hasUsers = (seed: number): boolean => seed % 4 >= 2;
 
-function runSeed(seed: number, options: ClusterRunOptions): Promise<Report> {
+function runSeed(seed: number, options: ClusterRunOptions, focus: Focus): Promise<Report> {
   must(oldestForgotten(2 * request_window) === request_window, 'the small limits were there before the store', {});
   const pace = options.pace ?? 'busy';
   let trace = (_what: string): void => undefined;
@@ -90,7 +102,7 @@ function runSeed(seed: number, options: ClusterRunOptions): Promise<Report> {
   const kinds = options.kinds ?? drawKinds(stage).filter(() => !options.users || world.chance.happens(0.5));
   const history = createHistory();
   const largeValues = options.narrow ? narrowLinks(cluster, trace) : {};
-  if (options.users) for (const { settings } of cluster.members) Object.assign(settings, { watch_progress_ms: 700 });
+  if (options.users) prepareForUsers(cluster, focus);
   return controlled(world, async () => {
     for (const member of cluster.members) cluster.start(member);
     const load = startClients(world, cluster.clientNetwork, history, {
@@ -101,7 +113,7 @@ function runSeed(seed: number, options: ClusterRunOptions): Promise<Report> {
     });
     const sessions = startSessions(cluster, options.sessions ?? world.chance.pick(USUAL_SESSIONS));
     const faulty_ms = options.faulty_ms ?? usual_faulty_ms[pace];
-    const settings = { ...options, trace, faulty_ms, pause_ms: users_pause_ms[pace] };
+    const settings = { ...options, focus, trace, faulty_ms, pause_ms: users_pause_ms[pace] };
     const users = options.users ? await startUsers(cluster, load, settings) : null;
     const operator = options.membership ? await startOperator(cluster, faulty_ms, trace) : null;
     const members = () => (operator === null ? cluster.members : currentMachines(cluster));
@@ -179,7 +191,7 @@ async function comesTo(cluster: Cluster, holds: () => boolean, within_ms = peace
 /** With renewals stopped, every lease must expire, and the watchers must see it. */
 async function settle(cluster: Cluster, sessions: Sessions, users: Users | null): Promise<void> {
   const { truth } = cluster;
-  const isSettled = await comesTo(cluster, () => sessions.isDone() && (users?.isDone() ?? true), 3 * peace_ms_max);
+  const isSettled = await comesTo(cluster, () => sessions.isDone() && (users?.isDone() ?? true));
   must(isSettled, 'leases end once nobody renews them, and watchers see everything', {
     leases: [...truth.leases],
     revision: truth.state.revision,

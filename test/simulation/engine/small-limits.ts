@@ -31,7 +31,8 @@ export const withWriteWindow = <T>(writes: number, run: () => Promise<T>): Promi
 const tight: SomeLimits = {
   compaction_batch_keys: 2,
   keys_per_turn_max: 8,
-  value_cache_bytes: 600,
+  // It holds a few small values, and no large one.
+  value_cache_bytes: 7_000,
   range_cache_bytes: 2_000,
   entries_per_append_max: 3,
   entries_per_apply_max: 3,
@@ -59,8 +60,9 @@ const tight: SomeLimits = {
 };
 
 /** About half of the tight limits, since one may keep another from being reached. */
-export function drawLimits(seed: number): SomeLimits {
+export function drawLimits(seed: number, focus: { readonly tight?: RegExp; readonly loose?: RegExp }): SomeLimits {
   const chance = createChance(seed ^ 0x11a175);
-  const drawn: SomeLimits = Object.fromEntries(Object.entries(tight).filter(() => chance.happens(0.5)));
+  const isTight = (name: string) => focus.tight?.test(name) || (chance.happens(0.5) && !focus.loose?.test(name));
+  const drawn: SomeLimits = Object.fromEntries(Object.entries(tight).filter(([name]) => isTight(name)));
   return drawn.writes_in_flight_min === undefined ? drawn : { ...drawn, writes_in_flight_max: 4 };
 }

@@ -39,6 +39,8 @@ export function withMoments(ports: NodePorts, note: (moment: string) => void): N
     ...ports,
     kv: replace(kv, {
       range: noting('reading a range', kv.range.bind(kv)),
+      read: noting('reading in a transaction', kv.read.bind(kv)),
+      keyChanges: noting("reading a key's changes", kv.keyChanges.bind(kv)),
       page: noting('reading a page', kv.page.bind(kv)),
       history: noting('reading events', kv.history.bind(kv)),
       previous: noting('reading previous pairs', kv.previous.bind(kv)),

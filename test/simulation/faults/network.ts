@@ -19,6 +19,11 @@ export interface Network {
   weather: Weather;
   /** Without them, bandwidth has no limit and messages overtake each other. With them, only extra copies do. */
   links: SiteLinks | null;
+  /**
+   * In fair weather, no message overtakes another on its path, as in NATS. A watch stream takes a message out of order
+   * for a loss, and starts over. So without this, a revision that is sent in many fragments hardly ever arrives.
+   */
+  keepsOrder: boolean;
   /** After what delays a message arrives: no times, once, or several times. */
   deliveries(from: string, to: string, chance?: Chance, bytes?: number): readonly number[];
   reaches(from: string, to: string): boolean;
@@ -40,12 +45,14 @@ export function createNetwork(world: World): Network {
   const pieceArrivals_ms = new Map<string, number>();
   const behindPieces = (path: string, bytes: number, delay_ms: number): number => {
     const ordered_ms = Math.max(delay_ms, (pieceArrivals_ms.get(path) ?? 0) - world.now_ms());
-    if (bytes >= CHUNK_BYTES_MIN) pieceArrivals_ms.set(path, world.now_ms() + ordered_ms + PIECE_GAP_MS);
+    const leads = bytes >= CHUNK_BYTES_MIN || (network.keepsOrder && network.weather === fairWeather);
+    if (leads) pieceArrivals_ms.set(path, world.now_ms() + ordered_ms + PIECE_GAP_MS);
     return ordered_ms;
   };
   const network: Network = {
     weather: fairWeather,
     links: null,
+    keepsOrder: false,
     deliveries(from, to, chance = world.chance, bytes = 0) {
       const { weather, links } = network;
       const delay = ({ delay_ms, jitter_ms }: Weather): number => delay_ms + chance.fraction() * jitter_ms;

@@ -59,11 +59,34 @@ export class Draws {
     };
   }
 
+  /** Reads the oldest history that is kept, in several steps. A compaction may remove it between any two. */
+  readOfPast(): Request {
+    const { chance } = this;
+    const oldest = Math.max(1, this.model.now.compact_revision);
+    const drawn = chance.fraction();
+    if (drawn < 0.25) return { op: 'kv.history', body: { key: this.#key(), revision: 0, limit: 0 } };
+    const all = { key: this.#key('p/'), range_end: NUL };
+    const history = { ranges: [all], start_revision: oldest, prev_kv: chance.happens(0.5), limit: 0 };
+    if (drawn < 0.5) return { op: 'watch.history', body: history };
+    const get = () => ({ range: { ...this.#get(true), revision: chance.pick([oldest, this.#revision()]) } });
+    return { op: 'kv.txn', body: { compare: [], success: [get(), get(), get()], failure: [] } };
+  }
+
+  putMany(prefix: string, count: number, value_bytes: number): Request {
+    const success = Array.from({ length: count }, (_, n) => ({
+      put: { ...defaultPut(fromText(prefix + n)), value: this.#value(value_bytes) },
+    }));
+    return { op: 'kv.txn', body: { compare: [], success, failure: [] } };
+  }
+
   watch(): WatchCreate {
     const { chance } = this;
     // Watchers that differ only in their start share their responses and reads.
     if (this.#lastWatch?.initial_state === false && chance.happens(0.6)) {
-      return { ...this.#lastWatch, start_revision: chance.pick([0, this.#revision(), this.model.now.revision + 3]) };
+      return {
+        ...this.#lastWatch,
+        start_revision: chance.pick([0, this.#revision(), this.model.now.revision + chance.below(2, 6)]),
+      };
     }
     const ranges = this.ranges();
     const initial_state = chance.happens(0.25);
@@ -148,9 +171,13 @@ export class Draws {
     };
   }
 
+  #value(bytes: number): Uint8Array {
+    return fromText(`${this.name} ${++this.#written}`.padEnd(bytes));
+  }
+
   #put(key: Uint8Array): PutRequest {
     const { chance } = this;
-    const value = fromText(`${this.name} ${++this.#written}`.padEnd(chance.pick([0, 0, 0, 150, 1_500])));
+    const value = this.#value(chance.pick([0, 0, 0, 150, 1_500]));
     const plain = { ...defaultPut(key), value, prev_kv: chance.happens(0.3) };
     const drawn = chance.fraction();
     if (drawn < 0.6) return plain;

@@ -1,24 +1,84 @@
 /** What the users of a site do: they write, read, hold leases carelessly, watch, and keep a copy page by page. */
 import type { FollowRequest, FollowResult } from '../../../actors/requests/reads/follow-page.js';
+import { defaultRange } from '../../../common/api/default-requests.js';
 import { isError } from '../../../common/api/errors.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import type { WatchCreate } from '../../../common/api/watch-types.js';
+import { fromText, prefixEnd } from '../../../common/base/bytes.js';
 import type { WatcherCallbacks } from '../../../transport/etcd-api/cluster-port.js';
+import type { Request } from '../../../transport/ports/client-api.js';
 import { must } from '../checks/failure.js';
 import { isSame } from '../checks/store-model.js';
 import { WatchJudge } from '../checks/watch-check.js';
+import { PREFIXES } from './draws.js';
 import type { Site } from './site.js';
 
-export function startPrograms(site: Site): void {
+/** One turn of each kind of user. */
+const turns = {
+  write: (site) => burst(site, () => site.draws.write()),
+  read: (site) => burst(site, () => site.draws.read()),
+  readPast: (site) => site.ask(site.draws.readOfPast()),
+  readBulk,
+  holdLease,
+  raceLease,
+  watch: (site) => watch(site, site.chance.pick([1, 4, 12]), 8),
+  glance: (site) => watch(site, 1, 1),
+  follow,
+} satisfies Record<string, (site: Site) => Promise<unknown>>;
+
+/** How many users there are of each kind. */
+export type Programs = { readonly [Kind in keyof typeof turns]?: number };
+
+export function startPrograms(site: Site, programs: Programs): void {
+  for (const [kind, turn] of Object.entries(turns)) {
+    for (let n = programs[kind as keyof Programs] ?? 0; n > 0; n--) site.repeat(() => turn(site));
+  }
+}
+
+/** Calls that are made together travel in one batch. */
+const burst = (site: Site, draw: () => Request): Promise<unknown> =>
+  Promise.all(Array.from({ length: site.chance.pick([1, 1, 4]) }, () => site.ask(draw())));
+
+/** Reads so many keys and changes, behind so many others, that the store fetches, scans and skips them in steps. */
+async function readBulk(site: Site): Promise<void> {
+  const { chance, draws, crowd } = site;
+  const [skipped, wanted] = chance.shuffled(PREFIXES) as [string, string];
+  const start_revision = crowd.cluster.truth.state.revision + 1;
+  // After half a megabyte of other keys, a scan goes over to the index.
+  if (chance.happens(0.6)) await site.ask(draws.putMany(skipped, 6, 90_000));
+  for (let n = chance.pick([2, 7, 7]); n > 0; n--) await site.ask(draws.putMany(wanted, 40, 0));
+  // Until they are flushed, the changes are read from memory.
+  await site.rest(chance.pick([0, 550, 550]));
+  const range = { key: fromText(wanted), range_end: prefixEnd(fromText(wanted)) };
+  const history = { ranges: [range], start_revision, prev_kv: chance.happens(0.3), limit: 0 };
+  await Promise.all([
+    site.ask({ op: 'watch.history', body: history }),
+    site.ask({ op: 'kv.range', body: { ...defaultRange(range.key), ...range, revision: start_revision + 1 } }),
+  ]);
+}
+
+/**
+ * Aims renewals, revocations and grants of one short lease at the moments of its checkpoints and its expiry. It does
+ * not wait for one call before it makes the next, so that they are in flight together with the leader's own proposals.
+ */
+async function raceLease(site: Site): Promise<void> {
   const { chance, draws } = site;
-  // Calls that are made together travel in one batch.
-  const burst = (draw: () => Promise<unknown>) => Promise.all(Array.from({ length: chance.pick([1, 1, 4]) }, draw));
-  site.repeat(() => burst(() => site.ask(draws.write())));
-  site.repeat(() => burst(() => site.ask(draws.read())));
-  for (let n = 0; n < 2; n++) site.repeat(() => holdLease(site));
-  for (let n = 0; n < 3; n++) site.repeat(() => watch(site, chance.pick([1, 4, 12]), 8));
-  site.repeat(() => watch(site, 1, 1));
-  site.repeat(() => follow(site));
+  const id = draws.leaseId();
+  const ttl_ms = chance.pick([100, 200, 400]);
+  const renew = () => site.ask({ op: 'lease.keepalive', body: { ids: [...new Set([id, draws.leaseId()])] } });
+  const revoke = () => site.ask({ op: 'lease.revoke', body: { id } });
+  // The next lease of this id outlives what is still in flight for this one.
+  const grantAgain = () => site.ask({ op: 'lease.grant', body: { id, ttl_ms: chance.pick([ttl_ms, 1_000]) } });
+  const replace = () => Promise.all([revoke(), grantAgain()]);
+  // Nobody knows the id of this one, so only its expiry can end it.
+  if (chance.happens(0.3)) await site.ask({ op: 'lease.grant', body: { id: 0n, ttl_ms } });
+  await site.ask({ op: 'lease.grant', body: { id, ttl_ms } });
+  const calls: Promise<unknown>[] = [];
+  for (let n = chance.below(1, 6); n > 0; n--) {
+    await site.rest(ttl_ms * chance.pick([0.1, 0.55, 0.8, 1]) + 50 * chance.fraction());
+    calls.push(chance.pick<() => Promise<unknown>>([renew, renew, renew, replace, grantAgain])());
+  }
+  await Promise.all(calls);
 }
 
 /** Renews late, so that its leases have checkpoints, or even too late. Other users have the same ids. */
@@ -42,13 +102,13 @@ async function holdLease(site: Site): Promise<void> {
   await Promise.all([revoked, site.ask({ op: 'lease.grant', body: { id, ttl_ms } })]);
 }
 
-/** One watcher, for some turns of at most `pauses` each. One that is there when the faults end must catch up. */
-async function watch(site: Site, turns: number, pauses: number): Promise<void> {
+/** One watcher, for some rounds of at most `pauses` each. One that is there when the faults end must catch up. */
+async function watch(site: Site, rounds: number, pauses: number): Promise<void> {
   const { chance, crowd } = site;
   const create = site.draws.watch();
   const seen = new Seen(site, create);
   const watcher = site.place.port.watch(create, ANONYMOUS, seen);
-  for (let turn = 0; turn < turns && !seen.hasEnded && !crowd.isStopped(); turn++) {
+  for (let round = 0; round < rounds && !seen.hasEnded && !crowd.isStopped(); round++) {
     const isPausing = chance.happens(0.3);
     if (isPausing) watcher.pause();
     await site.rest(pauses * crowd.pause_ms * chance.fraction());

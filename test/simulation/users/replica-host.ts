@@ -1,5 +1,5 @@
 /** A replica on a machine of its own, which crashes, pauses and is cut off. Its users call its router. */
-import { EMPTY, fromText } from '../../../common/base/bytes.js';
+import { fromText } from '../../../common/base/bytes.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { Replica } from '../../../replica/core/replica.js';
 import type { WatchSource } from '../../../replica/nats-watches.js';
@@ -14,15 +14,17 @@ import type { ClusterPort } from '../../../transport/etcd-api/cluster-port.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
 import { replace } from '../../model/replace.js';
 import { must } from '../checks/failure.js';
+import { ReplicaPromises } from '../checks/replica-promises.js';
 import { clients } from '../engine/client-api.js';
-import type { ClusterOptions } from '../engine/cluster.js';
 import { Storage } from '../engine/storage.js';
 import { PREFIXES } from './draws.js';
-import { startPrograms } from './programs.js';
+import type { UserSettings } from './focus.js';
+import { type Programs, startPrograms } from './programs.js';
 import { type Crowd, Site } from './site.js';
 import { watchAtReplica } from './streams.js';
 
 const HOST = `${clients} at the edge`;
+const EPOCH_MS = 1_700_000_000_000;
 const lock = { acquire: () => Promise.resolve(), release: () => Promise.resolve() };
 
 interface Running {
@@ -37,14 +39,16 @@ export class ReplicaHost {
   readonly #chance: Chance;
   readonly #disk: SimulatedDisk;
   readonly #engines = new MemoryEngineFactory();
+  readonly #promises: ReplicaPromises;
   #running: Running | null = null;
   #wasFull = false;
 
   constructor(
     private readonly crowd: Crowd,
-    private readonly faulty_ms: number,
-    private readonly options: ClusterOptions,
+    private readonly programs: Programs,
+    private readonly options: UserSettings,
   ) {
+    this.#promises = new ReplicaPromises(crowd.cluster);
     this.#chance = crowd.cluster.world.chance.fork();
     this.#disk = createDisk(crowd.cluster.world);
     this.#start();
@@ -67,13 +71,14 @@ export class ReplicaHost {
   }
 
   #disturb(): void {
-    this.#strikeAfter(this.#chance.below(500, 3_000), () => this.#disturb());
+    const { replica_fault_ms = 1_750 } = this.options.focus;
+    this.#strikeAfter(replica_fault_ms * (0.3 + 1.4 * this.#chance.fraction()), () => this.#disturb());
   }
 
   #strikeAfter(delay_ms: number, then?: () => void): void {
     const { world } = this.crowd.cluster;
     world.after(delay_ms, () => {
-      if (world.now_ms() >= this.faulty_ms) return;
+      if (world.now_ms() >= this.options.faulty_ms) return;
       const fault = this.#strike();
       this.options.trace?.(`replica: ${fault}`);
       then?.();
@@ -85,8 +90,8 @@ export class ReplicaHost {
     const { world, network, members } = this.crowd.cluster;
     const chance = this.#chance;
     const incarnation = this.#running?.incarnation;
-    const fault = chance.pick(['crash', 'pause', 'cut', 'slow disk', 'full disk'] as const);
-    const while_ms = chance.pick([300, 3_500]);
+    const fault = chance.pick(['crash', 'crash', 'pause', 'cut', 'slow disk', 'full disk'] as const);
+    const while_ms = chance.pick([300, 300, 3_500]);
     if (fault === 'crash') this.#crash(chance.happens(0.5));
     if (fault === 'pause') {
       incarnation?.pause();
@@ -106,6 +111,19 @@ export class ReplicaHost {
       world.after(while_ms, () => (this.#disk.full = false));
     }
     return fault;
+  }
+
+  /** A slow copy falls behind the responses that the replica passes on meanwhile. */
+  #disturbCopy(): void {
+    const { pace } = this.#disk;
+    const slower_ms = this.#chance.pick([0, 40, 80]);
+    const slow = (by_ms: number): void => {
+      pace.write_ms += by_ms;
+      pace.sync_ms += by_ms;
+    };
+    slow(slower_ms);
+    this.crowd.cluster.world.after(1_200, () => slow(-slower_ms));
+    if (this.#chance.happens(0.4)) this.#strikeAfter(this.#chance.pick([5, 400]) * this.#chance.fraction());
   }
 
   #crash(powerLoss: boolean): void {
@@ -138,20 +156,21 @@ export class ReplicaHost {
 
   async #serve(running: Running): Promise<void> {
     const { incarnation, link, storage } = running;
-    const { truth, fail } = this.crowd.cluster;
-    const { clock } = incarnation;
+    const { world, truth, fail } = this.crowd.cluster;
+    // The copy's age lasts across restarts, so the wall clock must too.
+    const clock = replace(incarnation.clock, { wall_ms: () => EPOCH_MS + Math.floor(world.now_ms()) });
     const log = (what: string, facts?: Record<string, unknown>): void => {
       if (incarnation.state === 'over') return;
       this.options.trace?.(`replica: ${what} ${JSON.stringify(facts ?? {})}`);
       const hasFailed = what.includes('its store has failed') && !this.#wasFull;
       if (hasFailed || facts?.['code'] === 'replica-halted') fail(new Error(what));
-      if (what === 'the replica is copying' && this.#chance.happens(0.4))
-        this.#strikeAfter(5 * this.#chance.fraction());
+      if (what === 'the replica is copying') this.#disturbCopy();
     };
     // A restart may add or drop a prefix.
-    const prefixes = (this.#chance.happens(0.8) ? [PREFIXES[0], PREFIXES[2]] : [PREFIXES[0]]).map(fromText);
+    const prefixes = (this.#chance.happens(0.6) ? [PREFIXES[0], PREFIXES[2]] : [PREFIXES[0]]).map(fromText);
     const parts = { clock, cluster_name: 'simulated', prefixes };
     const store = await ReplicaStore.open({ ...parts, disk: storage.disk, engines: storage.engines, lock });
+    this.#promises.watchCopies(store);
     const client = await openClusterClient(link, 'simulated', null, clock);
     const logger = { info: log, warn: log, error: log };
     const settings = { name: 'edge', afresh: '', stale_reads_ms: 0, watch_progress_ms: 700 };
@@ -161,9 +180,14 @@ export class ReplicaHost {
     let changesOfState = 0;
     replica.subscribe(() => changesOfState++);
     const connection = () => (replica.isConnected ? changesOfState : null);
-    const port = { watch: router.watch, request: checkingOwnWrites(router, replica, store) };
+    const request: ClusterPort['request'] = async (asked, how) => {
+      const answered = await router.request(asked, how);
+      site.judge(() => this.#promises.answered(replica, asked, answered));
+      return answered;
+    };
+    const port = { watch: router.watch, request };
     const compacted = () => Math.max(truth.model.now.compact_revision, store.eventsFrom);
-    const site = new Site(this.crowd, {
+    const site: Site = new Site(this.crowd, {
       name: 'the replica',
       port,
       incarnation,
@@ -171,7 +195,7 @@ export class ReplicaHost {
       connection,
       hasStaleReads: false,
     });
-    startPrograms(site);
+    startPrograms(site, this.programs);
     site.repeat(() => watchAtReplica(site, watchSourceOf(replica, router, clock)));
     const close = async (): Promise<void> => {
       await replica.close();
@@ -190,15 +214,3 @@ const watchSourceOf = (replica: Replica, router: Router, clock: Clock): WatchSou
   isConnected: () => replica.isConnected,
   positions: () => replica.positions,
 });
-
-/** The copy serves reads in an outage, and its site must then read its own writes. Only a new copy is not awaited. */
-function checkingOwnWrites(router: Router, replica: Replica, store: ReplicaStore): ClusterPort['request'] {
-  return async (request, how) => {
-    const answered = await router.request(request, how);
-    const isOwnKey = request.op === 'kv.put' && replica.holds({ key: request.body.key, range_end: EMPTY });
-    if (!isOwnKey || replica.status().state !== 'following') return answered;
-    const facts = { request, revision: answered.header.revision, copy: store.revision };
-    must(facts.copy >= facts.revision, 'a replica has a write before it acknowledges it', facts);
-    return answered;
-  };
-}

@@ -4,18 +4,13 @@ import { createIncarnation } from '../../../test-kit/testing/simulated/incarnati
 import { MemoryLink } from '../../../transport/memory/link.js';
 import { clients } from '../engine/client-api.js';
 import type { Load } from '../engine/clients.js';
-import type { Cluster, ClusterOptions } from '../engine/cluster.js';
+import type { Cluster } from '../engine/cluster.js';
 import { ambush } from '../faults/ambush.js';
+import { type Focus, mixed, type UserSettings } from './focus.js';
 import { startPrograms } from './programs.js';
 import { ReplicaHost } from './replica-host.js';
 import { type Crowd, Site, type UserCounts } from './site.js';
 import { watchPlainly } from './streams.js';
-
-export interface UserSettings extends ClusterOptions {
-  /** The mean pause between two calls of one user. */
-  readonly pause_ms: number;
-  readonly faulty_ms: number;
-}
 
 export interface Users {
   readonly counts: UserCounts;
@@ -25,21 +20,31 @@ export interface Users {
   close(): Promise<unknown>;
 }
 
+/** Before the members start. */
+export function prepareForUsers({ world, network, members }: Cluster, { settings, syncs_ms }: Focus): void {
+  network.keepsOrder = true;
+  for (const member of members) {
+    Object.assign(member.settings, { watch_progress_ms: 700 }, settings);
+    if (syncs_ms !== undefined) member.disk.pace.sync_ms = world.chance.pick(syncs_ms);
+  }
+}
+
 export async function startUsers(cluster: Cluster, load: Load, settings: UserSettings): Promise<Users> {
   const { world, switchboard, truth } = cluster;
+  const { focus, faulty_ms } = settings;
   const chance = world.chance.fork();
-  // The longest reads outlast a compaction with its flush and its sweep.
+  // The longest reads outlast a compaction.
   const slow = chance.pick([
     { share: 0.2, read_ms: 30 },
     { share: 0.04, read_ms: 400 },
   ]);
   cluster.readDelay = () => (chance.happens(slow.share) ? slow.read_ms * chance.fraction() : 0.02);
   // A long history is read in another way than a short one.
-  const compacts_ms = chance.pick([0, 0, 0.7]) * settings.faulty_ms;
+  const compacts_ms = chance.pick([0, 0, 0.7]) * faulty_ms;
   const compact = (revision: number): void => {
-    if (world.now_ms() >= compacts_ms) load.compact(revision);
+    if (focus !== mixed || world.now_ms() >= compacts_ms) load.compact(revision);
   };
-  ambush(cluster, { compact }, settings.faulty_ms, settings.trace);
+  ambush(cluster, { compact }, { ...focus.ambushes, until_ms: faulty_ms }, settings.trace);
 
   let isStopped = false;
   const counts = { responses: 0, pages: 0, watchers: 0 };
@@ -57,18 +62,21 @@ export async function startUsers(cluster: Cluster, load: Load, settings: UserSet
     connection: () => 1,
     hasStaleReads: true,
   });
-  startPrograms(site);
-  site.repeat(() => watchPlainly(site, link));
-  site.repeat(async () => {
-    await site.rest(30 * settings.pause_ms * site.chance.fraction());
-    compact(truth.state.revision - site.chance.pick([0, 1, 5, 20]));
-  });
+  startPrograms(site, focus.atClient);
+  if (focus.atClient.watch) site.repeat(() => watchPlainly(site, link));
+  const { compaction_ms } = focus;
+  if (compaction_ms !== null) {
+    site.repeat(async () => {
+      await site.rest(2 * compaction_ms * site.chance.fraction());
+      compact(truth.state.revision - site.chance.pick([0, 1, 5, 20]));
+    });
+  }
 
-  const replica = new ReplicaHost(crowd, settings.faulty_ms, settings);
+  const replica = focus.atReplica && new ReplicaHost(crowd, focus.atReplica, settings);
   return {
     counts,
     stop: () => void (isStopped = true),
-    isDone: () => site.isDone && replica.isDone,
-    close: () => Promise.all([port.close(), replica.close()]),
+    isDone: () => site.isDone && (replica?.isDone ?? true),
+    close: () => Promise.all([port.close(), replica?.close()]),
   };
 }
