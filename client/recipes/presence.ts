@@ -30,12 +30,6 @@ export interface Presence extends Closing {
   leave(): Promise<void>;
 }
 
-/** How many puts of the key have begun, and how many have succeeded. The others may yet be applied. */
-interface PutCounts {
-  readonly begun: number;
-  readonly succeeded: number;
-}
-
 const OPTIONS: OptionNames<PresenceOptions> = { ttlMs: true, inspect: true };
 const DEFAULT_TTL_MS = 10_000;
 /** The pause between two tries to put the key again. */
@@ -51,7 +45,7 @@ export async function openPresence(
   value: Bytes,
   options: PresenceOptions = {},
   atClose: 'leaves' | 'expires' = 'leaves',
-): Promise<Presence & { readonly countPuts: () => PutCounts }> {
+): Promise<Presence & { readonly mayHavePutAfter: (revision: number) => boolean }> {
   const { ttlMs = DEFAULT_TTL_MS, inspect } = optionsOf('register, join or startWork', options, OPTIONS);
   const leaving = new AbortController();
   const kept = new KeptKey(client, key, value, { ttlMs, inspect, signal: leaving.signal });
@@ -69,7 +63,7 @@ export async function openPresence(
       return kept.exists;
     },
     update: (next: Bytes) => kept.update(next),
-    countPuts: () => kept.countPuts(),
+    mayHavePutAfter: (revision: number) => kept.mayHavePutAfter(revision),
     leave,
   };
   // Disposal never throws: a lease that cannot be revoked expires.
@@ -81,7 +75,9 @@ class KeptKey {
   #value: Bytes;
   /** Set by the first `register`, which comes before any other use. */
   #current!: Registration;
-  readonly #puts = { begun: 0, succeeded: 0 };
+  /** The puts that are open or have failed. Any of them may have been applied. */
+  #putsInDoubt = 0;
+  #lastPutRevision = 0;
 
   constructor(
     private readonly client: Client,
@@ -96,8 +92,8 @@ class KeptKey {
     return this.#current.exists && this.#current.session.alive;
   }
 
-  countPuts(): PutCounts {
-    return { ...this.#puts };
+  mayHavePutAfter(revision: number): boolean {
+    return this.#putsInDoubt > 0 || this.#lastPutRevision > revision;
   }
 
   /** Puts the key under a new session, which is replaced when it is lost. */
@@ -127,9 +123,10 @@ class KeptKey {
   /** Waits out a rate limit, and returns the revision of the put. */
   async #put(): Promise<number> {
     const put = () => this.client.kv.put(this.key, this.#value, { lease: this.#current.session.lease });
-    this.#puts.begun++;
+    this.#putsInDoubt++;
     const { header } = await withinLimits(this.client, put);
-    this.#puts.succeeded++;
+    this.#putsInDoubt--;
+    this.#lastPutRevision = Math.max(this.#lastPutRevision, header.revision);
     return header.revision;
   }
 

@@ -39,11 +39,10 @@ export async function startWork(client: Client, key: string, options: PresenceOp
       const record = encode({ percent, note });
       if (percent < 100) return presence.update(record);
       const putForGood = () => withinLimits(client, () => client.kv.put(key, record));
-      const { succeeded } = presence.countPuts();
-      await putForGood();
+      const { header } = await putForGood();
       await presence.leave();
       // An earlier report that arrived late has put the key on the lease again, with which it was then deleted.
-      if (presence.countPuts().begun > succeeded) await putForGood();
+      if (presence.mayHavePutAfter(header.revision)) await putForGood();
     },
     abandon: () => presence.leave(),
   };

@@ -159,6 +159,13 @@ test('progress goes forward to 100 %, stays there, and ends those who follow it'
   assert.deepEqual(cluster.keys(), ['/work']);
 });
 
+test('the end of work is written once, also while an earlier report is in flight', async () => {
+  const { client } = modelCluster();
+  const work = await startWork(client, '/work');
+  await Promise.all([work.report(90), work.report(100)]);
+  assert.equal((await client.kv.get('/work')).kvs[0]?.version, 3);
+});
+
 test('work whose worker dies ends those who follow it with an error', async () => {
   const cluster = modelCluster();
   await startWork(cluster.client, '/work');
