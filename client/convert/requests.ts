@@ -15,7 +15,10 @@ import { RANGE_OPTIONS, WATCH_OPTIONS } from '../arguments/option-names.js';
 import type { WatchOptions, WatchRange } from '../watch-types.js';
 
 /** Copies a buffer: a write is sent later, and perhaps again, while the caller may reuse its own. */
-export const ownCopy = <T>(given: T): T | Uint8Array => (isBytes(given) ? new Uint8Array(given) : given);
+export function ownCopy<T>(given: T): T | Uint8Array {
+  // The copy of a Buffer is a Buffer. Its own `slice` would share the memory.
+  return isBytes(given) ? Uint8Array.prototype.slice.call(given) : given;
+}
 
 export function toBytes(what: string, value: Bytes): Uint8Array {
   if (typeof value === 'string') return fromText(value);

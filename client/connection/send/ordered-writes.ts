@@ -6,6 +6,7 @@
  * one round. After it they wait here, and the oldest leave in a new round when the last round has its responses.
  */
 import { errorOf, isOverRate } from '../../../common/api/errors.js';
+import { checkCallOptions } from '../../arguments/option-names.js';
 import type { CallOptions } from '../../base-types.js';
 import { clockOf } from '../../clock.js';
 import { type RequestOptions, ROUND, type Round } from '../call.js';
@@ -25,6 +26,7 @@ export async function inOrder<T>(
   { name, call }: OrderOptions,
   send: (call: CallOptions) => Promise<T>,
 ): Promise<T> {
+  checkCallOptions('kv.txn', call);
   const clock = clockOf(client);
   const lines = linesOfClients.get(client) ?? new Map<string, Line>();
   const line = lines.get(name) ?? new Line();
@@ -47,7 +49,9 @@ export async function inOrder<T>(
     });
   const sendOnce = async (): Promise<T> => {
     if (!line.admits(write)) await awaitRound();
-    const options: RequestOptions = { ...call, [ROUND]: line.round };
+    // A spread leaves out inherited options, such as the signal of an AbortController.
+    const { signal, timeoutMs, member } = call ?? {};
+    const options: RequestOptions = { ...call, signal, timeoutMs, member, [ROUND]: line.round };
     try {
       return await send(options);
     } catch (error) {

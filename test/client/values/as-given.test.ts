@@ -60,6 +60,30 @@ test('an operation that is committed again reads its buffer again', async () => 
   assert.equal(await client.text.get('key'), 'later');
 });
 
+test('a transaction reads back the kind of buffer that it has put', async () => {
+  await using cluster = await testCluster({ members: 1, seed: 1 });
+  const { result } = await quorate.transact(await cluster.client(), (tx) => {
+    const bytes = Buffer.from('given');
+    tx.put('key', bytes);
+    bytes.write('later');
+    return tx.get('key');
+  });
+  assert.deepEqual(result, Buffer.from('given'));
+});
+
+test('a recipe obeys a signal that its options inherit', async () => {
+  await using cluster = await testCluster({ members: 1, seed: 1 });
+  const client = await cluster.client();
+  const config = await quorate.openConfig<unknown>(client, 'config', (value) => value, { initial: 0 });
+  const election = quorate.createElection(await quorate.openSession(client), 'election');
+  await election.campaign('first');
+  const options = new AbortController();
+  options.abort();
+  await assert.rejects(quorate.createQueue(client, 'queue').enqueue('item', options), { code: 'Canceled' });
+  await assert.rejects(config.save(1, options), { code: 'Canceled' });
+  await assert.rejects(election.proclaim('second', options), { code: 'Canceled' });
+});
+
 test('each place that stores JSON warns of what it loses, and stores the rest', async (t) => {
   const warn = t.mock.method(process, 'emitWarning', () => undefined);
   await using cluster = await testCluster({ members: 1, seed: 1 });
