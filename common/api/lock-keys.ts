@@ -13,6 +13,9 @@ export function readSemaphoreName(name: string): { readonly name: string; readon
   return found === null ? undefined : { name: name.slice(0, found.index), permits: Number(found[1]) };
 }
 
+/** A semaphore's key ends in `NANOSECONDS-LEASE_IN_HEX`. Its name alone could also be that of a mutex. */
+export const isPermitKey = (key: string): boolean => /\/permits\/\d+\/\d+--?[0-9a-f]+$/.test(key);
+
 /** Reads `NAME/LEASE_IN_HEX`, `NAME/read/NANOSECONDS`, `NAME/write/NANOSECONDS` and a semaphore's keys. */
 export function readLockKey(key: string, lease: bigint): LockKey | undefined {
   const slash = key.lastIndexOf('/');

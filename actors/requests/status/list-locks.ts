@@ -7,6 +7,7 @@
  */
 import { defaultRange } from '../../../common/api/default-requests.js';
 import {
+  isPermitKey,
   type LockKey,
   type LockOwner,
   readLockKey,
@@ -56,8 +57,9 @@ export function listLocks(node: Node, prefix: Uint8Array, principal: Principal):
 export async function awaitedLocks(node: Node): Promise<readonly ListedLock[]> {
   const before_ms = node.ports.clock.now_ms() - LONG_WAIT_MS;
   const mayHaveOldWaiter = (name: string, { keys }: SeenQueue): boolean => {
+    const [firstKey = ''] = keys.keys();
     // A long queue is what a semaphore is for.
-    if (readSemaphoreName(name) !== undefined) return false;
+    if (isPermitKey(firstKey)) return false;
     const [first, second] = keys.values();
     if (first === undefined || first.queued_ms > before_ms) return false;
     if (second !== undefined && second.queued_ms <= before_ms) return true;

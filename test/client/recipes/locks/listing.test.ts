@@ -178,3 +178,15 @@ test('a semaphore is listed with its holders and waiters, and its queue is no fi
   assert.equal((await list()).locks[0]?.kind, 'lock', 'a word that released clients know');
   assert.deepEqual(await findings(), []);
 });
+
+test('a long wait at a lock whose name is like that of a semaphore is a finding', async (t) => {
+  const { cluster, begin, session, findings } = await start(t);
+  for (const each of [await session(), await session()]) {
+    await begin(createMutex(each, 'city/permits/42').lock());
+    await begin(createRwMutex(each, 'town/permits/7').write.lock());
+  }
+  await cluster.advance(120_000);
+  const found = (await findings()).join();
+  assert.match(found, /city\/permits\/42/);
+  assert.match(found, /town\/permits\/7/);
+});
