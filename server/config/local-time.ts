@@ -9,17 +9,19 @@ import { type LocalZone, namedZone, parseMoment, parseOffset, runtimeZone } from
 import { SECOND_MS } from '../../common/text/durations.js';
 
 const DATE_TIMEOUT_MS = 10_000;
+/** The zone that `date` reads if TZ is not set. */
+const SYSTEM_ZONE = '/etc/localtime';
 /** A zone that needs no file, such as `JST-9` or `<+03>-3`. */
 const RULE = /^(?:[a-z]{3,}|<.+>)[+-]?\d/i;
 /** The values of TZ that Node.js reads correctly, although they are no zone's name. */
 const PLAIN_VALUE = /^(?:|Z|\/etc\/localtime|[A-Z]{3,}[+-]?\d\d?)$/;
-const MEANS_UTC = /^(?:|Z|UTC[+-]?0)$/;
+const MEANS_UTC = /^(?:|Z|UTC[+-]?0|[+-]00:?00|CoordinatedUniversalTime)$/;
 
 export const parseTypedMoment = (text: string, now_ms: number, { future = false } = {}): number =>
   parseMoment(text, now_ms, { future, local: zoneOfDate });
 
 const zoneOfDate: LocalZone = (time_ms) => {
-  const { TZ = '', PATH = '' } = process.env;
+  const { TZ = SYSTEM_ZONE, PATH = '' } = process.env;
   const zone = TZ.replace(/^:/, '');
   const seconds = Math.floor(time_ms / SECOND_MS);
   const moment = process.platform === 'linux' ? ['-d', `@${seconds}`] : ['-r', String(seconds)];

@@ -44,6 +44,8 @@ test('a zone without its file is read by its name, and never as UTC', { skip: pr
     '":UTC"',
     '"UTC0"',
     'Z',
+    '+00:00',
+    'Coordinated Universal Time',
     'GB',
     '/nonexistent/zoneinfo/UTC',
     'GMT0BST,M3.5.0/1,M10.5.0',
