@@ -35,9 +35,10 @@ const RENEWAL_MS = WAITING_TTL_MS / 3;
 export class Waits {
   readonly #contenders = new Set<ContenderWait>();
   readonly #observers = new Set<ObserverWait>();
-  /** How many contenders are reading their queue, and the keys that were deleted meanwhile. */
+  /** How many contenders are reading their queue, and the keys that were deleted meanwhile, each with the revision. */
   #queueReads = 0;
-  readonly #deletedDuringReads = new Set<string>();
+  readonly #deletedDuringReads = new Map<string, number>();
+  #lastDeletion = 0;
   /** How often applied changes were not examined key by key. */
   #unexamined = 0;
   #renewed_ms = 0;
@@ -58,12 +59,16 @@ export class Waits {
     return this.#contenders.size + this.#observers.size + this.#queueReads === 0;
   }
 
-  /** Records deletions until `end`, so that none is missed between a contender's read of its queue and its wait. */
+  /**
+   * Records deletions until `end`, so that none is missed between a contender's read of its queue and its wait.
+   * Earlier deletions do not count: their keys may be back, and the contender would then read again without end.
+   */
   beginQueueRead(): { mayBeDeleted(key: string): boolean; end(): void } {
     const unexamined = this.#unexamined;
+    const lastDeletion = this.#lastDeletion;
     this.#queueReads++;
     return {
-      mayBeDeleted: (key) => this.#deletedDuringReads.has(key) || this.#unexamined > unexamined,
+      mayBeDeleted: (key) => (this.#deletedDuringReads.get(key) ?? 0) > lastDeletion || this.#unexamined > unexamined,
       end: () => {
         this.#queueReads--;
         if (this.#queueReads === 0) this.#deletedDuringReads.clear();
@@ -144,7 +149,8 @@ export class Waits {
       for (const event of events) if (event.type === 'delete') deleted.add(toHex(event.kv.key));
     }
     if (deleted.size === 0) return;
-    if (this.#queueReads > 0) for (const key of deleted) this.#deletedDuringReads.add(key);
+    this.#lastDeletion = changes.revision;
+    if (this.#queueReads > 0) for (const key of deleted) this.#deletedDuringReads.set(key, changes.revision);
     for (const { key, ahead, resume } of [...this.#contenders]) {
       if (deleted.has(ahead) || deleted.has(key)) resume('changed');
     }
