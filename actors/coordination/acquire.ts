@@ -187,7 +187,7 @@ async function withdraw(
 
 /**
  * Deletes the key of an `enter` whose outcome is unknown, because it may hold the lock for a caller that got an error.
- * Without a quorum, the transaction is kept until this member serves again.
+ * If that fails for now, the transaction is kept, and tried again at a tick at which this member serves.
  *
  * [safety] Only the recorded result distinguishes this key from a key with which another call of the same lease holds
  * the lock.
@@ -204,6 +204,10 @@ export async function undoEnter({ client, contenders, ports }: LockContext, txn:
     if (result.succeeded) await client.transact(caller, untake(contender.key, result.revision));
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;
-    if (error.code === 'Unavailable') contenders.abandon(txn);
+    if (mayPass(error)) contenders.abandon(txn);
   }
 }
+
+/** A leader also rejects writes while it transfers its leadership, which may fail, and while it is overloaded. */
+const mayPass = (error: QuorateError): boolean =>
+  error.code === 'Unavailable' || isError(error, 'NotLeader') || isError(error, 'RequestTooManyRequests');
