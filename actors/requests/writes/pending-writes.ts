@@ -58,6 +58,8 @@ export class PendingWrites {
   readonly #overdue: OverdueWrite[] = [];
   readonly #large = new Set<LargeWrite>();
   #unapplied_bytes = 0;
+  /** The term of the last applied entry. */
+  #appliedTerm = 0;
   /** The latest term that had proposals, and how many of them have no outcome. */
   #inFlightTerm = 0 as Term;
   #inFlight = 0;
@@ -168,6 +170,7 @@ export class PendingWrites {
    */
   applied(entries: readonly AppliedEntry[], committed_ms?: number): void {
     const last = entries.at(-1);
+    this.#appliedTerm = last?.term ?? this.#appliedTerm;
     if (last !== undefined && this.#overdue.length > 0) this.#releaseOverdue(last);
     if (this.#appended.size === 0) return;
     for (const entry of entries) {
@@ -208,7 +211,8 @@ export class PendingWrites {
     for (const [key, write] of stage) {
       if (write.end_ms > now_ms) continue;
       stage.delete(key);
-      if (write.index === null) this.#release(write);
+      // A write that the log has lost must not wait for the next entry: it may fill the window, and then none comes.
+      if (write.index === null || write.term < this.#appliedTerm) this.#release(write);
       else this.#overdue.push({ ...write, index: write.index, writer: { release: write.writer.release } });
       this.#finish(write, { ok: false, error: errorOf('Timeout', true) });
     }
