@@ -201,7 +201,8 @@ export function createTruth(now_ms: () => number): Truth {
         // First, because reads see the earlier entries while a later one waits for the disk.
         for (const entry of entries) if (entry.index === known.size + 1) know(member, entry);
         const decided = await kv.apply(entries);
-        entries.forEach((entry, i) => judge(member, entry, decided[i]));
+        // The store may stop early, and is then given the rest again.
+        entries.slice(0, Math.max(1, decided.length)).forEach((entry, i) => judge(member, entry, decided[i]));
         const last = entries[decided.length - 1];
         if (last !== undefined && last.index === kv.applied.index) judgeLeases(member, kv, leasesAt[last.index]);
         return decided;

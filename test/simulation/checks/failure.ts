@@ -15,6 +15,12 @@ export function must(holds: boolean, check: string, facts: Record<string, unknow
   if (!holds) throw new SimulationFailure(check, facts);
 }
 
+/** Any other error than that of a check is the product's own. */
+export function failureOf(error: unknown): SimulationFailure {
+  if (error instanceof SimulationFailure) return error;
+  return new SimulationFailure('a node failed', { error: error instanceof Error ? error.stack : String(error) });
+}
+
 const SHOWN_BYTES_MAX = 40;
 
 const print = (facts: unknown): string =>

@@ -13,7 +13,8 @@ import { type Actor, comeBack, disturb, drawKinds, endFaults, type Stage } from 
 import { falseHints } from '../faults/false-hints.js';
 import { postToRaft } from './cluster-script.js';
 import { raftNow } from '../../../actors/shared/views/raft.js';
-import { controlled, settled } from './globals.js';
+import { advance, comesTo } from './advance.js';
+import { controlled } from './globals.js';
 import { createHistory, type History } from '../checks/history.js';
 import { limits } from '../../../common/limits.js';
 import { SiteLinks } from '../links/site-links.js';
@@ -179,19 +180,10 @@ const drift_max = 1.4;
 const besideUsers: Partial<ClientSettings> = { clients: 2, ids: true, compactions: false };
 const users_pause_ms: Readonly<Record<Pace, number>> = { busy: 60, moderate: 120, calm: 400 };
 
-/** Lets the world go on until it holds, and says whether it did in time. */
-async function comesTo(cluster: Cluster, holds: () => boolean, within_ms = peace_ms_max): Promise<boolean> {
-  const { world } = cluster;
-  const until_ms = world.now_ms() + within_ms;
-  do await advance(cluster, world.now_ms() + 250);
-  while (!holds() && world.now_ms() < until_ms);
-  return holds();
-}
-
 /** With renewals stopped, every lease must expire, and the watchers must see it. */
 async function settle(cluster: Cluster, sessions: Sessions, users: Users | null): Promise<void> {
   const { truth } = cluster;
-  const isSettled = await comesTo(cluster, () => sessions.isDone() && (users?.isDone() ?? true));
+  const isSettled = await comesTo(cluster, () => sessions.isDone() && (users?.isDone() ?? true), peace_ms_max);
   must(isSettled, 'leases end once nobody renews them, and watchers see everything', {
     leases: [...truth.leases],
     revision: truth.state.revision,
@@ -224,7 +216,7 @@ async function closeAll(cluster: Cluster, members: Members, clientsClosed: Promi
     member.lost = true;
     expect(`${member.host} stops`, member.node?.stop());
   }
-  const haveStopped = await comesTo(cluster, () => awaited.size === 0);
+  const haveStopped = await comesTo(cluster, () => awaited.size === 0, peace_ms_max);
   const open = storages.flatMap((storage) => storage?.open ?? []);
   must(haveStopped && open.length === 0, 'nothing stays open', { awaited: [...awaited], open });
 }
@@ -237,21 +229,6 @@ const drawClients = ({ world: { chance } }: Cluster, pace: Pace): ClientSettings
   ids: chance.happens(0.8),
   compactions: chance.happens(0.7),
 });
-
-/** Ten times what the busiest moments take. */
-const STEPS_IN_100_MS_MAX = 30_000;
-
-/** Runs the world; after each thing that happened, every promise that can settle does. */
-async function advance(cluster: Cluster, until_ms: number): Promise<void> {
-  const { world } = cluster;
-  let since = { ms: world.now_ms(), steps: world.steps };
-  while (cluster.failure === null && world.step(until_ms)) {
-    await settled();
-    if (world.now_ms() > since.ms + 100) since = { ms: world.now_ms(), steps: world.steps };
-    must(world.steps - since.steps < STEPS_IN_100_MS_MAX, 'nothing spins', since);
-  }
-  if (cluster.failure !== null) throw cluster.failure;
-}
 
 /**
  * Faults have stopped: within a bound of virtual time clients are answered again, and all members have the same state.

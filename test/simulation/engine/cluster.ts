@@ -31,7 +31,7 @@ import { type ClusterWitness, createClusterWitness } from '../checks/cluster-wit
 import { checkAppended, noteConfigurations } from '../checks/membership-checks.js';
 import { createDisk, type SimulatedDisk } from '../../../test-kit/testing/simulated/disk.js';
 import { clients, createClientNetwork, type ClientNetwork } from './client-api.js';
-import { SimulationFailure } from '../checks/failure.js';
+import { failureOf, type SimulationFailure } from '../checks/failure.js';
 import { createIncarnation, type Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import { createNetwork, type Network } from '../faults/network.js';
@@ -219,10 +219,7 @@ export function createCluster(seed: number, size: number, options: ClusterOption
   const trims = drawTrims(world);
   const checks = createRaftChecks(() => members.map((member) => member.witness));
   const fail = (error: unknown): void => {
-    cluster.failure ??=
-      error instanceof SimulationFailure
-        ? error
-        : new SimulationFailure('a node failed', { error: error instanceof Error ? error.stack : String(error) });
+    cluster.failure ??= failureOf(error);
   };
   const judge = (check: () => void): void => {
     try {

@@ -1,13 +1,14 @@
 /** A process of the worker pool: runs the seeds that it is sent. */
 import { type Pace, runCluster } from './cluster-run.js';
 import { type Report, runRaft } from './raft-run.js';
+import { runLeader } from '../leader/leader-run.js';
 import { runLoad } from '../links/load-run.js';
 import { runOrder } from '../links/order-run.js';
 import { runPrograms } from '../programs/run.js';
 import { focusOf } from '../users/focus.js';
 
 /** `members` is `cluster` with membership changes, and `narrow` with narrow links. The last two have no faults. */
-export const levels = ['raft', 'cluster', 'focus', 'programs', 'members', 'narrow', 'load', 'order'] as const;
+export const levels = ['raft', 'cluster', 'focus', 'leader', 'programs', 'members', 'narrow', 'load', 'order'] as const;
 export type Level = (typeof levels)[number];
 
 export interface Job {
@@ -36,6 +37,7 @@ export async function runJob({ seed, level, faulty_ms }: Job, trace?: (line: str
     raft: () => runRaft(seed, options),
     cluster: () => runCluster(seed, { ...options, pace: paceOf(seed) }),
     focus: () => runCluster(seed, { ...options, focus: focusOf(seed) }),
+    leader: () => runLeader(seed, options),
     programs: () => runPrograms(seed, options),
     members: () => runCluster(seed, { ...options, pace: 'moderate', membership: true }),
     narrow: () => runCluster(seed, { ...options, pace: 'moderate', narrow: true }),

@@ -1,6 +1,7 @@
 /** Where users make their calls: at a client of the members, or at a replica. Every response is judged here. */
-import { QuorateError } from '../../../common/api/errors.js';
+import { isError, QuorateError } from '../../../common/api/errors.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
+import type { Operation, ResultBody } from '../../../common/operations/registry.js';
 import type { Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import type { ClusterPort } from '../../../transport/etcd-api/cluster-port.js';
@@ -76,11 +77,11 @@ export class Site {
     return new Promise((resolve) => this.place.incarnation.clock.setTimeout(resolve, pause_ms));
   }
 
-  async ask(request: Request): Promise<Answer> {
+  async ask(request: Request, timeout_ms = this.chance.pick([200, 1_500, 1_500])): Promise<Answer> {
     const { cluster, counts } = this.crowd;
     const { world, truth } = cluster;
     const asked = { at: this.place.name, request, asked_ms: world.now_ms(), committed: truth.state.revision };
-    const how = { principal: ANONYMOUS, timeout_ms: this.chance.pick([200, 1_500, 1_500]) };
+    const how = { principal: ANONYMOUS, timeout_ms };
     const judgeRevision = this.expectNoOlder({ request });
     const answer = await this.place.port.request(request, how).catch((error: unknown): Answer => {
       if (!(error instanceof QuorateError)) throw error;
@@ -116,5 +117,19 @@ export class Site {
 
   #fail(error: unknown): void {
     if (this.place.incarnation.state !== 'over') this.crowd.cluster.fail(error);
+  }
+}
+
+/** The result of a request for that operation, if it has succeeded. */
+export function resultIn<Op extends Operation>(answer: Answer, op: Op): ResultBody<Op> | undefined {
+  return 'result' in answer && answer.result.op === op ? (answer.result.body as ResultBody<Op>) : undefined;
+}
+
+/** Repeats a write that is harmless to repeat, until it is done. */
+export async function insist(site: Site, request: Request): Promise<void> {
+  for (;;) {
+    const answer = await site.ask(request);
+    if (answer.ok || isError(answer.error, 'LeaseExist')) return;
+    await site.rest();
   }
 }
