@@ -1,81 +1,51 @@
 /**
- * The store against the naive model: random commands, restarts, crashes, index checkpoints and compaction. Reads run
- * while entries are applied and flushed.
+ * The store against the naive model: random commands, restarts, crashes, snapshots, index checkpoints and compaction.
+ * Reads run while entries are applied and flushed.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KeyValue, RangeRequest } from '../../common/api/store-types.js';
-import type { CommandBody } from '../../common/operations/commands.js';
-import { QuorateError, errors } from '../../common/api/errors.js';
+import type { CommandBody, CommandResult } from '../../common/operations/commands.js';
+import { memoryCosts } from '../../common/api/memory.js';
 import type { Entry } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { emptyModel, type KvModel, range, step } from '../model/kv-model.js';
-import { ALL, bytesOf, eagerClock, entryOf, plain, rangeRequest, txnRequest } from './kv-steps.js';
-import { makeRandom, randomOperation, randomRange } from './random-operations.js';
+import { StateDirectories } from '../../store/snapshot/state-directories.js';
+import { emptyModel, step } from '../model/kv-model.js';
 import { bySize } from '../size.js';
+import { setLimits } from '../support/limits.js';
+import { memoryStore } from '../support/memory-store.js';
+import { compareReads, type Expected } from './compare-reads.js';
+import { memoryDisk } from './engine/memory-disk.js';
+import { ALL, clusterOf, eagerClock, entryOf, plain, remove } from './kv-steps.js';
+import { makeRandom, randomCommand, randomOperation } from './random-operations.js';
 
 const DIRECTORY = 'store/0';
+const TIGHT = {
+  compaction_batch_keys: 2,
+  keys_per_turn_max: 40,
+  value_cache_bytes: 7_000,
+  range_cache_bytes: 2_000,
+  reads_bytes_max: 100,
+  watch_fragment_bytes: 30,
+  watch_slice_events: 3,
+  watch_read_bytes: 30,
+};
+/** A sweep of these few keys takes far fewer turns of the event loop. */
+const TURNS_MAX = 10_000;
 
-async function compareRange(store: MvccStore, model: KvModel, request: RangeRequest): Promise<void> {
-  const expected = range(model, request);
-  if (typeof expected === 'string') {
-    await assert.rejects(
-      async () => store.range(request),
-      (error) => {
-        assert.ok(error instanceof QuorateError);
-        assert.equal(error.message, errors[expected].message);
-        return true;
-      },
-    );
-    return;
-  }
-  const [alone, inTxn] = await Promise.all([store.range(request), store.read(txnRequest([], [{ range: request }]))]);
-  assert.deepEqual(plain([alone, inTxn.responses]), plain([expected, [{ range: expected }]]));
+interface Logged extends Expected {
+  readonly entry: Entry;
+  /** Absent if the model does not know the command. */
+  readonly decision?: CommandResult;
 }
 
-type Random = ReturnType<typeof makeRandom>;
-const EVERYTHING = { key: ALL, range_end: ALL };
-const pairsAt = (model: KvModel, revision: number): readonly KeyValue[] =>
-  (range(model, rangeRequest(ALL, { range_end: ALL, revision })) as { kvs: readonly KeyValue[] }).kvs;
+const EMPTY: Expected = { model: emptyModel, events: [] };
 
-/** A page at some revision, and the events after it, must lead to the model's current state. */
-async function compareHistory(store: MvccStore, model: KvModel, random: Random): Promise<void> {
-  const oldest = Math.max(1, model.compact_revision, model.revision - 12);
-  const revision = oldest + random(model.revision - oldest + 1);
-  const wanted = { ranges: [EVERYTHING], bytes_max: Infinity };
-  const [page, history, ofKey] = await Promise.all([
-    store.page({ ...wanted, revision, after: bytesOf('') }),
-    store.history({ ...wanted, from: revision + 1, prev_kv: false, revisions_max: Infinity }),
-    store.keyChanges({ key: bytesOf('c'), revision: 0, limit: 0 }),
-  ]);
-  assert.deepEqual(plain(page.kvs), plain(pairsAt(model, revision)));
-  assert.deepEqual([history.upTo, history.revisions.length], [model.revision, model.revision - revision]);
-  const pairs = new Map(page.kvs.map((kv) => [plain(kv.key) as string, kv]));
-  const changesOfKey = new Map<number, unknown>();
-  for (const each of history.revisions) {
-    for (const { event } of each.events) {
-      const key = plain(event.kv.key) as string;
-      if (event.type === 'put') pairs.set(key, event.kv);
-      else pairs.delete(key);
-      if (key === 'c') changesOfKey.set(each.revision, event);
-    }
-    const inOrder = [...pairs.keys()].sort().map((key) => pairs.get(key));
-    assert.deepEqual(plain(inOrder), plain(pairsAt(model, each.revision)));
-  }
-  const listed = ofKey.events.filter(({ kv }) => kv.mod_revision > revision);
-  assert.deepEqual(plain(listed.toReversed()), plain([...changesOfKey.values()]));
-}
-
-/** Starts each kind of read. All must show `model`, whatever happens to the store before they finish. */
-function compareReads(store: MvccStore, model: KvModel, random: Random): Promise<unknown> {
-  const ranges = [1, 2, 3].map(() => compareRange(store, model, randomRange(random, model.revision)));
-  const history = compareHistory(store, model, random).catch((error: unknown) => {
-    // A search of the history gives up if a compaction overtakes it.
-    const isOvertaken = store.applied.compact_revision > model.compact_revision;
-    if (!(isOvertaken && error instanceof QuorateError)) throw error;
-  });
-  return Promise.all([...ranges, history]);
+function logged(index: number, before: Expected, operation: CommandBody): Logged {
+  const entry = entryOf(index, operation);
+  if (/^(auth|timeline)\./.test(operation.type)) return { entry, model: before.model, events: before.events };
+  const { model, events, decision } = step(before.model, operation);
+  return { entry, model, events: [...before.events, ...events], decision };
 }
 
 function openStore(disk: MemoryEngineFactory): MvccStore {
@@ -84,59 +54,102 @@ function openStore(disk: MemoryEngineFactory): MvccStore {
   return store;
 }
 
+/** Finishes the flush and the sweep. Returns what the store counts as it goes, and works out anew at each start. */
+async function countsAtRest(store: MvccStore) {
+  await store.flush();
+  let isSwept = false;
+  void store.compacted(store.applied.compact_revision).then(() => (isSwept = true));
+  for (let turns = 0; !isSwept; turns++) {
+    assert.ok(turns < TURNS_MAX, 'no read holds the sweep back');
+    await new Promise(setImmediate);
+  }
+  let spare_puts = 0;
+  for (let more = 2 ** 30; more >= 1; more /= 2) {
+    if (store.errorInCost(remove(ALL, { range_end: ALL }), spare_puts + more) === null) spare_puts += more;
+  }
+  // A lease that is down to one key keeps the tree of its keys until the next start.
+  const keysOfLeases = await Promise.all([...store.leases.all()].map(({ id }) => store.leaseKeys(id)));
+  const mayKeepTree = keysOfLeases.some(({ length }) => length === 1);
+  const memory = store.memory.memory_in_use % (mayKeepTree ? memoryCosts.sorted_keys : Infinity);
+  return { memory, spare_puts, unflushed_bytes: store.unflushed_bytes, keys: store.status.keys };
+}
+
+/** Replaces the state with its own snapshot, as a member does with the leader's. Resolves with the snapshot's index. */
+async function installSnapshot(store: MvccStore, disk: MemoryEngineFactory): Promise<number> {
+  const source = await store.snapshot(clusterOf(1n), 'test');
+  const sink = await new StateDirectories(memoryDisk(), disk).receive();
+  for (let piece = await source.next(); piece !== null; piece = await source.next()) await sink.add(piece);
+  await source.close();
+  const { stateDirectory, mark } = await sink.finish();
+  assert.equal((await store.switchTo(stateDirectory)).applied, mark.index);
+  return mark.index;
+}
+
 /** One member's run over a log of random commands; `log` is continued as long as it must be. */
 async function run(seed: number, operations: number): Promise<void> {
   const random = makeRandom(seed);
   const disk = new MemoryEngineFactory();
-  const log: { entry: Entry; operation: CommandBody; model: KvModel }[] = [];
-  const modelAt = (index: number): KvModel => (index === 0 ? emptyModel : (log[index - 1] as { model: KvModel }).model);
+  const log: Logged[] = [];
+  const expectedAt = (index: number): Expected => log[index - 1] ?? EMPTY;
+  // This store never restarts, and applies nothing during a flush.
+  const steady = await memoryStore();
   let store = openStore(disk);
   await store.open(DIRECTORY);
-  let lastApplied = 0;
   let written = 0;
-  while (lastApplied < operations) {
-    const batch: Entry[] = [];
-    for (let count = 1 + random(8); count > 0; count--) {
-      const index = lastApplied + batch.length + 1;
-      if (log.length < index) {
-        const before = modelAt(index - 1);
-        const operation = randomOperation(random, before.revision);
-        log.push({ entry: entryOf(index, operation), operation, model: step(before, operation).model });
-      }
-      batch.push((log[index - 1] as { entry: Entry }).entry);
+
+  while (store.applied.index < operations) {
+    const first = store.applied.index;
+    const last = first + 1 + random(8);
+    while (log.length < last) {
+      const before = expectedAt(log.length);
+      log.push(logged(log.length + 1, before, randomCommand(random, before.model.revision)));
     }
     const writing = random(2) === 0 ? store.flush() : null;
-    const reading = compareReads(store, modelAt(lastApplied), random);
-    const [results] = await Promise.all([store.apply(batch), reading]);
+    const reading = compareReads(store, expectedAt(first), random);
+    const [results] = await Promise.all([store.apply(log.slice(first, last).map(({ entry }) => entry)), reading]);
     for (const { index, result } of results) {
-      const { operation } = log[index - 1] as { operation: CommandBody };
-      assert.deepEqual(plain(result), plain(step(modelAt(index - 1), operation).decision), `decision at ${index}`);
+      assert.deepEqual(plain(result), plain(log[index - 1]?.decision ?? result), `decision at ${index}`);
     }
-    lastApplied += batch.length;
-    await compareReads(store, modelAt(lastApplied), random);
+
+    await compareReads(store, expectedAt(last), random);
     if (writing !== null) written = (await writing).index;
-    if (random(3) === 0) {
+    const fate = random(10);
+    const counts = fate === 0 ? await countsAtRest(store) : null;
+    if (fate === 0 || random(3) === 0) {
       const done = await store.flush();
       written = done.index;
-      assert.equal(done.revision, modelAt(written).revision);
+      assert.equal(done.revision, expectedAt(written).model.revision);
     }
-    await compareReads(store, modelAt(lastApplied), random);
-    assert.equal(store.status.keys, (modelAt(written).contents.at(-1) as ReadonlyMap<string, unknown>).size);
-    const fate = random(12);
-    if (fate === 0) await store.close();
-    else if (fate === 1) disk.crash((unsynced) => random(unsynced + 1));
-    if (fate > 1) continue;
+    await compareReads(store, expectedAt(last), random);
+    assert.equal(store.status.keys, expectedAt(written).model.contents.at(-1)?.size);
+
+    if (fate === 3) assert.equal(await installSnapshot(store, disk), written);
+    if (fate > 2) continue;
+    const { directory } = store;
+    if (fate < 2) await store.close();
+    else disk.crash((unsynced) => random(unsynced + 1));
     store = openStore(disk);
-    const { applied } = await store.open(DIRECTORY);
-    assert.equal(applied, written, 'what was written is there, and nothing else');
-    lastApplied = applied;
+    assert.equal((await store.open(directory)).applied, written, 'what was written is there, and nothing else');
+    if (counts !== null) assert.deepEqual(await countsAtRest(store), counts);
+
+    await steady.apply(log.slice(steady.applied.index, written).map(({ entry }) => entry));
+    await steady.flush();
+    assert.deepEqual(await store.hashState(), await steady.hashState());
+    assert.deepEqual(
+      new Map([...store.leases.all()].map((lease) => [lease.id, lease])),
+      expectedAt(written).model.leases,
+    );
   }
-  await store.flush();
-  await store.close();
+  await steady.apply(log.slice(steady.applied.index, store.applied.index).map(({ entry }) => entry));
+  assert.deepEqual(await countsAtRest(store), await countsAtRest(steady));
+  await Promise.all([store.close(), steady.close()]);
 }
 
 for (let seed = 1; seed <= bySize(10, 30); seed++) {
-  test(`B-01…B-26: the store and the model agree over a run with crashes (seed ${seed})`, () => run(seed, 250));
+  test(`B-01…B-26: the store and the model agree over a run with crashes (seed ${seed})`, (t) => {
+    if (seed % 2 === 0) setLimits(t, TIGHT);
+    return run(seed, 250);
+  });
 }
 
 test('two replicas that batch, crash and compact differently have one state', async () => {

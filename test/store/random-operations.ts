@@ -10,7 +10,7 @@ import type {
   TxnRequest,
 } from '../../common/api/store-types.js';
 import type { CommandBody } from '../../common/operations/commands.js';
-import { ALL, compare, deleteRequest, putRequest, rangeRequest } from './kv-steps.js';
+import { ALL, beginTimeline, compact, compare, deleteRequest, put, putRequest, rangeRequest, txn } from './kv-steps.js';
 
 /** mulberry32: small, seeded, good enough for choosing. */
 export function makeRandom(seed: number): (below: number) => number {
@@ -23,8 +23,8 @@ export function makeRandom(seed: number): (below: number) => number {
   };
 }
 
-type Random = ReturnType<typeof makeRandom>;
-const oneOf = <T>(random: Random, list: readonly T[]): T => list[random(list.length)] as T;
+export type Random = ReturnType<typeof makeRandom>;
+export const oneOf = <T>(random: Random, list: readonly T[]): T => list[random(list.length)] as T;
 const keys = ['a', 'b', 'c', 'ca', 'cb', 'd', 'e\0', 'f\xff'].map((key) => Uint8Array.from(Buffer.from(key, 'latin1')));
 const keyOf = (random: Random): Uint8Array => oneOf(random, keys);
 const endOf = (random: Random): Uint8Array => oneOf(random, [new Uint8Array(0), new Uint8Array(0), ALL, keyOf(random)]);
@@ -99,4 +99,28 @@ export function randomOperation(random: Random, revision: number): CommandBody {
   if (kind < 12) return { type: 'delete', ...randomDelete(random) };
   if (kind < 19) return { type: 'txn', txn: randomTxn(random, revision, 2) };
   return { type: 'compact', revision: random(revision + 2) };
+}
+
+const LEASES = [1n, 2n, 2n ** 60n, -3n];
+
+/** Also changes the store's other tables: leases, timelines and roles. */
+export function randomCommand(random: Random, revision: number): CommandBody {
+  const id = oneOf(random, LEASES);
+  const kind = random(40);
+  if (kind < 3) return { type: 'lease.grant', id, ttl_ms: 1_000 * (1 + random(60)) };
+  if (kind < 4) return { type: 'lease.revoke', id, expired: chance(random, 2) };
+  if (kind < 5) return { type: 'lease.checkpoint', leases: [{ id, remaining_ms: random(1_000) }] };
+  if (kind < 6) return put(keyOf(random), 'own', { lease: id, ttl_ms: 5_000 });
+  if (kind < 10) return put(keyOf(random), 'leased', { lease: id });
+  if (kind < 11) return txn([{ ...randomCompare(random, revision), target: 'lease', lease: id }], [put('d')]);
+  if (kind < 13) return beginTimeline(1 + random(2 ** 30));
+  if (kind < 14) return { type: 'auth.roleadd', name: `r${random(2)}` };
+  if (kind < 15) return { type: 'auth.roledelete', role: `r${random(2)}` };
+  if (kind < 17)
+    return txn(
+      [],
+      keys.filter(() => chance(random, 2)).map((key) => put(key, 'v'.repeat(random(40)))),
+    );
+  if (kind < 18) return compact(revision - random(3));
+  return randomOperation(random, revision);
 }
