@@ -45,7 +45,8 @@ function openHandler(unsent = 0, budgets = createMessageBudgets(8 * MiB), clock 
     handler.receiveAtSession('session', { body, header: (name) => headers.get(name) ?? '', reply: () => true });
   // The handler's own wait ends after a few seconds, which a busy machine may need.
   const settled = async (): Promise<void> => {
-    while (!handler.isIdle()) await handler.settled();
+    for (let waits = 0; waits < 12 && !handler.isIdle(); waits++) await handler.settled();
+    assert.ok(handler.isIdle(), 'no request stays open');
   };
   return { handler, pending, send, sendToSession, queue, settled };
 }

@@ -4,8 +4,10 @@ import { test } from 'node:test';
 import { errorOf } from '../../../common/api/errors.js';
 import { ANONYMOUS, type Principal, userBy } from '../../../common/api/principal.js';
 import { writeToken } from '../../../common/auth/tokens.js';
+import { guardLogins } from '../../../transport/etcd-api/auth/login-guard.js';
 import { createLogins, Login } from '../../../transport/etcd-api/auth/logins.js';
 import { refusalFor } from '../../../transport/etcd-api/auth/refusals.js';
+import { noopListener, type Service, type Streaming } from '../../../transport/etcd-api/service-types.js';
 import { manualClock, turn } from '../../client/manual-clock.js';
 
 const TTL_MS = 60_000;
@@ -51,6 +53,30 @@ test('an unused login ends after its TTL, and one that a stream holds does not',
   const { renewals } = cluster;
   await clock.pass(10 * TTL_MS);
   assert.equal(cluster.renewals, renewals);
+});
+
+test('a call that waits, or a stream, holds its login until it ends, however and whenever that is', async () => {
+  const method = (outcome: Promise<object>) => outcome;
+  const Watch = () => ({ ...noopListener, received: () => undefined });
+  const service = { name: 'Any', unary: { Lock: method, Campaign: method }, streams: { Watch } } as Service;
+  const { unary, streams } = guardLogins(service, undefined);
+  for (const name of ['Lock', 'Campaign', 'Watch']) {
+    for (const isRenewed of [false, true]) {
+      for (const fails of [false, true]) {
+        const { issue, use } = serverOf();
+        const principal = use(issue());
+        if (isRenewed) await principal.ready;
+        const caller = { principal, pause: () => undefined, resume: () => undefined } as unknown as Streaming;
+        const outcome = turn().then(() => (fails ? Promise.reject(errorOf('Canceled')) : {}));
+        const stream = streams[name]?.(caller);
+        const call = unary[name]?.(outcome as never, caller);
+        assert.ok(principal.isHeld, name);
+        stream?.closed();
+        await Promise.allSettled([outcome, call]);
+        assert.ok(!principal.isHeld, name);
+      }
+    }
+  }
 });
 
 test('a renewal is repeated while the cluster is away, and not after a refusal or when the server closes', async () => {

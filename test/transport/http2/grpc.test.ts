@@ -86,14 +86,20 @@ test('each call ends at its own deadline', async () => {
   const seconds = times(150, () => 1 + random(20));
   const client = connect();
   await client.send(seconds.map((each, at) => call(2 * at + 1, 'Wait', '', { 'grpc-timeout': `${each}S` })));
+  // A method may take its signal before the deadline, or only after it.
+  const early = begun.map(({ call }) => (random(2) === 0 ? call.signal : undefined));
   for (let at = 0; at < seconds.length; at += 3) begun[at]?.call.end();
   for (let now = 1; now <= 20; now++) {
     await clock.pass(1_000);
     assert.deepEqual(
-      begun.map(({ call }) => call.signal.aborted),
-      seconds.map((each, at) => at % 3 !== 0 && each <= now),
+      early.map((signal) => signal?.aborted),
+      seconds.map((each, at) => early[at] && at % 3 !== 0 && each <= now),
     );
   }
+  assert.deepEqual(
+    begun.map(({ call }) => call.signal.aborted),
+    seconds.map((_, at) => at % 3 !== 0),
+  );
   assert.equal(client.status(3), Status.DeadlineExceeded);
 });
 
