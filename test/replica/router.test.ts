@@ -7,11 +7,14 @@ import { errorOf, errors } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { contains } from '../../common/api/ranges.js';
 import type { Header } from '../../common/api/store-types.js';
+import type { WatchEvent } from '../../common/api/watch-types.js';
 import { fromText, toText } from '../../common/base/bytes.js';
 import type { ClusterClient } from '../../server/cluster-client/cluster-client.js';
 import type { Replica } from '../../replica/core/replica.js';
+import { PassedWatch } from '../../replica/router/passed-watch.js';
 import { Router } from '../../replica/router/router.js';
 import type { Answered, ClusterPort, WatcherCallbacks } from '../../transport/etcd-api/cluster-port.js';
+import { makeRandom, oneOf } from '../store/random-operations.js';
 
 const UNREACHED = 99;
 const how = { principal: ANONYMOUS, timeout_ms: 1_000 };
@@ -123,4 +126,86 @@ test('a watch from before the copy starts at the cluster and moves to the copy, 
   watch(3);
   await turn();
   assert.deepEqual(seen, ['events 12, floor 12', 'local from 13', 'compacted 8']);
+});
+
+/** Each revision is three events, of which the first two come as fragments. */
+class Source {
+  isPaused = false;
+  isCancelled = false;
+  #sent = 0;
+
+  constructor(
+    public revision: number,
+    private readonly listener: WatcherCallbacks,
+  ) {}
+
+  sendNext(): void {
+    if (this.isPaused || this.isCancelled) return;
+    const next = this.revision + 1;
+    const events = [`${next}.${this.#sent}`] as unknown as WatchEvent[];
+    this.#sent = (this.#sent + 1) % 3;
+    if (this.#sent > 0) return this.listener.fragment(next, events);
+    this.revision = next;
+    this.listener.events(at(next), next, events);
+  }
+
+  pause(): void {
+    this.isPaused = true;
+    if (this.#sent > 0) this.listener.dropFragments();
+    this.#sent = 0;
+  }
+
+  resume = () => void (this.isPaused = false);
+  cancel = () => void (this.isCancelled = true);
+  requestProgress = nothing;
+}
+
+test('[safety] whenever a watcher moves to the copy, it gets each event once, and keeps its pause', async () => {
+  for (let seed = 1; seed <= 100; seed++) {
+    const random = makeRandom(seed);
+    const sources: Source[] = [];
+    const open = (revision: number, to: WatcherCallbacks) =>
+      sources[sources.push(new Source(revision, to)) - 1] as Source;
+    const state = { canMove: false, isPaused: false };
+    const replica = {
+      awaitCopy: () => (random(2) === 0 ? Promise.resolve() : turn()),
+      canWatch: () => state.canMove,
+      watch: ({ start_revision }, to) => open(start_revision - 1, to),
+    } satisfies Partial<Replica>;
+    const fragments: WatchEvent[] = [];
+    const received: WatchEvent[] = [];
+    const listener: WatcherCallbacks = {
+      ...{ created: nothing, progress: nothing, ended: nothing },
+      fragment: (_revision, events) => fragments.push(...events),
+      dropFragments: () => fragments.splice(0),
+      events: (_header, _revision, events) => received.push(...fragments.splice(0), ...events),
+    };
+    const movable = new Set<PassedWatch>();
+    const watch = new PassedWatch(replica as unknown as Replica, defaultWatch(range('/a/1')), listener, movable, (to) =>
+      open(0, to),
+    );
+    movable.add(watch);
+
+    const send = (): void => sources.forEach((source) => source.sendNext());
+    const togglePause = (): void => {
+      state.isPaused = !state.isPaused;
+      if (state.isPaused) watch.pause();
+      else watch.resume();
+    };
+    const finishCopy = (): void => {
+      state.canMove ||= random(3) === 0;
+      watch.moveToCopy();
+    };
+    for (let count = 0; count < 40; count++) {
+      await oneOf<() => unknown>(random, [send, send, send, turn, togglePause, finishCopy])();
+      const live = sources.filter(({ isCancelled }) => !isCancelled).map(({ isPaused }) => isPaused);
+      assert.deepEqual(live, [state.isPaused], `seed ${seed}`);
+    }
+    await turn();
+    const expected = Array.from(
+      { length: 3 * (sources.at(-1)?.revision ?? 0) },
+      (_, n) => `${1 + Math.floor(n / 3)}.${n % 3}`,
+    );
+    assert.deepEqual(received, expected, `seed ${seed}`);
+  }
 });
