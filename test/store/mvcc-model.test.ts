@@ -14,7 +14,7 @@ import { emptyModel, step } from '../model/kv-model.js';
 import { bySize } from '../size.js';
 import { setLimits } from '../support/limits.js';
 import { memoryStore } from '../support/memory-store.js';
-import { compareReads, type Expected } from './compare-reads.js';
+import { compareReads, type Expected } from '../model/compare-reads.js';
 import { memoryDisk } from './engine/memory-disk.js';
 import { ALL, clusterOf, eagerClock, entryOf, plain, remove } from './kv-steps.js';
 import { makeRandom, randomCommand, randomOperation } from './random-operations.js';

@@ -4,9 +4,9 @@ import { QuorateError, errors } from '../../common/api/errors.js';
 import type { KeyValue, RangeRequest, StoreEvent } from '../../common/api/store-types.js';
 import type { KeyRange, WatchEvent } from '../../common/api/watch-types.js';
 import type { MvccStore } from '../../store/mvcc.js';
-import { isInRange, type KvModel, pairAt, range } from '../model/kv-model.js';
-import { ALL, bytesOf, plain, rangeRequest, txnRequest } from './kv-steps.js';
-import { oneOf, type Random, randomRange } from './random-operations.js';
+import { isInRange, type KvModel, pairAt, range } from './kv-model.js';
+import { ALL, bytesOf, plain, rangeRequest, txnRequest } from '../store/kv-steps.js';
+import { oneOf, type Random, randomRange } from '../store/random-operations.js';
 
 /** What a store must show. */
 export interface Expected {
