@@ -59,11 +59,17 @@ await session.post('Profiler.enable');
 await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
 // Loaded only now, because V8 counts no blocks in code that it has compiled before.
 const { runCluster } = await import('./engine/cluster-run.js');
+const { runLeader } = await import('./leader/leader-run.js');
 for (let seed = from; seed < from + seeds; seed++) {
-  for (const options of [{ users: true }, { focus: focusOf(seed) }]) {
-    const { failure } = await runCluster(seed, options);
+  const runs = {
+    'mixed users': () => runCluster(seed, { users: true }),
+    'a focus': () => runCluster(seed, { focus: focusOf(seed) }),
+    'a lone leader': () => runLeader(seed),
+  };
+  for (const [name, run] of Object.entries(runs)) {
+    const { failure } = await run();
     if (failure === null) continue;
-    console.log(`seed ${seed} failed with ${JSON.stringify(options)}: ${failure.message}`);
+    console.log(`seed ${seed} failed with ${name}: ${failure.message}`);
     process.exitCode = 1;
   }
 }

@@ -31,7 +31,6 @@ export function workOfActors(system: System): Record<string, number> {
     watchers: hub?.watchers,
     'memory of watchers': hub?.watcher_memory_in_use,
     'events to send': hub?.events_pending,
-    'waits for locks': actorNow(system, 'coordination')?.isDormant?.() === false,
   });
 }
 

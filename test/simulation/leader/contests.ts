@@ -60,7 +60,7 @@ export class Contest {
     const later = (turn: () => Promise<void>) => site.rest(spread_ms * chance.fraction()).then(turn);
     const turns = Array.from({ length: chance.below(2, 7) }, () => later(() => this.#contend()));
     if (chance.happens(0.3)) turns.push(later(() => this.#observe()));
-    if (chance.happens(0.4)) turns.push(site.rest(spread_ms).then(() => this.#evict()));
+    if (chance.happens(0.4)) turns.push(site.rest(2 * spread_ms * chance.fraction()).then(() => this.#evict()));
     await Promise.all(turns);
   }
 
@@ -94,7 +94,7 @@ export class Contest {
     judgeWin(site, name, won, won.revision);
     await site.rest(chance.pick([0, 0, 20, 200, 200, 1_000]));
     // A waiter whose key is gone must not learn of it only at its turn.
-    if (this.#hasEvicted && chance.happens(0.5)) await site.rest(1_000 * (STUCK_SECONDS + 2));
+    if (this.#hasEvicted) await site.rest(1_000 * (STUCK_SECONDS + 2));
     const hold = nameOf({ key: won.key, create_revision: won.rev });
     const isKept = this.#ended.has(hold) || queueOf(site, name).some((kv) => nameOf(kv) === hold);
     must(isKept, 'a holder keeps its key', { hold });
@@ -105,12 +105,12 @@ export class Contest {
   /** An operator deletes a key, perhaps in a revision that is too large to be looked through. */
   async #evict(): Promise<void> {
     const { site } = this;
-    const kv = site.chance.pick(queueOf(site, this.#name)) as KeyValue | undefined;
+    const kv = queueOf(site, this.#name).at(site.chance.pick([0, -1, -1]));
     if (kv === undefined) return;
     this.#ended.add(nameOf(kv));
     this.#hasEvicted = true;
     const compare = { ...kv, range_end: EMPTY, target: 'create', result: 'equal' } as const;
-    const others = site.chance.pick([[], ['aa', 'bb', 'cc']]).map((key) => put(key));
+    const others = site.chance.pick([[], [], ['aa', 'bb', 'cc']]).map((key) => put(key));
     await site.ask({ op: 'kv.txn', body: txnRequest([compare], [remove(kv.key), ...others]) });
   }
 

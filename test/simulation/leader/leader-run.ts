@@ -1,6 +1,8 @@
 /** Runs one seed of a lone leader: users of one theme under faults, then without, then the checks of what is left. */
 import { type SomeLimits, drawLimits, withLimits } from '../engine/small-limits.js';
+import { actorNow } from '../../../actors/shared/views/views.js';
 import { memoryCosts } from '../../../common/api/memory.js';
+import type { Sender } from '../../../common/api/origin.js';
 import { takeUnloggedFailures } from '../../../common/base/assertions.js';
 import { fromText } from '../../../common/base/bytes.js';
 import { createWorld } from '../../../test-kit/testing/simulated/world.js';
@@ -23,6 +25,8 @@ import { watchOnWire } from './wire-watch.js';
 
 interface Scene {
   readonly site: Site;
+  /** Each key has a connection of its own here, so the writes to it must keep their order. */
+  readonly connection: Site;
   readonly leader: LoneLeader;
   readonly ledger: Ledger;
   readonly contests: Contest[];
@@ -35,15 +39,15 @@ function repeat(site: Site, users: number, turn: () => Promise<unknown>): void {
 /** Each starts its users. */
 const themes = {
   locks: ({ site, contests }) =>
-    repeat(site, 8, () => {
+    repeat(site, 12, () => {
       const contest = new Contest(site);
       contests.push(contest);
       return contest.run();
     }),
-  renewals: ({ site }) => {
+  renewals: ({ site, connection }) => {
     repeat(site, 3, () => holdByName(site));
     repeat(site, 3, () => register(site));
-    repeat(site, 4, () => changeInOrder(site));
+    repeat(connection, 4, () => changeInOrder(connection));
   },
   leases: ({ site }) => startPrograms(site, { raceLease: site.chance.pick([5, 10]), holdLease: 1 }),
   writes: ({ site, ledger }) => {
@@ -53,7 +57,7 @@ const themes = {
     site.repeat(() => ledger.compact());
   },
   watches: ({ site, ledger, leader }) => {
-    startPrograms(site, { write: 2, follow: 4 });
+    startPrograms(site, { write: 2, follow: 8 });
     repeat(site, 2, () => watchOnWire(site, leader.handlers));
     site.repeat(() => site.rest(1_500).then(() => ledger.compact()));
   },
@@ -74,7 +78,10 @@ const smallBatches: SomeLimits = { unflushed_bytes_max: 2_000, unflushed_bytes_b
 
 export function runLeader(seed: number, options: LeaderRunOptions = {}): Promise<Report> {
   const { theme = themeNames[seed % themeNames.length] as Theme } = options;
-  const drawn = drawLimits(seed, { tight: /^request_timeout|^watch_slice/, loose: /^uncommitted/ });
+  const drawn = drawLimits(seed, {
+    tight: theme === 'watches' ? /^request_timeout|^watch_slice/ : /^request_timeout/,
+    loose: /^uncommitted/,
+  });
   // A lock's request looks up its own earlier write, which the short window of other runs would have forgotten.
   const changed: SomeLimits = { ...drawn, request_window_entries: 100_000, ...(seed % 2 === 0 && smallBatches) };
   options.trace?.(`${theme}, with the limits ${JSON.stringify(changed)}`);
@@ -100,10 +107,17 @@ async function runSeed(seed: number, theme: Theme, print?: (line: string) => voi
   await controlled(world, async () => {
     const leader = new LoneLeader(court, weather, trace);
     const crowd = { cluster: only<Cluster>(court), counts, pause_ms: 60, isStopped: () => world.now_ms() >= FAULTY_MS };
-    const site = new Site(crowd, placeAt(leader, court));
+    const site = new Site(
+      crowd,
+      placeAt(leader, court, () => chance.pick([undefined, 'a', 'b'])),
+    );
+    const connection = new Site(
+      crowd,
+      placeAt(leader, court, ({ body }) => String('key' in body && body.key)),
+    );
     try {
       await finish(court, leader.start());
-      await play(court, { site, leader, ledger: new Ledger(site, leader), contests: [] }, theme);
+      await play(court, { site, connection, leader, ledger: new Ledger(site, leader), contests: [] }, theme);
     } catch (error) {
       fail(error);
     }
@@ -117,9 +131,11 @@ async function runSeed(seed: number, theme: Theme, print?: (line: string) => voi
 
 type Court = Pick<Cluster, 'world' | 'truth' | 'failure' | 'fail'>;
 
-const placeAt = (leader: LoneLeader, { truth }: Court): Place => ({
+const placeAt = (leader: LoneLeader, { truth }: Court, senderOf: (request: Request) => Sender | undefined): Place => ({
   name: 'the leader',
-  port: only<Place['port']>({ request: leader.request }),
+  port: only<Place['port']>({
+    request: (request, how) => leader.request(request, { ...how, sender: senderOf(request) }),
+  }),
   incarnation: leader.incarnation,
   compacted: () => truth.model.now.compact_revision,
   connection: () => null,
@@ -135,7 +151,7 @@ async function finish(court: Court, work: Promise<unknown>): Promise<void> {
 
 async function play(court: Court, scene: Scene, theme: Theme): Promise<void> {
   const { world, truth } = court;
-  const { site, leader, ledger, contests } = scene;
+  const { site, connection, leader, ledger, contests } = scene;
   themes[theme](scene);
   // The event loop stalls.
   world.after(FAULTY_MS * 0.8 * world.chance.fraction(), () => {
@@ -144,11 +160,12 @@ async function play(court: Court, scene: Scene, theme: Theme): Promise<void> {
   });
   await advance(court, FAULTY_MS + 1_000);
   const shortLeases = () => [...truth.model.now.leases.values()].filter(({ ttl_ms }) => ttl_ms < 5_000);
-  const isSettled = await comesTo(court, () => site.isDone && shortLeases().length === 0, 30_000);
+  const isSettled = await comesTo(court, () => site.isDone && connection.isDone && shortLeases().length === 0, 30_000);
   const unanswered = [...leader.unanswered].map(({ request }) => request);
   must(isSettled, 'every request ends, and every lease that nobody renews', { unanswered, leases: shortLeases() });
   const isIdle = await comesTo(court, () => Object.keys(workOfActors(leader.system)).length === 0, 2_000);
   must(isIdle, 'nothing stays open', workOfActors(leader.system));
+  must(actorNow(leader.system, 'coordination')?.isDormant?.() === true, 'no wait and no undo is left');
   for (const contest of contests) contest.judgeRemains();
   ledger.judge();
   // With these limits, a single write or byte that is still counted as in flight holds up all writes.

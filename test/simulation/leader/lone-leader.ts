@@ -39,8 +39,7 @@ type Court = Pick<Cluster, 'world' | 'truth' | 'fail'>;
 const READS_IN_A_STEP_MAX = 1_000;
 
 const ignore = (): void => undefined;
-/** All users share it, so their writes must keep their order. */
-const connection = { origin: 'users', sender: 'users', id: null, term: null } as const;
+const plain = { origin: 'users', id: null, term: null } as const;
 const nobody = { send: ignore };
 const settings = testSettings({
   tick_ms: 50,
@@ -113,7 +112,7 @@ export class LoneLeader {
   }
 
   /** Requests that are made together arrive in one message. */
-  readonly request: ClusterPort['request'] = (request, { principal, timeout_ms }) =>
+  readonly request: ClusterPort['request'] = (request, { principal, timeout_ms, sender }) =>
     new Promise((resolve, reject) => {
       const answer = (given: Answer): void => {
         const isFirst = this.unanswered.delete(pending);
@@ -121,13 +120,27 @@ export class LoneLeader {
         if (given.ok) resolve(given);
         else reject(given.error);
       };
-      const pending: PendingRequest = { ...connection, request, principal, timeout_ms, answer };
+      const pending: PendingRequest = { ...plain, request, principal, sender, timeout_ms, answer };
       this.unanswered.add(pending);
       if (request.op === 'watch.follow') return this.incarnation.clock.soon(() => this.handlers.received([pending]));
       this.#arrived.push(pending);
-      if (this.#arrived.length === 1)
-        this.incarnation.clock.soon(() => this.handlers.received(this.#arrived.splice(0)));
+      if (this.#arrived.length === 1) this.incarnation.clock.soon(() => this.#receive(this.#arrived.splice(0)));
     });
+
+  /** As the client API does, it offers to leave a single write undecoded while that waits. */
+  #receive(requests: readonly PendingRequest[]): void {
+    const [write] = requests as [PendingRequest];
+    const isPlain = requests.length === 1 && ['kv.put', 'kv.delete'].includes(write.request.op);
+    if (!isPlain) return this.handlers.received(requests);
+    this.handlers.receivedUndecoded?.({
+      client: plain.origin,
+      sender: write.sender,
+      deadline_ms: undefined,
+      bytes: 100,
+      run: (stage) => this.handlers.received([Object.assign(write, { stage })]),
+      reject: (error) => write.answer({ ok: false, error }),
+    });
+  }
 
   get #isFaulty(): boolean {
     return this.court.world.now_ms() < this.weather.until_ms;
@@ -182,6 +195,7 @@ export class LoneLeader {
       hasAdmitted: () => true,
       range: (...given) => this.#late(kv.range(...given)),
       read: async (...given) => this.#late(kv.read(...given)),
+      history: async (request) => this.#late(kv.history(request)),
       memoryAfter: (bytes) => kv.memoryAfter((this.reserved.bytes = bytes)),
       errorInCost: (operation, puts = 0) => kv.errorInCost(operation, (this.reserved.puts = puts)),
     });
