@@ -6,9 +6,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CommandBody, CommandResult } from '../../common/operations/commands.js';
 import { memoryCosts } from '../../common/api/memory.js';
-import type { Entry } from '../../common/raft-types.js';
+import { limits } from '../../common/limits.js';
+import type { Entry, Index } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
+import { numberOfKey, prefixRange, requestsPrefix } from '../../store/rows/keys.js';
 import { StateDirectories } from '../../store/snapshot/state-directories.js';
 import { emptyModel, step } from '../model/kv-model.js';
 import { bySize } from '../size.js';
@@ -26,6 +28,8 @@ const TIGHT = {
   value_cache_bytes: 7_000,
   range_cache_bytes: 2_000,
   reads_bytes_max: 100,
+  request_window_entries: 20,
+  remembered_answers_bytes_max: 200,
   watch_fragment_bytes: 30,
   watch_slice_events: 3,
   watch_read_bytes: 30,
@@ -37,15 +41,33 @@ interface Logged extends Expected {
   readonly entry: Entry;
   /** Absent if the model does not know the command. */
   readonly decision?: CommandResult;
+  readonly isRepeat?: boolean;
 }
 
 const EMPTY: Expected = { model: emptyModel, events: [] };
 
 function logged(index: number, before: Expected, operation: CommandBody): Logged {
-  const entry = entryOf(index, operation);
+  const entry = entryOf(index, operation, { client: Uint8Array.of(index % 3), number: index, since: index - 1 });
   if (/^(auth|timeline)\./.test(operation.type)) return { entry, model: before.model, events: before.events };
   const { model, events, decision } = step(before.model, operation);
   return { entry, model, events: [...before.events, ...events], decision };
+}
+
+/** A client's retry changes nothing, and gets the first decision. */
+function repeated(index: number, before: Expected, { entry, decision }: Logged): Logged {
+  const { model, events } = before;
+  return { entry: { ...entry, index: index as Index }, model, events, isRepeat: true, ...(decision && { decision }) };
+}
+
+/** Each row of recorded requests has the index of its flush. */
+async function oldestRequestRow(disk: MemoryEngineFactory, directory: string): Promise<number> {
+  const engine = await disk.open(directory);
+  const indexes: number[] = [];
+  for await (const rows of engine.iterate(...prefixRange(requestsPrefix))) {
+    indexes.push(...rows.map(([key]) => numberOfKey(key)));
+  }
+  await engine.close();
+  return Math.min(...indexes);
 }
 
 function openStore(disk: MemoryEngineFactory): MvccStore {
@@ -102,7 +124,10 @@ async function run(seed: number, operations: number): Promise<void> {
     const last = first + 1 + random(8);
     while (log.length < last) {
       const before = expectedAt(log.length);
-      log.push(logged(log.length + 1, before, randomCommand(random, before.model.revision)));
+      const earlier = log.at(-1 - random(15));
+      if (random(10) === 0 && earlier !== undefined && !earlier.isRepeat)
+        log.push(repeated(log.length + 1, before, earlier));
+      else log.push(logged(log.length + 1, before, randomCommand(random, before.model.revision)));
     }
     const writing = random(2) === 0 ? store.flush() : null;
     const reading = compareReads(store, expectedAt(first), random);
@@ -128,6 +153,7 @@ async function run(seed: number, operations: number): Promise<void> {
     const { directory } = store;
     if (fate < 2) await store.close();
     else disk.crash((unsynced) => random(unsynced + 1));
+    assert.ok((await oldestRequestRow(disk, directory)) > written - limits.request_window_entries);
     store = openStore(disk);
     assert.equal((await store.open(directory)).applied, written, 'what was written is there, and nothing else');
     if (counts !== null) assert.deepEqual(await countsAtRest(store), counts);

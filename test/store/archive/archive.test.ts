@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { Archive } from '../../../store/archive/archive.js';
 import { BlockEncoder } from '../../../store/archive/blocks.js';
@@ -9,6 +10,7 @@ import { archiveName } from '../../../store/archive/names.js';
 import type { ArchivedRevision, RevisionRange } from '../../../store/archive/types.js';
 import { sealFrame } from '../../../store/log/log-frames.js';
 import { memoryDisk } from '../engine/memory-disk.js';
+import { makeRandom } from '../random-operations.js';
 
 const ID = 1n as ClusterId;
 const noise = (seed: string, outputLength: number): Uint8Array =>
@@ -180,4 +182,24 @@ test("what has expired since a former member's files is no gap, but what a curre
   write('n1', history(19, 25));
   write('n1', history(31, 35));
   assert.equal(ends((await open().survey(ID)).gaps), '26-29');
+});
+
+test('any range is read whole, however members have cut their files and their revisions', async () => {
+  for (let seed = 1; seed <= 6; seed++) {
+    const random = makeRandom(seed);
+    const { open, write, read } = directory();
+    const large = { records: [1, 2, 3, 4].map((n) => noise(`${n}`, 100_000)) };
+    const all = history(2, 120, () => (random(20) === 0 ? large : {}));
+    for (let at = 0; at < all.length;) {
+      const count = 1 + random(at < 10 ? 5 : 40);
+      // A member's file may overlap the files of others.
+      write(`n${1 + random(3)}`, all.slice(at, at + count + random(3)));
+      at += count;
+    }
+    for (const { revision: first } of all.filter(({ records }) => records.length > 1 || random(30) === 0)) {
+      const last = Math.min(120, first + random(30));
+      assert.ok(isDeepStrictEqual(await read(first, last), all.slice(first - 2, last - 1)), `${first} to ${last}`);
+      assert.equal((await open().stamps(ID, [first])).get(first)?.time_ms, first * 10_000);
+    }
+  }
 });

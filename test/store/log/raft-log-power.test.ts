@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodedEntryBytes } from '../../../common/formats/codec.js';
 import { type ClusterId, index, term } from '../../../common/raft-types.js';
 import type { LogState } from '../../../store/ports.js';
 import type { Disk } from '../../../store/engine/ports.js';
@@ -142,6 +143,11 @@ async function live(world: World, disk: SimulatedDisk, log: RaftLog, state: LogS
       disk.broken = false;
       return { allowed: [before, expected], written };
     }
+    const entries = log.slice(index(log.start.index + 1), log.last, Infinity);
+    assert.equal(
+      log.bytes,
+      entries.reduce((sum, each) => sum + encodedEntryBytes(each), 0),
+    );
     shown = after;
     now.term = shown.hardState.currentTerm;
     now.installed = Number(shown.stateDirectory.split('/')[1]);
