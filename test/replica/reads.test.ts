@@ -149,7 +149,7 @@ for (let seed = 1; seed <= bySize(4, 12); seed++) {
     const loseEvents = async (): Promise<void> => void (faults.dropsEvents = true);
     const interruptCopy = async (): Promise<void> => {
       await compactMeanwhile();
-      await cluster.advance(oneOf(random, [400, 700]));
+      await until(() => replica.status().new_copy?.keys !== 0);
       await compactMeanwhile();
     };
     const troubles = [loseEvents, loseEvents, compactMeanwhile, compactMeanwhile, interruptCopy];
