@@ -60,7 +60,7 @@ export class Contest {
     const later = (turn: () => Promise<void>) => site.rest(spread_ms * chance.fraction()).then(turn);
     const turns = Array.from({ length: chance.below(2, 7) }, () => later(() => this.#contend()));
     if (chance.happens(0.3)) turns.push(later(() => this.#observe()));
-    if (chance.happens(0.4)) turns.push(site.rest(2 * spread_ms * chance.fraction()).then(() => this.#evict()));
+    if (chance.happens(0.4)) turns.push(later(() => this.#evict()));
     await Promise.all(turns);
   }
 
@@ -105,12 +105,15 @@ export class Contest {
   /** An operator deletes a key, perhaps in a revision that is too large to be looked through. */
   async #evict(): Promise<void> {
     const { site } = this;
-    const kv = queueOf(site, this.#name).at(site.chance.pick([0, -1, -1]));
+    const { length } = queueOf(site, this.#name);
+    // A contender that has just entered is about to read its queue.
+    for (let turns = 0; turns < 40 && queueOf(site, this.#name).length <= length; turns++) await site.rest(5);
+    const kv = queueOf(site, this.#name).at(site.chance.pick([-2, -2, -1]));
     if (kv === undefined) return;
     this.#ended.add(nameOf(kv));
     this.#hasEvicted = true;
     const compare = { ...kv, range_end: EMPTY, target: 'create', result: 'equal' } as const;
-    const others = site.chance.pick([[], [], ['aa', 'bb', 'cc']]).map((key) => put(key));
+    const others = site.chance.pick([[], ['aa', 'bb', 'cc']]).map((key) => put(key));
     await site.ask({ op: 'kv.txn', body: txnRequest([compare], [remove(kv.key), ...others]) });
   }
 

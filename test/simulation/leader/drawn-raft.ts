@@ -39,6 +39,8 @@ export interface Weather {
   readonly rejects: number;
   /** The mean time for which a term lasts. */
   readonly term_ms: number;
+  /** How long a slow turn of the event loop takes. */
+  readonly turn_ms: number;
 }
 
 export class DrawnRaft {

@@ -100,6 +100,7 @@ async function runSeed(seed: number, theme: Theme, print?: (line: string) => voi
     delays_ms: chance.pick([[1, 20], [1, 20, 150], [20, 150, 600], [300], [150, 600, 600]]),
     rejects: chance.pick([0.02, 0.2]),
     term_ms: chance.pick([300, 1_500, 10_000]),
+    turn_ms: theme === 'watches' ? 40 : 8,
   };
   trace?.(JSON.stringify(weather));
   const counts = { responses: 0, pages: 0, watchers: 0 };

@@ -153,7 +153,7 @@ export class LoneLeader {
   /** A turn of a busy event loop takes time, so other things happen between the slices of a long job. */
   #nextTurn(then: () => void): void {
     const { world } = this.court;
-    const delay_ms = this.#isFaulty ? world.chance.pick([0, 0, 8]) : 0;
+    const delay_ms = this.#isFaulty ? world.chance.pick([0, 0, this.weather.turn_ms]) : 0;
     this.#turn_ms = Math.max(this.#turn_ms, world.now_ms() + delay_ms);
     this.incarnation.reachAfter(this.#turn_ms - world.now_ms(), then);
   }
