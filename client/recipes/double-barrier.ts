@@ -66,8 +66,7 @@ export function createDoubleBarrier(session: Session, key: string, count: number
     const last = (await listParticipants(signal)).participants[count - 1];
     if (last !== undefined && queued.revision > last.createRevision) throw tooManyError();
     if (last?.createRevision !== queued.revision) return awaitReady(session, ready, queued, signal);
-    const { header } = await retryUntilDone(clockOf(client), signal, () => client.kv.put(ready, '', { signal }));
-    return header.revision;
+    return beginRound(client, ready, queued, signal);
   };
   /** A replacement for a dead participant puts `ready` again. That is still this round, so its revision is adopted. */
   const admitReplacements = async (participants: readonly KeyValue[], signal: AbortSignal): Promise<void> => {
@@ -123,6 +122,15 @@ async function awaitReady(session: Session, ready: string, entered: UniqueKey, s
     else if (await stillExists(session.client, entered, signal)) return revision;
     else throw errorOf('SessionExpired');
   }
+}
+
+/** Puts `ready`, and returns that revision. [safety] A put that arrives after its key is gone must admit nobody. */
+async function beginRound(client: Client, ready: string, last: UniqueKey, signal: AbortSignal): Promise<number> {
+  const { succeeded, header } = await retryUntilDone(clockOf(client), signal, () =>
+    client.kv.txn().if(isStill(last)).then(op.put(ready, '')).commit({ signal }),
+  );
+  if (!succeeded) throw errorOf('SessionExpired');
+  return header.revision;
 }
 
 /** Deletes the last participant's key, and `ready`. If that key has expired, `ready` may be the next round's. */

@@ -1,7 +1,14 @@
 /** Scripts of the faults that seeds have found in recipes. Unlike a seed, a script outlasts changes to the product. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Client, connect, createRwMutex, openSession, startWork } from '../../../client/index.js';
+import {
+  type Client,
+  connect,
+  createDoubleBarrier,
+  createRwMutex,
+  openSession,
+  startWork,
+} from '../../../client/index.js';
 import { createIncarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import { playCluster, type Stage } from '../engine/cluster-script.js';
 import { TroubledLink } from './troubled-link.js';
@@ -40,4 +47,21 @@ test('a report of progress that arrives after the last one does not take that wi
     await stage.pass(10);
     await stage.done(Promise.all([late, reporter.report(100)]));
     assert.deepEqual(await stage.done(client.json().get('work')), { percent: 100, note: '' });
+  }));
+
+test('a participant that has given up does not open a double barrier for a later one', () =>
+  play(5_000, async (stage, client, { requests }) => {
+    const session = await stage.done(openSession(client));
+    const enter = (timeoutMs: number) =>
+      assert.rejects(createDoubleBarrier(session, 'rounds', 2).enter({ timeoutMs }), { code: 'DeadlineExceeded' });
+    const { get } = client.kv;
+    const holdUpOpening: typeof get = async (...given) => {
+      const found = await get(...given);
+      if (found.count === 2) requests.detour(2);
+      return found;
+    };
+    Object.assign(client.kv, { get: holdUpOpening });
+    await stage.done(Promise.all([enter(50), enter(50)]));
+    await stage.pass(50);
+    await stage.done(enter(2_000));
   }));
