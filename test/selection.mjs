@@ -70,6 +70,7 @@ const leftOut = [
   'client/recipes/locks/exclusively.',
   'client/recipes/locks/listing.',
   'client/recipes/locks/stopping.',
+  'client/recipes/long-queue.',
   'client/recipes/partitions/entries.',
   'client/recipes/partitions/unruly.',
   'client/recipes/stm-progress.',

@@ -3,7 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { testCluster } from 'quorate/testing';
 import { contend } from '../../../../server/cluster-client/lock-by-lease.js';
-import { createElection, createMutex, createRwMutex, openSession, type Session } from '../../../../client/index.js';
+import {
+  createElection,
+  createMutex,
+  createRwMutex,
+  createSemaphore,
+  openSession,
+  type Session,
+} from '../../../../client/index.js';
 import { routeOf } from '../../../../common/operations/registry.js';
 import { bytesOf } from '../../../store/kv-steps.js';
 import { follow } from '../../client-of.js';
@@ -48,7 +55,12 @@ function withLateAnswers(late_ms: number, isLate: () => boolean) {
   return cluster;
 }
 
-for (const [name, call] of Object.entries(calls)) {
+const withSemaphore: typeof calls = {
+  ...calls,
+  semaphore: (session, signal) => createSemaphore(session, 'job', 1).lock({ signal }),
+};
+
+for (const [name, call] of Object.entries(withSemaphore)) {
   test(`[safety] ${name}: whichever answer comes after the lease has ended, it grants nothing`, async () => {
     for (const isContested of [false, true]) {
       for (let late = 1, answers = 1; answers >= late - 1; late++) {
@@ -58,7 +70,7 @@ for (const [name, call] of Object.entries(calls)) {
           return answers === late;
         });
         const [rival, session] = [await openSession(cluster.client), await openSession(cluster.client)];
-        if (isContested) await createMutex(rival, 'job').lock();
+        if (isContested) await call(rival, rival.signal);
         answers = 0;
         const outcome = follow(call(session, session.signal));
         await turn();
