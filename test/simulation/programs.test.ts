@@ -21,7 +21,7 @@ const EXPECTED = [
     'progress',
   ],
   ...['mutex', 'rw', 'semaphore', 'election', 'observed', 'tick', 'group', 'barrier', 'double barrier'],
-  ...['queue', 'priorities', 'finished', 'cancel', 'retry'],
+  ...['queue', 'priorities', 'finished', 'cancel', 'retry', 'session'],
 ];
 
 const happened = testSeeds(firstSeeds);

@@ -2,6 +2,7 @@
 import type { Client } from '../../../client/index.js';
 import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 
+import { compactBeforeWatches, revokeAfterGrants } from './ambushes.js';
 import { Program } from './program.js';
 import { deleteByForce, type Scene, type Use } from './scene.js';
 import { noTrouble, type Trouble } from './troubled-link.js';
@@ -87,6 +88,8 @@ export class Fleet {
     if (program.chance.happens(0.4)) program.link.lanes.requests.trouble = noTrouble;
     const begin = (): void => {
       this.programs.push(program);
+      compactBeforeWatches(program, (act) => this.#byHand(this.#operator, act));
+      revokeAfterGrants(program, this.scene);
       for (const use of this.uses) use.start(program);
     };
     program.connect().then(begin).catch(this.scene.cluster.fail);
@@ -129,14 +132,18 @@ export class Fleet {
     if (lanes.length > 0) chance.pick(lanes).stall(chance.below(20, 250));
   }
 
-  /** Often just after the key was put. */
+  /** Often just after the key was put, and while its owner is slow to learn it or to react. */
   #deleteSomeKeys(): void {
     const { keys } = this.scene;
     const operator = this.#operator;
     keys.onChange('', ({ before, after }) => {
       if (before !== undefined || after === undefined || after.lease === 0n || !operator.misbehaves(0.1)) return;
       this.#byHand(operator, async (client) => {
-        await operator.sleep(operator.chance.pick([30, 300, 1_500]));
+        const { chance } = operator;
+        await operator.sleep(chance.pick([0, 30, 300, 1_500]));
+        const lane = chance.pick(['requests', 'responses', 'events'] as const);
+        for (const { link } of this.programs.filter(() => operator.misbehaves(0.5)))
+          link.lanes[lane].stall(chance.below(0, chance.pick([50, 600])));
         const now = keys.get(after.key);
         if (now?.create === after.create && now.lease !== 0n) await deleteByForce(this.scene, client, now);
       });
@@ -151,7 +158,7 @@ export class Fleet {
     world.after(chance.below(0, 300), () => this.#redeploy());
     const name = chance.pick(this.programs[0]?.services ?? []) as string | undefined;
     if (name === undefined) return;
-    for (const program of this.programs) {
+    for (const program of this.programs.filter(({ isSteady }) => !isSteady)) {
       for (const stop of program.stopsOf(name).filter(() => chance.happens(0.5)))
         program.process.reachAfter(chance.below(0, 200), () => program.misbehaves(1) && stop.abort());
       if (chance.happens(0.15)) program.link.lanes.events.stall(chance.below(0, 300));

@@ -1,13 +1,17 @@
 /** One process of an application: a real client with its own clock and connection, and the loops that use it. */
 
+import { getEventListeners } from 'node:events';
 import type * as index from '../../../client/index.js';
 import type { Client, Session, WaitOptions } from '../../../client/index.js';
-import { QuorateError } from '../../../common/api/errors.js';
+import { shutdownOf } from '../../../client/recipes/shutdown.js';
+import { isError, QuorateError } from '../../../common/api/errors.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { createIncarnation, type Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import { must, SimulationFailure } from '../checks/failure.js';
 import type { Cluster } from '../engine/cluster.js';
+import { checkReads } from './check-reads.js';
+import type { KeyHistory } from './key-history.js';
 import { TroubledLink } from './troubled-link.js';
 
 /** The package, or a copy of it with a slip. */
@@ -24,6 +28,7 @@ export type Phase = 'faults' | 'peace' | 'quiet' | 'end';
 export interface Surroundings {
   readonly quorate: Quorate;
   readonly cluster: Cluster;
+  readonly keys: KeyHistory;
   readonly phase: Phase;
   /** The programs that have neither crashed nor exited. */
   readonly programs: readonly Program[];
@@ -32,6 +37,8 @@ export interface Surroundings {
 const PEACE_REST_MS = 400;
 /** For how long a service that was stopped stays away. */
 const ABSENCE_MS = 500;
+/** A limit that no run reaches, so that its timer shows if it is not cleared. */
+export const NEVER_MS = 600_000;
 
 /** What a program's own code throws when it misbehaves. */
 export class Mistake extends Error {
@@ -46,6 +53,12 @@ export class Program {
   readonly link: TroubledLink;
   /** Of its sessions. */
   readonly ttlMs: number;
+  /** Of its calls. */
+  readonly timeoutMs: number;
+  /** Its services are never restarted, which would mend a service that is stuck. */
+  readonly isSteady: boolean;
+  /** Never aborts, so a listener that is not removed shows. */
+  readonly lifetime = new AbortController().signal;
   /** The names of the loops and services that have not returned. */
   readonly loops: string[] = [];
   readonly services: string[] = [];
@@ -72,6 +85,8 @@ export class Program {
     this.process = createIncarnation(world);
     this.link = new TroubledLink(scene.cluster, this.process, world.chance.fork());
     this.ttlMs = this.chance.pick([900, 1500, 3000]);
+    this.timeoutMs = this.chance.pick([150, 300, 1000, 5000]);
+    this.isSteady = this.chance.happens(0.3);
   }
 
   get client(): Client {
@@ -88,10 +103,11 @@ export class Program {
     const { chance, link } = this;
     const options = { clusterName: 'simulated', link, clock: this.#clientClock(), random: chance.fork() };
     const limits = {
-      timeoutMs: chance.pick([150, 300, 1000, 5000]),
+      timeoutMs: this.timeoutMs,
       watchBufferBytes: chance.pick([1_000, 1_000_000]),
     };
     this.#client = await this.#scene.quorate.connect({ ...options, ...limits });
+    checkReads(this.#client, this.#scene);
   }
 
   /** Machines' wall clocks differ. A timer takes at least a millisecond, as in Node.js. */
@@ -142,10 +158,11 @@ export class Program {
   }
 
   /** The options of a call that waits. A program that misbehaves gives up at any moment. */
-  patience(): WaitOptions {
-    if (!this.misbehaves(0.4)) return {};
+  patience(signal?: AbortSignal): WaitOptions {
+    if (!this.misbehaves(0.4))
+      return this.chance.pick([{ signal }, { signal: signal ?? this.lifetime }, { signal, timeoutMs: NEVER_MS }]);
     const limit_ms = this.chance.below(1, this.chance.pick([10, 100, 1500]));
-    if (this.chance.happens(0.5)) return { timeoutMs: limit_ms };
+    if (this.chance.happens(0.5)) return { signal, timeoutMs: limit_ms };
     const impatient = new AbortController();
     this.process.reachAfter(limit_ms, () => impatient.abort());
     return { signal: impatient.signal };
@@ -215,9 +232,33 @@ export class Program {
       if (error instanceof SimulationFailure) throw error;
       const isExpected = error instanceof QuorateError || error instanceof Mistake || isAbort(error);
       must(isExpected, 'a call fails only with an error of the client', { name, error: (error as Error).stack });
+      const isOutlasted = name === 'by hand' || !isError(error, 'Compacted');
+      must(isOutlasted, 'a recipe outlasts a compaction', { name, error: (error as Error).stack });
       this.note(`${name}: ${String(error)}`);
       return false;
     }
+  }
+
+  /** For a call that waits through outages. */
+  async waiting<T>(call: Promise<T>): Promise<T> {
+    return call.catch((error: unknown) => {
+      const isOutage = error instanceof QuorateError && error.code === 'Unavailable';
+      must(!isOutage || this.#isExiting, 'a wait outlasts an outage', { error: (error as Error).stack });
+      throw error;
+    });
+  }
+
+  /** For a call that goes on until its signal aborts, whatever happens to its lease and its connection. */
+  async lasting(signal: AbortSignal, call: Promise<unknown>): Promise<void> {
+    const judge = (error?: unknown): void =>
+      must(signal.aborted || error instanceof SimulationFailure, 'a lasting recipe ends only when it is told to', {
+        program: this.name,
+        error: (error as Error | undefined)?.stack,
+      });
+    await call.then(judge, (error: unknown) => {
+      judge(error);
+      throw error;
+    });
   }
 
   /** For a callback, whose errors a recipe would take for the program's own: a broken promise ends the run. */
@@ -248,6 +289,29 @@ export class Program {
 
   stopServices(): void {
     for (const stop of this.stopsOf()) stop.abort();
+  }
+
+  /** When all its recipes have ended, it closes the session that they shared. */
+  retire(): void {
+    const closeSession = async (): Promise<void> => {
+      const session = await this.#session;
+      if (session === undefined || session.signal.aborted) return;
+      await this.#awaitNoListener('session', session.signal);
+      await session.close();
+    };
+    const retire = async (): Promise<void> => {
+      await this.tolerate('retire', closeSession());
+      await this.#awaitNoListener('caller', this.lifetime);
+      await this.#awaitNoListener('shutdown', shutdownOf(this.client).signal);
+    };
+    this.#track(this.services, 'retire', retire());
+  }
+
+  async #awaitNoListener(whose: string, signal: AbortSignal): Promise<void> {
+    const name = `listens to the signal of the ${whose}`;
+    this.services.push(name);
+    while (getEventListeners(signal, 'abort').length > 0) await this.sleep(500);
+    remove(this.services, name);
   }
 
   /** Closes the client. The process lives on, so whatever the client leaves open shows. */

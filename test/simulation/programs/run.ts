@@ -28,6 +28,8 @@ export interface ProgramsOptions {
 
 /** Without jitter, messages keep their order, as in NATS. The programs' links add their own delays. */
 const evenWeather = { ...fairWeather, jitter_ms: 0 };
+/** So that the events of a revision come in fragments, and an initial state in several responses. */
+const SMALL_MESSAGES = { watch_message_bytes: 100, watch_fragment_bytes: 100, watch_slice_events: 2 };
 const PATIENCE_MS = 40_000;
 const PROGRESS = 'every program makes progress once faults have stopped';
 
@@ -37,7 +39,8 @@ export async function runPrograms(seed: number, options: ProgramsOptions = {}): 
   const { cluster, counts, faults } = run;
   const play = () => inOneProcess(cluster, () => playOn(cluster, (stage) => run.play(stage)));
   // A short memory of requests leaves retries in doubt. With a long one, a request that comes very late is applied.
-  const failure = await withLimits({ request_window_entries: seed % 4 === 2 ? 60 : 100_000 }, play);
+  const request_window_entries = seed % 4 === 2 ? 60 : 100_000;
+  const failure = await withLimits({ request_window_entries, ...(seed % 2 === 1 && SMALL_MESSAGES) }, play);
   const { world } = cluster;
   return { seed, simulated_ms: world.now_ms(), steps: world.steps, hash: world.hash, faults, failure, counts };
 }
@@ -126,6 +129,7 @@ class Run implements Scene {
     this.#enter('end');
     for (const program of this.programs) program.stopServices();
     await this.#await(stage, 'a recipe stops when it is told to', () => namesIn(this.programs, 'services'));
+    await this.#retire(stage);
     await this.#close(stage);
     for (const use of this.#uses.values()) use.judge?.();
   }
@@ -146,6 +150,21 @@ class Run implements Scene {
     cluster.network.weather = evenWeather;
   }
 
+  /** The clients stay open meanwhile, because closing them would also end what a recipe has forgotten. */
+  async #retire(stage: Stage): Promise<void> {
+    const { members, truth } = this.cluster;
+    for (const program of this.programs) program.retire();
+    await this.#await(stage, 'a recipe that has ended leaves no listener', () => namesIn(this.programs, 'services'));
+    await stage.until('every member starts', () =>
+      members.every(({ node }) => node !== null && actorNow(node.system, 'requests') !== undefined),
+    );
+    await this.#await(stage, 'nothing stays open', () => {
+      const busy = members.flatMap((member) => Object.entries(openWork(member)));
+      return busy.length + truth.leases.size === 0 ? undefined : { busy, leases: [...truth.leases] };
+    });
+    await this.#await(stage, 'a recipe that has ended leaves no timer', () => withTimers(this.programs));
+  }
+
   async #close(stage: Stage): Promise<void> {
     const all = [...this.programs, ...this.#fleet.exited];
     for (const program of this.programs) program.exit();
@@ -155,16 +174,7 @@ class Run implements Scene {
       () => namesIn(all, 'loops') ?? namesIn(all, 'services'),
     );
     await stage.pass(100);
-    const timers = all.filter((program) => program.timers.size > 0).map(({ name }) => name);
-    must(timers.length === 0, 'a client that is closed has no timers', { timers });
-    await stage.until('every member starts', () =>
-      this.cluster.members.every(({ node }) => node !== null && actorNow(node.system, 'requests') !== undefined),
-    );
-    await this.#await(stage, 'nothing stays open', () => {
-      const { members, truth } = this.cluster;
-      const busy = members.flatMap((member) => Object.entries(openWork(member)));
-      return busy.length + truth.leases.size === 0 ? undefined : { busy, leases: [...truth.leases] };
-    });
+    must(withTimers(all) === undefined, 'a client that is closed has no timers', { ...withTimers(all) });
   }
 
   #enter(phase: Phase): void {
@@ -189,6 +199,11 @@ class Run implements Scene {
       await stage.pass(100);
     }
   }
+}
+
+function withTimers(programs: readonly Program[]): object | undefined {
+  const names = programs.filter(({ timers }) => timers.size > 0).map(({ name }) => name);
+  return names.length === 0 ? undefined : { timers: names };
 }
 
 /** Undefined if all these lists are empty. */

@@ -1,10 +1,9 @@
 /** What the programs of one run share, and what a use of a recipe is. */
 import type { Client } from '../../../client/index.js';
-import type { KeyHistory, Stored } from './key-history.js';
+import type { Stored } from './key-history.js';
 import type { Program, Surroundings } from './program.js';
 
 export interface Scene extends Surroundings {
-  readonly keys: KeyHistory;
   /** Leases that somebody has revoked, or keys that somebody has deleted, whatever a recipe still held with them. */
   readonly forced: Set<bigint | string>;
   /** Counts that something has happened, and returns the count. */
@@ -32,3 +31,7 @@ export async function deleteByForce({ quorate, forced }: Scene, client: Client, 
 
 export const isForced = ({ forced }: Scene, stored: Stored): boolean =>
   forced.has(stored.lease) || forced.has(lifeOf(stored));
+
+/** False for a lease that has expired. Its holder cannot know in time of one that is revoked. */
+export const mayLive = ({ cluster, forced }: Scene, lease: bigint): boolean =>
+  cluster.truth.model.now.leases.has(lease) || forced.has(lease);

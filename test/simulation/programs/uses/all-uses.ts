@@ -7,6 +7,7 @@ import { useElection, useMutex, useRwMutex, useSemaphore, useTicks } from './loc
 import { usePartitions } from './partitions.js';
 import { useLiveness, useProgress, useRegistry } from './presence.js';
 import { usePriorityQueue, useQueue } from './queues.js';
+import { useSessions } from './sessions.js';
 import { Tasks } from './tasks.js';
 import { useTransact } from './transact.js';
 
@@ -30,18 +31,21 @@ export const allUses: Readonly<Record<string, (scene: Scene) => Use>> = {
   registry: useRegistry,
   liveness: useLiveness,
   progress: useProgress,
+  sessions: useSessions,
 };
 
 const names = Object.keys(allUses);
-/** These only follow what `keys` writes. */
-const followers = ['watches', 'views'];
+/** Uses that run beside another, and not alone. Watches and views follow what `keys` writes. */
+const companions: Readonly<Record<string, string>> = { watches: 'keys', views: 'keys', progress: 'sessions' };
 
 /**
  * Each use alone, and then all at once. Alone, a use gets all the faults that aim at a request, a key or a service,
  * which finds its bugs at a fraction of the cost. All at once share their sessions and connections.
  */
 export const mixes: readonly (readonly string[])[] = [
-  ...names.filter((name) => name !== 'keys').map((name) => (followers.includes(name) ? ['keys', name] : [name])),
+  ...names
+    .filter((name) => !Object.values(companions).includes(name))
+    .map((name) => [companions[name] ?? [], name].flat()),
   names,
 ];
 

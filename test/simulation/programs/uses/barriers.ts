@@ -16,9 +16,10 @@ export function useBarrier({ keys, quorate, count }: Scene): Use {
     // Also if another holds it, who may have died.
     await barrier.release();
   };
-  const wait = async ({ client, quiet, name }: Program, patience: object): Promise<void> => {
+  const wait = async (program: Program): Promise<void> => {
+    const { client, quiet, name } = program;
     const began = keys.revision;
-    await quorate.createBarrier(client, 'barrier').wait({ signal: quiet, ...patience });
+    await program.waiting(quorate.createBarrier(client, 'barrier').wait(program.patience(quiet)));
     const released = keys.firstRevision(began, (revision) => keys.get('barrier', revision) === undefined);
     must(released !== undefined, 'a barrier holds its waiters until it is released', { program: name, began });
     count('barrier');
@@ -26,7 +27,7 @@ export function useBarrier({ keys, quorate, count }: Scene): Use {
   return {
     start(program) {
       program.loop('barrier', 2_000, () => round(program), 'together');
-      program.loop('barrier', 600, () => wait(program, program.patience()), 'together');
+      program.loop('barrier', 600, () => wait(program), 'together');
     },
   };
 }
@@ -37,16 +38,28 @@ export function useDoubleBarrier({ keys, quorate, count, forced }: Scene): Use {
   const WAITERS = 'rounds/waiters/';
   /** The keys of the participants that have entered, and have not begun to leave. */
   const inside = new Set<string>();
+  const isCounted = (lease: bigint, revision: number): boolean => {
+    const waiters = keys.below(WAITERS, revision);
+    const ready = keys.get('rounds/ready', revision)?.mod ?? 0;
+    return waiters.some((own) => own.lease === lease && (waiters.length >= PARTICIPANTS || own.create < ready));
+  };
+  keys.onChange('rounds/ready', ({ after, revision }) => {
+    const hasLeft = keys.below(WAITERS, revision).length < keys.below(WAITERS, revision - 1).length;
+    must(after !== undefined || hasLeft, 'only a participant ends a round', { revision });
+  });
   const round = async (program: Program): Promise<void> => {
     const session = await program.session();
     const barrier = quorate.createDoubleBarrier(session, 'rounds', PARTICIPANTS);
     const began = keys.revision;
-    await barrier.enter({ signal: program.quiet, timeoutMs: 3_000, ...program.patience() });
+    const { signal, timeoutMs = Infinity } = program.patience(program.quiet);
+    await program.waiting(barrier.enter({ signal, timeoutMs: Math.min(timeoutMs, 3_000) }));
     const full = keys.firstRevision(began, (revision) => keys.below(WAITERS, revision).length >= PARTICIPANTS);
     must(full !== undefined, 'nobody passes a double barrier before all have entered', {
       program: program.name,
       began,
     });
+    const counted = keys.firstRevision(began, (revision) => isCounted(session.lease, revision));
+    must(counted !== undefined, 'a participant whose key is gone does not pass', { program: program.name, began });
     count('double barrier');
     const own = keys
       .below(WAITERS)
@@ -57,7 +70,7 @@ export function useDoubleBarrier({ keys, quorate, count, forced }: Scene): Use {
     await program.sleep(200);
     for (const key of own) inside.delete(key);
     const others = [...inside];
-    await barrier.leave({ signal: program.quiet, ...program.patience() });
+    await program.waiting(barrier.leave(program.patience(program.quiet)));
     const exist = keys.below(WAITERS).map(lifeOf);
     const staying = others.filter((key) => inside.has(key) && exist.includes(key));
     const facts = { program: program.name, staying };

@@ -28,12 +28,18 @@ export function useViews(scene: Scene): Use {
     const facts = { revision: view.revision, least, has: linesOf(view), expected: validAt(view.revision) };
     must(view.revision >= least, 'a view has reached what it says, and never goes back', facts);
     must(facts.has === facts.expected, 'a copy holds the state of one revision', facts);
+    const invalid = keys.below(DATA, view.revision).filter((stored) => !isValid(stored));
+    const isListed = invalid.length === view.invalid.size && invalid.every(({ key }) => view.invalid.has(key));
+    must(isListed, 'a view lists its invalid values', { revision: view.revision, invalid });
     count('viewed');
   };
   const follow = async (program: Program, signal: AbortSignal): Promise<void> => {
     let least = keys.revision;
-    const options = { as: 'json', signal, onListenerError: () => undefined } as const;
+    const until = program.chance.pick([signal, program.lifetime]);
+    const options = { as: 'json', signal: until, onListenerError: () => undefined } as const;
     const view = await quorate.openView(program.client, DATA, options);
+    void untilAborted(signal).then(() => until === signal || view.close());
+    program.lasting(signal, view.failed).catch(scene.cluster.fail);
     const replayed = new Map(view);
     const onChange = (changes: readonly ViewChange<unknown>[]): void => {
       judge(view, least);

@@ -16,6 +16,8 @@ export interface Won {
   readonly isOwner: () => Comparison;
   /** What the recipe tells its caller now. */
   readonly isHeld: () => boolean;
+  /** It says no soon after its key is deleted. */
+  readonly isWatched?: boolean;
   /** It says no at least this long before its lease expires. */
   readonly margin_ms?: number;
 }
@@ -57,9 +59,11 @@ export class Holds {
     const hold = this.#begin(program, won);
     const cutEnd_ms = program.misbehaves(0.02) ? cutOff(program) : 0;
     try {
-      if (program.misbehaves(0.1))
-        await program.tolerate('by hand', deleteByForce(this.#scene, program.client, hold.stored));
-      while (this.#isAssured(hold) && (program.process.clock.now_ms() < cutEnd_ms || goesOn())) {
+      if (program.misbehaves(0.1)) await this.#deleteOwn(hold);
+      // A holder that is never told of a deletion makes no progress.
+      const mustGoOn = (): boolean =>
+        program.process.clock.now_ms() < cutEnd_ms || (won.isWatched === true && hold.deletion !== undefined);
+      while (this.#isAssured(hold) && (mustGoOn() || goesOn())) {
         await program.sleep(step_ms, signal);
         if (program.chance.happens(0.15)) await this.#writeGuarded(hold);
       }
@@ -69,6 +73,10 @@ export class Holds {
       this.#open.delete(hold);
       program.note(`is done with ${lifeOf(hold.stored)}`);
     }
+  }
+
+  isDeleted(key: string, fencingToken: number): boolean {
+    return this.#scene.keys.get(key)?.create !== fencingToken;
   }
 
   #begin(program: Program, won: Won): Hold {
@@ -97,6 +105,11 @@ export class Holds {
     return hold;
   }
 
+  async #deleteOwn({ program, stored }: Hold): Promise<void> {
+    if (program.chance.happens(0.5)) program.link.lanes.events.stall(150);
+    await program.tolerate('by hand', deleteByForce(this.#scene, program.client, stored));
+  }
+
   #isAssured(hold: Hold): boolean {
     if (!hold.isHeld()) return false;
     judgeAssurance(this.#scene, hold.stored, hold.margin_ms);
@@ -106,6 +119,8 @@ export class Holds {
   #noteChange(change: Change): void {
     const { before, after } = change;
     if (before === undefined && after !== undefined) this.#created.push(after);
+    const keepsLease = before === undefined || after === undefined || after.lease === before.lease;
+    must(keepsLease, 'a key in a queue keeps its lease', { before, after });
     if (before === undefined || after !== undefined) return;
     this.#deletions.set(lifeOf(before), change);
     for (const hold of this.#open) {
@@ -146,8 +161,13 @@ export function judgeAssurance({ cluster }: Scene, stored: Stored, margin_ms = 0
   must(left_ms > margin_ms - ROUNDING_MS, 'a holder knows in time that its lease may end', { stored, left_ms });
 }
 
+/** The release that follows may time out, be repeated, and still arrive later. */
+export function stumble(program: Program): void {
+  if (program.misbehaves(0.05)) program.link.lanes.requests.detour(400);
+}
+
 /** True for a few calls. */
-export function aFewTimes({ chance }: Program): () => boolean {
-  let left = chance.below(0, 4);
+export function aFewTimes(program: Program): () => boolean {
+  let left = program.chance.below(0, program.misbehaves(0.1) ? 20 : 4);
   return () => left-- > 0;
 }

@@ -1,10 +1,11 @@
 /** Programs contend for a mutex, a reader-writer lock, a semaphore and a leadership, also with themselves. */
 import type { Election, Exclusive, Lock, Session, Tick } from '../../../../client/index.js';
+import { isError } from '../../../../common/api/errors.js';
 import { must } from '../../checks/failure.js';
-import { textOf } from '../key-history.js';
+import { type Change, textOf } from '../key-history.js';
 import { Mistake, type Program } from '../program.js';
 import { isForced, lifeOf, type Scene, type Use } from '../scene.js';
-import { aFewTimes, Holds, type Won } from './holds.js';
+import { aFewTimes, Holds, stumble, type Won } from './holds.js';
 
 type Queue = Pick<Won, 'prefix' | 'rivals' | 'places'>;
 
@@ -12,13 +13,15 @@ const STEP_MS = 40;
 const PERMITS = 2;
 
 /** Takes the lock in one of the ways that it offers, works, and releases it. */
-async function takeTurn(program: Program, holds: Holds, lock: Lock, queue: Queue): Promise<void> {
+async function takeTurn(program: Program, session: Session, holds: Holds, lock: Lock, queue: Queue): Promise<void> {
   const { chance } = program;
   if (chance.happens(0.5)) {
-    const held = await lock.acquire(program.patience());
+    const held = await waitInQueue(program, lock.acquire(program.patience()));
     const { fencingToken, isOwner } = held;
-    const won = { ...queue, fencingToken, isOwner, isHeld: () => !held.signal.aborted };
+    const won = { ...queue, fencingToken, isOwner, isHeld: () => !held.signal.aborted, isWatched: true };
     await holds.work(program, won, STEP_MS, aFewTimes(program));
+    const hasCause = !session.alive || program.quiet.aborted || holds.isDeleted(held.key, fencingToken);
+    must(!held.signal.aborted || hasCause, 'a hold is not lost without a cause', { reason: held.signal.reason });
     stumble(program);
     return held.release();
   }
@@ -26,7 +29,11 @@ async function takeTurn(program: Program, holds: Holds, lock: Lock, queue: Queue
     const ask = (): Promise<number> => (program.misbehaves(0.2) ? lock.tryLock() : lock.lock(program.patience()));
     // A caller that has given up asks again at once, while its first key is still being withdrawn.
     const isHasty = program.misbehaves(0.3);
-    const fencingToken = await (isHasty ? lock.lock({ timeoutMs: chance.below(0, 20) }).catch(ask) : ask());
+    const fencingToken = await waitInQueue(
+      program,
+      isHasty ? lock.lock({ timeoutMs: chance.below(0, 20) }).catch(ask) : ask(),
+    );
+    if (program.misbehaves(0.1)) await askAgain(program, lock, fencingToken, holds);
     const guard = lock.isOwner();
     const won = { ...queue, fencingToken, isOwner: () => guard, isHeld: () => lock.held };
     await holds.work(program, won, STEP_MS, aFewTimes(program));
@@ -37,9 +44,20 @@ async function takeTurn(program: Program, holds: Holds, lock: Lock, queue: Queue
   }
 }
 
-/** The release that follows may time out, be repeated, and still arrive later. */
-function stumble(program: Program): void {
-  if (program.misbehaves(0.05)) program.link.lanes.requests.detour(400);
+/** A holder that asks again keeps its hold, also if it gives up. */
+async function askAgain(program: Program, lock: Lock, fencingToken: number, holds: Holds): Promise<void> {
+  const { key = '' } = lock;
+  await program.tolerate('lock again', lock.lock(program.patience()));
+  if (holds.isDeleted(key, fencingToken)) throw new Mistake('the hold has ended meanwhile');
+  must(lock.fencingToken === fencingToken, 'a holder that asks again keeps its hold', { key, fencingToken });
+}
+
+/** The key of a caller that has given up may have to be withdrawn in an outage. */
+function waitInQueue<T>(program: Program, call: Promise<T>): Promise<T> {
+  return program.waiting(call).catch((error: unknown) => {
+    if (program.misbehaves(0.2)) program.link.disconnect(350);
+    throw error;
+  });
 }
 
 /** Runs a turn on the program's session. It may lose its place in the queue only with that session, or by force. */
@@ -71,22 +89,35 @@ export function useMutex(scene: Scene): Use {
   const queue = { prefix: 'mutex/' };
   const runExclusively = async (program: Program): Promise<void> => {
     const { client, ttlMs } = program;
-    let outcome: { readonly token: number; readonly isLost: boolean } | undefined;
+    const patience = program.patience();
+    let outcome: { readonly token: number; readonly end: Change | undefined; readonly at_ms: number } | undefined;
     const work = program.judging(async ({ signal, fencingToken, isOwner }: Exclusive) => {
       const won = { ...queue, fencingToken, isOwner, isHeld: () => !signal.aborted, margin_ms: ttlMs / 3 };
       await holds.work(program, won, STEP_MS, aFewTimes(program));
       if (program.misbehaves(0.1)) throw new Mistake('the work fails');
-      const expiry = scene.keys.changesBelow('mutex/').find((one) => one.before?.create === fencingToken && !one.after);
-      outcome = { token: fencingToken, isLost: expiry?.cause === 'lease expired' };
+      const end = scene.keys.changesBelow('mutex/').find((one) => one.before?.create === fencingToken && !one.after);
+      outcome = { token: fencingToken, end, at_ms: scene.cluster.world.now_ms() };
       return fencingToken;
     });
-    const token = await exclusively(client, 'mutex', work, { ttlMs, ...program.patience() });
-    must(outcome?.token === token && !outcome.isLost, 'work that has lost its lock does not succeed', { token });
+    const call = program.waiting(exclusively(client, 'mutex', work, { ttlMs, ...patience }));
+    const token = await call.catch((error: unknown) => {
+      const isOfLease = isError(error, 'LeaseNotFound') || isError(error, 'SessionExpired');
+      must(!isOfLease || program.quiet.aborted, 'a waiter that loses its lease queues again', { error });
+      throw error;
+    });
+    must(outcome?.token === token, 'the call has the result of its work', { token });
+    // Only the check after the work finds a deletion by force, and that check may get no response.
+    const mayBeUnchecked =
+      scene.cluster.world.now_ms() - outcome.at_ms >= program.timeoutMs ||
+      patience.signal?.aborted ||
+      program.quiet.aborted;
+    const isLost = outcome.end !== undefined && (outcome.end.cause === 'lease expired' || !mayBeUnchecked);
+    must(!isLost, 'work that has lost its lock does not succeed', { token, end: outcome.end });
   };
   return {
     start(program) {
       const round = () =>
-        contend(scene, program, (session) => takeTurn(program, holds, createMutex(session, 'mutex'), queue));
+        contend(scene, program, (session) => takeTurn(program, session, holds, createMutex(session, 'mutex'), queue));
       program.loop('mutex', 900, round);
       program.loop('mutex', 900, round);
       program.loop('exclusively', 1_500, () => runExclusively(program));
@@ -99,8 +130,9 @@ export function useRwMutex(scene: Scene): Use {
   const holds = new Holds(scene, 'rw');
   const round = (program: Program, session: Session): Promise<void> => {
     const { read, write } = scene.quorate.createRwMutex(session, 'rw');
-    if (program.chance.happens(0.5)) return takeTurn(program, holds, read, { prefix: 'rw/read', rivals: 'rw/write' });
-    return takeTurn(program, holds, write, { prefix: 'rw/write', rivals: 'rw/' });
+    if (program.chance.happens(0.5))
+      return takeTurn(program, session, holds, read, { prefix: 'rw/read', rivals: 'rw/write' });
+    return takeTurn(program, session, holds, write, { prefix: 'rw/write', rivals: 'rw/' });
   };
   return {
     start: (program) => program.loop('rw', 500, () => contend(scene, program, (session) => round(program, session))),
@@ -114,7 +146,11 @@ export function useSemaphore(scene: Scene): Use {
     // Now and then, a program has another number in its configuration.
     const places = program.misbehaves(0.05) ? PERMITS - 1 : PERMITS;
     const semaphore = scene.quorate.createSemaphore(session, 'semaphore', places);
-    await takeTurn(program, holds, semaphore, { prefix: `semaphore/permits/${places}/`, rivals: 'semaphore/', places });
+    await takeTurn(program, session, holds, semaphore, {
+      prefix: `semaphore/permits/${places}/`,
+      rivals: 'semaphore/',
+      places,
+    });
   };
   scene.keys.onChange('semaphore/permits/', ({ revision }) => {
     const limits = new Set(scene.keys.below('semaphore/permits/').map(({ key }) => key.split('/')[2]));
@@ -149,7 +185,7 @@ export function useElection(scene: Scene): Use {
   const lead = async (program: Program, session: Session): Promise<void> => {
     let election = quorate.createElection(session, 'election');
     try {
-      const fencingToken = await election.campaign(program.name, program.patience());
+      const fencingToken = await program.waiting(election.campaign(program.name, program.patience()));
       const { key = '' } = election;
       if (program.chance.happens(0.2)) election = quorate.resumeElection(session, 'election', { key, fencingToken });
       const guard = election.isLeader();
@@ -178,7 +214,7 @@ export function useElection(scene: Scene): Use {
     start(program) {
       program.loop('election', 600, () => contend(scene, program, (session) => lead(program, session)));
       program.serve('leaderOf', () => askWhoLeads(program));
-      program.serve('observeLeader', (signal) => observe(program, signal));
+      program.serve('observeLeader', (signal) => program.lasting(signal, observe(program, signal)));
     },
     owed: () => keysLeft(scene, 'election/'),
   };
@@ -188,20 +224,26 @@ export function useTicks(scene: Scene): Use {
   const holds = new Holds(scene, 'tick');
   const ticks = new Set<number>();
   let hasTickedInPeace = false;
+  scene.keys.onChange('tick/last', ({ before, after }) =>
+    must(Number(after?.value) > Number(before?.value ?? 0), 'the last tick only moves on', { before, after }),
+  );
   const serve = (program: Program, signal: AbortSignal): Promise<void> => {
     const { client, ttlMs } = program;
     const work = program.judging(async ({ startMs, signal, fencingToken, isOwner }: Tick) => {
       must(!ticks.has(startMs), 'a tick runs once', { program: program.name, startMs });
       ticks.add(startMs);
+      const record = scene.keys.changesBelow('tick/last').find(({ after }) => after?.value === String(startMs));
+      const isOwn = scene.keys.below('tick/lock/', record?.revision ?? 0).some(({ create }) => create === fencingToken);
+      must(isOwn, 'a tick is recorded under the lock before it runs', { program: program.name, startMs });
       hasTickedInPeace ||= scene.phase !== 'faults';
       const won = { prefix: 'tick/lock/', fencingToken, isOwner, isHeld: () => !signal.aborted, margin_ms: ttlMs / 3 };
       await holds.work(program, won, STEP_MS, aFewTimes(program));
       if (program.misbehaves(0.2)) throw new Mistake('the tick fails');
     });
-    return scene.quorate.oncePerTick(client, 'tick', work, { everyMs: 1_500, ttlMs, signal, onError: () => undefined });
+    return scene.quorate.oncePerTick(client, 'tick', work, { everyMs: 500, ttlMs, signal, onError: () => undefined });
   };
   return {
-    start: (program) => program.serve('oncePerTick', (signal) => serve(program, signal)),
+    start: (program) => program.serve('oncePerTick', (signal) => program.lasting(signal, serve(program, signal))),
     owed: () => (hasTickedInPeace ? undefined : { ticks: ticks.size }),
   };
 }

@@ -3,7 +3,7 @@ import type { OwnedPartition } from '../../../../client/index.js';
 import { must } from '../../checks/failure.js';
 import { Mistake, type Program } from '../program.js';
 import type { Scene, Use } from '../scene.js';
-import { Holds } from './holds.js';
+import { Holds, stumble } from './holds.js';
 
 const PARTITIONS = ['a', 'a/b', 'b', 'c', 'd'];
 /** With more workers than partitions, every worker that leaves changes who is next for each free partition. */
@@ -31,13 +31,21 @@ export function usePartitions(scene: Scene): Use {
       must(list.includes(partition) && !running.has(partition), 'a worker runs its own partitions, once each', facts);
       running.set(partition, fencingToken);
       const won = { prefix: prefixOf(partition), fencingToken, isOwner, isHeld: () => !signal.aborted };
-      await holds.work(program, { ...won, margin_ms: ttlMs / 3 }, 400, () => !program.misbehaves(0.02), signal);
+      await holds.work(
+        program,
+        { ...won, isWatched: true, margin_ms: ttlMs / 3 },
+        400,
+        () => !program.misbehaves(0.02),
+        signal,
+      );
       running.delete(partition);
+      stumble(program);
       if (program.misbehaves(0.2)) throw new Mistake('the function fails');
     });
     workers.add(worker);
     const options = { ttlMs, signal, onError: () => undefined };
-    await scene.quorate.sharePartitions(client, 'group', list, work, options).finally(() => workers.delete(worker));
+    const sharing = scene.quorate.sharePartitions(client, 'group', list, work, options);
+    await program.lasting(signal, sharing).finally(() => workers.delete(worker));
     must(running.size === 0, 'a worker ends after its functions', { program: program.name });
   };
   const owns = ({ running }: Worker, partition: string): boolean =>

@@ -1,8 +1,8 @@
 /** Programs register a service, say that they are alive and report progress, under few names, and follow each other. */
-import type { Endpoint } from '../../../../client/index.js';
+import type { Endpoint, Registration } from '../../../../client/index.js';
 import { must } from '../../checks/failure.js';
 import { allOf, Mistake, type Program, untilAborted } from '../program.js';
-import type { Scene, Use } from '../scene.js';
+import { mayLive, type Scene, type Use } from '../scene.js';
 
 const NAMES = ['a', 'b', 'c'];
 
@@ -14,7 +14,7 @@ function behind(scene: Scene, copies: ReadonlyMap<Program, string>, stored: stri
 
 export function useRegistry(scene: Scene): Use {
   const { keys, quorate, count } = scene;
-  const registered = new Map<Program, Endpoint>();
+  const registered = new Map<Program, Endpoint & { readonly registration: Registration }>();
   const lists = new Map<Program, string>();
   const lineOf = ({ id, address }: Endpoint): string => `${id} ${address}`;
   const storedAt = (revision: number): string[] =>
@@ -22,15 +22,28 @@ export function useRegistry(scene: Scene): Use {
       const { Addr: address } = JSON.parse(value) as { Addr: string };
       return lineOf({ id: key.slice('service/'.length), address });
     });
+  const leasesOf = ({ name }: Program): bigint[] =>
+    keys.changesBelow('service/').flatMap(({ after }) => (after?.value.includes(`"${name}:`) ? after.lease : []));
+  const list = async ({ client }: Program): Promise<void> => {
+    const began = keys.revision;
+    const listed = (await quorate.createServiceRegistry(client, 'service').list()).map(lineOf).join();
+    const at = keys.firstRevision(began, (revision) => storedAt(revision).join() === listed);
+    must(at !== undefined, 'a list is the state of one revision', { listed, began });
+  };
   const register = async (program: Program, signal: AbortSignal): Promise<void> => {
     const registry = quorate.createServiceRegistry(program.client, 'service');
     const id = program.chance.pick(NAMES);
     const drawAddress = (): string => `${program.name}:${count('addresses')}`;
     let address = drawAddress();
+    // The put may be applied, and yet fail.
+    if (program.misbehaves(0.2))
+      program.process.reachAfter(program.chance.below(0, 15), () => program.link.lanes.responses.stall(400));
     const registration = await registry.register({ id, address }, { ttlMs: program.ttlMs });
     while (!signal.aborted) {
-      registered.set(program, { id, address });
+      registered.set(program, { id, address, registration });
       await program.sleep(1_000);
+      const isHere = !registration.here || leasesOf(program).some((lease) => mayLive(scene, lease));
+      must(isHere, 'a registration whose lease has expired is not here', { program: program.name });
       if (!program.misbehaves(0.3)) continue;
       address = drawAddress();
       // Until the new address is known to be stored.
@@ -56,12 +69,15 @@ export function useRegistry(scene: Scene): Use {
       program.serve('register', (signal) => register(program, signal));
       // Also in peace, when no restart puts it back.
       program.loop('delete an endpoint', 5_000, () => program.client.kv.delete('service/a'));
-      program.serve('registry watch', (signal) => watch(program, signal));
+      program.serve('registry watch', (signal) => program.lasting(signal, watch(program, signal)));
+      program.loop('list', 2_000, () => list(program));
     },
     owed() {
       const stored = storedAt(keys.revision);
       const live = scene.programs.flatMap((program) => registered.get(program) ?? []);
-      const missing = live.filter(({ id }) => keys.get(`service/${id}`) === undefined);
+      const missing = live
+        .filter(({ id, registration }) => !registration.here || !keys.get(`service/${id}`))
+        .map(lineOf);
       const outdated = stored.filter((line) => !live.map(lineOf).includes(line));
       return missing.length + outdated.length > 0 ? { missing, outdated } : behind(scene, lists, stored.join());
     },
@@ -105,7 +121,7 @@ export function useLiveness(scene: Scene): Use {
   return {
     start(program) {
       program.serve('join', (signal) => join(program, signal));
-      program.serve('liveness watch', (signal) => watch(program, signal));
+      program.serve('liveness watch', (signal) => program.lasting(signal, watch(program, signal)));
     },
     owed() {
       const stored = keys

@@ -41,6 +41,12 @@ function useAnyQueue(scene: Scene, name: string, priorities: number[], open: (pr
     removals.set(before.value, change);
     must(removals.size <= delivered.size + unknown, 'no item is lost', { item: before.value, revision });
   });
+  keys.onChange('priorities/', ({ after }) => {
+    const passed = keys
+      .below('priorities/')
+      .filter((other) => after && other.key > after.key && comesBefore(other, after));
+    must(passed.length === 0, 'an item gets its place behind the older ones', { after, passed });
+  });
   // Some consumers get their read of a new item only after another has taken it, and the producers have gone on.
   keys.onChange(`${name}/`, ({ after }) => {
     if (after === undefined) return;
@@ -50,7 +56,7 @@ function useAnyQueue(scene: Scene, name: string, priorities: number[], open: (pr
   const consume = async (program: Program, queue: AnyQueue, signal: AbortSignal): Promise<void> => {
     const began = keys.revision;
     unknown++;
-    const item = await queue.dequeue({ signal, ...program.patience() }).then(textOf, (error: unknown) => {
+    const item = await queue.dequeue(program.patience(signal)).then(textOf, (error: unknown) => {
       if (!isInDoubt(error)) unknown--;
       throw error;
     });
@@ -76,7 +82,10 @@ function useAnyQueue(scene: Scene, name: string, priorities: number[], open: (pr
         await (program.chance.happens(0.3) ? allOf([enqueue(), enqueue()]) : enqueue());
       });
       program.serve(`${name} dequeue`, async (signal) => {
-        while (!signal.aborted) await consume(program, queue, signal);
+        while (!signal.aborted) {
+          await consume(program, queue, signal);
+          if (program.misbehaves(0.3)) await program.sleep(600, signal);
+        }
       });
     },
     owed: () => (keys.below(`${name}/`).length === 0 ? undefined : { left: keys.below(`${name}/`) }),

@@ -6,7 +6,7 @@ import type { Task, TaskHold, ManagedTaskScheduler } from '../../../../client/in
 import { QuorateError } from '../../../../common/api/errors.js';
 import { must } from '../../checks/failure.js';
 import type { Change, Stored } from '../key-history.js';
-import { isInDoubt, Mistake, type Program } from '../program.js';
+import { isInDoubt, Mistake, NEVER_MS, type Program } from '../program.js';
 import type { Scene, Use } from '../scene.js';
 import { judgeAssurance } from './holds.js';
 
@@ -23,6 +23,8 @@ interface Run {
 }
 
 const NAMES = ['a', 'b', 'c', 'd'];
+/** A time limit that attempts reach. */
+const SHORT_MS = 200;
 const RECORDS = 'tasks/task/';
 const CLAIMS = 'tasks/claim/';
 
@@ -105,7 +107,7 @@ export class Tasks implements Use {
       retryDelayMs: chance.pick([0, 0, 200]),
       delayMs: chance.pick([0, 0, 0, 200]),
       removeAfterMs: chance.pick([undefined, undefined, 300]),
-      attemptTimeoutMs: chance.pick([undefined, undefined, 200]),
+      attemptTimeoutMs: chance.pick([undefined, NEVER_MS, SHORT_MS]),
     };
     await tasks.schedule(name, { id }, { ...options, ...program.patience() }).catch((error: unknown) => {
       if (isInDoubt(error)) throw error;
@@ -118,10 +120,15 @@ export class Tasks implements Use {
 
   async #work(program: Program, tasks: ManagedTaskScheduler<Work>, signal: AbortSignal): Promise<void> {
     const concurrency = program.chance.pick([1, 1, 3]);
-    const running = new Set<AbortSignal>();
+    const running = new Map<AbortSignal, Task<Work>>();
+    /** A signal that a lost session has aborted does not show that the time limit has passed as well. */
+    const awaited = () =>
+      [...running].filter(
+        ([each, task]) => !isInterrupted(each) && !(each.aborted && task.attemptTimeoutMs === SHORT_MS),
+      );
     const run = program.judging(async (task: Task<Work>, hold: TaskHold) => {
-      running.add(hold.signal);
-      const counted = [...running].filter((each) => !isInterrupted(each));
+      running.set(hold.signal, task);
+      const counted = awaited();
       must(counted.length <= concurrency, 'a worker runs no more tasks than it may', {
         program: program.name,
         concurrency,
@@ -129,8 +136,9 @@ export class Tasks implements Use {
       return this.#run(program, tasks, task, hold).finally(() => running.delete(hold.signal));
     });
     const options = { name: 'worker', run, concurrency, signal, onError: () => undefined };
-    if (program.chance.happens(0.7)) return tasks.work({ ...options, ttlMs: program.ttlMs });
-    return tasks.work(await program.session(), options);
+    if (program.chance.happens(0.3)) return tasks.work(await program.session(), options);
+    await program.lasting(signal, tasks.work({ ...options, ttlMs: program.ttlMs }));
+    must(awaited().length === 0, 'a worker ends after its tasks', { program: program.name });
   }
 
   async #run(
@@ -154,7 +162,7 @@ export class Tasks implements Use {
     program.note(`runs ${task.name} ${id} as run ${result}`);
     count('tasks');
     if (program.misbehaves(0.2)) task.work.id = -1;
-    if (task.attemptTimeoutMs !== undefined && program.misbehaves(0.1)) await new Promise(() => undefined);
+    if (task.attemptTimeoutMs === SHORT_MS && program.misbehaves(0.1)) await new Promise(() => undefined);
     if (program.misbehaves(0.1)) await this.#cancelItself(program, tasks, task.name, claim, signal);
     if (program.misbehaves(0.2)) await program.tolerate('replace', this.#replace(program, tasks, task.name));
     for (let steps = program.misbehaves(0.2) ? 12 : 1; steps > 0; steps--) {
