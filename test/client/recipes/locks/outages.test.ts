@@ -45,6 +45,22 @@ test('callers that give up without a quorum leave no key', async () => {
   assert.deepEqual([count, header.revision - revision], [0, 2 * starts.length], 'each key was put and deleted');
 });
 
+test('waiters that give up in an outage leave no key', async () => {
+  await using cluster = await testCluster({ members: 1, seed: 1 });
+  const client = await cluster.client();
+  const caller = new AbortController();
+  const open = () => openSession(client, { ttlMs: 600_000 });
+  await createMutex(await open(), 'job').lock();
+  for (const call of Object.values(calls)) call(await open(), caller.signal).catch(() => undefined);
+  await cluster.settle();
+  cluster.cutOff(client);
+  caller.abort();
+  await cluster.advance('15s');
+  cluster.heal();
+  await cluster.advance('5s');
+  assert.equal((await client.kv.get('job/', { prefix: true })).count, 1);
+});
+
 /** A model whose clock jumps while `isLate` answers are on their way. */
 function withLateAnswers(late_ms: number, isLate: () => boolean) {
   const cluster = modelCluster();

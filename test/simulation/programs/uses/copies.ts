@@ -37,6 +37,9 @@ export function useViews(scene: Scene): Use {
     let least = keys.revision;
     const until = program.chance.pick([signal, program.lifetime]);
     const options = { as: 'json', signal: until, onListenerError: () => undefined } as const;
+    // Between the first read and the read that confirms the view.
+    if (program.misbehaves(0.5))
+      program.process.reachAfter(program.chance.below(0, 15), () => program.link.lanes.responses.stall(400));
     const view = await quorate.openView(program.client, DATA, options);
     void untilAborted(signal).then(() => until === signal || view.close());
     program.lasting(signal, view.failed).catch(scene.cluster.fail);

@@ -163,7 +163,7 @@ export function judgeAssurance({ cluster }: Scene, stored: Stored, margin_ms = 0
 
 /** The release that follows may time out, be repeated, and still arrive later. */
 export function stumble(program: Program): void {
-  if (program.misbehaves(0.05)) program.link.lanes.requests.detour(400);
+  if (program.misbehaves(0.1)) program.link.lanes.requests.detour(program.timeoutMs < 400 ? program.timeoutMs : 20);
 }
 
 /** True for a few calls. */

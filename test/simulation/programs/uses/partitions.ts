@@ -21,6 +21,12 @@ const prefixOf = (partition: string): string => `group/partition/${encodeURIComp
 export function usePartitions(scene: Scene): Use {
   const holds = new Holds(scene, 'group');
   const workers = new Set<Worker>();
+  // Some claims arrive only after the next worker has left, and their partitions are another's share.
+  scene.keys.onChange('group/partition-worker-', ({ after }) => {
+    if (after !== undefined) return;
+    for (const program of scene.programs.filter((each) => each.misbehaves(0.3)))
+      program.link.lanes.requests.stall(program.chance.below(50, 250));
+  });
   const serve = async (program: Program, signal: AbortSignal): Promise<void> => {
     const { client, ttlMs, chance } = program;
     const list = program.misbehaves(0.2) ? chance.shuffled(PARTITIONS).slice(2) : PARTITIONS;

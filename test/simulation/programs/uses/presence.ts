@@ -22,6 +22,11 @@ export function useRegistry(scene: Scene): Use {
       const { Addr: address } = JSON.parse(value) as { Addr: string };
       return lineOf({ id: key.slice('service/'.length), address });
     });
+  // The put that repairs a deletion may time out.
+  keys.onChange('service/', ({ after, cause }) => {
+    if (after !== undefined || cause !== 'user') return;
+    for (const program of scene.programs.filter((each) => each.misbehaves(0.5))) program.link.lanes.responses.stall(400);
+  });
   const leasesOf = ({ name }: Program): bigint[] =>
     keys.changesBelow('service/').flatMap(({ after }) => (after?.value.includes(`"${name}:`) ? after.lease : []));
   const list = async ({ client }: Program): Promise<void> => {
@@ -92,6 +97,8 @@ export function useLiveness(scene: Scene): Use {
     const name = program.chance.pick(NAMES);
     const presence = await quorate.createLivenessProbe(program.client, 'alive').join(name, { ttlMs: program.ttlMs });
     joined.set(program, name);
+    // Its lease expires.
+    if (program.misbehaves(0.1)) program.link.disconnect(1.5 * program.ttlMs);
     await untilAborted(signal);
     joined.delete(program);
     await presence.leave();

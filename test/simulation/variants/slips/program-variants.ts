@@ -88,7 +88,7 @@ const slips: readonly Omit<ProgramVariant, 'level' | 'seeds'>[] = [
     within: 'client/recipes/locks/',
     right: '>= start_ms',
     wrong: '> start_ms',
-    check: 'a tick runs once',
+    check: 'the last tick only moves on',
   },
   {
     name: 'outcome stored under any claim',
