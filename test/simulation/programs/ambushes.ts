@@ -24,12 +24,13 @@ export function compactBeforeWatches(program: Program, byHand: ByHand): void {
   Object.assign(client, { watch: ambushed });
 }
 
-/** Some leases are revoked before their first use. */
+/** Notes the program's leases, and revokes some before their first use. */
 export function revokeAfterGrants(program: Program, { forced }: Scene): void {
   const { lease } = program.client;
   const { grant } = lease;
   const ambushed: Client['lease']['grant'] = async (...given) => {
     const granted = await grant(...given);
+    program.leases.add(granted.id);
     if (!program.misbehaves(0.05)) return granted;
     forced.add(granted.id);
     await program.tolerate('by hand', lease.revoke(granted.id));

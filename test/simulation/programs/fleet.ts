@@ -143,7 +143,7 @@ export class Fleet {
         await operator.sleep(chance.pick([0, 30, 300, 1_500]));
         const lane = chance.pick(['requests', 'responses', 'events'] as const);
         for (const { link } of this.programs.filter(() => operator.misbehaves(0.5)))
-          link.lanes[lane].stall(chance.below(0, chance.pick([50, 600])));
+          link.lanes[lane].stall(chance.below(0, chance.pick([50, 50, 50, 600])));
         const now = keys.get(after.key);
         if (now?.create === after.create && now.lease !== 0n) await deleteByForce(this.scene, client, now);
       });

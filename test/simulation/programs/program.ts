@@ -64,6 +64,8 @@ export class Program {
   readonly services: string[] = [];
   /** The names of the loops that have yet to complete a round in peace. */
   readonly unproven: string[] = [];
+  /** The leases that it has been granted. */
+  readonly leases = new Set<bigint>();
   /** The client's timers that are set. */
   readonly timers = new Set<unknown>();
   readonly #scene: Surroundings;

@@ -163,7 +163,8 @@ export function judgeAssurance({ cluster }: Scene, stored: Stored, margin_ms = 0
 
 /** The release that follows may time out, be repeated, and still arrive later. */
 export function stumble(program: Program): void {
-  if (program.misbehaves(0.1)) program.link.lanes.requests.detour(program.timeoutMs < 400 ? program.timeoutMs : 20);
+  const { timeoutMs, link } = program;
+  if (timeoutMs < 400 && program.misbehaves(0.1)) link.lanes.requests.detour(timeoutMs);
 }
 
 /** True for a few calls. */

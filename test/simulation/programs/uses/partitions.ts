@@ -1,8 +1,8 @@
 /** Programs share partitions. Their lists differ at times, and their functions throw, return early and stop late. */
 import type { OwnedPartition } from '../../../../client/index.js';
 import { must } from '../../checks/failure.js';
-import { Mistake, type Program } from '../program.js';
-import type { Scene, Use } from '../scene.js';
+import { allOf, Mistake, type Program } from '../program.js';
+import { deleteByForce, type Scene, type Use } from '../scene.js';
 import { Holds, stumble } from './holds.js';
 
 const PARTITIONS = ['a', 'a/b', 'b', 'c', 'd'];
@@ -21,11 +21,20 @@ const prefixOf = (partition: string): string => `group/partition/${encodeURIComp
 export function usePartitions(scene: Scene): Use {
   const holds = new Holds(scene, 'group');
   const workers = new Set<Worker>();
-  // Some claims arrive only after the next worker has left, and their partitions are another's share.
-  scene.keys.onChange('group/partition-worker-', ({ after }) => {
-    if (after !== undefined) return;
-    for (const program of scene.programs.filter((each) => each.misbehaves(0.3)))
-      program.link.lanes.requests.stall(program.chance.below(50, 250));
+  // A second claim counts even if its worker gives it up before running it.
+  scene.keys.onChange('group/partition/', ({ key, revision }) => {
+    const claims = scene.keys.below(key.slice(0, key.lastIndexOf('/') + 1));
+    must(claims.length <= 1, 'one owner', { revision, claims });
+  });
+  // A claim of a free partition arrives after its worker's key was deleted, and its share has gone to another.
+  scene.keys.onChange('group/partition/', ({ after }) => {
+    const [helper, victim] = scene.cluster.world.chance.shuffled(scene.programs);
+    if (after !== undefined || victim === undefined || helper?.misbehaves(0.5) !== true) return;
+    victim.link.lanes.requests.stall(40);
+    const workerKeys = scene.keys.below('group/partition-worker-');
+    const doomed = workerKeys.filter(({ lease }) => victim.leases.has(lease));
+    const deleteAll = () => allOf(doomed.map((stored) => deleteByForce(scene, helper.client, stored)));
+    helper.process.reachAfter(5, () => void helper.tolerate('by hand', deleteAll()).catch(scene.cluster.fail));
   });
   const serve = async (program: Program, signal: AbortSignal): Promise<void> => {
     const { client, ttlMs, chance } = program;
