@@ -9,7 +9,7 @@ import { createChance } from '../../../test-kit/testing/simulated/random.js';
 const KEYS = ['p/a', 'p/b', 'p/c', 'p/d'];
 
 /** The value and the lease of each key. */
-async function stateOf({ kv }: Client, revision = 0): Promise<Map<string | null, string>> {
+async function stateOf({ kv }: Client, revision = 0): Promise<Map<string | undefined, string>> {
   const { kvs } = await kv.get('p/', { prefix: true, revision });
   return new Map(kvs.map(({ key, value, lease }) => [toText(key), `${toText(value)} ${lease}`]));
 }

@@ -41,7 +41,7 @@ export function useViews(scene: Scene): Use {
     if (program.misbehaves(0.5))
       program.process.reachAfter(program.chance.below(0, 15), () => program.link.lanes.responses.stall(400));
     const view = await quorate.openView(program.client, DATA, options);
-    void untilAborted(signal).then(() => until === signal || view.close());
+    if (until !== signal) void untilAborted(signal).then(() => view.close());
     program.lasting(signal, view.failed).catch(scene.cluster.fail);
     const replayed = new Map(view);
     const onChange = (changes: readonly ViewChange<unknown>[]): void => {

@@ -119,7 +119,7 @@ export function useWatches(scene: Scene): Use {
     const prevKv = chance.happens(0.5);
     const until = chance.pick([signal, program.lifetime]);
     const watcher = client.watch(prefix, { ...start, prefix: true, prevKv, signal: until });
-    void untilAborted(signal).then(() => until === signal || watcher.cancel());
+    if (until !== signal) void untilAborted(signal).then(() => watcher.cancel());
     const changesIn = (after: number, upTo: number): Change[] =>
       keys.changesBelow(DATA).filter(({ revision }) => revision > after && revision <= upTo);
     const { revision: created } = await watcher.created;

@@ -25,7 +25,8 @@ export function useRegistry(scene: Scene): Use {
   // The put that repairs a deletion may time out.
   keys.onChange('service/', ({ after, cause }) => {
     if (after !== undefined || cause !== 'user') return;
-    for (const program of scene.programs.filter((each) => each.misbehaves(0.5))) program.link.lanes.responses.stall(400);
+    for (const program of scene.programs.filter((each) => each.misbehaves(0.5)))
+      program.link.lanes.responses.stall(400);
   });
   const leasesOf = ({ name }: Program): bigint[] =>
     keys.changesBelow('service/').flatMap(({ after }) => (after?.value.includes(`"${name}:`) ? after.lease : []));
