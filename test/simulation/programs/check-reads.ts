@@ -2,12 +2,13 @@
 import type { Client } from '../../../client/index.js';
 import { orPolling } from '../../../client/watch/watcher.js';
 import { SimulationFailure } from '../checks/failure.js';
-import type { Surroundings } from './program.js';
+import type { Cluster } from '../engine/cluster.js';
+import type { KeyHistory } from './key-history.js';
 
 /** The option that only recipes give to a watch. */
 const [OF_RECIPE = Symbol()] = Object.getOwnPropertySymbols(orPolling({}));
 
-export function checkReads(client: Client, { cluster, keys }: Surroundings): void {
+export function checkReads(client: Client, cluster: Cluster, keys: KeyHistory): void {
   const { watch, kv } = client;
   const { get } = kv;
   const check = (holds: boolean, promise: string, facts: Record<string, unknown>): void => {

@@ -58,7 +58,7 @@ export class Program {
   /** Its services are never restarted, which would mend a service that is stuck. */
   readonly isSteady: boolean;
   /** Never aborts, so a listener that is not removed shows. */
-  readonly lifetime = new AbortController().signal;
+  readonly lifetime: AbortSignal = new AbortController().signal;
   /** The names of the loops and services that have not returned. */
   readonly loops: string[] = [];
   readonly services: string[] = [];
@@ -109,7 +109,7 @@ export class Program {
       watchBufferBytes: chance.pick([1_000, 1_000_000]),
     };
     this.#client = await this.#scene.quorate.connect({ ...options, ...limits });
-    checkReads(this.#client, this.#scene);
+    checkReads(this.#client, this.#scene.cluster, this.#scene.keys);
   }
 
   /** Machines' wall clocks differ. A timer takes at least a millisecond, as in Node.js. */
