@@ -108,11 +108,12 @@ const onlyForMembers = {
 /** At the limit of streams, a new one takes the place of one whose client may be gone, or else is rejected. */
 function watchesAt(source: WatchSource): ClientApiHandlers['watching'] {
   const { streams } = source;
-  const isFull = (): boolean => streams.size >= limits.watch_sessions_max;
   return (stream, { create, window_bytes }, principal) => {
-    if (isFull()) streamToEnd(streams, { stream, user: '' })?.end(GAVE_WAY);
+    const isFull = streams.size >= limits.watch_sessions_max;
+    const displaced = isFull ? streamToEnd(streams, { stream, user: '' }) : undefined;
+    displaced?.end(GAVE_WAY);
     const merged = new MergedStream(source, stream, window_bytes);
-    if (isFull()) {
+    if (isFull && displaced === undefined) {
       stream.refuse(errorOf('RequestTooManyRequests'));
       merged.gone();
     } else {
