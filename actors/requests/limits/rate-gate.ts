@@ -60,12 +60,14 @@ function laneOf({ batch, principal }: PendingRequest): string | null {
  * the later writes of its round are rejected too, also those that were still on their way.
  */
 class RejectedRounds {
-  /** The first rejected write of each round. */
+  /** The rejected write with the lowest number in each round. */
   readonly #first = new Map<string, { readonly number: number; readonly meter: Meter }>();
 
   note(pending: PendingRequest, meter: Meter): void {
     const round = roundOf(pending);
-    if (round === null || pending.id === null || this.#first.has(round)) return;
+    if (round === null || pending.id === null) return;
+    // A write that finds no space to wait is rejected before the earlier writes, which still wait.
+    if (this.meterBefore(pending) !== undefined) return;
     setNewest(this.#first, round, { number: pending.id.number, meter }, ROUNDS_MAX);
   }
 
