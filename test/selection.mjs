@@ -43,9 +43,11 @@ const leftOut = [
   'transport/nats/renewals.',
   'transport/nats/server-pool.',
   // Each takes some seconds of CPU time, which add up to too much for a first run.
+  'actors/backup/overlapping.',
   'actors/bounds.',
   'actors/coordination/follow.',
   'actors/coordination/hold.',
+  'actors/coordination/turn.',
   'actors/leases/cost.',
   'actors/leases/on-time.',
   'actors/peers/stalls.',
@@ -55,7 +57,9 @@ const leftOut = [
   'actors/requests/limits/order.',
   'actors/requests/limits/recipes.',
   'actors/requests/limits/tasks.',
+  'actors/requests/limits/write-limits.',
   'actors/requests/limits/write-order.',
+  'actors/watch-hub/polls.',
   'actors/watch-hub/transfers.',
   'auth/every-way.',
   'auth/notes.',
@@ -117,6 +121,7 @@ const leftOut = [
   'transport/nats/bounds.',
   'transport/nats/faults.',
   'transport/nats/node-connection.',
+  'transport/peers/narrow-link.',
 ];
 
 /** `--rest` leaves these out at the small size (size.ts). */
