@@ -78,7 +78,7 @@ async function openSite(t: TestContext) {
 for (let seed = 1; seed <= bySize(4, 12); seed++) {
   test(`[safety] each read shows the cluster at its revision, and is as new as promised, seed ${seed}`, async (t) => {
     const random = makeRandom(seed);
-    const { cluster, faults, run, start, direct, changes, modelAt, until } = await openSite(t);
+    const { faults, run, start, direct, changes, modelAt, until } = await openSite(t);
     const stale_reads_ms = seed % 4 === 0 ? 0 : 3_600_000;
     const { router, replica } = await start('following', { stale_reads_ms });
     const latest = { written: 1, shown: 1 };
