@@ -94,6 +94,7 @@ const leftOut = [
   'replica/slow-watchers.',
   'store/archive/',
   'store/bolt/',
+  'store/engine/failing-database.',
   'store/engine/opening.',
   'store/etcd-file/',
   'store/flipped-bits.',

@@ -1,6 +1,8 @@
 /** A data directory's identity: drawn once, its epoch raised at each start, and locked to one process. */
 import assert from 'node:assert/strict';
-import { readdir } from 'node:fs/promises';
+import { once } from 'node:events';
+import { readdir, rename } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fromText } from '../../common/base/bytes.js';
@@ -89,6 +91,11 @@ test('[safety] a directory that is in use is refused, and free again when it is 
   const open = () => new FileIdentity(new FileDisk(directory), new SocketLock(directory), () => memberId(7n));
   const holder = open();
   await holder.open('n1', 'quorate');
+  // What a process leaves that is killed while it starts.
+  const killed = createServer().listen(join(directory, 's'));
+  await once(killed, 'listening');
+  await rename(join(directory, 's'), join(directory, 'lock.killed'));
+  killed.close();
   await assert.rejects(open().open('n1', 'quorate'), /in use by another process/);
   await assert.rejects(open().open('n1', 'quorate'), DirectoryError);
   await holder.close();

@@ -9,7 +9,10 @@ import {
 } from '../../../actors/peers/commit-notices.js';
 import type { Outgoing } from '../../../transport/ports/peers.js';
 import { type AppendEntries, index, memberId, type ReadId, term } from '../../../common/raft-types.js';
+import { limits } from '../../../common/limits.js';
+import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import { manualClock } from '../../client/manual-clock.js';
+import { forSeeds } from '../../support/seeds.js';
 import { statusReport } from '../test-ports.js';
 
 const append = (to: bigint, commit: number, entries: number): Outgoing => {
@@ -108,3 +111,20 @@ test('a member reports that it waits once an interval, at once to a new leader, 
     assert.deepEqual(take(), []);
   }
 });
+
+test('in any order of appends, notices and watchers, each member soon learns the latest commit index', () =>
+  forSeeds(10, (seed) => {
+    const chance = createChance(seed);
+    const { notices, sent, clock } = openNotices();
+    const latest = new Map<bigint, Outgoing>();
+    for (let commit = 1; commit <= 100; commit++) {
+      const to = chance.pick([2n, 3n]);
+      const outgoing = append(to, commit, chance.pick([0, 1]));
+      latest.set(to, outgoing);
+      sent.push(...notices.takeSendable([outgoing]));
+      if (chance.happens(0.02)) notices.markWatching(memberId(to));
+      if (chance.happens(0.7)) continue;
+      clock.stall(chance.pick([limits.commit_notice_ms, WATCHING_INTERVAL_MS]));
+      for (const [id, last] of latest) assert.equal(sent.findLast((each) => each.to === id), last);
+    }
+  }));

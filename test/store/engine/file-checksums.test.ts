@@ -5,7 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { openChecksums } from '../../../store/engine/file-checksums.js';
 import { DamagedStateError } from '../../../store/errors.js';
+import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import { temporaryDirectory } from '../../support/directories.js';
+import { forSeeds } from '../../support/seeds.js';
 
 const END = Buffer.from('f7cff485b741e288', 'hex');
 
@@ -43,3 +45,33 @@ test('a data file in the place of a lost one of the same name has a checksum of 
   await checksums.update();
   await openChecksums(directory);
 });
+
+function flipBit(path: string, at: (length: number) => number): void {
+  const content = readFileSync(path);
+  const position = at(content.length);
+  content.writeUInt8(content.readUInt8(position) ^ 1, position);
+  writeFileSync(path, content);
+}
+
+test('a flipped bit is damage in a data file of any size and any earlier start, and never in the list', () =>
+  forSeeds(2, async (seed) => {
+    const chance = createChance(seed);
+    const directory = temporaryDirectory();
+    const files: string[] = [];
+    for (const bytes of chance.shuffled([10, 5_000, 1_500_000])) {
+      const checksums = await openChecksums(directory);
+      const file = join(directory, `${bytes}.sst`);
+      writeFileSync(file, Buffer.concat([Buffer.alloc(bytes), END]));
+      files.push(file);
+      await checksums.update();
+    }
+    for (const file of files) {
+      for (const at of [() => 0, (length: number) => length - 1]) {
+        flipBit(file, at);
+        await assert.rejects(openChecksums(directory), DamagedStateError);
+        flipBit(file, at);
+      }
+    }
+    flipBit(join(directory, 'CHECKSUMS'), (length) => length - chance.below(2, 6));
+    await openChecksums(directory);
+  }));
