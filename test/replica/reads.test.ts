@@ -146,6 +146,18 @@ for (let seed = 1; seed <= bySize(4, 12); seed++) {
       await until(() => replica.status().state === 'following' && replica.status().revision >= latest.written);
       for (const key of HELD) await checkRead({ op: 'kv.range', body: rangeRequest(fromText(key)) }, false);
     };
+    /** Each key in each part of a transaction whose other parts the copy could answer. */
+    const checkParts = async (): Promise<void> => {
+      const get = (key: string) => [{ range: rangeRequest(key) }];
+      for (const key of KEYS) {
+        const txns = [
+          txnRequest([compare(key, 'version', 'greater')], get('/a/'), get('/b/')),
+          txnRequest([], get(key)),
+          txnRequest([compare('/a/', 'version', 'less')], [], get(key)),
+        ];
+        for (const body of txns) await checkRead({ op: 'kv.txn', body }, false);
+      }
+    };
     const loseEvents = async (): Promise<void> => void (faults.dropsEvents = true);
     const interruptCopy = async (): Promise<void> => {
       await compactMeanwhile();
@@ -165,5 +177,8 @@ for (let seed = 1; seed <= bySize(4, 12); seed++) {
       for (let reads = 0; reads < 6; reads++) await read();
       await checkCopy();
     }
+    for (const key of KEYS) await write({ op: 'kv.put', body: putRequest(key) });
+    await checkCopy();
+    await checkParts();
   });
 }

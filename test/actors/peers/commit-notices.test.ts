@@ -125,6 +125,10 @@ test('in any order of appends, notices and watchers, each member soon learns the
       if (chance.happens(0.02)) notices.markWatching(memberId(to));
       if (chance.happens(0.7)) continue;
       clock.stall(chance.pick([limits.commit_notice_ms, WATCHING_INTERVAL_MS]));
-      for (const [id, last] of latest) assert.equal(sent.findLast((each) => each.to === id), last);
+      for (const [id, last] of latest)
+        assert.equal(
+          sent.findLast((each) => each.to === id),
+          last,
+        );
     }
   }));
