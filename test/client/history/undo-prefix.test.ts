@@ -37,8 +37,9 @@ test('it restores each key with its lease, and overwrites no change that its cal
     }
     const plan = await planning;
     const expected = await stateOf(client, to);
+    const key = chance.pick(KEYS);
+    if (chance.happens(0.5) && (await client.kv.delete(key)).deleted > 0) expected.delete(key);
     if (chance.happens(0.5)) {
-      const key = chance.pick(KEYS);
       await client.kv.put(key, 'meanwhile');
       expected.set(key, 'meanwhile 0');
     }

@@ -3,6 +3,7 @@ import { withLimits } from '../engine/small-limits.js';
 import os from 'node:os';
 import { actorNow } from '../../../actors/shared/views/views.js';
 import * as quorate from '../../../client/index.js';
+import type { KvStore } from '../../../store/ports.js';
 import { must, SimulationFailure } from '../checks/failure.js';
 import { openWork } from '../checks/open-work.js';
 import { makeDisksWhole, stageOf } from '../engine/cluster-run.js';
@@ -11,6 +12,7 @@ import { type Cluster, createCluster } from '../engine/cluster.js';
 import type { Report } from '../engine/raft-run.js';
 import { disturb, drawKinds, endFaults } from '../faults/faults.js';
 import { fairWeather } from '../faults/network.js';
+import { checkWrites } from './check-writes.js';
 import { Fleet, PROGRAMS } from './fleet.js';
 import { KeyHistory } from './key-history.js';
 import type { Phase, Program, Quorate } from './program.js';
@@ -80,12 +82,14 @@ class Run implements Scene {
   readonly #options: ProgramsOptions;
   readonly #uses: ReadonlyMap<string, Use>;
   readonly #fleet: Fleet;
+  /** The first write that broke a rule. The run goes on, because the harm, if it comes, says more. */
+  #breach: Error | undefined;
 
   constructor(seed: number, members: number, options: ProgramsOptions) {
     this.#options = options;
     this.quorate = options.quorate ?? quorate;
     this.cluster = createCluster(seed, members, {
-      twist: () => ({ ports: (ports) => ({ ...ports, kv: this.keys.watch(ports.kv, this.cluster.fail) }) }),
+      twist: () => ({ ports: (ports) => ({ ...ports, kv: this.#watch(ports.kv) }) }),
       ...(options.trace && { trace: this.#trace }),
     });
     this.cluster.network.weather = evenWeather;
@@ -111,6 +115,11 @@ class Run implements Scene {
   readonly #trace = (what: string): void =>
     this.#options.trace?.(`${this.cluster.world.now_ms().toFixed(1).padStart(9)}  ${what}`);
 
+  #watch(kv: KvStore): KvStore {
+    const checked = checkWrites(kv, (breach) => (this.#breach ??= breach as Error));
+    return this.keys.watch(checked, this.cluster.fail);
+  }
+
   async play(stage: Stage): Promise<void> {
     await stage.leader(this.cluster.members);
     await stage.done(this.#fleet.begin());
@@ -132,6 +141,7 @@ class Run implements Scene {
     await this.#retire(stage);
     await this.#close(stage);
     for (const use of this.#uses.values()) use.judge?.();
+    if (this.#breach !== undefined) throw this.#breach;
   }
 
   async #suffer(stage: Stage, faulty_ms: number): Promise<void> {

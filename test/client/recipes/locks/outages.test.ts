@@ -8,6 +8,8 @@ import {
   createMutex,
   createRwMutex,
   createSemaphore,
+  type Client,
+  type Lock,
   openSession,
   type Session,
 } from '../../../../client/index.js';
@@ -100,6 +102,49 @@ for (const [name, call] of Object.entries(withSemaphore)) {
   test(`${name}: is granted although every answer is late`, async () => {
     const session = await openSession(withLateAnswers(1_500, () => true).client);
     await call(session, session.signal);
+  });
+}
+
+const locks: Readonly<Record<string, (session: Session) => Lock>> = {
+  mutex: (session) => createMutex(session, 'job'),
+  'write lock': (session) => createRwMutex(session, 'job').write,
+  semaphore: (session) => createSemaphore(session, 'job', 1),
+};
+
+/** Deletes the keys of a lease and puts them again, so that only their revisions differ. */
+async function makeAgain({ kv }: Client, lease: bigint): Promise<void> {
+  const { kvs } = await kv.get('job/', { prefix: true });
+  for (const { key, value } of kvs.filter((each) => each.lease === lease)) {
+    await kv.delete(key);
+    await kv.put(key, value, { lease });
+  }
+}
+
+for (const [name, create] of Object.entries(locks)) {
+  test(`[safety] ${name}: whichever request finds its key made again, it does not take that for its own`, async () => {
+    for (const isContested of [false, true]) {
+      for (let at = 1, requests = 1; requests >= at - 1; at++) {
+        const cluster = withLateAnswers(1_500, () => true);
+        const { client } = cluster;
+        const [rival, session] = [await openSession(client), await openSession(client)];
+        if (isContested) await create(rival).lock();
+        requests = 0;
+        cluster.before = () => (++requests === at ? makeAgain(client, session.lease) : undefined);
+        const outcome = follow(create(session).acquire());
+        await turn();
+        await rival.close();
+        await turn();
+        const { value: held } = outcome;
+        if (held === undefined) continue;
+        const wasMadeAgain = requests >= at;
+        const { signal } = held;
+        await turn();
+        cluster.before = undefined;
+        const isOwn = (await client.kv.get(held.key)).kvs[0]?.createRevision === held.fencingToken;
+        assert.ok(isOwn || !wasMadeAgain, `request ${at} has granted a key that was gone`);
+        assert.equal(signal.aborted, !isOwn, `request ${at}`);
+      }
+    }
   });
 }
 

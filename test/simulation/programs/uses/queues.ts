@@ -79,6 +79,8 @@ function useAnyQueue(scene: Scene, name: string, priorities: number[], open: (pr
       };
       program.loop(`${name} enqueue`, 300, async () => {
         while (scene.phase === 'faults' && keys.below(`${name}/`).length >= itemsMax) await program.sleep(50);
+        // Calls that take turns in peace would leave their timers in a program that lives to the end.
+        if (scene.phase === 'peace') return allOf([enqueue(), enqueue(), enqueue(), enqueue()]);
         await (program.chance.happens(0.3) ? allOf([enqueue(), enqueue()]) : enqueue());
       });
       program.serve(`${name} dequeue`, async (signal) => {
