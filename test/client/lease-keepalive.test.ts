@@ -1,5 +1,6 @@
 /** Leases kept alive by one timer: when they are renewed, together with which, and when one is lost. */
 import assert from 'node:assert/strict';
+import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import { openKeeper, type Renewed } from '../../client/lease-keepalive.js';
 import { Stalls } from '../../client/connection/stalls.js';
@@ -7,6 +8,8 @@ import { closedClient } from '../../client/connection/errors.js';
 import type { KeepAlive } from '../../client/lease-types.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
+import { createChance } from '../../test-kit/testing/simulated/random.js';
+import { WithdrawnError } from '../../transport/ports/link.js';
 import { type ManualClock, manualClock } from './manual-clock.js';
 
 const header = { clusterId: 1n, memberId: 1n, revision: 1, raftTerm: 1, raftIndex: 1 };
@@ -160,4 +163,68 @@ test('an aborted signal ends it without losing it, and a closed client loses wha
   assert.equal(closed.reason?.message, 'quorate: the client is closed');
   assert.equal(kept.alive, false);
   assert.equal(asked.length, 3);
+});
+
+const DENIED = 3n;
+const ttlOf = (id: bigint): number => 300 * Number(id);
+const passingErrors = [
+  errorOf('NoLeader'),
+  new QuorateError('PermissionDenied', 'for now', false, { cause: new WithdrawnError('for now') }),
+];
+
+/** Leases come and go, renewals fail or get no answer, and the process stands still. */
+async function keepUnderFaults(seed: number): Promise<void> {
+  const chance = createChance(seed);
+  const lifetime = new AbortController();
+  const kept = new Map<bigint, KeepAlive>();
+  /** Until when each lease lives for certain. */
+  const ends = new Map<bigint, number>();
+  const overlong: bigint[] = [];
+  let isFaulty = true;
+  const { clock, keeper, asked } = keeperOf(async (ids) => {
+    const sent_ms = clock.now_ms();
+    const timeoutMs = asked.at(-1)?.timeoutMs ?? 0;
+    overlong.push(...ids.filter((id) => sent_ms + timeoutMs > (ends.get(id) ?? 0)));
+    if (ids.includes(DENIED)) throw errorOf('PermissionDenied');
+    if (isFaulty && chance.happens(0.1))
+      await new Promise((_, fail) => clock.setTimeout(() => fail(errorOf('Timeout')), timeoutMs));
+    if (isFaulty && chance.happens(0.3)) throw chance.pick(passingErrors);
+    for (const id of ids) ends.set(id, sent_ms + ttlOf(id));
+    return { header, leases: ids.map((id) => ({ id, ttlMs: ttlOf(id) })) };
+  });
+  const keep = (id: bigint): void => {
+    ends.set(id, clock.now_ms() + ttlOf(id));
+    kept.set(id, keeper.keep(id, { ttlMs: ttlOf(id), signal: lifetime.signal }));
+  };
+  const check = (): void => {
+    for (const [id, { alive }] of kept) {
+      if (id !== DENIED) assert.equal(alive, clock.now_ms() < (ends.get(id) ?? 0), `lease ${id}`);
+    }
+  };
+  const keepAnew = (): void => {
+    for (const each of kept.values()) each.stop();
+    for (const id of chance.shuffled([1n, 2n, DENIED, 4n, 5n])) keep(id);
+  };
+  for (let round = 0; round < 30; round++) {
+    if (round % 10 === 0) keepAnew();
+    await clock.pass(chance.below(0, 200));
+    check();
+    // Before its timers run, a process that has stood still must tell by the clock.
+    const now_ms = clock.now_ms.bind(clock);
+    Object.assign(clock, { now_ms: () => now_ms() + 400 });
+    check();
+    Object.assign(clock, { now_ms });
+  }
+  assert.deepEqual(overlong, [], 'no renewal is awaited beyond the end of a lease');
+
+  isFaulty = false;
+  keepAnew();
+  await clock.pass(3_000);
+  for (const [id, { alive }] of kept) assert.equal(alive, id !== DENIED, `lease ${id}`);
+  for (const each of kept.values()) each.stop();
+  assert.deepEqual(getEventListeners(lifetime.signal, 'abort'), []);
+}
+
+test('[safety] whatever befalls the others, a lease is alive exactly as long as its last renewal allows', async () => {
+  for (let seed = 1; seed <= 6; seed++) await keepUnderFaults(seed);
 });

@@ -50,6 +50,8 @@ export interface Opened extends WatchOpening {
   send(message: Omit<WatchMessage, 'header' | 'ended'>, revision?: number, session?: number, timeline?: number): void;
   /** Sends the mark which says that a heartbeat waits at the member. */
   delayHeartbeat(): void;
+  /** The client no longer listens. */
+  isClosed(): boolean;
 }
 
 export interface ScriptedLink extends ClientLink {
@@ -178,9 +180,11 @@ export function scriptedLink(): ScriptedLink {
       }),
     stream: (_subject, body, headers, handlers) => {
       if (headers.has(headerNames.nextLeader)) return { close: () => undefined };
+      let isClosed = false;
       link.opened.push({
         ...decodeOpening(body).opening,
         asked: () => published.splice(0),
+        isClosed: () => isClosed,
         delayHeartbeat: () => handlers.message(DELAYED_MARK),
         send: (message, revision = message.responses.at(-1)?.revision ?? 0, session = 1, timeline) => {
           const whole = { ...message, header: { ...headerNow(), revision, timeline }, ended: '' };
@@ -192,10 +196,11 @@ export function scriptedLink(): ScriptedLink {
           });
         },
       });
-      return { close: () => undefined };
+      return { close: () => void (isClosed = true) };
     },
     publish: (_subject, body, headers) => {
-      if (!headers?.has(headerNames.mark)) published.push(decodeWatchRequest(body));
+      const pause = headers?.has(headerNames.paused) === true && { paused: true };
+      if (!headers?.has(headerNames.mark)) published.push({ ...decodeWatchRequest(body), ...pause });
       return true;
     },
     close: () => {

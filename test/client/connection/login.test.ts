@@ -49,6 +49,16 @@ test('calls whose token is rejected share one login, and are sent again with the
   await Promise.all(puts);
 });
 
+test('[safety] a token never reaches a cluster that has replaced its own', async () => {
+  const { client, link, next, pass } = await loggedIn();
+  const { onSent } = link;
+  link.onSent = (sent) => sent.refuse('ClusterIDMismatch');
+  await Promise.all([errorOfCall(client.kv.put('a', '1')), pass(3_500)]);
+  link.onSent = onSent;
+  follow(client.kv.put('a', '1'));
+  assert.notEqual(tokenOf(await next()), tokenNumber(1));
+});
+
 for (const reply of ['AuthNotEnabled', 'noResponders'] as const) {
   test(`after ${reply} a client goes on without a token, and logs in once a user is asked for`, async () => {
     const { client, next } = await loggedIn(reply);

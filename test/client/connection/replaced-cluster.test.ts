@@ -8,6 +8,7 @@ import { headerNames } from '../../../transport/wire/codec.js';
 import { benchOf, errorOfCall } from '../client-of.js';
 import { turn } from '../manual-clock.js';
 import { okAnswer, type Sent } from '../scripted-link.js';
+import { putAt } from '../watch/model-member.js';
 
 const MISMATCH = 'etcdserver: cluster ID mismatch';
 const NEXT = 99n as ClusterId;
@@ -53,7 +54,7 @@ test('[safety] when the cluster is replaced, leases and even unread watches end 
   stream?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 5, { created: true })] });
   stream?.send({ number: 2, heartbeat: null, responses: [watchResponse([2], 5, { created: true })] });
   await Promise.all([idle.created, full.created]);
-  stream?.send({ number: 3, heartbeat: null, responses: [watchResponse([2], 6, {})] });
+  stream?.send({ number: 3, heartbeat: null, responses: [watchResponse([2], 6, { events: [putAt(6)] })] });
   const ended = new Promise<Error>((resolve) => idle.on('error', resolve));
   link.onSent = actAsNext;
   const kept = client.lease.keepAlive(7n, { ttlMs: 60_000 });

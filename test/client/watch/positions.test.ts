@@ -2,17 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { watchResponse } from '../../../common/api/watch-types.js';
-import { fromText } from '../../../common/base/bytes.js';
-import { revision } from '../../../common/raft-types.js';
 import { makeRandom } from '../../store/random-operations.js';
 import { benchOf } from '../client-of.js';
 import { turn } from '../manual-clock.js';
-
-function putAt(at: number) {
-  const revisions = { create_revision: revision(at), mod_revision: revision(at), version: 1 };
-  const kv = { key: fromText('k'), value: fromText('v'), ...revisions, lease: 0n };
-  return { event: { type: 'put', kv, cause: 'user' }, prev_kv: null } as const;
-}
+import { putAt } from './model-member.js';
 
 async function check(seed: number): Promise<void> {
   const below = makeRandom(seed);

@@ -105,6 +105,27 @@ for (const [name, call] of Object.entries(withSemaphore)) {
   });
 }
 
+test('[safety] a call that gives up during any request leaves the lock to another call with its lease', async () => {
+  for (let at = 1, requests = 1; requests >= at - 1; at++) {
+    const cluster = modelCluster();
+    const { client } = cluster;
+    const [rival, { lease, signal }] = [await openSession(client), await openSession(client)];
+    await createMutex(rival, 'job').lock();
+    const first = new AbortController();
+    requests = 0;
+    cluster.before = () => (++requests === at ? cluster.clock.pass(10).then(() => first.abort()) : undefined);
+    follow(contend(client, bytesOf('job'), lease, null, first.signal));
+    const second = contend(client, bytesOf('job'), lease, null, signal);
+    await turn();
+    await rival.close();
+    const { key, revision } = await second;
+    await cluster.clock.pass(10);
+    await cluster.clock.pass(10);
+    cluster.before = undefined;
+    assert.equal((await client.kv.get(key)).kvs[0]?.createRevision, revision, `request ${at}`);
+  }
+});
+
 const locks: Readonly<Record<string, (session: Session) => Lock>> = {
   mutex: (session) => createMutex(session, 'job'),
   'write lock': (session) => createRwMutex(session, 'job').write,

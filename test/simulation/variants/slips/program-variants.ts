@@ -261,6 +261,15 @@ const slips: readonly Omit<ProgramVariant, 'level' | 'seeds'>[] = [
     wrong: 'else throw error;',
     check: 'a lasting recipe ends only when it is told to',
   },
+  {
+    name: 'partition release is unguarded',
+    breaks: 'a late release would delete the claim that the worker has made since',
+    uses: ['partitions'],
+    within: 'client/recipes/partitions/',
+    right: 'op.txn([isStill(position)], [op.delete(position.key)])',
+    wrong: 'op.txn([], [op.delete(position.key)])',
+    check: 'a recipe writes only over what it has seen',
+  },
 ];
 
 export const programVariants = slips.map((slip): ProgramVariant => ({ ...slip, level: 'programs', seeds: 30 }));
