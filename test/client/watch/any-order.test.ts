@@ -58,7 +58,7 @@ function confirm(sent: Sent, { timeline, revision: at }: ModelMember): void {
     if (!answer.ok) return answer;
     const header = { ...answer.header, timeline, revision: at };
     const verdict = { op: 'kv.timeline', body: { revision: revision(at), verdict: 'valid' } } as const;
-    return { ok: true, header, result: request.op === 'kv.timeline' ? verdict : answer.result };
+    return request.op === 'kv.timeline' ? { ok: true, header, result: verdict } : { ...answer, header };
   });
 }
 
