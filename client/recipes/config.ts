@@ -11,6 +11,7 @@ import { InvalidValueError } from '../values/errors.js';
 import { mirror } from '../values/mirror.js';
 import { isSchema, type Schema } from '../values/schema.js';
 import { toJson } from './records.js';
+import { checkCallOptions } from '../arguments/option-names.js';
 import { inOrder } from '../connection/send/ordered-writes.js';
 
 /** Returns `value` as a configuration, or throws an error that says why it is invalid. */
@@ -129,6 +130,7 @@ export async function openConfig<T>(
       return current.modRevision;
     },
     save: async (given, call) => {
+      checkCallOptions('kv.put', call);
       const text = await encode(given);
       if (!('value' in text)) throw new InvalidValueError(key, 0, text);
       // `current` gets what readers will decode, which a schema may have transformed.

@@ -75,7 +75,7 @@ class KeptKey {
   #value: Bytes;
   /** Set by the first `register`, which comes before any other use. */
   #current!: Registration;
-  /** The puts that are open or have failed. Any of them may have been applied. */
+  /** The puts that are open, or have failed with an unknown outcome. */
   #putsInDoubt = 0;
   #lastPutRevision = 0;
 
@@ -124,7 +124,10 @@ class KeptKey {
   async #put(): Promise<number> {
     const put = () => this.client.kv.put(this.key, this.#value, { lease: this.#current.session.lease });
     this.#putsInDoubt++;
-    const { header } = await withinLimits(this.client, put);
+    const { header } = await withinLimits(this.client, put).catch((error: unknown) => {
+      if (error instanceof QuorateError && !error.maybe_applied) this.#putsInDoubt--;
+      throw error;
+    });
     this.#putsInDoubt--;
     this.#lastPutRevision = Math.max(this.#lastPutRevision, header.revision);
     return header.revision;

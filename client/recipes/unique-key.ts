@@ -6,6 +6,7 @@ import type { Bytes, CallOptions, Client } from '../types.js';
 import { kvsOf } from './reads.js';
 import type { Session } from './session.js';
 import { UNTIL_OUTCOME } from '../connection/call.js';
+import { checkCallOptions } from '../arguments/option-names.js';
 import { inOrder } from '../connection/send/ordered-writes.js';
 import { retryUntilDone } from '../connection/wait.js';
 
@@ -22,6 +23,7 @@ export async function putUnique(
   value: Bytes,
   options?: CallOptions,
 ): Promise<UniqueKey> {
+  checkCallOptions('kv.txn', options);
   const bytes = toBytes('the value', ownCopy(value));
   for (;;) {
     const key = `${prefix}/${nextTimestamp(client)}`;

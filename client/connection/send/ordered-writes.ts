@@ -6,7 +6,6 @@
  * one round. After it they wait here, and the oldest leave in a new round when the last round has its responses.
  */
 import { errorOf, isOverRate } from '../../../common/api/errors.js';
-import { checkCallOptions } from '../../arguments/option-names.js';
 import type { CallOptions } from '../../base-types.js';
 import { clockOf } from '../../clock.js';
 import { type RequestOptions, ROUND, type Round } from '../call.js';
@@ -20,13 +19,12 @@ interface OrderOptions {
 
 const linesOfClients = new WeakMap<object, Map<string, Line>>();
 
-/** Like `withinLimits`. `send` must make one request, with the options that it gets. */
+/** Like `withinLimits`. `send` must make one request with the options that it gets, which are a copy of `call`. */
 export async function inOrder<T>(
   client: object,
   { name, call }: OrderOptions,
   send: (call: CallOptions) => Promise<T>,
 ): Promise<T> {
-  checkCallOptions('kv.txn', call);
   const clock = clockOf(client);
   const lines = linesOfClients.get(client) ?? new Map<string, Line>();
   const line = lines.get(name) ?? new Line();

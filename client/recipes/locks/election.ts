@@ -1,6 +1,6 @@
 /** An election in etcd's key scheme: candidates queue under a prefix, and the first leads and publishes a value. */
 import { errorOf, QuorateError } from '../../../common/api/errors.js';
-import { SIGNAL_OPTION } from '../../arguments/option-names.js';
+import { SIGNAL_OPTION, checkCallOptions } from '../../arguments/option-names.js';
 import { checkClient, checkSession, objectOf } from '../../arguments/kinds.js';
 import { checkOptions, optionsOf } from '../../arguments/options.js';
 import { causedBy, isForeign } from '../../connection/errors.js';
@@ -118,6 +118,7 @@ function createElectionApi(
     },
     campaign,
     proclaim: async (value, options) => {
+      checkCallOptions('kv.txn', options);
       const held = contender.position;
       if (held === undefined || !contender.held) throw notLeader();
       const put = op.put(held.key, ownCopy(value), { lease: session.lease });

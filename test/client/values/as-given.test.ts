@@ -71,6 +71,18 @@ test('a transaction reads back the kind of buffer that it has put', async () => 
   assert.deepEqual(result, Buffer.from('given'));
 });
 
+test('a subclass of Uint8Array is stored as it is', async () => {
+  class Bytes extends Uint8Array {
+    constructor(...bytes: number[]) {
+      super(bytes);
+    }
+  }
+  await using cluster = await testCluster({ members: 1, seed: 1 });
+  const client = await cluster.client();
+  await client.kv.put('key', new Bytes(111, 107));
+  assert.equal(await client.text.get('key'), 'ok');
+});
+
 test('a recipe obeys a signal that its options inherit', async () => {
   await using cluster = await testCluster({ members: 1, seed: 1 });
   const client = await cluster.client();
