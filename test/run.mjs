@@ -173,8 +173,10 @@ const hasOnlyShortTests = (path) => isSelected(path, undefined, []) || isSelecte
 function watchForHang(path, child, hangs) {
   const whole = setTimeout(() => hangs(`did not end within ${seconds(file_max_ms)}`), file_max_ms);
   const silence_ms = hasOnlyShortTests(path) && !isDebugged ? silence_max_ms : file_max_ms;
-  const silence = setTimeout(() => hangs(`hangs: no test has ended for ${seconds(silence_ms)}`), silence_ms);
-  child.stdout.on('data', () => silence.refresh());
+  const silence = setTimeout(() => hangs(`hangs: no result has been reported for ${seconds(silence_ms)}`), silence_ms);
+  child.stdout.on('data', (text) => {
+    if (/[✔✖﹣]/.test(text)) silence.refresh();
+  });
   return () => [whole, silence].forEach(clearTimeout);
 }
 

@@ -132,6 +132,7 @@ test("tests of a source's name and folder come first, and --list prints the choi
 const hangs = {
   spins: `test('it', () => { for (;;); });`,
   waits: `test('it', () => new Promise(() => setInterval(() => {}, 100)));`,
+  logs: `test('it', () => new Promise(() => setInterval(() => console.log('again'), 100)));`,
   'leaves a timer behind': `setInterval(() => {}, 100);`,
 };
 
@@ -141,7 +142,7 @@ for (const [how, source] of Object.entries(hangs)) {
     t.after(() => delete process.env['TEST_SILENCE_SECONDS']);
     const { status, stdout } = run('store/space', source, undefined, 'space');
     assert.equal(status, 1);
-    assert.match(stdout, /✖ store\/space\.test\.js hangs: no test has ended for 0\.5 s/);
+    assert.match(stdout, /✖ store\/space\.test\.js hangs: no result has been reported for 0\.5 s/);
   });
 }
 
