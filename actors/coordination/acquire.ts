@@ -31,7 +31,10 @@ import { finalResponse, type Transacted } from './local-client.js';
 import { awaitTurn } from './turn.js';
 import { drawLeaseId } from '../../common/operations/new-leases.js';
 
-/** Resolves once the contender has won. Otherwise throws a QuorateError and leaves no key of its own behind. */
+/**
+ * Resolves once the contender has won. Otherwise throws a QuorateError, and deletes its key. Only if `take` has an
+ * unknown outcome, or cannot be undone, may the key stay on the caller's lease, where a repeated request finds it.
+ */
 export async function acquire(
   context: LockContext,
   caller: PendingRequest,

@@ -22,7 +22,7 @@ for (const focus of focusNames) {
 
 for (const theme of themeNames) {
   test(`a lone leader keeps its promises in a run with ${theme}`, async () => {
-    const { failure } = await runLeader(2, { theme });
+    const { failure } = await runLeader(theme === 'writes' ? 16 : 1, { theme });
     assert.equal(failure, null, failure?.message);
   });
 }

@@ -64,7 +64,7 @@ export class Contest {
     await Promise.all(turns);
   }
 
-  /** At the end. Only a move of a waiting key that went wrong twice may leave a lock that nobody knows of. */
+  /** At the end. Only a failed move of a waiting key to its caller's lease may leave a lock that nobody knows of. */
   judgeRemains(): void {
     const { leases } = this.site.crowd.cluster.truth.model.now;
     const mayHaveFailed = this.#errors.some((error) => error.maybe_applied || !isLate(error));
