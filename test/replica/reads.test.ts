@@ -1,11 +1,13 @@
 /** A replica's reads against the model, through outages, lost events, compactions and new copies. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import type { Followed } from '../../actors/node/follow.js';
 import { defaultWatch } from '../../common/api/default-requests.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import type { KeyValue, RangeRequest, StoreEvent } from '../../common/api/store-types.js';
 import { EMPTY, fromText, toHex, toText } from '../../common/base/bytes.js';
+import type { Cursor } from '../../common/fields/follow-fields.js';
 import { openClusterClient } from '../../server/cluster-client/cluster-client.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import { emptyModel, type KvModel, pairAt, step } from '../model/kv-model.js';
@@ -47,6 +49,32 @@ function expectedOf(model: KvModel, { op, body }: Read): unknown {
   const { decision } = step(model, { type: 'txn', txn });
   assert.ok(decision.type === 'txn');
   return op === 'kv.txn' ? decision.body : (decision.body.responses[0] as { range: unknown }).range;
+}
+
+/** A caller of `watch.follow`, which keeps a copy of the keys below /a/. A page has about two events. */
+class Follower {
+  readonly #pairs = new Map<string, KeyValue>();
+  cursor: Cursor | null = null;
+
+  get request(): Request {
+    const ranges = [{ key: fromText('/a/'), range_end: fromText('/a0') }];
+    return { op: 'watch.follow', body: { ranges, cursor: this.cursor, wait_ms: 0, max_bytes: 1_600 } };
+  }
+
+  async receive({ result: { body } }: Followed, modelAt: (revision: number) => Promise<KvModel>): Promise<void> {
+    assert.ok(body.cursor_revision >= (this.cursor?.revision ?? 0), 'a follower never goes back');
+    this.cursor = body.cursor;
+    if (body.reset) this.#pairs.clear();
+    for (const { type, kv } of body.events) {
+      if (type === 'put') this.#pairs.set(toHex(kv.key), kv);
+      else this.#pairs.delete(toHex(kv.key));
+    }
+    if (!body.complete) return;
+    const model = await modelAt(body.cursor_revision);
+    for (const key of ['/a/', '/a/1', '/a/2'].map((text) => fromText(text))) {
+      assert.equal(this.#pairs.get(toHex(key))?.mod_revision, pairAt(model, key, model.revision)?.mod_revision);
+    }
+  }
 }
 
 /** A watcher at the cluster keeps the model. */
@@ -122,6 +150,20 @@ for (let seed = 1; seed <= bySize(4, 12); seed++) {
       }
     };
     const read = (serializable = random(2) === 0) => checkRead(randomRead(random, serializable), serializable);
+    const [steady, roaming] = [new Follower(), new Follower()];
+    /** One follower stays here, one gets ahead of the copy at the cluster, and one is new. */
+    const checkFollowers = async (): Promise<void> => {
+      const fresh = new Follower();
+      do await roaming.receive((await run(direct.request(roaming.request, HOW))) as Followed, modelAt);
+      while (roaming.cursor?.rest !== null || roaming.cursor.revision < latest.written);
+      for (const follower of [steady, steady, roaming, fresh]) {
+        const answered = await tryHere(follower.request);
+        if (answered === undefined) continue;
+        await follower.receive(answered as Followed, modelAt);
+        const mustBeNew = follower === fresh && (answered.wasConnected || stale_reads_ms === 0);
+        if (mustBeNew) assert.ok((fresh.cursor?.revision ?? 0) >= latest.written, 'a first page has every write');
+      }
+    };
     const cutOff = async (): Promise<void> => {
       faults.isDown = true;
       await until(() => !replica.isConnected);
@@ -175,7 +217,9 @@ for (let seed = 1; seed <= bySize(4, 12); seed++) {
       await oneOf(random, writes)();
       if (random(2) === 0) await cutOff();
       for (let reads = 0; reads < 6; reads++) await read();
+      await checkFollowers();
       await checkCopy();
+      await checkFollowers();
     }
     for (const key of KEYS) await write({ op: 'kv.put', body: putRequest(key) });
     await checkCopy();
