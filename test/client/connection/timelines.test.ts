@@ -30,7 +30,10 @@ async function runSeed(seed: number): Promise<void> {
     judge: (position) => {
       assert.deepEqual(position, tracker.furthest);
       return new Promise((resolve, reject) => {
-        checks.push({ era, end: (outcome) => (outcome === 'unanswered' ? reject(errorOf('Timeout')) : resolve(outcome)) });
+        checks.push({
+          era,
+          end: (outcome) => (outcome === 'unanswered' ? reject(errorOf('Timeout')) : resolve(outcome)),
+        });
       });
     },
   });

@@ -33,7 +33,8 @@ async function runSeed(seed: number): Promise<void> {
     number++;
     stream.send({ number, heartbeat: null, responses: [watchResponse([stream.create.watch_id], at, fields)] }, latest);
   };
-  const heartbeat = (): void => stream.send({ number, heartbeat: { leader: true, behind: [] }, responses: [] }, ++latest);
+  const heartbeat = (): void =>
+    stream.send({ number, heartbeat: { leader: true, behind: [] }, responses: [] }, ++latest);
   const sendPage = (): void => {
     const events = unsent.slice(0, chance.below(1, 3)).map(putOf);
     unsent = unsent.slice(events.length);
