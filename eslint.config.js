@@ -72,6 +72,7 @@ const allowedGlobals = {
   // The client has its own clock because it is installed without the rest.
   'client/clock': ofClocks,
   'client/arguments/options': ['process'],
+  'client/convert/requests': ['Buffer'],
   'examples/**/*': ['Buffer', 'process', 'Date.now'],
 };
 

@@ -55,7 +55,8 @@ function connectedReplica(): ReadParts {
 test('[safety] a replica continues a cursor only if the history of its copy has passed through it', async () => {
   const parts = connectedReplica();
   const ranges = [{ key: fromText('k'), range_end: EMPTY }];
-  const follow = (cursor: Cursor | null) => followLocally(parts, 'edge', { ranges, cursor, wait_ms: 0, max_bytes: 1 }, {});
+  const follow = (cursor: Cursor | null) =>
+    followLocally(parts, 'edge', { ranges, cursor, wait_ms: 0, max_bytes: 1 }, {});
   const own = (await follow(null))?.result.body.cursor ?? assert.fail('no first page');
   for (const timeline of [1, 2, 3, 4]) {
     const last = POSITIONS.find((known) => known.timeline === timeline)?.revision ?? 0;

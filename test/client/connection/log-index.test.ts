@@ -39,8 +39,8 @@ function runSeed(seed: number): void {
   const respond = (step: number): void => {
     const source = chance.pick(['leader', 'follower', 'replica']);
     const raft_index = index(step + chance.below(1, 10));
-    const age_ms = source === 'replica' ? chance.pick([0, 5_000]) : undefined;
-    log.noteIndex(only<Header>({ raft_index, age_ms }), source !== 'follower');
+    const age = source === 'replica' ? { age_ms: chance.pick([0, 5_000]) } : {};
+    log.noteIndex(only<Header>({ raft_index, ...age }), source !== 'follower');
     seen.index = Math.max(seen.index, raft_index);
     if (source === 'leader') seen.current_ms = clock.now_ms();
   };
