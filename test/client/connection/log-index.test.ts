@@ -10,7 +10,7 @@ import { WaitingCalls } from '../../../client/connection/send/waiting-calls.js';
 import type { ConnectionState } from '../../../client/connection/state.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import type { Header } from '../../../common/api/store-types.js';
-import { type ClusterId, index } from '../../../common/raft-types.js';
+import { type ClusterId, index, type MemberId } from '../../../common/raft-types.js';
 import { type Chance, createChance } from '../../../test-kit/testing/simulated/random.js';
 import { only } from '../../model/replace.js';
 import { forSeeds } from '../../support/seeds.js';
@@ -18,6 +18,7 @@ import { manualClock } from '../manual-clock.js';
 
 const OURS = 1n as ClusterId;
 const FOREIGN = 2n as ClusterId;
+const HEADER: Header = { cluster_id: OURS, member_id: 1n as MemberId, revision: 1, raft_term: 1, raft_index: 1 };
 
 /** A call that may have been sent before, and may have an index already. */
 function randomCall(chance: Chance, number: number): Call {
@@ -40,7 +41,7 @@ function runSeed(seed: number): void {
     const source = chance.pick(['leader', 'follower', 'replica']);
     const raft_index = index(step + chance.below(1, 10));
     const age = source === 'replica' ? { age_ms: chance.pick([0, 5_000]) } : {};
-    log.noteIndex(only<Header>({ raft_index, ...age }), source !== 'follower');
+    log.noteIndex({ ...HEADER, raft_index, ...age }, source !== 'follower');
     seen.index = Math.max(seen.index, raft_index);
     if (source === 'leader') seen.current_ms = clock.now_ms();
   };
