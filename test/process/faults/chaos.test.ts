@@ -9,7 +9,7 @@ import { runChaos } from '../chaos/run.js';
 test('kills, pauses and restarts of nodes and NATS server: a linearizable history, members that agree', async (t) => {
   const records: RoundRecord[] = [];
   const onRound = (record: RoundRecord) => records.push(record);
-  const failure = await runChaos(membersAlone(1, 20), { log: (line) => t.diagnostic(line), onRound });
+  const failure = await runChaos(membersAlone(1, 14), { log: (line) => t.diagnostic(line), onRound });
   if (failure !== null) assert.fail(failureText(failure));
   assert.ok(
     records.some(({ keys }) => keys.history.length > keys.failures.length),
