@@ -51,12 +51,14 @@ test('a TTL below the smallest one still makes no new revisions', async (t) => {
   assert.deepEqual((await call('kv.put', { ...ENTRY, ttl: 1 })).header, header);
 });
 
-test('a lease that has other keys is not renewed', async (t) => {
-  const { call } = await plainCluster(t);
-  const { lease } = await call('kv.put', ENTRY);
-  await call('kv.put', { key: 'services/b', lease });
-  assert.notEqual((await call('kv.put', ENTRY)).lease, lease);
-});
+for (const key of ['other', 'services/', 'services/a\0', 'services/a/b', 'services/b']) {
+  test(`a lease that also has the key ${JSON.stringify(key)} is not renewed`, async (t) => {
+    const { call } = await plainCluster(t);
+    const { lease } = await call('kv.put', ENTRY);
+    await call('kv.put', { key, lease });
+    assert.notEqual((await call('kv.put', ENTRY)).lease, lease);
+  });
+}
 
 test('a rate limit refuses a new value, but never a renewal', async (t) => {
   const { call, attempt, setRules } = await plainCluster(t);

@@ -1,4 +1,4 @@
-/** Loads a copy of the client in which one piece of source text is replaced. The source itself is never changed. */
+/** Replaces one piece of source text in a copy of the build. The source itself is never changed. */
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -22,9 +22,8 @@ function patternOf(text: string): RegExp {
 
 /** The file with the slip in it. Throws if the slip no longer applies to the source. */
 function withSlip({ within, right, wrong }: Slip): { readonly file: string; readonly source: string } {
-  const files = COPIED.flatMap((folder) =>
-    readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)),
-  );
+  const [folder = ''] = within.split('/');
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file));
   const pattern = patternOf(right);
   const places = files
     .filter((file) => file.startsWith(within) && file.endsWith('.ts'))
@@ -40,6 +39,17 @@ function withSlip({ within, right, wrong }: Slip): { readonly file: string; read
   return { file, source: readFileSync(file, 'utf8').replace(pattern, () => wrong) };
 }
 
+/** `build` is a folder like dist/. Returns the module that it has replaced, as a path in that folder. */
+export async function plant(slip: Slip, build: string): Promise<string> {
+  const { file, source } = withSlip(slip);
+  // It takes a second to load, which only a slip needs.
+  const { default: ts } = await import('typescript');
+  const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
+  const module = file.replace(/ts$/, 'js');
+  writeFileSync(join(build, module), ts.transpile(source, compilerOptions));
+  return module;
+}
+
 const copies = new Map<Slip, Quorate>();
 
 export async function clientWith(slip: Slip): Promise<Quorate> {
@@ -49,17 +59,13 @@ export async function clientWith(slip: Slip): Promise<Quorate> {
 }
 
 async function load(slip: Slip): Promise<Quorate> {
-  const { file, source } = withSlip(slip);
-  // It takes a second to load, which only a slip needs.
-  const { default: ts } = await import('typescript');
-  const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
   // Inside the checkout, so that the copy finds the packages.
   mkdirSync('.cache', { recursive: true });
   const copy = mkdtempSync(resolve('.cache', 'slip-'));
   try {
     for (const folder of COPIED) cpSync(join('dist', folder), join(copy, folder), { recursive: true });
     for (const folder of SHARED) symlinkSync(resolve('dist', folder), join(copy, folder));
-    writeFileSync(join(copy, file.replace(/ts$/, 'js')), ts.transpile(source, compilerOptions));
+    await plant(slip, copy);
     return (await import(pathToFileURL(join(copy, 'client', 'index.js')).href)) as Quorate;
   } finally {
     rmSync(copy, { recursive: true });
