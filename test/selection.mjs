@@ -132,7 +132,7 @@ const leftOut = [
   'store/restore/moved-state.',
   'store/salvage/',
   'store/space.',
-  'store/state-overlay.',
+  'store/state/state-overlay.',
   'store/usage/',
   'transport/client-api/batch-responses.',
   'transport/client-api/large-responses.',

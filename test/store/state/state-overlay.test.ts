@@ -1,15 +1,15 @@
 /** The overlay against a plain list of its changes, while flushes take any number of whole revisions away. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { memoryCosts, newKeyBytes } from '../../common/api/memory.js';
-import { fromText } from '../../common/base/bytes.js';
-import { revision } from '../../common/raft-types.js';
-import type { Change } from '../../store/state/revision-record.js';
-import { StateOverlay } from '../../store/state/state-overlay.js';
-import type { LeaseTable } from '../../store/tables/lease-table.js';
-import { createChance } from '../../test-kit/testing/simulated/random.js';
-import { only } from '../model/replace.js';
-import { forSeeds } from '../support/seeds.js';
+import { memoryCosts, newKeyBytes } from '../../../common/api/memory.js';
+import { fromText } from '../../../common/base/bytes.js';
+import { revision } from '../../../common/raft-types.js';
+import type { Change } from '../../../store/state/revision-record.js';
+import { StateOverlay } from '../../../store/state/state-overlay.js';
+import type { LeaseTable } from '../../../store/tables/lease-table.js';
+import { createChance } from '../../../test-kit/testing/simulated/random.js';
+import { only } from '../../model/replace.js';
+import { forSeeds } from '../../support/seeds.js';
 
 const KEYS = ['a', 'bb', 'ccc', 'dddd'];
 const noPause = (): undefined => undefined;
