@@ -17,8 +17,9 @@ import type { WatchOptions, WatchRange } from '../watch-types.js';
 /** Copies a buffer: a write is sent later, and perhaps again, while the caller may reuse its own. */
 export function ownCopy<T>(given: T): T | Uint8Array {
   if (!isBytes(given)) return given;
+  const copy = new Uint8Array(given);
   // A transaction reads its copy back, and a program may use it as the Buffer that it was. A browser has no Buffer.
-  return typeof Buffer !== 'undefined' && Buffer.isBuffer(given) ? Buffer.from(given) : new Uint8Array(given);
+  return typeof Buffer !== 'undefined' && Buffer.isBuffer(given) ? Buffer.from(copy.buffer) : copy;
 }
 
 export function toBytes(what: string, value: Bytes): Uint8Array {

@@ -60,7 +60,7 @@ test('an operation that is committed again reads its buffer again', async () => 
   assert.equal(await client.text.get('key'), 'later');
 });
 
-test('a transaction reads back the kind of buffer that it has put', async () => {
+test('a transaction reads back the kind of buffer that it has put, in memory of its own', async () => {
   await using cluster = await testCluster({ members: 1, seed: 1 });
   const { result } = await quorate.transact(await cluster.client(), (tx) => {
     const bytes = Buffer.from('given');
@@ -69,6 +69,7 @@ test('a transaction reads back the kind of buffer that it has put', async () => 
     return tx.get('key');
   });
   assert.deepEqual(result, Buffer.from('given'));
+  assert.equal(result?.buffer.byteLength, 'given'.length);
 });
 
 test('a subclass of Uint8Array is stored as it is', async () => {
