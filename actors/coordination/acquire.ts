@@ -32,8 +32,8 @@ import { awaitTurn } from './turn.js';
 import { drawLeaseId } from '../../common/operations/new-leases.js';
 
 /**
- * Resolves once the contender has won. Otherwise throws a QuorateError, and deletes its key. Only if `take` has an
- * unknown outcome, or cannot be undone, may the key stay on the caller's lease, where a repeated request finds it.
+ * Resolves once the contender has won. Otherwise throws a QuorateError, and deletes its key. If the deletion fails,
+ * or `take` has an unknown outcome, the key may stay on the caller's lease, where a repeated request finds it.
  */
 export async function acquire(
   context: LockContext,
