@@ -21,8 +21,6 @@ for (const name of readdirSync('.').filter((each) => !LEFT_OUT.includes(each))) 
 
 /** The name of the file's first test that fails in the copy. The file runs at the size that `.ci/run` gives it. */
 async function firstFailure(file: string): Promise<string | undefined> {
-  // Real nodes run the bundle, and not the modules.
-  execFileSync(process.execPath, ['scripts/bundle.mjs'], { cwd: copy });
   const env = { ...process.env, TEST_SIZE: 'small' };
   const runner = spawn(process.execPath, ['test/run.mjs', `test/${file}`], { cwd: copy, env });
   const closed = once(runner, 'close');
@@ -33,18 +31,23 @@ async function firstFailure(file: string): Promise<string | undefined> {
   }
   const [code] = await closed;
   assert.ok(code === 0 || failure !== undefined, `${file} did not run`);
+  assert.doesNotMatch(failure ?? '', /^\S+\.test\.js /, 'the file has failed, but none of its tests');
   return failure;
 }
 
-test('without a slip, tests pass in the copy', async () => {
-  assert.equal(await firstFailure('client/lease-keepalive.test.ts'), undefined);
-  assert.equal(await firstFailure('replica/outages.test.ts'), undefined);
-});
+// These come first, while the copy's bundle has no slip.
+for (const file of new Set(blindSlips.map(({ caughtBy }) => caughtBy))) {
+  test(`without a slip, ${file} passes in the copy`, async () => {
+    assert.equal(await firstFailure(file), undefined);
+  });
+}
 
 for (const slip of blindSlips) {
   test(`slip is caught: ${slip.name}`, async (t) => {
     const module = await plant(slip, join(copy, 'dist'));
     t.after(() => cpSync(join('dist', module), join(copy, 'dist', module)));
+    // Real nodes run the bundle, and not the modules.
+    execFileSync(process.execPath, ['scripts/bundle.mjs'], { cwd: copy });
     const failure = await firstFailure(slip.caughtBy);
     assert.ok(failure !== undefined, `${slip.caughtBy} passes with this slip: ${slip.breaks}`);
     t.diagnostic(failure);

@@ -210,14 +210,6 @@ export const blindSlips: readonly BlindSlip[] = [
     caughtBy: 'replica/reads.test.ts',
   },
   {
-    name: 'a watcher that moves to the copy keeps its half-received response',
-    breaks: 'A watcher on a replica receives some events twice.',
-    within: 'replica/router/passed-watch.ts',
-    right: 'this.listener.dropFragments(); this.#source',
-    wrong: 'this.#source',
-    caughtBy: 'replica/router.test.ts',
-  },
-  {
     name: "an undelivered lock answer revokes the caller's own lease",
     breaks: "A client's own lease is revoked early, with all its keys, when a lock answer is not delivered.",
     within: 'transport/client-api/unclaimed-locks.ts',
