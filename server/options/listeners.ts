@@ -25,6 +25,11 @@ const TLS_FLAGS = ['cert-file', 'key-file', 'trusted-ca-file', ...CLIENT_CHECK_F
 export const listenUrls = (values: EtcdApiValues): readonly string[] =>
   LISTEN_FLAGS.flatMap((flag) => values[flag] ?? []);
 
+export const listenPorts = (values: EtcdApiValues): readonly number[] =>
+  listenUrls(values)
+    .filter((url) => socketPathOf(url) === undefined)
+    .map((url) => listenAddressOf(url).port);
+
 export const listenFlag = (isForHttp = false): string => (isForHttp ? 'listen-client-http-urls' : 'listen-client-urls');
 
 /** Null: the etcd API is off. Throws a ConfigError that says what would be right. */

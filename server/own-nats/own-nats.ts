@@ -34,6 +34,8 @@ interface OwnNatsSetup {
   readonly logger: Logger;
   /** The path of `nats-server`, if a flag gives it. */
   readonly program: string | undefined;
+  /** The node listens on these only after its server has started, so they look free. */
+  readonly nodePorts: readonly number[];
   /** The peer URLs of `--initial-cluster`, by member name. */
   readonly initial: ReadonlyMap<string, readonly string[]>;
   /** Null: no peer key was given, so the members generate one. */
@@ -119,7 +121,7 @@ async function takeOver(files: OwnNatsFiles): Promise<void> {
 /** Chooses the ports, and writes the certificates. */
 async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets, natsVersion: string) {
   const { plan, settings, peerKey, logger } = setup;
-  const givenPorts = [plan.routes.port, plan.clients?.port ?? 0];
+  const givenPorts = [plan.routes.port, plan.clients?.port ?? 0, ...setup.nodePorts];
   const [clientPort = 0, routePort = 0, directPort = 0] = await freePorts(3, givenPorts);
   const listen = { ...plan.routes, port: plan.routes.port || routePort };
   const clients = { host: '127.0.0.1', tls: null, ...plan.clients, port: plan.clients?.port || clientPort };

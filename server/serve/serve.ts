@@ -16,7 +16,7 @@ import { followedNatsAccess, loginCheck } from '../options/current-credentials.j
 import { defaultDirectory, prepareDirectory, refuseEtcdDirectory } from '../options/data-directory.js';
 import { explainOwner } from '../options/file-owners.js';
 import { LimitsFile } from '../options/limits-file.js';
-import { etcdApiListeners, httpSettings, listenUrls, metricsTls } from '../options/listeners.js';
+import { etcdApiListeners, httpSettings, listenPorts, listenUrls, metricsTls } from '../options/listeners.js';
 import { isOpenToOthers } from '../options/nats-options.js';
 import { nodeSettings, serveOptions, type ServeValues } from '../options/node-options.js';
 import { planOwnNats } from '../options/own-nats-options.js';
@@ -105,7 +105,8 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   const program = values['nats-server-path'];
   const initial = values['initial-cluster'] ?? new Map<string, string[]>();
   const peering = { initial, peerKey: givenKey, mayDial: companion?.mayDial };
-  const own = plan && (await startOwnNats({ plan, settings: flagged, directory, logger, program, ...peering }));
+  const ownSetup = { settings: flagged, directory, logger, program, nodePorts: listenPorts(values), ...peering };
+  const own = plan && (await startOwnNats({ plan, ...ownSetup }));
   try {
     const rocksdb = await loadRocksdb(values['rocksdb-package']);
     const peerKey = own === null ? givenKey : await Promise.race([stopped, own.failed, own.ready]);

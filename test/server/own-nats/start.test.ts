@@ -48,6 +48,24 @@ test('a node guards its directory and port, is unready without NATS, and exits i
   assert.equal(await n1.exitCode(), exitCodes.failed);
 });
 
+for (const flag of ['listen-client-urls', 'listen-metrics-urls']) {
+  test(`the NATS server does not draw the port of --${flag}`, async (t) => {
+    const nodes = new OwnNodes(t);
+    const port = await nodes.port();
+    // The server's three ports are first drawn so that they end with the node's port.
+    const unlucky = `import crypto from 'node:crypto';
+      import { syncBuiltinESMExports } from 'node:module';
+      const { randomInt } = crypto;
+      const draws = [${port - 2}];
+      crypto.randomInt = (from, to) => (from === 20_000 && draws.shift()) || randomInt(from, to);
+      syncBuiltinESMExports();`;
+    const n1 = await nodes.add('n1', { [flag]: `http://127.0.0.1:${port}` });
+    n1.prefix = ['env', `NODE_OPTIONS=--import=${nodes.file('unlucky.mjs', unlucky)}`];
+    await startAll(n1);
+    assert.equal((await fetch(`http://127.0.0.1:${port}/health`)).status, 200);
+  });
+}
+
 test('a start kills a leftover NATS server, but not another process that now has its pid', async (t) => {
   const nodes = new OwnNodes(t);
   const n1 = await nodes.add('n1');
