@@ -22,8 +22,8 @@ import { patiently, type Place, type Rig } from './rig.js';
 import { Missed, type Preparation, type Row, type Sweep, withoutFault } from './sweep.js';
 import type { Trap } from './trap.js';
 
-/** The node has about 15 s. The rest is for a busy machine. */
-const END_MAX_MS = 30_000;
+/** The node waits for ten failures, and then reopens its store for 30 s. The rest is for a busy machine. */
+const END_MAX_MS = 120_000;
 
 interface Scenario {
   /** The program whose calls fail. */
