@@ -33,6 +33,13 @@ export class StuckDiskError extends DiskError {
   }
 }
 
+/** Linux reports a corrupt file system as EUCLEAN, for which Node.js has only the number. */
+const DISK_CODES = ['EIO', 'EROFS', 'ENOSPC', 'EDQUOT', 'ESTALE', 'EUCLEAN', 'Unknown system error -117'];
+
+/** Whether a system call has failed because of the disk, and not for another reason. */
+export const isDiskFault = (error: unknown): error is NodeJS.ErrnoException =>
+  error instanceof Error && 'code' in error && DISK_CODES.includes(String(error.code));
+
 /** Whether a system call has failed because the disk, or the user's share of it, is full. */
 export const isDiskFull = (error: unknown): boolean =>
   error instanceof Error && 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');

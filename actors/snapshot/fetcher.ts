@@ -4,7 +4,7 @@
  * the log actor to install.
  */
 import type { EffectOf, Index } from '../../common/raft-types.js';
-import { DiskError } from '../../store/errors.js';
+import { DiskError, isDiskFault } from '../../store/errors.js';
 import { failIn, post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { NodePorts } from '../shared/ports.js';
 import { pullAhead } from './chunks.js';
@@ -44,7 +44,8 @@ export class Fetcher {
       .then(() => this.#run(fetch))
       .catch((error: unknown) => {
         // [safety] A disk error stops the node and is never retried.
-        if (error instanceof DiskError) return failIn(this.system, 'snapshot', 'fetchSnapshot')(error);
+        const isOfDisk = error instanceof DiskError || isDiskFault(error);
+        if (isOfDisk) return failIn(this.system, 'snapshot', 'fetchSnapshot')(error);
         if (this.#current === fetch) this.#fail(fetch, error instanceof Error ? error.message : String(error));
       });
   }

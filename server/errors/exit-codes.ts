@@ -1,8 +1,7 @@
 /** The exit codes of `quorate serve`, and which error leads to which. */
 import { SupersededError } from '../../actors/shared/errors.js';
 import { InvariantError, isBug, LostDataError } from '../../common/base/invariant.js';
-import { DamagedError, DirectoryError, DiskError, isDiskFull, RemovedError } from '../../store/errors.js';
-import { isDiskFault } from '../../store/engine/disk-fault.js';
+import { DamagedError, DirectoryError, DiskError, isDiskFault, isDiskFull, RemovedError } from '../../store/errors.js';
 import { LinkError } from '../../transport/ports/link.js';
 import { NameInUseError } from '../../transport/ports/peers.js';
 import { errorText } from './error-text.js';

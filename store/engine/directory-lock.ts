@@ -10,8 +10,7 @@ import { chmod, mkdtemp, open, readdir, realpath, rm, symlink } from 'node:fs/pr
 import { connect, createServer, type Server } from 'node:net';
 import { platform } from 'node:os';
 import { join } from 'node:path';
-import { DirectoryError, DiskError } from '../errors.js';
-import { isDiskFault } from './disk-fault.js';
+import { DirectoryError, DiskError, isDiskFault } from '../errors.js';
 import { makeDirectories } from './file-disk.js';
 
 export interface DirectoryLock {

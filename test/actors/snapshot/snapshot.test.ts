@@ -52,6 +52,8 @@ test('a snapshot that cannot be fetched is refused, and the node goes on', async
 test('a disk that cannot keep a snapshot ends the node', async () => {
   const full = new DiskError('no space left');
   assert.deepEqual(await installWith(full), { ended: full });
+  const unreadable = Object.assign(new Error('EIO: i/o error, scandir'), { code: 'EIO' });
+  assert.deepEqual(await installWith(unreadable), { ended: unreadable });
 });
 
 test('an offered snapshot is closed when the actor fails', async (t) => {
