@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ConfigError } from '../../server/config/config.js';
 import { errorText } from '../../server/errors/error-text.js';
-import { unlessUnreadable } from '../../store/engine/disk-fault.js';
+import { unlessUnreadable } from '../../store/engine/unreadable.js';
 import { replaceFileAt } from '../../store/engine/file-disk.js';
 import { makeQueue } from '../../store/state/store-state.js';
 

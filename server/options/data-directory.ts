@@ -2,7 +2,7 @@
 import { accessSync, constants, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { NodeSettings } from '../../actors/shared/ports.js';
-import { unlessUnreadable } from '../../store/engine/disk-fault.js';
+import { unlessUnreadable } from '../../store/engine/unreadable.js';
 import { parseIdentity, PATH, type StoredIdentity } from '../../store/identity-format.js';
 import { nameInFile } from '../../store/member-file-name.js';
 import { ConfigError } from '../config/config.js';

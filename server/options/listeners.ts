@@ -27,7 +27,7 @@ export const listenUrls = (values: EtcdApiValues): readonly string[] =>
 
 export const listenPorts = (values: EtcdApiValues): readonly number[] =>
   listenUrls(values)
-    .filter((url) => socketPathOf(url) === undefined)
+    .filter(isTcp)
     .map((url) => listenAddressOf(url).port);
 
 export const listenFlag = (isForHttp = false): string => (isForHttp ? 'listen-client-http-urls' : 'listen-client-urls');
@@ -59,7 +59,7 @@ export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListene
 
 /** Whether the listener's flag names the same address twice: with TLS and without. */
 export function hasTwin(one: EtcdApiListener, all: readonly EtcdApiListener[]): boolean {
-  if (socketPathOf(one.url) === undefined && listenAddressOf(one.url).port === 0) return false;
+  if (isTcp(one.url) && listenAddressOf(one.url).port === 0) return false;
   const addressOf = (url: string): string => socketPathOf(url) ?? JSON.stringify(listenAddressOf(url));
   return all.some(
     ({ url, isForHttp }) =>
@@ -75,7 +75,7 @@ export function socketsOf(all: readonly EtcdApiListener[]): readonly EtcdApiList
 
 export function httpSettings(values: EtcdApiValues): HttpSettings {
   const urls = [...listenUrls(values), ...(values['advertise-client-urls'] ?? [])];
-  const named = urls.filter((url) => socketPathOf(url) === undefined).map((url) => new URL(url).hostname);
+  const named = urls.filter(isTcp).map((url) => new URL(url).hostname);
   const listed = values['host-whitelist'];
   return {
     servesJson: values['enable-grpc-gateway'],
@@ -91,7 +91,7 @@ export function advertisedUrls(values: EtcdApiValues): readonly string[] {
   const given = values['advertise-client-urls'];
   const urls = given ?? values['listen-client-urls'] ?? [];
   // An address such as 0.0.0.0 can be listened on, but not dialled.
-  const wrong = urls.find((url) => socketPathOf(url) === undefined && isUnspecified(new URL(url).hostname));
+  const wrong = urls.find((url) => isTcp(url) && isUnspecified(new URL(url).hostname));
   if (wrong === undefined) return urls;
   if (given === undefined) {
     throw new ConfigError(
@@ -112,7 +112,9 @@ export const openToOthers = (listeners: readonly EtcdApiListener[]): readonly st
 
 /* ---- addresses ------------------------------------------------------------------------------------------------- */
 
-const isLocal = (url: string): boolean => socketPathOf(url) !== undefined || isLoopback(new URL(url).hostname);
+const isTcp = (url: string): boolean => socketPathOf(url) === undefined;
+
+const isLocal = (url: string): boolean => !isTcp(url) || isLoopback(new URL(url).hostname);
 
 const withHost = (url: string): string => url.replace(/\/\/.*:/, '//HOST:');
 

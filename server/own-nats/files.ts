@@ -1,7 +1,7 @@
 /** The files of a node's own NATS server, in `DATA/nats/`. They hold secrets, so only their owner may read them. */
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { unlessUnreadable } from '../../store/engine/disk-fault.js';
+import { unlessUnreadable } from '../../store/engine/unreadable.js';
 import { temporaryName } from '../../store/engine/replace-file.js';
 
 export function filesIn(dataDirectory: string) {

@@ -11,7 +11,7 @@ import { ConfigError } from '../config/config.js';
 import { defaultDirectory } from '../options/data-directory.js';
 import { nodeSettings, type ServeValues } from '../options/node-options.js';
 import { explainOwner } from '../options/file-owners.js';
-import { unlessUnreadable } from '../../store/engine/disk-fault.js';
+import { unlessUnreadable } from '../../store/engine/unreadable.js';
 import { replaceFileAt } from '../../store/engine/file-disk.js';
 import { isUnspecified } from '../../common/base/hosts.js';
 import { selfSignedCertificate } from '../tls/certificate.js';
