@@ -4,7 +4,7 @@
  * the log actor to install.
  */
 import type { EffectOf, Index } from '../../common/raft-types.js';
-import { DiskError, isDiskFault } from '../../store/errors.js';
+import { DiskError } from '../../store/errors.js';
 import { failIn, post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { NodePorts } from '../shared/ports.js';
 import { pullAhead } from './chunks.js';
@@ -17,19 +17,15 @@ interface Fetch {
 }
 
 const PULL_TRIES = 5;
-/** If the disk fails each fetch for longer than this, the node stops. */
-const DISK_TROUBLE_MS_MAX = 20_000;
 
 export class Fetcher {
   /** The fetch under way, until its snapshot is handed to the log. Any other fetch stops at its next step. */
   #current: Fetch | null = null;
   /** Resolves when the last fetch has ended. Only one fetch at a time writes to the disk. */
   #ended = Promise.resolve();
-  /** Since when the disk has failed each fetch. */
-  #troubleSince_ms: number | null = null;
 
   constructor(
-    private readonly ports: Pick<NodePorts, 'snapshots' | 'peers' | 'logger' | 'clock'>,
+    private readonly ports: Pick<NodePorts, 'snapshots' | 'peers' | 'logger'>,
     private readonly system: System,
   ) {}
 
@@ -47,7 +43,8 @@ export class Fetcher {
     this.#ended = this.#ended
       .then(() => this.#run(fetch))
       .catch((error: unknown) => {
-        if (this.#isFatal(error)) return failIn(this.system, 'snapshot', 'fetchSnapshot')(error);
+        // [safety] A disk error stops the node and is never retried.
+        if (error instanceof DiskError) return failIn(this.system, 'snapshot', 'fetchSnapshot')(error);
         if (this.#current === fetch) this.#fail(fetch, error instanceof Error ? error.message : String(error));
       });
   }
@@ -63,14 +60,6 @@ export class Fetcher {
   close(): void {
     this.#current?.giveUp();
     this.#current = null;
-  }
-
-  #isFatal(error: unknown): boolean {
-    // [safety] A failed write of the store is never retried. Another call, such as a listing, may work again soon.
-    if (error instanceof DiskError) return true;
-    const now_ms = this.ports.clock.now_ms();
-    this.#troubleSince_ms = isDiskFault(error) ? (this.#troubleSince_ms ?? now_ms) : null;
-    return this.#troubleSince_ms !== null && now_ms - this.#troubleSince_ms > DISK_TROUBLE_MS_MAX;
   }
 
   #fail({ offer }: Fetch, reason: string): void {
@@ -93,7 +82,6 @@ export class Fetcher {
         await sink.add(chunk);
       }
       const received = await sink.finish();
-      this.#troubleSince_ms = null;
       if (this.#current !== fetch) return;
       this.#current = null;
       const { index, size_bytes } = snapshot;

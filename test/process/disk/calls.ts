@@ -74,6 +74,14 @@ async function servesOrEnds(rig: Rig, node: Place): Promise<string> {
   return `ended with ${code}`;
 }
 
+/** A fault outside RocksDB may pass. While it lasts, the member is not ready, logs the cause and tries again. */
+async function keepsFetching(rig: Rig, node: Place, trap: Trap): Promise<boolean> {
+  const program = rig.program(node);
+  if (trap.isLasting !== true || (await program.getsReady()) || program.hasEnded) return false;
+  const failures = program.output.match(new RegExp(`${trap.effect}.*failed to install a snapshot`, 'g')) ?? [];
+  return failures.length > 1;
+}
+
 async function sufferStart(rig: Rig, node: Place, trap: Trap): Promise<string> {
   const store = join(rig.data(node), 'store');
   const before = contentsOf(store);
@@ -167,7 +175,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
       await startWithoutLeader(rig, 'n3');
       rig.trap('n3', trap);
       rig.start('n1');
-      return servesOrEnds(rig, 'n3');
+      return (await keepsFetching(rig, 'n3', trap)) ? 'tried again and again' : servesOrEnds(rig, 'n3');
     },
     recover: (rig) => rig.check(['n1', 'n3']),
   },
