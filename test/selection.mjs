@@ -162,6 +162,9 @@ const nightly = [
   // They count what recipes cost among many clients.
   'client/recipes/entries.',
   'client/recipes/partitions/entries.',
+  // The simulations of programs and of whole nodes check their promises too.
+  'process/edge/linearizable.',
+  'simulation/partitions.',
   // They repeat at length, or mostly drive other programs.
   'cli/doctor/speed.',
   'fuzz/',
@@ -174,6 +177,7 @@ const nightly = [
   'interop/patroni.',
   'playground/page.',
   'process/chaos/soak.',
+  'process/nats/cuts/tapped.',
   'process/sites/',
   'server/own-nats/hosts.',
 ];

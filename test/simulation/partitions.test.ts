@@ -7,9 +7,8 @@ import { pause } from '../../client/connection/wait.js';
 import { op } from '../../client/index.js';
 import { type Chance, createChance } from '../../test-kit/testing/simulated/random.js';
 import { Fleet, type Run, TTL_MS, untilAborted, type Worker } from '../client/recipes/partitions/fleet.js';
-import { bySize } from '../size.js';
 
-const SEEDS = bySize(1, 20);
+const SEEDS = 20;
 const STEPS = 30;
 /** Workers choose one of these numbers of partitions, as during a deploy. */
 const COUNTS = [11, 11, 11, 14];

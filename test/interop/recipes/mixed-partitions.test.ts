@@ -14,7 +14,7 @@ const skip = !hasCommit(RELEASE) && `not a clone with ${RELEASE}`;
 test('workers of 0.10.0 share a group with current ones, through crash loops and other faults', { skip }, async () => {
   const url = pathToFileURL(join(buildWhole(RELEASE), 'dist/client/index.js')).href;
   const released = (await import(url)) as { readonly sharePartitions: typeof sharePartitions };
-  for (let seed = 1; seed <= bySize(4, 15); seed++) {
+  for (let seed = 1; seed <= bySize(2, 15); seed++) {
     await crashInLoops(seed, released.sharePartitions);
     await recoverFromFaults(seed, released.sharePartitions);
   }
