@@ -1,4 +1,4 @@
-/** Programs that use the client and its recipes keep their promises under faults, on a few seeds for each. */
+/** Programs that use the client and its recipes keep their promises under faults, on one seed for each. */
 import './engine/small-limits.js';
 import './programs/past-failures.suite.js';
 import assert from 'node:assert/strict';

@@ -5,15 +5,14 @@ import { bySize } from '../../size.js';
 import { runPrograms } from './run.js';
 import { mixes, mixOf } from './uses/all-uses.js';
 
-const FIRST_ROUNDS = 3;
-const ALL_ROUNDS = bySize(8, 24);
+const ROUNDS = bySize(8, 24);
 
-const seeds = Array.from({ length: ALL_ROUNDS * mixes.length }, (_, at) => at + 1);
+const seeds = Array.from({ length: ROUNDS * mixes.length }, (_, at) => at + 1);
 const hasAllUses = (seed: number): boolean => mixOf(seed) === mixes.at(-1);
 
-/** Those of `npm test`. A seed with all uses costs half as much as the rest of its round, so it has only one. */
-export const firstSeeds = seeds.filter((seed) => seed <= (hasAllUses(seed) ? 1 : FIRST_ROUNDS) * mixes.length);
-export const laterSeeds = seeds.filter((seed) => !firstSeeds.includes(seed));
+/** `npm test` runs the first round. */
+export const firstSeeds = seeds.slice(0, mixes.length);
+export const laterSeeds = seeds.slice(mixes.length);
 
 /** Adds a test for each seed. The set fills with the names of what has happened in them. */
 export function testSeeds(chosen: readonly number[]): ReadonlySet<string> {
