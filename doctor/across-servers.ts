@@ -23,7 +23,7 @@ const PROBE_MS = 1_000;
 const BETWEEN_PROBES_MS = 100;
 
 export async function examineAcrossServers(link: ClientLink, options: ExamineOptions): Promise<Examination> {
-  const [examination, dead_servers] = await Promise.all([examineAtBest(link, options), deadAmong(options.servers)]);
+  const [examination, dead_servers] = await Promise.all([examineSteadily(link, options), deadAmong(options.servers)]);
   return { ...examination, dead_servers };
 }
 
@@ -35,10 +35,25 @@ async function deadAmong(list: string): Promise<readonly string[]> {
   return servers.filter((_, at) => states[at] === 'closed' || states[at] === 'unresolved');
 }
 
-/** Compares the first server with each other one in turn. */
-async function examineAtBest(link: ClientLink, options: ExamineOptions): Promise<Examination> {
+/** Begins once more if the link's server has lost the cluster meanwhile, because the comparisons may be older. */
+async function examineSteadily(link: ClientLink, options: ExamineOptions): Promise<Examination> {
+  const anyMember = clusterSubject(options.root ?? options.cluster, 'maintenance.status');
+  const { server, isClustered } = link;
+  const atFirst = probeService(link, anyMember);
+  const examination = await examineAtBest(link, options, atFirst);
+  if (examination.has_read || isClustered !== true || (await atFirst) !== 'served') return examination;
+  const atLast = probeService(link, anyMember);
+  const isUnchanged = (await atLast) === 'served' && link.server === server;
+  return isUnchanged ? examination : examineAtBest(link, options, atLast);
+}
+
+/** Compares the first server with each other one in turn. `atFirst`: whether it reaches a member at the start. */
+async function examineAtBest(
+  link: ClientLink,
+  options: ExamineOptions,
+  atFirst: ReturnType<typeof probeService>,
+): Promise<Examination> {
   const root = options.root ?? options.cluster;
-  const atFirst = probeService(link, clusterSubject(root, 'maintenance.status'));
   const surveying = surveyCluster(link, options);
   const examining = surveying.then(({ examination }) => examination);
   const isSlow = (await within(SLOW_MS, examining)) === undefined;

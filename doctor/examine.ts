@@ -62,6 +62,7 @@ async function examineOnce(
   clock: Clock,
 ): Promise<Examination> {
   const { servers, timeout_ms = EXAMINATION_MS } = options;
+  const serverAtStart = serverOf(link, servers);
   // NATS reports denials in order, so the probes' denials arrive before the survey's first response.
   const probing = new Questions(link);
   const probed = (options.probes ? PROBED : []).map(({ endpoint, ...use }) => ({
@@ -80,7 +81,8 @@ async function examineOnce(
   await done;
   const replicas = (await asked) ?? [];
   const found = survey.result();
-  if (found.answers.length === 0 && !link.connected) {
+  const server = serverOf(link, servers) ?? serverAtStart;
+  if (server === undefined || (found.answers.length === 0 && !link.connected)) {
     const reason = link.trouble?.message.replace(/^quorate: /, '') ?? 'the connection was lost';
     return unconnected(options, { is_refused: link.trouble?.reason === 'refused', reason });
   }
@@ -93,15 +95,21 @@ async function examineOnce(
   const one_response_subjects = found.has_read
     ? await within(timeout_ms, oneResponseSubjects(link, probes), clock)
     : [];
-  const nats = {
-    is_clustered: link.isClustered === true,
-    is_local: servers.split(',').every((server) => readAddress(server.trim())?.isLocal === true),
-    is_open: link.isOpenToAll === true,
-  };
-  const server_without_routes = link.hasNoRoutes ? link.server : undefined;
-  const nats_versions = [versionAt(link)];
-  const ofNats = { nats, nats_versions, server_without_routes, streams, probes, one_response_subjects };
-  return { ...unconnected(options, null), ...ofNats, replicas, ...found };
+  return { ...unconnected(options, null), ...server, streams, probes, one_response_subjects, replicas, ...found };
+}
+
+/** [safety] Undefined while the link is down: its server would then pass for the only one, and a quorum for lost. */
+function serverOf(link: ClientLink, servers: string) {
+  if (!link.connected) return undefined;
+  return {
+    nats: {
+      is_clustered: link.isClustered === true,
+      is_local: servers.split(',').every((server) => readAddress(server.trim())?.isLocal === true),
+      is_open: link.isOpenToAll === true,
+    },
+    nats_versions: [versionAt(link)],
+    server_without_routes: link.hasNoRoutes ? link.server : undefined,
+  } satisfies Partial<Examination>;
 }
 
 export const versionAt = ({ server = '', serverVersion = '' }: ClientLink) => ({ server, version: serverVersion });

@@ -1,0 +1,81 @@
+/** The NATS server of `doctor` fails during an examination, while the cluster serves through the other servers. */
+import assert from 'node:assert/strict';
+import { after, test, type TestContext } from 'node:test';
+import { examineAcrossServers } from '../../../doctor/across-servers.js';
+import { examine } from '../../../doctor/examine.js';
+import { deferred } from '../../../doctor/read-check.js';
+import { diagnose } from '../../../doctor/rules/diagnose.js';
+import { realClock } from '../../../server/system/clock.js';
+import { connectLink } from '../../../transport/nats/link.js';
+import type { ClientLink } from '../../../transport/ports/link.js';
+import { kindsOf } from '../../cli/doctor/doctor.js';
+import { startNatsCluster } from '../support/nats-server.js';
+import { withCluster } from '../support/with-cluster.js';
+
+const nats = await startNatsCluster(3);
+const [first = '', , third = ''] = nats.urls;
+const cluster = await withCluster({ servers: [first], nodes: 1 });
+after(() => nats.stop());
+// A request that is lost with the server is awaited until the timeout.
+const options = { cluster: cluster.clusterName, servers: third, timeout_ms: 15_000 };
+
+/** A link to the third server, which sends its reads only after `release`, so that an examination lasts until then. */
+async function linkHoldingReads(t: TestContext) {
+  const link: ClientLink = await connectLink({ servers: [third] }, realClock);
+  t.after(() => link.close());
+  const released = deferred();
+  const memberFound = deferred();
+  const stream = link.stream.bind(link);
+  link.stream = (subject, ...request) => {
+    if (subject.endsWith('.cluster.list')) memberFound.resolve();
+    if (!subject.endsWith('.kv.range')) return stream(subject, ...request);
+    const sending = released.promise.then(() => stream(subject, ...request));
+    return { close: () => void sending.then((sent) => sent.close()) };
+  };
+  return { link, release: released.resolve, memberFound: memberFound.promise };
+}
+
+/** Resolves when the link has tried to visit another server, and has found none left. */
+function endOfVisits(link: ClientLink): Promise<void> {
+  const ended = deferred();
+  const visit = (link as Required<ClientLink>).visit.bind(link);
+  link.visit = (visited) => {
+    const visiting = visit(visited);
+    visiting.catch(() => ended.resolve());
+    return visiting;
+  };
+  return ended.promise;
+}
+
+test('a lost connection does not make one server of several pass for the only one', async (t) => {
+  const { link, release, memberFound } = await linkHoldingReads(t);
+  const examining = examine(link, options);
+  await memberFound;
+  await link.close();
+  release();
+  assert.match(diagnose(await examining).verdict, /is unavailable through n1/);
+});
+
+test('a server that loses its routes after the comparisons is named, and the cluster is not down', async (t) => {
+  const { link, release } = await linkHoldingReads(t);
+  const compared = endOfVisits(link);
+  const examining = examineAcrossServers(link, options);
+  await compared;
+  await nats.whileCutOff(2, async () => {
+    release();
+    const diagnosis = diagnose(await examining);
+    assert.equal(diagnosis.health, 'warning', diagnosis.verdict);
+    assert.deepEqual(kindsOf(diagnosis), ['cut-off-server']);
+  });
+});
+
+test('a server that exits after the comparisons does not make the cluster down', async (t) => {
+  const { link, release } = await linkHoldingReads(t);
+  const compared = endOfVisits(link);
+  const examining = examineAcrossServers(link, options);
+  await compared;
+  await nats.servers[2]?.stop();
+  release();
+  const { health, verdict } = diagnose(await examining);
+  assert.notEqual(health, 'down', verdict);
+});
