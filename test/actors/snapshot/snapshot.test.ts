@@ -19,14 +19,20 @@ const snapshot = {
   size_bytes: 10,
 };
 
-/** Installs into a sink that cannot be opened. Either Raft is notified, or the node ends with the error. */
+/** Installs once an hour into a sink that cannot be opened. Raft is notified, or the node ends with the error. */
 function installWith(
   failure: Error,
+  attempts = 1,
 ): Promise<{ readonly reported: MessagesByActor['raft'] } | { readonly ended: unknown }> {
   const snapshots = { receive: () => Promise.reject(failure), sweep: () => Promise.resolve() };
-  const ports = testPorts({ clock: eagerClock, snapshots });
+  let failures = 0;
+  const ports = testPorts({ clock: { ...eagerClock, now_ms: () => failures * 3_600_000 }, snapshots });
   return new Promise((resolve) => {
-    const raft = fromCallback<MessagesByActor['raft']>(({ receive }) => receive((reported) => resolve({ reported })));
+    const fetch = (): void =>
+      post(actor.system as System, 'snapshot', { type: 'fetchSnapshot', from: 2n as MemberId, snapshot });
+    const raft = fromCallback<MessagesByActor['raft']>(({ receive }) =>
+      receive((reported) => (++failures < attempts ? fetch() : resolve({ reported }))),
+    );
     const actors = setup({ actors: { raft, snapshot: snapshotActor } }).createMachine({
       invoke: [
         { src: 'raft', systemId: 'raft' },
@@ -40,7 +46,7 @@ function installWith(
     const actor = createActor(actors);
     actor.subscribe({ error: (ended) => resolve({ ended }) });
     actor.start();
-    post(actor.system as System, 'snapshot', { type: 'fetchSnapshot', from: 2n as MemberId, snapshot });
+    fetch();
   });
 }
 
@@ -49,10 +55,10 @@ test('a snapshot that cannot be fetched is refused, and the node goes on', async
   assert.deepEqual(await installWith(new Error('no piece 3')), { reported });
 });
 
-test('a failed listing of the directory may pass, so the node goes on', async () => {
+test('a failed listing of the directory may pass, however late, so the node goes on', async () => {
   const unreadable = Object.assign(new Error('EIO: i/o error, scandir'), { code: 'EIO' });
   const reported = { type: 'snapshot.failed', index: 7, reason: unreadable.message };
-  assert.deepEqual(await installWith(unreadable), { reported });
+  assert.deepEqual(await installWith(unreadable, 48), { reported });
 });
 
 test('a disk that cannot keep a snapshot ends the node', async () => {

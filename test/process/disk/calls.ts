@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { within } from '../../../server/system/clock.js';
 import { exitCodes } from '../../../server/errors/exit-codes.js';
+import { until } from '../../support/until.js';
 import { changedFiles, contentsOf, kindOf, patternOf } from './files.js';
 import { call, ignoreCallError, readKeys } from './ledger.js';
 import {
@@ -50,6 +51,14 @@ async function readAndWrite(rig: Rig, node: Place): Promise<void> {
   await rig.ledger.put(rig.url(node), ['probe']);
 }
 
+/** Returns the exit code. */
+async function stop(rig: Rig, node: Place): Promise<number> {
+  const code = await rig.program(node).terminate();
+  assert(code !== undefined, `SIGTERM does not end ${node}`);
+  assert(code === exitCodes.stopped || code === exitCodes.disk, `after SIGTERM, ${node} ended with ${code}`);
+  return code;
+}
+
 /** The node either serves on until SIGTERM, or ends with the code for a disk error. */
 async function servesOrEnds(rig: Rig, node: Place): Promise<string> {
   const program = rig.program(node);
@@ -61,10 +70,7 @@ async function servesOrEnds(rig: Rig, node: Place): Promise<string> {
     return true;
   };
   if ((await program.getsReady()) && (await serves().catch(ignoreCallError))) {
-    const code = await program.terminate();
-    assert(code !== undefined, `SIGTERM does not end ${node}`);
-    assert(code === exitCodes.stopped || code === exitCodes.disk, `after SIGTERM, ${node} ended with ${code}`);
-    return `served on, and stopped with ${code}`;
+    return `served on, and stopped with ${await stop(rig, node)}`;
   }
   assert(program.hasEnded, `${node} hangs: it neither serves nor ends`);
   const code = await program.status;
@@ -74,12 +80,16 @@ async function servesOrEnds(rig: Rig, node: Place): Promise<string> {
   return `ended with ${code}`;
 }
 
-/** A fault outside RocksDB may pass. While it lasts, the member is not ready, logs the cause and tries again. */
+/** A fault may pass. While it lasts, the member is not ready, logs the cause and tries again. */
 async function keepsFetching(rig: Rig, node: Place, trap: Trap): Promise<boolean> {
   const program = rig.program(node);
   if (trap.isLasting !== true || (await program.getsReady()) || program.hasEnded) return false;
-  const failures = program.output.match(new RegExp(`${trap.effect}.*failed to install a snapshot`, 'g')) ?? [];
-  return failures.length > 1;
+  const failure = new RegExp(`${trap.effect}.*failed to install a snapshot`, 'g');
+  const countFailures = (): number => program.output.match(failure)?.length ?? 0;
+  const failures = countFailures();
+  if (failures === 0) return false;
+  await until(`${node} tries again`, () => countFailures() > failures, { every_ms: 500 });
+  return true;
 }
 
 async function sufferStart(rig: Rig, node: Place, trap: Trap): Promise<string> {
@@ -175,7 +185,8 @@ const scenarios: Readonly<Record<string, Scenario>> = {
       await startWithoutLeader(rig, 'n3');
       rig.trap('n3', trap);
       rig.start('n1');
-      return (await keepsFetching(rig, 'n3', trap)) ? 'tried again and again' : servesOrEnds(rig, 'n3');
+      if (await keepsFetching(rig, 'n3', trap)) return `kept trying, and stopped with ${await stop(rig, 'n3')}`;
+      return servesOrEnds(rig, 'n3');
     },
     recover: (rig) => rig.check(['n1', 'n3']),
   },
