@@ -33,6 +33,6 @@ test('the seeds have used every recipe', () => {
   );
 });
 
-test('each mix meets one member and three, and a long memory of requests and a short one', () => {
+test('over the rounds, each mix meets one member and three, and a long memory of requests and a short one', () => {
   assert.ok(mixes.length % 2 !== 0 && mixes.length % 3 !== 0, 'add a mix: run.ts varies every third and fourth seed');
 });
