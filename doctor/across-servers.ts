@@ -35,16 +35,30 @@ async function deadAmong(list: string): Promise<readonly string[]> {
   return servers.filter((_, at) => states[at] === 'closed' || states[at] === 'unresolved');
 }
 
-/** Begins once more if the link's server has lost the cluster meanwhile, because the comparisons may be older. */
+/** The comparisons miss a server that fails after them. So this begins once more if there is a way around it. */
 async function examineSteadily(link: ClientLink, options: ExamineOptions): Promise<Examination> {
   const anyMember = clusterSubject(options.root ?? options.cluster, 'maintenance.status');
   const { server, isClustered } = link;
   const atFirst = probeService(link, anyMember);
-  const examination = await examineAtBest(link, options, atFirst);
-  if (examination.has_read || isClustered !== true || (await atFirst) !== 'served') return examination;
+  const first = await examineAtBest(link, options, atFirst);
+  if (first.has_read || isClustered !== true) return first;
+
+  const wasDisconnected = link.server !== server || (await atFirst) === 'failed';
+  if (!wasDisconnected && (await atFirst) !== 'served') return first;
   const atLast = probeService(link, anyMember);
-  const isUnchanged = (await atLast) === 'served' && link.server === server;
-  return isUnchanged ? examination : examineAtBest(link, options, atLast);
+  const isWorthRepeating =
+    (await atLast) === 'served' ? wasDisconnected : await isServedElsewhere(link, anyMember, first);
+  if (!isWorthRepeating) return first;
+
+  const second = await examineAtBest(link, options, atLast);
+  return second.has_read ? second : first;
+}
+
+async function isServedElsewhere(link: ClientLink, subject: string, examination: Examination): Promise<boolean> {
+  for await (const other of visitOthers(link, Promise.resolve(examination), [])) {
+    if ((await probeService(other, subject)) === 'served') return true;
+  }
+  return false;
 }
 
 /** Compares the first server with each other one in turn. `atFirst`: whether it reaches a member at the start. */

@@ -13,7 +13,8 @@ waiting for, and logs in with the credentials and the peer key of that node's --
 Otherwise, with authentication enabled, you need the root role to see all findings.
 
 It takes up to 3 s, or 11 s if the leader is very busy or paused. A distant NATS server gets more
-time. To choose the times, set --dial-timeout and --command-timeout.
+time. If its NATS server fails meanwhile, it starts again at another. To choose the times, set
+--dial-timeout and --command-timeout.
 
 Notes and the last day's events do not affect the exit code. But a long stall remains a
 warning for a minute, and repeated elections for 15 minutes.

@@ -1,4 +1,4 @@
-/** The NATS server of `doctor` fails during an examination, while the cluster serves through the other servers. */
+/** The NATS server of `doctor` fails during an examination, or seems to. */
 import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';
 import { examineAcrossServers } from '../../../doctor/across-servers.js';
@@ -67,6 +67,18 @@ test('a server that loses its routes after the comparisons is named, and the clu
     assert.equal(diagnosis.health, 'warning', diagnosis.verdict);
     assert.deepEqual(kindsOf(diagnosis), ['cut-off-server']);
   });
+});
+
+test('what was seen is kept if no other server reaches the cluster either', async (t) => {
+  const { link, release, memberFound } = await linkHoldingReads(t);
+  const compared = endOfVisits(link);
+  const examining = examineAcrossServers(link, options);
+  await Promise.all([compared, memberFound]);
+  await cluster.kill('n1');
+  release();
+  const { verdict } = diagnose(await examining);
+  await cluster.start('n1');
+  assert.match(verdict, /is unavailable through n1/);
 });
 
 test('a server that exits after the comparisons does not make the cluster down', async (t) => {
