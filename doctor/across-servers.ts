@@ -13,7 +13,7 @@ import type { CongestedRoute, Examination } from './rules/examination.js';
 
 /** The most other servers to visit. Each visit costs a login. */
 const OTHERS_MAX = 8;
-/** While the cluster serves, a slow or unreachable server gets this long for a login. */
+/** While the cluster serves, or at a second visit, a slow or unreachable server gets this long for a login. */
 const VISIT_MS = 600;
 const PONG_MS = 300;
 /** The routes are tested only if the examination takes longer. */
@@ -44,18 +44,20 @@ async function examineSteadily(link: ClientLink, options: ExamineOptions): Promi
   if (first.has_read || isClustered !== true) return first;
 
   const wasDisconnected = link.server !== server || (await atFirst) === 'failed';
-  if (!wasDisconnected && (await atFirst) !== 'served') return first;
-  const atLast = probeService(link, anyMember);
-  const isWorthRepeating =
-    (await atLast) === 'served' ? wasDisconnected : await isServedElsewhere(link, anyMember, first);
-  if (!isWorthRepeating) return first;
+  const mayHaveFailed = wasDisconnected || (await atFirst) === 'served';
+  if (!mayHaveFailed || !(await hasNewWayToMember(link, anyMember, wasDisconnected))) return first;
 
-  const second = await examineAtBest(link, options, atLast);
+  const second = await examineAtBest(link, options, probeService(link, anyMember));
   return second.has_read ? second : first;
 }
 
-async function isServedElsewhere(link: ClientLink, subject: string, examination: Examination): Promise<boolean> {
-  for await (const other of visitOthers(link, Promise.resolve(examination), [])) {
+/** A new way leads over the link's new connection, or through another server if the link itself has none left. */
+async function hasNewWayToMember(link: ClientLink, subject: string, wasDisconnected: boolean): Promise<boolean> {
+  const outcome = await probeService(link, subject);
+  if (outcome === 'served') return wasDisconnected;
+  // A healthy server is silent too, if it passes the probe to a member at the server that has failed.
+  if (outcome === 'silent' && wasDisconnected) return true;
+  for await (const other of visitOthers(link, Promise.resolve(true), [])) {
     if ((await probeService(other, subject)) === 'served') return true;
   }
   return false;
@@ -81,7 +83,8 @@ async function examineAtBest(
   const comparisons: Comparison[] = [];
   let better: Examination | undefined;
   let nextBest: Examination | undefined;
-  for await (const other of visitOthers(link, examining, rejecting)) {
+  const hasRead = examining.then(({ has_read }) => has_read);
+  for await (const other of visitOthers(link, hasRead, rejecting)) {
     const links = [link, other];
     const testing = isSlow ? findCongestedRoutes(links, options.cluster, root) : [];
     const { served, missed } = await compare(links, root);
@@ -116,7 +119,7 @@ async function withLogins(surveying: Promise<Surveyed>): Promise<Examination> {
 }
 
 /** Logs in at one other server at a time: logins at several could exceed the account's limit of connections. */
-async function* visitOthers(link: ClientLink, examining: Promise<Examination>, rejecting: string[]) {
+async function* visitOthers(link: ClientLink, isHurried: Promise<boolean>, rejecting: string[]) {
   const visited = new Set<string>();
   const noteRejection = (error: unknown): null => {
     if (isLoginRejected(error)) rejecting.push(...[...visited].slice(-1));
@@ -125,7 +128,7 @@ async function* visitOthers(link: ClientLink, examining: Promise<Examination>, r
   // A server that rejects the login counts as visited. If `visited` did not grow, no server is left.
   for (let count = 0; link.visit !== undefined && count === visited.size && count < OTHERS_MAX; count++) {
     const visiting = link.visit(visited).catch(noteRejection);
-    const inTime = examining.then(({ has_read }) => (has_read ? within(VISIT_MS, visiting) : visiting));
+    const inTime = isHurried.then((hurries) => (hurries ? within(VISIT_MS, visiting) : visiting));
     const other = await Promise.race([visiting, inTime]);
     if (other === undefined) {
       void visiting.then((late) => late?.close());
