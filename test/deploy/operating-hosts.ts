@@ -139,6 +139,10 @@ const CERTIFICATES = '--cert certs/{name}.crt --key certs/{name}.key';
 const unfollowed = new Set(tasks.keys());
 // These hosts have no second account. test/cli/init/accounts.test.ts takes those steps.
 unfollowed.delete("Keep an application's connection");
+// They use TLS from the first day. test/cli/init/drift.test.ts turns it on.
+unfollowed.delete('Change the NATS servers');
+// Their members use a peer key.
+unfollowed.delete('Replace the authority of the peer certificates');
 
 /** `flags` are what the page says to add to `quorate init` if NATS verifies clients. */
 async function follow(heading: string, flags = ''): Promise<void> {

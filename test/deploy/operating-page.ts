@@ -15,8 +15,12 @@ const sections = readFileSync(join(root, PAGE), 'utf8').split(/^#+ /m);
 /** The numbered steps of each section that has some, by its heading. */
 export const tasks = new Map(
   sections.flatMap((section) => {
-    const steps = [...section.matchAll(/^\d+\. (.*)$/gm)].map(([, line = '']) => stepOf(line));
-    return steps.length === 0 ? [] : [[section.split('\n')[0] ?? assert.fail(), steps] as const];
+    const [heading = ''] = section.split('\n');
+    const steps = [...section.matchAll(/^(\d+)\. (.*)$/gm)].map(([, number, line = ''], at) => {
+      assert.equal(Number(number), at + 1, `"${heading}" has a second list of steps: give it a heading of its own`);
+      return stepOf(line);
+    });
+    return steps.length === 0 ? [] : [[heading, steps] as const];
   }),
 );
 

@@ -1,10 +1,12 @@
 /** Starts the test of the page to production in namespaces, where it can change /etc and /var. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { findNatsServer } from '../../server/nats-server/program.js';
 import { outputOf, Program } from '../support/programs.js';
+import { tasks } from './operating-page.js';
 import { page } from './production-page.js';
 import { leftToNightly } from '../size.js';
 
@@ -31,6 +33,12 @@ async function runInNamespaces(file: string): Promise<void> {
 }
 
 test('docs/running.md leads to production on three hosts', { skip }, () => runInNamespaces('production-hosts.js'));
+
+test('the nightly test of docs/operating.md names each task of the page', () => {
+  const source = readFileSync('test/deploy/operating-hosts.ts', 'utf8');
+  const unnamed = [...tasks.keys()].filter((heading) => !source.includes(heading));
+  assert.deepEqual(unnamed, []);
+});
 
 /** If a reload of such a server disconnects a client, the other servers never learn that it has subscribed again. */
 const isOldNats = findNatsServer().version.localeCompare('2.9.17', 'en', { numeric: true }) < 0;
