@@ -1,6 +1,5 @@
 /** An installation of the chart: pods as processes with the chart's arguments, and their API server. */
 import { execFileSync } from 'node:child_process';
-import { once } from 'node:events';
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { text } from 'node:stream/consumers';
@@ -84,13 +83,12 @@ export class Release {
     });
   }
 
+  /** A container ends with all its processes, and the NATS server is not in the node's process group. */
   async stop(ordinals: readonly number[]): Promise<void> {
     for (const ordinal of ordinals) {
-      const pod = this.pods.get(ordinal)?.child;
-      if (pod?.pid === undefined) continue;
+      const pod = this.pods.get(ordinal);
       this.pods.delete(ordinal);
-      process.kill(-pod.pid, 'SIGKILL');
-      await once(pod, 'exit');
+      await pod?.killWithChildren();
     }
   }
 
