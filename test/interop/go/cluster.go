@@ -15,11 +15,13 @@ import (
 	"google.golang.org/grpc/status"
 )
 
+var isEtcd = os.Getenv("INTEROP_SYSTEM") == "etcd"
+
 // etcd drops a change if its leader has not yet applied the one before. It then does not answer, or, if the change is a
 // promotion, answers with a timeout. Quorate gets no second try.
 func repeatDroppedChange(ctx context.Context, method string, request, reply interface{}, connection *grpc.ClientConn,
 	invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
-	if os.Getenv("INTEROP_SYSTEM") == "etcd" && strings.HasPrefix(method, "/etcdserverpb.Cluster/") {
+	if isEtcd && strings.HasPrefix(method, "/etcdserverpb.Cluster/") {
 		limited, cancel := context.WithTimeout(ctx, 15*time.Second)
 		defer cancel()
 		deadline, _ := limited.Deadline()
@@ -119,8 +121,7 @@ func clusterRefusals(t *teller) {
 		list, err := client.MemberList(t.ctx)
 		t.must("list", err)
 		own := t.listed(list.Header.MemberId)
-		_, err = client.MemberPromote(t.ctx, own.ID)
-		t.sayError("promote a voter", err)
+		t.sayError("promote a voter", promoteVoter(t, client, own.ID))
 		_, err = client.MemberPromote(t.ctx, 5)
 		t.sayError("promote an unknown id", err)
 		_, err = client.MemberUpdate(t.ctx, 5, t.peerURLs())
@@ -141,6 +142,18 @@ func clusterRefusals(t *teller) {
 		_, err := stub.MemberAdd(t.ctx, &pb.MemberAddRequest{PeerURLs: urls})
 		t.say("add %q: %v", urls, err)
 	}
+}
+
+// etcd takes a voter that lags behind its leader for a learner that is not ready. Quorate gets no second try.
+func promoteVoter(t *teller, client *clientv3.Client, id uint64) error {
+	promote := func() error {
+		_, err := client.MemberPromote(t.ctx, id)
+		return err
+	}
+	if isEtcd {
+		return retryWhile(rpctypes.ErrMemberLearnerNotReady, promote)
+	}
+	return promote()
 }
 
 // The last argument is the endpoint of a running learner, which this topic promotes.
