@@ -47,7 +47,9 @@ async function examineSteadily(link: ClientLink, options: ExamineOptions): Promi
   const mayHaveFailed = wasDisconnected || (await atFirst) === 'served';
   if (!mayHaveFailed || !(await hasNewWayToMember(link, anyMember, wasDisconnected))) return first;
 
-  const second = await examineAtBest(link, options, probeService(link, anyMember));
+  // Silent members would otherwise get the time of busy ones twice.
+  const brief = { ...options, busy_ms: undefined };
+  const second = await examineAtBest(link, brief, probeService(link, anyMember));
   return second.has_read ? second : first;
 }
 

@@ -13,7 +13,7 @@ import { startNatsCluster } from '../support/nats-server.js';
 import { withCluster } from '../support/with-cluster.js';
 
 const nats = await startNatsCluster(3);
-const [first = '', , third = ''] = nats.urls;
+const [first = '', second = '', third = ''] = nats.urls;
 const cluster = await withCluster({ servers: [first], nodes: 1 });
 after(() => nats.stop());
 // A request that is lost with the server is awaited until the timeout.
@@ -90,4 +90,25 @@ test('a server that exits after the comparisons does not make the cluster down',
   release();
   const { health, verdict } = diagnose(await examining);
   assert.notEqual(health, 'down', verdict);
+});
+
+test('a silent member is awaited as a busy one only once, although the server exits', async (t) => {
+  const link: ClientLink = await connectLink({ servers: [second] }, realClock);
+  t.after(() => link.close());
+  await cluster.kill('n1', 'SIGSTOP');
+  t.after(() => cluster.kill('n1', 'SIGCONT'));
+  let surveys = 0;
+  const seemsBusy = deferred();
+  const stream = link.stream.bind(link);
+  link.stream = (subject, ...request) => {
+    // Each survey probes this subject once.
+    if (subject.endsWith('.batch')) surveys++;
+    if (surveys === 2) seemsBusy.resolve();
+    return stream(subject, ...request);
+  };
+  const examining = examineAcrossServers(link, { ...options, timeout_ms: 2_000, busy_ms: 2_000, probes: true });
+  await Promise.race([seemsBusy.promise, examining]);
+  await nats.servers[1]?.stop();
+  assert.equal(diagnose(await examining).health, 'down');
+  assert.ok(surveys <= 3, `${surveys} surveys`);
 });
