@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { describeEnd, exitCodes } from '../../server/errors/exit-codes.js';
 import { hasEnded } from '../../server/process/process-control.js';
+import { realClock } from '../../server/system/clock.js';
 import type { NatsServer } from './nats-server.js';
 import { nodeCommand } from './node-process.js';
 import type { NodeFlags } from './node-process.js';
@@ -73,7 +74,8 @@ export class UpCluster {
         log.line(line);
         if (!line.startsWith('ready: ')) return;
         served = true;
-        log.served();
+        // Earlier warnings come through another pipe, which may be read later in this turn of the event loop.
+        realClock.soon(() => log.served());
         settle();
       });
       serveStartRequests(child, (name) => this.startOnRequest(name));

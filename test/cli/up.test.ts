@@ -11,10 +11,10 @@ import { connect } from '../../client/index.js';
 import { freePorts } from '../process/support/ports.js';
 import { endChild, hasEnded } from '../../server/process/process-control.js';
 import { listProcesses } from '../process/support/processes.js';
-import { directoryOnDisk } from '../support/directories.js';
-import { quorate } from '../support/programs.js';
+import { directoryOnDisk, temporaryFile } from '../support/directories.js';
+import { quorate, quoratectlPath, quoratePath } from '../support/programs.js';
 import { until } from '../support/until.js';
-import { ending, processWith, startUp, type Up } from './up-process.js';
+import { ending, processWith, startUp, Up } from './up-process.js';
 
 const directory = directoryOnDisk();
 const data = join(directory, 'data');
@@ -152,6 +152,26 @@ test('a node stopped by a drill stays down until the printed command starts it, 
   } finally {
     byHand.kill('SIGKILL');
   }
+});
+
+test("a node's first warnings are shown although up is held up until the node serves", async (t) => {
+  const get = [quoratectlPath, 'get', 'a', `--servers=nats://127.0.0.1:${port}`, '--command-timeout=60s'];
+  const holdUp = temporaryFile(
+    'hold-up.cjs',
+    `const processes = require('node:child_process');
+    const { spawn } = processes;
+    processes.spawn = (file, words, options) => {
+      const child = spawn(file, words, options);
+      if (words.includes('serve')) processes.spawnSync(file, ${JSON.stringify(get)});
+      return child;
+    };
+    require('node:module').syncBuiltinESMExports();`,
+  );
+  const flags = ['--data-dir', join(directory, 'held'), '--nats-port', String(port), '--nodes', '1', '--drill'];
+  const held = new Up(process.execPath, ['--require', holdUp, quoratePath, 'up', ...flags]);
+  t.after(() => held.stop());
+  await held.line(/^err Try, in another shell/);
+  assert.match(held.marked.join('\n'), /^err n1 . warning: --drill/m);
 });
 
 test('the drill start runs a node of its own again once it has ended, and nothing else', async (t) => {
