@@ -162,7 +162,7 @@ test("a node's first warnings are shown although up is held up until the node se
     const { spawn } = processes;
     processes.spawn = (file, words, options) => {
       const child = spawn(file, words, options);
-      if (words.includes('serve')) processes.spawnSync(file, ${JSON.stringify(get)});
+      if (words.includes('serve')) processes.execFileSync(file, ${JSON.stringify(get)});
       return child;
     };
     require('node:module').syncBuiltinESMExports();`,

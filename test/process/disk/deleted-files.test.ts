@@ -12,7 +12,7 @@ const trimmed = { flags: { 'snapshot-count': '20' } };
 /** The node is paused meanwhile, because a file that it creates would keep the directory from being deleted. */
 async function deleteUnder(cluster: ProcessCluster, name: string, path: string): Promise<void> {
   await cluster.kill(name, 'SIGSTOP');
-  rmSync(join(cluster.dataDirectory(name), path), { recursive: true });
+  rmSync(join(cluster.dataDirectory(name), path), { recursive: true, maxRetries: 5 });
   await cluster.kill(name, 'SIGCONT');
 }
 
