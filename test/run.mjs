@@ -108,8 +108,6 @@ const files = chooseFiles();
 
 // The released versions and the installed packages that tests start look for the clone's NATS server only on PATH.
 const env = { ...process.env, PATH: [process.env.PATH, join(root, '.cache')].join(delimiter) };
-// Node 20 parses these certificates at every start, which triples its cost. Only installing needs them.
-if (env.TEST_INSTALL === undefined) delete env.NODE_EXTRA_CA_CERTS;
 
 const running = new Set();
 const results = [];

@@ -6,7 +6,6 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { leaderOf } from '../../process/support/cluster.js';
 import { withCluster } from '../../process/support/with-cluster.js';
-import { buildReleased, releasedIsMissing } from '../../process/faults/released-build.js';
 import { doctorOf } from './doctor.js';
 
 const program = fileURLToPath(new URL('../../process/support/frail-node.js', import.meta.url));
@@ -108,18 +107,3 @@ test('a far NATS server is named, with the round trips that it causes', async ()
   await restart('n3');
   await clears('far-nats-server', 'silent-member');
 });
-
-test(
-  'a released member gives its status alone, and counts as another version',
-  { skip: releasedIsMissing },
-  async (t) => {
-    const released = await buildReleased();
-    const programs = new Map([['n2', released.program]]);
-    const mixed = await withCluster({ nodes: 2, program: (name) => programs.get(name) }, t);
-    await doctorOf(mixed).finds('versions-differ', /n2: \S+, an earlier build/);
-    programs.clear();
-    await mixed.kill('n2', 'SIGTERM');
-    await mixed.start('n2');
-    await doctorOf(mixed).clears('versions-differ', 'silent-member');
-  },
-);

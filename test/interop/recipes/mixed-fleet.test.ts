@@ -7,8 +7,7 @@ import { test, type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import type { Task } from '../../../client/index.js';
 import { toText } from '../../../common/base/bytes.js';
-import { LAST_RELEASE } from '../../process/compare/differences.js';
-import { buildWhole, hasCommit } from '../../process/faults/released-build.js';
+import { buildReleased, releasedIsMissing as noRelease } from '../../process/faults/released-build.js';
 import { leaderOf } from '../../process/support/cluster.js';
 import { startTestEtcdApi } from '../../process/support/etcd-api.js';
 import { endWithThisProcess } from '../../process/support/processes.js';
@@ -19,10 +18,9 @@ import { buildGoProgram, hasGoClient } from '../go-program.js';
 import type { Part } from './participant.js';
 
 const COUNT = 25;
-const noRelease = !hasCommit(LAST_RELEASE) && `not a clone with ${LAST_RELEASE}`;
 
 async function stage(t: TestContext) {
-  const roots = { old: buildWhole(LAST_RELEASE), new: projectRoot };
+  const roots = { old: await buildReleased(), new: projectRoot };
   const cluster = await withCluster({ nodes: 3 }, t);
   const client = await cluster.connect({ timeoutMs: 60_000 });
   const lines: { readonly by: string; readonly kind: string; readonly item: string }[] = [];

@@ -8,25 +8,23 @@ import { join } from 'node:path';
 import { runtimeFlags } from '../../../cli/up/node-process.js';
 import { type Client, connect } from '../../../client/index.js';
 import { findNatsServer } from '../../../server/nats-server/program.js';
-import { pause, within } from '../../../server/system/clock.js';
+import { within } from '../../../server/system/clock.js';
 import { describeEnd } from '../../../server/errors/exit-codes.js';
 import { doctorOf } from '../../cli/doctor/doctor.js';
 import type { Ending } from '../../support/node.js';
 import { ReplicaProcess } from '../edge/replica-process.js';
 import { hubConfig, startLeaf } from '../edge/hub-and-leaf.js';
-import { buildReleased } from '../faults/released-build.js';
+import { loadReleased } from '../faults/released-build.js';
 import { leaderOf, startTestCluster, type ProcessCluster } from '../support/cluster.js';
 import { startNatsCluster, type TestNatsCluster, type TestNatsServer } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
 import { mount, unmount } from '../support/small-disk.js';
-import { inTime, until } from '../../support/until.js';
+import { inTime } from '../../support/until.js';
 import { copyDirectory, removeDirectory } from '../../support/directories.js';
 import { type Link, Links } from './links.js';
 import { insist } from './patience.js';
 import { APPS, DOCUMENTS, KEYS, WITNESSED } from './record.js';
 
-/** The commit of version 0.2.0. */
-export const RELEASE = 'e5f54671';
 export const FOUNDERS = ['n1', 'n2', 'n3'];
 export const MEMBER_NAMES = [...FOUNDERS, 'n4', 'n5'];
 /** The member whose disk can fill up. The others have real disks, whose syncs take time. */
@@ -78,7 +76,7 @@ export interface DeploymentOptions {
   readonly hasReplicas: boolean;
   /** The disks of one member, of the replicas and of the backups can fill up. */
   readonly hasSmallDisks: boolean;
-  /** The cluster is founded by version 0.2.0. */
+  /** The cluster is founded by the last release. */
   readonly beginsReleased: boolean;
 }
 
@@ -105,7 +103,7 @@ export class Deployment {
   members = [...FOUNDERS];
   /** Counts the cluster's histories. Each recovery begins a new one, with an empty backup directory. */
   history = 1;
-  /** The members that run version 0.2.0 from their next start. */
+  /** The members that run the last release from their next start. */
   readonly released = new Set<string>();
   readonly sites: ReplicaSite[] = [];
   readonly backups: string;
@@ -155,7 +153,7 @@ export class Deployment {
     writeFileSync(join(cluster.directory, 'password'), PASSWORD, { mode: 0o600 });
     for (const name of MEMBER_NAMES) await this.#addLink(name);
     if (beginsReleased) {
-      this.#releasedProgram = (await buildReleased(RELEASE)).program;
+      this.#releasedProgram = (await loadReleased()).program;
       for (const name of FOUNDERS) this.released.add(name);
     }
     // Not before that long build: only from the members' start on does an interrupt unmount the disks.
@@ -168,7 +166,6 @@ export class Deployment {
     await this.startMembers();
     this.#operator = await this.connect('root');
     await this.#addUsers();
-    if (beginsReleased) await this.#awaitBackup();
     if (!hasReplicas) return;
     await Promise.all(Object.entries(REPLICAS).map(([name, prefixes]) => this.#addSite(name, prefixes)));
   }
@@ -314,16 +311,6 @@ export class Deployment {
       await auth.userGrantRole(name, name, patient);
     }
     await auth.enable(patient);
-  }
-
-  /** Version 0.2.0 does not archive changes of users, so a restore has them only from a backup. */
-  async #awaitBackup(): Promise<void> {
-    const { header } = await insist(() => this.operator.kv.put('users', 'added'));
-    const hasUsers = (file: string): boolean => file.endsWith(`-r${header.revision}.db`);
-    await until('a backup has the users', async () => {
-      await pause(200);
-      return readdirSync(this.backups).some(hasUsers);
-    });
   }
 
   async #addSite(name: string, prefixes: readonly string[]): Promise<void> {

@@ -1,7 +1,6 @@
 /** What a chaos run is made of, and its two usual forms. */
-import { hasCommit } from '../faults/released-build.js';
+import { LAST_RELEASE, releasedIsMissing } from '../faults/released-build.js';
 import { type CallerName, callers } from './callers/all.js';
-import { RELEASE } from './deployment.js';
 import { type FaultName, faultOf, faults } from './faults/all.js';
 import { canFillDisks } from './faults/disks.js';
 import { recoveries, type RecoveryName } from './faults/recoveries.js';
@@ -59,7 +58,7 @@ export const membersAlone = (seed: number, seconds: number): Plan => ({
 
 /** The soak: everything at once, as far as this machine permits it. */
 export function wholeProduct(seed: number, seconds: number): Plan {
-  const isAvailable = { 'small disks': canFillDisks(), 'version 0.2.0': hasCommit(RELEASE) };
+  const isAvailable = { 'small disks': canFillDisks(), 'the last release': !releasedIsMissing };
   const fits = (name: FaultName): boolean => {
     const { needs } = faultOf(name);
     // That fault demands that no call fails, which holds only without other faults and without a flood.
@@ -81,7 +80,7 @@ export function wholeProduct(seed: number, seconds: number): Plan {
 
 const LACKS = {
   'small disks': 'mounting a small file system is not permitted, which takes root',
-  'version 0.2.0': `this is not a clone with the commit ${RELEASE} of version 0.2.0; try git fetch --unshallow`,
+  'the last release': `this is not a clone with the last release, ${LAST_RELEASE}; try git fetch --unshallow`,
 };
 
 /** One sentence for each fault that `wholeProduct` could not take. */

@@ -92,7 +92,7 @@ class Run {
     const { plan, deployment } = this;
     const needs = plan.faults.map((name) => faultOf(name).needs);
     const hasSmallDisks = needs.includes('small disks');
-    await deployment.start({ ...plan, hasSmallDisks, beginsReleased: needs.includes('version 0.2.0') });
+    await deployment.start({ ...plan, hasSmallDisks, beginsReleased: needs.includes('the last release') });
     const views = await Views.open(deployment);
     const witnesses = await Witnesses.open(deployment, this.#stopped.signal);
     this.#end_ms = now_ms() + plan.seconds * 1_000;

@@ -23,7 +23,7 @@ export class Deck<Card> {
 
 export class Schedule {
   readonly #deck: Deck<FaultName>;
-  /** A cluster that begins on 0.2.0 is upgraded before anything else. */
+  /** A cluster that begins on the last release is upgraded before anything else. */
   #opening: FaultName | undefined;
 
   /** `overlap` is the share of the turns that have two faults. */
@@ -33,7 +33,7 @@ export class Schedule {
     private readonly chance: Chance,
   ) {
     this.#deck = new Deck(names, chance);
-    this.#opening = this.#deck.draw((name) => faultOf(name).needs === 'version 0.2.0');
+    this.#opening = this.#deck.draw((name) => faultOf(name).needs === 'the last release');
   }
 
   /** The faults of the next turn. `isSteady` leaves out those that restart a process. */

@@ -10,7 +10,7 @@ import { runChaos } from './run.js';
 test('the whole product keeps its promises under faults, and through a restore', async (t) => {
   const whole = wholeProduct(1, 35);
   for (const line of leftOutOf(whole)) t.diagnostic(line);
-  // Building 0.2.0 would take as long as the run, and so would the fleet.
+  // The upgrade has a test of its own. The fleet would take as long as the run.
   const faults = whole.faults.filter((name) => name !== 'rolling upgrade' && name !== 'a fleet returns at once');
   const plan: Plan = { ...whole, faults, recoveries: ['restore the cluster'] };
   const records: RoundRecord[] = [];

@@ -7,8 +7,8 @@ import { spawnSync } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { projectRoot } from '../../support/directories.js';
-import { buildWhole, hasCommit } from '../faults/released-build.js';
-import { differences, LAST_RELEASE } from './differences.js';
+import { buildReleased, LAST_RELEASE, releasedIsMissing } from '../faults/released-build.js';
+import { differences } from './differences.js';
 import { type Command, type CommandName, commands, type Situation, type SituationName, situations } from './rows.js';
 import { Run } from './run.js';
 import { Site } from './site.js';
@@ -24,7 +24,7 @@ const rows = (Object.keys(commands) as CommandName[]).flatMap((command) => {
 
 function whatIsMissing(): string | false {
   if (process.platform !== 'linux' || spawnSync('script', ['--version']).status !== 0) return 'needs Linux and script';
-  return chosen === undefined && !hasCommit(LAST_RELEASE) && `not a clone with ${LAST_RELEASE}`;
+  return chosen === undefined && releasedIsMissing;
 }
 
 async function observe(shared: Site, command: CommandName, situationName: SituationName, outlives: boolean) {
@@ -51,8 +51,8 @@ describe(`${newCommit ?? 'the checkout'} behaves like ${oldCommit}`, { skip: wha
   let oldSite: Site;
   let newSite: Site;
   before(async () => {
-    const oldRoot = buildWhole(oldCommit);
-    const newRoot = newCommit === undefined ? projectRoot : buildWhole(newCommit);
+    const oldRoot = await buildReleased(oldCommit);
+    const newRoot = newCommit === undefined ? projectRoot : await buildReleased(newCommit);
     [oldSite, newSite] = await Promise.all([Site.open(oldRoot), Site.open(newRoot)]);
   });
   after(() => Promise.all([oldSite.close(), newSite.close()]));

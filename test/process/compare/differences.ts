@@ -1,9 +1,6 @@
-/** The last release, and how the checkout is meant to differ from it. A new release empties the list. */
+/** How the checkout is meant to differ from the last release. A new release empties the list. */
 import type { CommandName, SituationName } from './rows.js';
 import type { Outcome } from './run.js';
-
-/** Version 0.10.0. */
-export const LAST_RELEASE = '93671519';
 
 interface Difference {
   /** It holds for each of these commands in each of these situations. */

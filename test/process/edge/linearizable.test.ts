@@ -11,12 +11,12 @@ import { historyAlone } from '../chaos/checks/linearizable.js';
 import { historyLines } from '../chaos/history-file.js';
 import { Ledger } from '../chaos/ledger.js';
 import { emptyRecord } from '../chaos/record.js';
-import { buildReleased, releasedIsMissing } from '../faults/released-build.js';
+import { loadReleased, releasedIsMissing } from '../faults/released-build.js';
 import { leaderOf } from '../support/cluster.js';
 import { startHubAndLeaf } from './hub-and-leaf.js';
 
 test('a slow and flapping link, a killed replica and a killed leader leave a linearizable history', async (t) => {
-  const released = releasedIsMissing ? undefined : await buildReleased('9a41aaf1');
+  const released = releasedIsMissing ? undefined : await loadReleased();
   const sites = await startHubAndLeaf({ program: (name) => (name === 'n3' ? released?.program : undefined) });
   t.after(sites.stop);
   const { cluster, link } = sites;

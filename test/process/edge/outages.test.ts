@@ -1,11 +1,11 @@
-/** A replica of a member of version 0.1.0 loses its link and is killed. */
+/** A replica of a member of the last release loses its link and is killed. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { CompactedWatchError, type Watcher } from '../../../client/index.js';
-import { buildReleased, releasedIsMissing } from '../faults/released-build.js';
+import { loadReleased, releasedIsMissing } from '../faults/released-build.js';
 import { fill, startHubAndLeaf } from './hub-and-leaf.js';
 
-const released = releasedIsMissing ? undefined : await buildReleased('9a41aaf1');
+const released = releasedIsMissing ? undefined : await loadReleased();
 const sites = await startHubAndLeaf({ nodes: 1, program: () => released?.program });
 const { link } = sites;
 after(sites.stop);

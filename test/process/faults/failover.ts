@@ -1,7 +1,6 @@
 /** What the tests of a leader's death share. They go by the members' logs and terms, not by a clock. */
 import assert from 'node:assert/strict';
 import type { Client } from '../../../client/index.js';
-import { pause } from '../../../server/system/clock.js';
 import { leaderOf, type ProcessCluster } from '../support/cluster.js';
 import { assertKept, startLoad } from '../support/load.js';
 
@@ -36,12 +35,4 @@ export async function killLeaderUnderLoad(cluster: ProcessCluster, client: Clien
   const { kvs } = await client.kv.get('load/', { prefix: true });
   assert.equal(kvs.filter(({ version }) => version !== 1).length, 0, 'keys whose put was applied twice');
   return { survivors, log: survivors.map((name, at) => cluster.output(name).slice(logged[at])).join('') };
-}
-
-/** Followers probe their leader when its appends stop, so each pause here has it probed. */
-export async function putInBursts(client: Client): Promise<void> {
-  for (let burst = 0; burst < 8; burst++) {
-    for (let put = 0; put < 10; put++) await client.kv.put('burst', '');
-    await pause(120);
-  }
 }

@@ -1,80 +1,65 @@
 /**
- * A released version, built from this clone's history into `.cache/` when a test first needs it. It uses this clone's
- * packages, which is why `pino` is among them.
+ * The last release, built from this clone's history into `.cache/` when a test first needs it. Its own set-up builds
+ * it, with the packages of its own lock file.
  */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { execFile, execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { connect } from '../../../client/index.js';
+import { promisify } from 'node:util';
+import type * as currentClient from '../../../client/index.js';
 import { projectRoot } from '../../support/directories.js';
 
-const foldersOfFirst = ['machines', 'store', 'transport', 'actors', 'client', 'deploy'];
+/** Version 0.11.0. Every upgrade test starts from it. */
+export const LAST_RELEASE = '732c4ad7';
 
-/** The first two entries of each are `quorate` and `quorate-etcd`. */
-const releases = {
-  '87e2d17': { folders: foldersOfFirst, entries: ['deploy/main.ts'] },
-  // It has users and a NATS server of its own.
-  '9a41aaf1': {
-    folders: foldersOfFirst,
-    entries: ['deploy/main.ts', 'deploy/etcd-program/main.ts', 'deploy/auth/bcrypt-worker.ts'],
-  },
-  // Version 0.2.0.
-  e5f54671: {
-    folders: [...foldersOfFirst, 'common', 'server', 'cli', 'inspector', 'test-kit', 'scripts'],
-    entries: ['cli/main.ts', 'cli/quorate-etcd/main.ts', 'server/auth/bcrypt-worker.ts'],
-  },
-};
-
-export const hasCommit = (commit: string): boolean =>
-  spawnSync('git', ['cat-file', '-e', commit], { cwd: projectRoot }).status === 0;
+const isInHistory = spawnSync('git', ['cat-file', '-e', LAST_RELEASE], { cwd: projectRoot }).status === 0;
 
 /** For a test's `skip`. */
-export const releasedIsMissing = hasCommit('87e2d17') ? false : 'not a clone with 87e2d17';
+export const releasedIsMissing = isInHistory ? false : `not a clone with ${LAST_RELEASE}`;
 
-interface Released {
+export interface Released {
+  /** Its `quorate`. */
   readonly program: string;
-  readonly etcdProgram: string;
-  readonly connect: typeof connect;
+  /** What its package exports. */
+  readonly client: typeof currentClient;
 }
 
-/** It runs with this clone's packages. */
-export async function buildReleased(commit: keyof typeof releases = '87e2d17'): Promise<Released> {
-  const { folders, entries } = releases[commit];
-  const built = buildOnce(commit, [...folders, '*.json'], (cwd) => {
-    const compilerOptions = { noCheck: true, declaration: false, sourceMap: false };
-    const files = [...entries, 'client/index.ts'];
-    const project = { extends: './tsconfig.json', compilerOptions, files, include: [] };
-    writeFileSync(join(cwd, 'quick.json'), JSON.stringify(project));
-    execFileSync(process.execPath, [join(projectRoot, 'node_modules/typescript/bin/tsc'), '-p', 'quick.json'], { cwd });
-  });
-  const client = (await import(pathToFileURL(join(built, 'dist/client/index.js')).href)) as { connect: typeof connect };
-  const [program = '', etcdProgram = ''] = entries.map((entry) => join(built, 'dist', entry.replace(/ts$/, 'js')));
-  return { program, etcdProgram, connect: client.connect };
+export async function loadReleased(): Promise<Released> {
+  const root = await buildReleased();
+  const client = (await import(pathToFileURL(join(root, 'dist/client/index.js')).href)) as Released['client'];
+  return { program: join(root, 'deploy/bin/quorate'), client };
 }
 
-/** Version 0.7.0 or later, with its launchers and its bundle, built by its own scripts. Returns its folder. */
-export function buildWhole(revision: string): string {
-  const commit = execFileSync('git', ['rev-parse', '--short=12', revision], { cwd: projectRoot, encoding: 'utf8' });
-  return buildOnce(commit.trim(), [':!test', ':!docs'], (cwd) => {
-    for (const script of ['transpile', 'bundle']) execFileSync(process.execPath, [`scripts/${script}.mjs`], { cwd });
-    // `quorate inspect` needs a page to start, and no test looks at it.
-    mkdirSync(join(cwd, 'dist/inspector/page'), { recursive: true });
-    writeFileSync(join(cwd, 'dist/inspector/page/index.html'), '');
-  });
+/**
+ * Resolves with the build's folder. The first call takes half a minute, so make it before starting anything that has a
+ * time limit. The set-up lets one process work at a time, skips what is done, and repeats what was cut short.
+ */
+export async function buildReleased(revision = LAST_RELEASE): Promise<string> {
+  const root = unpack(revision);
+  // Tests bring their own NATS server.
+  const env = { ...process.env, QUORATE_SETUP_NATS: 'no' };
+  await promisify(execFile)(process.execPath, ['scripts/setup.mjs', '--programs'], { cwd: root, env });
+  return root;
 }
 
-function buildOnce(commit: string, paths: readonly string[], build: (folder: string) => void): string {
-  const built = join(projectRoot, '.cache', `released-${commit}`);
-  if (existsSync(built)) return built;
+function unpack(revision: string): string {
+  const git = (...args: string[]): string => execFileSync('git', args, { cwd: projectRoot, encoding: 'utf8' }).trim();
+  const root = join(projectRoot, '.cache', `release-${git('rev-parse', '--short=12', revision)}`);
+  if (existsSync(root)) return root;
   mkdirSync(join(projectRoot, '.cache'), { recursive: true });
-  // A build that is cut short must not be taken for a whole one.
-  const cwd = mkdtempSync(`${built}-`);
-  execFileSync('git', ['archive', '-o', join(cwd, 'source.tar'), commit, ...paths], { cwd: projectRoot });
-  execFileSync('tar', ['-xf', 'source.tar'], { cwd });
-  build(cwd);
-  // Another test file may have built it meanwhile.
-  if (existsSync(built)) rmSync(cwd, { recursive: true });
-  else renameSync(cwd, built);
-  return built;
+  // Sources that are cut short must not be taken for whole ones.
+  const staging = mkdtempSync(`${root}-`);
+  try {
+    const archive = join(staging, 'source.tar');
+    git('archive', '-o', archive, revision, ':!test', ':!docs');
+    execFileSync('tar', ['-xf', archive], { cwd: staging });
+    rmSync(archive);
+    renameSync(staging, root);
+  } catch (error) {
+    rmSync(staging, { recursive: true });
+    // Another test file may have been faster.
+    if (!existsSync(root)) throw error;
+  }
+  return root;
 }

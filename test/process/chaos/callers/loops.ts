@@ -78,10 +78,7 @@ class PlainCaller {
 }
 
 export async function runLoops(round: Round): Promise<void> {
-  const { deployment, signal } = round;
-  // Version 0.2.0 does not know these requests.
-  while (deployment.released.size > 0 && !signal.aborted) await pause(100);
-  if (signal.aborted) return;
+  const { deployment } = round;
   await Promise.all([undefined, ...deployment.sites].map((site) => runAt(round, site)));
   const isLeft = async (prefix: string): Promise<boolean> =>
     (await insist(() => deployment.operator.kv.get(prefix, { prefix: true, countOnly: true }))).count > 0;

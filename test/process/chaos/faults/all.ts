@@ -16,7 +16,7 @@ export interface Fault {
   readonly run: (round: Round) => Promise<void>;
   /** It ends a member or a replica, whose use of memory then begins anew. */
   readonly restarts?: true;
-  readonly needs?: 'small disks' | 'version 0.2.0';
+  readonly needs?: 'small disks' | 'the last release';
 }
 
 const { anyMember, killAndRestart, pauseMember } = processes;
@@ -32,7 +32,7 @@ export const faults = {
   'lose the quorum': { ...endsMembers, run: processes.loseQuorum },
   'flip a bit': { ...endsMembers, run: processes.flipBit },
   'rolling restart': { ...endsMembers, run: processes.rollingRestart },
-  'rolling upgrade': { ...endsMembers, needs: 'version 0.2.0', run: processes.rollingUpgrade },
+  'rolling upgrade': { ...endsMembers, needs: 'the last release', run: processes.rollingUpgrade },
   'add a member': { ...endsMembers, run: addMember },
   'remove a member': { ...endsMembers, run: removeMember },
   'replace a member': { ...endsMembers, run: replaceMember },

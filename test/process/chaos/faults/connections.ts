@@ -38,8 +38,8 @@ async function reconnect({ deployment, log }: Round, name: string): Promise<void
   await pause(200);
   await deployment.linkOf(name).change({ type: 'mend' });
   await until(`${name} has reconnected`, async () => {
-    // Another fault may remove the member. Version 0.2.0 is too impatient for a slow login.
-    if (!deployment.members.includes(name) || deployment.released.has(name)) return true;
+    // Another fault may remove the member.
+    if (!deployment.members.includes(name)) return true;
     const signal = AbortSignal.timeout(10_000);
     const response = await fetch(`${deployment.urlOf(name)}/readyz/nats_connected`, { signal }).catch(() => undefined);
     return response?.ok === true;

@@ -9,9 +9,7 @@ const FLEET = { work: ['register', 'list'], callers: 4_000, seconds: 30, timeout
 
 /** The fleet starts while no member runs. It must get work done, and be told to retry whatever fails. */
 export async function returnAtOnce(round: Round): Promise<void> {
-  const { nats, cluster, operator, released } = round.deployment;
-  // Version 0.2.0 does not know the request by which the fleet registers.
-  if (released.size > 0) return killAll(round);
+  const { nats, cluster, operator } = round.deployment;
   const { token } = await insist(() => operator.auth.authenticate('root', PASSWORD));
   const fleet = runFleet({ ...FLEET, servers: nats.urls, cluster_name: cluster.clusterName, token });
   const [{ served, final_errors }] = await Promise.all([fleet, killAll(round)]);

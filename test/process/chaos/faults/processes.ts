@@ -77,14 +77,13 @@ export async function rollingRestart({ deployment, record, keyCallers, chance }:
   if (failed !== undefined) throw new Error(`a call failed during a rolling restart: ${failed.error}`);
 }
 
-/** While one member still runs 0.2.0, the others first go back to it. After that, the cluster has a newer format. */
+/** While one member still runs the last release, the others first go back to it. Later, formats may be newer. */
 export async function rollingUpgrade({ deployment, chance }: Round): Promise<void> {
   const { members, released, cluster } = deployment;
   const restart = async (name: string, version: 'released' | 'current'): Promise<void> => {
     if (version === 'released') released.add(name);
+    else released.delete(name);
     await deployment.kill(name, 'SIGTERM');
-    // Not earlier, because callers send newer requests as soon as no member is released.
-    if (version === 'current') released.delete(name);
     await cluster.start(name);
     await pause(chance.below(0, 2_000));
   };

@@ -162,8 +162,7 @@ async function putDirectoriesBack({ deployment, record, chance, witnesses }: Rou
   const { kvs } = await readAll(deployment.operator, record.last.revision);
   record.recovered.push({ how: 'the directories that were put back', target: { revision: record.last.revision }, kvs });
   // With timelines, the revision need not show that the cluster went back, nor the keys after a compaction.
-  const hasTimelines = members.every((name) => !deployment.released.has(name));
-  if (hasTimelines && chance.happens(2 / 3)) {
+  if (chance.happens(2 / 3)) {
     for (let turn = 0; turn < 4; turn++) await writeOften('written anew');
     if (chance.happens(0.5)) await compactAll(deployment);
   }
