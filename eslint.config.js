@@ -1,5 +1,10 @@
+import { createRequire } from 'node:module';
 import js from '@eslint/js';
-import tseslint from 'typescript-eslint';
+import { defineConfig } from 'eslint/config';
+import { installTools } from './scripts/install-tools.mjs';
+
+// It needs TypeScript 6, so it is installed apart from the compiler.
+const tseslint = createRequire(`${installTools('scripts/lint')}/`)('typescript-eslint');
 
 const ON_ITS_OWN = 'ExpressionStatement > *, ForStatement > .init, ForStatement > .update';
 
@@ -96,7 +101,7 @@ function allowOnly([files, allowed]) {
   };
 }
 
-export default tseslint.config(
+export default defineConfig(
   { ignores: ['.cache/**', 'dist/**', 'reference/**', 'site/**', 'node_modules/**', 'data/**', 'test-artefacts/**'] },
   { linterOptions: { noInlineConfig: true } },
   js.configs.recommended,

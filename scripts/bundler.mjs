@@ -46,7 +46,7 @@ export const bundle = (outDir, { input, output, packages = [], plugins = [], sou
       outDir,
       emptyOutDir: true,
       sourcemap,
-      target: 'node20',
+      target: 'node26',
       license: packages.length > 0 && { fileName: 'LICENSES.md' },
       rolldownOptions: {
         input,

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { withoutMapComment } from './setup/sources.mjs';
 
 // An import would first scan the whole compiler for its exports.
-const ts = createRequire(import.meta.url)('typescript');
+const ts = createRequire(import.meta.url)('typescript6');
 
 /** `entries` are paths below `from`, of modules or of their declarations. Returns the packages that they need. */
 export function copyImported(from, to, entries) {

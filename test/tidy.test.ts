@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
 import { describe, test } from 'node:test';
-import ts from 'typescript';
+import ts from 'typescript6';
 import { folderCycles, importCycles } from './tidy/cycles.js';
 import { deadExports } from './tidy/dead-exports.js';
 import { entryFiles, folder_files_max, layers } from './tidy/rules.js';

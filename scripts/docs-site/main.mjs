@@ -1,13 +1,14 @@
 /** `npm run docs`: builds the manual as a site in site/, and fails on a dead link or a missed search. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { preview } from 'vite';
+import { installTools } from '../install-tools.mjs';
+import { fail, report } from '../setup/commands.mjs';
 import { deadLinks } from './dead-links.mjs';
 import { missedSearches } from './missed-searches.mjs';
 import { readSidebar, writePages } from './pages.mjs';
-import { writeRedirects } from './redirects.mjs';
 
 const here = import.meta.dirname;
 const root = join(here, '..', '..');
@@ -20,7 +21,7 @@ const { base, serve } = new Command('npm run docs --')
   .parse()
   .opts();
 
-const tools = installTools();
+const tools = installTools('scripts/docs-site');
 // Below the tools, so that the pages and the theme find their packages.
 const work = mkdtempSync(join(tools, 'build-'));
 process.on('exit', () => rmSync(work, { recursive: true, force: true }));
@@ -39,7 +40,6 @@ writeFileSync(join(work, '.vitepress/settings.json'), JSON.stringify(settings));
 writePages(root, work);
 run('building the pages', process.execPath, [join(tools, 'node_modules/vitepress/bin/vitepress.js'), 'build', work]);
 rmSync(work, { recursive: true });
-writeRedirects(site, base);
 
 const dead = deadLinks(site, base);
 if (dead.length > 0) fail(`the site has dead links:\n  ${dead.join('\n  ')}`);
@@ -52,32 +52,8 @@ if (serve) {
   console.log('quorate: the site is in site/. Serve it with any web server, or with: npm run docs -- --serve');
 }
 
-/** Installs this folder's packages in .cache/, where no compiler, linter or test meets them. Returns that folder. */
-function installTools() {
-  const folder = join(root, '.cache', 'docs-site');
-  const lock = readFileSync(join(here, 'package-lock.json'), 'utf8');
-  const stamp = join(folder, 'node_modules', '.installed-lock');
-  if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== lock) {
-    mkdirSync(folder, { recursive: true });
-    for (const file of ['package.json', 'package-lock.json']) cpSync(join(here, file), join(folder, file));
-    run(
-      "installing the site's packages",
-      'npm',
-      ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline'],
-      folder,
-    );
-    writeFileSync(stamp, lock);
-  }
-  return realpathSync(folder);
-}
-
-function run(what, program, args, cwd = root) {
-  console.error(`quorate: ${what}`);
-  const { status, error } = spawnSync(program, args, { cwd, stdio: 'inherit' });
+function run(what, program, args) {
+  report(what);
+  const { status, error } = spawnSync(program, args, { cwd: root, stdio: 'inherit' });
   if (status !== 0) fail(`${what} failed${error ? `: ${error.message}` : '.'}`);
-}
-
-function fail(what) {
-  console.error(`quorate: ${what}`);
-  process.exit(1);
 }

@@ -1,6 +1,6 @@
 /** `--auth-token jwt`: the setting, and which tokens a member accepts for how long. */
 import assert from 'node:assert/strict';
-import { generateKeyPairSync, type KeyPairKeyObjectResult } from 'node:crypto';
+import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -18,7 +18,7 @@ import { enableAuth, OWNER } from './accounts.js';
 
 const directory = temporaryDirectory();
 
-function written(name: string, { privateKey, publicKey }: KeyPairKeyObjectResult): string {
+function written(name: string, { privateKey, publicKey }: Record<'privateKey' | 'publicKey', KeyObject>): string {
   const file = join(directory, name);
   writeFileSync(file, privateKey.export({ type: 'pkcs8', format: 'pem' }));
   writeFileSync(`${file}.pub`, publicKey.export({ type: 'spki', format: 'pem' }));

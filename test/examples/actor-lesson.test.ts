@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import ts from 'typescript';
+import ts from 'typescript6';
 import { blocks } from './blocks.js';
 import { read, root } from './documents.js';
 

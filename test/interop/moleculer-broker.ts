@@ -10,7 +10,7 @@ export async function startBroker(nodeID: string, nats: string, hosts: readonly 
   const broker = new ServiceBroker({
     nodeID,
     logger: false,
-    transporter: nats,
+    transporter: { type: 'NATS', options: { url: nats } },
     heartbeatInterval: 1,
     heartbeatTimeout: 10,
     registry: { discoverer: { type: 'Etcd3', options: { etcd: { hosts: hosts.map((host) => `http://${host}`) } } } },

@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import ts from 'typescript';
+import ts from 'typescript6';
 import type { RaftMachine } from '../../playground/player/raft-actor.js';
 import type { PlantedBug } from './planted-bugs.js';
 

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire, SourceMap, type SourceMapPayload } from 'node:module';
 import { dirname, join, relative, resolve } from 'node:path';
 import { compileFunction } from 'node:vm';
-import ts from 'typescript';
+import ts from 'typescript6';
 import * as xstate from 'xstate';
 import type { withDirectSteps } from '../../machines/direct-steps.js';
 import type { RaftMachine } from '../../playground/player/raft-actor.js';

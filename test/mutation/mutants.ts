@@ -1,6 +1,6 @@
 /** The mutants of a script: those of Stryker, and smaller ones that leave out a field, a `± 1` or a bound. */
 import { readFileSync } from 'node:fs';
-import ts from 'typescript';
+import ts from 'typescript6';
 import { RAFT, type Script } from './load.js';
 import type { StrykerMutant } from './stryker.js';
 

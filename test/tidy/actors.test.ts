@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import ts from 'typescript';
+import ts from 'typescript6';
 
 const actors = new URL('../../../actors/', import.meta.url);
 const read = (path: string): string => readFileSync(new URL(path, actors), 'utf8');

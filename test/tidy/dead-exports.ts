@@ -1,5 +1,5 @@
 /** Exports that nobody imports. */
-import ts from 'typescript';
+import ts from 'typescript6';
 import { entrances } from './rules.js';
 import { lineOf, visitAll } from './sources.js';
 import type { Source } from './sources.js';

@@ -5,7 +5,7 @@
  * Arguments: ID NATS_URL PORT DIRECTORY. Member 0 leads.
  */
 import { constants, openSync, write, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http2';
+import { createServer, type ServerHttp2Stream } from 'node:http2';
 import { join } from 'node:path';
 import { connect, type Msg } from 'nats';
 
@@ -114,7 +114,7 @@ function follow(): Put {
 const put = id === '0' ? lead() : follow();
 await nats.flush();
 createServer()
-  .on('stream', (stream) => {
+  .on('stream', (stream: ServerHttp2Stream) => {
     const parts: Buffer[] = [];
     const answer = (): void => {
       if (stream.destroyed) return;

@@ -1,7 +1,7 @@
 /** Finds the functions that a program can hand to the client, by following the public types. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import ts from 'typescript';
+import ts from 'typescript6';
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { connect as connectNats } from 'nats';
-import ts from 'typescript';
+import ts from 'typescript6';
 import { connect, type ConnectOptions } from '../../../client/index.js';
 import type { Diagnosis } from '../../../doctor/rules/examination.js';
 import { openEtcdFile } from '../../../store/etcd-file/etcd-file.js';

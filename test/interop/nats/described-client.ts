@@ -1,7 +1,7 @@
 /** A NATS client that checks each message against docs/reference/asyncapi.json and discovery's schemas. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { dereference, type Schema, validate } from '@cfworker/json-schema';
+import { type Schema, type SchemaObject, validate, Validator } from '@cfworker/json-schema';
 import { headers as newHeaders, type Msg, type NatsConnection } from 'nats';
 import { loopOperations } from '../../../common/operations/loops.js';
 import { selectedOperation } from '../../../common/operations/registry.js';
@@ -11,7 +11,7 @@ import { requestSchema } from '../../../transport/wire/json-schema.js';
 
 export type Body = Readonly<Record<string, unknown>>;
 
-interface Document extends Schema {
+interface Document extends SchemaObject {
   readonly channels: Record<string, { readonly address: string; readonly messages: object }>;
   readonly components: { readonly messages: object; readonly schemas: Record<string, Schema> };
 }
@@ -19,12 +19,13 @@ interface Document extends Schema {
 /** The file allows unknown fields in answers. Here they are refused, so that the file must list every field. */
 const document = JSON.parse(
   readFileSync(new URL('../../../../docs/reference/asyncapi.json', import.meta.url), 'utf8'),
-  (_, value: Schema | null) => (value?.properties ? { ...value, additionalProperties: false } : value),
+  (_, value: SchemaObject | null) => (value?.properties ? { ...value, additionalProperties: false } : value),
 ) as Document;
-const references = dereference(document);
+const DRAFT_7 = { defaultDraft: '7' } as const;
+const validator = new Validator(document, DRAFT_7);
 
 export const errorsOf = (schema: string, value: unknown): readonly string[] =>
-  validate(value, document.components.schemas[schema] ?? false, '7', references).errors.map(({ error }) => error);
+  validator.validateAt(value, `#/components/schemas/${schema}`).errors.map(({ error }) => error);
 
 const check = (schema: string, value: unknown): void =>
   assert.deepEqual(errorsOf(schema, value), [], `${schema}: ${JSON.stringify(value).slice(0, 2_000)}`);
@@ -38,7 +39,7 @@ function checkRequest(operation: string, body: Body): void {
   check(`${operation}.request`, body);
   const endpoint = ENDPOINTS.find((each) => each === (variantSubjects.get(operation) ?? operation));
   if (endpoint === undefined) return;
-  assert.deepEqual(validate(body, structuredClone(requestSchema(endpoint)), '7').errors, [], operation);
+  assert.deepEqual(validate(body, requestSchema(endpoint) as Schema, DRAFT_7).errors, [], operation);
 }
 
 /** Checks a request as it was sent to a subject, and its successful answers. */

@@ -194,7 +194,7 @@ async function play(task: OpenRecipesTask): Promise<void> {
       // A promise that has not settled by now is shown as open.
       await Promise.race([Promise.all(settling), new Promise((resolve) => setTimeout(resolve, 5_000).unref())]);
       report(outcomes);
-      process.disconnect();
+      process.disconnect?.();
     })();
   });
   report('open');

@@ -1,7 +1,7 @@
 /** The descriptions match the fields on the wire, and help is readable. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { validate } from '@cfworker/json-schema';
+import { type Schema, validate } from '@cfworker/json-schema';
 import { QuorateError } from '../../../common/api/errors.js';
 import { DRILLS } from '../../../common/api/inspection.js';
 import { fromText } from '../../../common/base/bytes.js';
@@ -49,7 +49,8 @@ test('the examples of drills are valid requests', () => {
 });
 
 test("discovery's schema of a transaction knows its inner fields, and allows null for them as a member does", () => {
-  const isValid = (txn: object): boolean => validate(txn, structuredClone(requestSchema('kv.txn')), '7').valid;
+  const isValid = (txn: object): boolean =>
+    validate(txn, requestSchema('kv.txn') as Schema, { defaultDraft: '7' }).valid;
   const put = { key: 'a', value: null };
   const withNulls = {
     compare: [{ key: 'a', result: null }],

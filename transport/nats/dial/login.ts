@@ -76,7 +76,7 @@ function useSocket(transport: NodeTransport, socket: Socket, greeting: Buffer): 
   // nats.js removes all listeners from a socket that it closes. The error of a write that has just failed comes a tick
   // later, and without a listener it would crash the process.
   const removeAllListeners = socket.removeAllListeners.bind(socket);
-  socket.removeAllListeners = (...event) => removeAllListeners(...event).on('error', () => undefined);
+  socket.removeAllListeners = (...event: [string?]) => removeAllListeners(...event).on('error', () => undefined);
   // nats.js writes CONNECT and PING separately. If a full server has closed by then, the second write would fail, and
   // Node.js would discard the server's reason unread.
   socket.cork();

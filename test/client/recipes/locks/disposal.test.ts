@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { runInNewContext } from 'node:vm';
-import ts from 'typescript';
+import ts from 'typescript6';
 import { temporaryDirectory } from '../../../support/directories.js';
 
 const built = (name: string): string => fileURLToPath(new URL(`../../../../client/${name}.js`, import.meta.url));

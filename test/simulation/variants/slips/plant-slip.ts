@@ -43,7 +43,7 @@ function withSlip({ within, right, wrong }: Slip): { readonly file: string; read
 export async function plant(slip: Slip, build: string): Promise<string> {
   const { file, source } = withSlip(slip);
   // It takes a second to load, which only a slip needs.
-  const { default: ts } = await import('typescript');
+  const { default: ts } = await import('typescript6');
   const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
   const module = file.replace(/ts$/, 'js');
   writeFileSync(join(build, module), ts.transpile(source, compilerOptions));
