@@ -2,8 +2,10 @@
 ARG BASE=docker.io/library/debian:trixie-slim
 
 # Builds the tarball. `--build-context archive=.` skips this, and takes the one in release/.
-FROM docker.io/library/golang:1.26-trixie AS archive
-RUN apt-get update && apt-get install -y --no-install-recommends npm patchelf
+FROM docker.io/library/node:26-trixie AS archive
+COPY --from=docker.io/library/golang:1.27-trixie /usr/local/go /usr/local/go
+ENV PATH=/usr/local/go/bin:$PATH
+RUN apt-get update && apt-get install -y --no-install-recommends patchelf
 COPY . /clone
 RUN cd /clone && npm run release -- tarballs --arch $(node -p process.arch) && mv release /
 

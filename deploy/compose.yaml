@@ -19,7 +19,7 @@
 name: quorate
 
 x-nats: &nats
-  image: nats:2.14-alpine
+  image: nats:2.15-alpine
   command: ['-c', '/etc/nats/nats.conf']
   volumes: ['./nats.conf:/etc/nats/nats.conf:ro']
   restart: unless-stopped

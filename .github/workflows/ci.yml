@@ -14,27 +14,20 @@ concurrency:
 
 jobs:
   ci:
-    name: ${{ matrix.part }} on Node ${{ matrix.node }}
+    name: ${{ matrix.part }}
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { part: test, node: 20 }
-          - { part: test, node: 26 }
-          - { part: lint, node: 20 }
-          - { part: docs, node: 20 }
-          - { part: rest, node: 20 }
-          - { part: rest, node: 26 }
-          - { part: install, node: 20 }
+        part: [test, lint, docs, rest, install]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     # .ci/run installs Debian's etcd, Patroni and Chromium with apt-get, which takes root.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       # Without an init process, the processes that tests kill would stay as zombies.
       options: --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The installation tests clone this checkout.
           fetch-depth: 0
@@ -42,11 +35,16 @@ jobs:
       # The checkout belongs to the runner's user, not to root.
       - run: git config --global --add safe.directory '*'
       # Debian's Go is too old for the NATS server. This also keeps Go's build cache between runs.
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         if: matrix.part == 'rest' || matrix.part == 'install'
         with:
           go-version-file: deploy/nats-package/go.mod
           cache-dependency-path: deploy/nats-package/go.sum
+      # The examples in Python run on it.
+      - uses: actions/setup-python@v6
+        if: matrix.part == 'rest'
+        with:
+          python-version: '3.15'
       - run: .ci/run ${{ matrix.part }}
 
   macos:
@@ -54,16 +52,16 @@ jobs:
     runs-on: macos-latest
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # Some tests build a released version from the history.
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
-          node-version: 22
+          node-version: 26
       # The set-up builds the NATS server with it.
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version-file: deploy/nats-package/go.mod
           cache-dependency-path: deploy/nats-package/go.sum

@@ -11,32 +11,33 @@ permissions:
 
 jobs:
   full-size:
-    name: ${{ matrix.part }} at full size on Node ${{ matrix.node }}
+    name: ${{ matrix.part }} at full size
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { part: rest, node: 20 }
-          - { part: rest, node: 26 }
-          - { part: oldest, node: 20 }
-          - { part: install, node: 20 }
+        part: [rest, oldest, install]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     # ci.yml explains the container and the steps.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       # The tests with several hosts need namespaces.
       options: --init --privileged
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version-file: deploy/nats-package/go.mod
           cache-dependency-path: deploy/nats-package/go.sum
+      # The examples in Python run on it.
+      - uses: actions/setup-python@v6
+        if: matrix.part == 'rest' || matrix.part == 'oldest'
+        with:
+          python-version: '3.15'
       - run: TEST_SIZE=full .ci/run ${{ matrix.part }}
 
   disk-faults:
@@ -50,12 +51,12 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: node scripts/setup.mjs
       - run: sudo apt-get update && sudo apt-get install -y xfsprogs btrfs-progs
       # Each run takes a new seed. A row that fails is printed with the command that repeats it.
@@ -66,17 +67,17 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: npm run model-check
       - if: ${{ !cancelled() }}
         run: npm run model-check -- --planted
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: counterexamples
           path: test-artefacts/counterexamples
@@ -87,12 +88,12 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: npm run mutate
 
   simulate:
@@ -104,11 +105,11 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       # Each run takes the next million seeds. A seed that fails is printed with the command that repeats it.
       - run: npm run simulate -- --level ${{ matrix.level }} --minutes 20 --from $((GITHUB_RUN_NUMBER * 1000000))

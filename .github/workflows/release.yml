@@ -21,7 +21,7 @@ jobs:
       # buildah, mmdebstrap and the tarball's checks make namespaces and mounts.
       options: --init --privileged
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Check that package.json and the changelog have the tag's version
@@ -30,15 +30,15 @@ jobs:
           test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
           grep -Fx "## ${GITHUB_REF_NAME#v}" CHANGELOG.md
       # The NATS server gets its TLS from Go.
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version: stable
           cache: false
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
       - run: apt-get update && apt-get install -y buildah iproute2 mmdebstrap patchelf
       - run: npm run release -- --arch ${{ matrix.arch }}
       - run: npm run test:tarball
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.arch }}
           path: release/${{ matrix.files }}
@@ -53,16 +53,16 @@ jobs:
       id-token: write
       attestations: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: release
           merge-multiple: true
       - run: sha256sum quorate-* > SHA256SUMS
         working-directory: release
-      - uses: actions/attest-build-provenance@v3
+      - uses: actions/attest-build-provenance@v4
         with:
           subject-path: release/*
       - name: Publish the files with this version's part of the changelog

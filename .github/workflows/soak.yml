@@ -14,23 +14,18 @@ permissions:
 
 jobs:
   soak:
-    name: soak on Node ${{ matrix.node }}
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 24, 26]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
-          # The rolling upgrade builds version 0.2.0 from the history.
+          # The rolling upgrade builds the last release from the history.
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
-          node-version: ${{ matrix.node }}
-      - uses: actions/setup-go@v5
+          node-version: 26
+      - uses: actions/setup-go@v7
         with:
           go-version-file: deploy/nats-package/go.mod
           cache-dependency-path: deploy/nats-package/go.sum
@@ -49,7 +44,7 @@ jobs:
       - if: failure()
         run: sudo chown -R "$USER" test-artefacts
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
-          name: soak-on-node-${{ matrix.node }}
+          name: soak
           path: test-artefacts

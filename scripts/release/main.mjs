@@ -57,10 +57,8 @@ function main() {
 /** The parts that the words name, each after those that it is made of. Without words, all parts. */
 function partsToBuild(words) {
   if (words.length === 0) return Object.keys(parts);
-  // Version 0.2.0 called the tarballs `archives`.
-  const chosen = words.map((word) => (word === 'archives' ? 'tarballs' : word));
-  refuseUnknown(chosen, Object.keys(parts));
-  return [...new Set(chosen.flatMap(withSources))];
+  refuseUnknown(words, Object.keys(parts));
+  return [...new Set(words.flatMap(withSources))];
 }
 
 function withSources(name) {

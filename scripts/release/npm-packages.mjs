@@ -1,6 +1,6 @@
 /**
- * Installs the locked npm packages for another machine. `npm ci --cpu` will not do: it silently leaves out the
- * binaries that need a newer Node.js than the one that runs npm.
+ * Installs the locked npm packages for another machine. `npm ci --cpu` will not do: it silently leaves out a
+ * binary that it cannot get.
  */
 import { join } from 'node:path';
 import { hashOf, inTemporaryFolder, run, unpack } from './tools.mjs';

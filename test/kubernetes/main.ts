@@ -24,7 +24,7 @@ function realEtcd(): string {
 function buildController(): string {
   const program = join(cache, 'envtest.test');
   const args = ['test', '-c', '-vet=off', '-gcflags=all=-N -l', '-ldflags=-s -w', '-o', program];
-  runOrFail('envtest needs Go 1.24 or later', 'go', args, join(root, 'test', 'kubernetes', 'envtest'));
+  runOrFail('envtest needs Go 1.27 or later', 'go', args, join(root, 'test', 'kubernetes', 'envtest'));
   return program;
 }
 

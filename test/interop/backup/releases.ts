@@ -35,7 +35,7 @@ function build(release: string, directory: string): void {
   if (missing.length === 0) return;
   const module = join(directory, 'module');
   mkdirSync(module, { recursive: true });
-  writeFileSync(join(module, 'go.mod'), 'module etcd-release\n\ngo 1.21\n');
+  writeFileSync(join(module, 'go.mod'), 'module etcd-release\n\ngo 1.27\n');
   go(module, 'get', ...Object.values(modules).map((path) => `${path}@v${release}`));
   for (const [name, path] of missing) {
     go(module, 'build', '-mod=mod', '-gcflags=all=-dwarf=false', '-ldflags=-s -w', '-o', name, path);

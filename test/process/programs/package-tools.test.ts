@@ -11,14 +11,15 @@ import { directoryOnDisk } from '../../support/directories.js';
 const skip = process.env.TEST_INSTALL === undefined ? 'run by npm run test:install' : leftToNightly;
 
 const tools = [
-  '@arethetypeswrong/cli@0.18.5',
-  '@types/jest@30.0.0',
-  '@types/node@20.19.43',
+  '@arethetypeswrong/cli@0.18.6',
+  '@types/jest@30.0.1',
+  '@types/node@26.6.13',
   'esbuild@0.28.2',
   'jest@30.5.2',
   'publint@0.3.25',
-  'ts-jest@29.4.15',
-  'typescript@5.9.3',
+  'ts-jest@29.4.16',
+  // ts-jest does not run on TypeScript 7.
+  'typescript@6.0.3',
 ];
 
 /** Valid as JavaScript and as TypeScript. The diff needs a package that exports its default in two ways. */
