@@ -30,12 +30,9 @@ await bundle(staging, {
   output: { comments: false, chunkFileNames: '[name].js' },
 });
 
-// CommonJS, because Node 20 cannot cache the compiled code of ES modules. It has the packages that a put needs.
+// CommonJS, which starts sooner than ES modules. It has the packages that a put needs.
 await bundle(join(staging, 'ctl'), {
-  input: {
-    main: join(dist, 'cli', 'quoratectl', 'main.js'),
-    launch: join(dist, 'cli', 'quoratectl', 'launch', 'launch.js'),
-  },
+  input: { main: join(dist, 'cli', 'quoratectl', 'main.js') },
   sourcemap: true,
   packages: sharedPackages,
   plugins: [plainRequire],

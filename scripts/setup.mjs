@@ -2,6 +2,7 @@
  * Brings a clone to where `quorate` runs: packages, the NATS server, the build. Each step looks first and does nothing
  * when there is nothing to do. Plain JavaScript on Node's own modules, because nothing else is there yet.
  */
+import '../deploy/bin/check-node.js';
 import {
   existsSync,
   lstatSync,
@@ -46,7 +47,7 @@ async function main(goal = '--all') {
 
 /**
  * Builds the package for `npm pack` and for an installation from a git URL: the programs without their tests, and
- * RocksDB with binaries that every Node loads, so that installing compiles nothing.
+ * RocksDB with binaries that Node.js loads, so that installing compiles nothing.
  */
 async function preparePackage() {
   const isForProduction = hasLockedPackages({ withDev: false }) && !existsSync(inRoot('node_modules/typescript'));

@@ -43,9 +43,6 @@ const file_max_ms = (isDebugged ? 24 * 60 : 15) * 60_000;
 const silence_max_ms = Number(process.env.TEST_SILENCE_SECONDS ?? 240) * 1_000;
 const stop_max_ms = 10_000;
 
-/** Most files end before optimized code pays off. Optimizing later saves a quarter of their CPU time on Node 20. */
-const engineFlags = process.versions.node.startsWith('20.') ? ['--interrupt-budget=1500000'] : [];
-
 /** These only compute. In a whole run they get a low priority: they use the idle time and delay no heartbeat. */
 const computesOnly = /^(simulation|machines|model-check|scenarios)\//;
 /** At a low priority, the longest file of `npm test` would be left to run alone at the end. */
@@ -186,7 +183,6 @@ async function runFile(path, foreground) {
   const isBackground = foreground !== undefined;
   const started_ms = performance.now();
   const args = [
-    ...engineFlags,
     '--test-reporter=spec',
     '--import=./dist/test/support/failed-assertions.js',
     ...flags,

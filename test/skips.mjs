@@ -12,8 +12,6 @@ const listed = [
   ['process/programs/', 'run by npm run test:install'],
   ['interop/nats/asyncapi-parser.', 'run by npm run test:install'],
   ['examples/tracing.', 'run by npm run test:install'],
-  // Node 20 does not load it. That later step runs its compliance suites on the newest Node.
-  ['store/engine/rocks-engine.test', 'needs the package rocksdb-js'],
   // Only root can run these, and not in every container.
   ['process/faults/disk-full.test', 'mounting a small file system is not permitted'],
   ['process/edge/disk-full.test', 'mounting a small file system is not permitted'],

@@ -34,7 +34,7 @@ jobs:
           go-version-file: deploy/nats-package/go.mod
           cache-dependency-path: deploy/nats-package/go.sum
       # The examples in Python run on it.
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         if: matrix.part == 'rest' || matrix.part == 'oldest'
         with:
           python-version: '3.15'

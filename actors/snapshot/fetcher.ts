@@ -99,7 +99,7 @@ export class Fetcher {
   }
 
   /**
-   * Each wait gets a promise of its own. Before Node.js 26, a race against one promise for the whole fetch would keep
+   * Each wait gets a promise of its own. On Node.js 26.0, a race against one promise for the whole fetch would keep
    * every chunk in memory.
    */
   #unlessGivenUp<T>(fetch: Fetch, start: () => Promise<T>): Promise<T> {

@@ -10,9 +10,6 @@ import { clusterOptions } from '../../server/options/node-options.js';
 
 export const program = fileURLToPath(new URL('../../../deploy/bin/quorate', import.meta.url));
 
-/** Maps Node.js's own code into large pages, if the system has them. That gives 5 % more writes, and costs 24 MiB. */
-export const runtimeFlags = ['--use-largepages=silent'] as const;
-
 export interface NodeCommand {
   /** The command that starts it by hand. */
   readonly text: string;
@@ -31,7 +28,7 @@ export function nodeCommand(own: NodeFlags, shared: ReadonlyMap<string, string>)
   return {
     text: commandLine([quoted(program), 'serve'], given),
     launch: (onLine) => {
-      const child = spawn(process.execPath, [...runtimeFlags, program, ...args], {
+      const child = spawn(process.execPath, [program, ...args], {
         env: childEnvironment(secrets),
         // The IPC channel closes however this process exits, and the node notices that.
         stdio: ['ignore', 'pipe', 'pipe', 'ipc'],

@@ -4,7 +4,6 @@
  */
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { fail, report, run } from './commands.mjs';
-import { requireNodeThatBuilds } from './packages.mjs';
 import {
   filesIn,
   inRoot,
@@ -104,7 +103,6 @@ async function runIfOutdated(what, script, { inputs, output, stamp }) {
 async function node(what, ...args) {
   const isBuilt = await run(process.execPath, args);
   if (isBuilt) return;
-  requireNodeThatBuilds();
   // A damaged package may be the cause, so the next set-up examines them.
   remove(stamps.installed);
   fail(`${what} could not be built.`);

@@ -71,15 +71,7 @@ function describeInstallation() {
   return [process.versions.node, process.platform, process.arch, libc, versionOf(npmList)].join('\n');
 }
 
-/** The versions for which Vite has a binary. */
-export function requireNodeThatBuilds() {
-  const [major, minor] = process.versions.node.split('.').map(Number);
-  if (major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19)) return;
-  fail(`Node.js ${process.versions.node} cannot build Quorate: install 20.19, or 22.12 or newer (https://nodejs.org).`);
-}
-
 async function install() {
-  requireNodeThatBuilds();
   const [manager] = /^(pnpm|yarn|bun|deno)/.exec(basename(process.env.npm_execpath ?? '')) ?? [];
   if (manager !== undefined) fail(`${manager} cannot install from package-lock.json: use npm, as in "npm start".`);
   report('installing packages (npm ci)');
@@ -96,13 +88,13 @@ async function install() {
   // Whatever the calling npm or the user's .npmrc says, this installs everything, here and for this machine.
   flags.push('--include=dev', '--include=optional', '--include=peer', '--no-global', '--no-dry-run');
   flags.push(`--os=${process.platform}`, `--cpu=${process.arch}`, '--no-engine-strict');
-  // npm would warn of packages that only a newer Node loads, and of outdated ones that only tests use.
+  // npm would warn of outdated packages that only tests use.
   flags.push('--no-audit', '--no-fund', '--loglevel=error');
   await npm(['ci', ...flags], inRoot(staging));
   // npm also exits with 0 on a full disk.
   if (!existsSync(inRoot(staging, npmList))) {
     fail(
-      `npm ci left no ${npmList}: the disk is full, or npm is older than 7.\n` +
+      `npm ci left no ${npmList}: the disk is probably full.\n` +
         'The old packages stay until the new ones are there. If there is no room for both, delete node_modules.',
     );
   }
@@ -132,15 +124,13 @@ function replacePackages(staging) {
 
 /** RocksDB's first package comes compiled for x64 and for macOS, its second one for arm64 on Linux too. */
 function storageLoads() {
-  // The ready-made binaries clash with newer Nodes' symbols; see bind-locally.mjs.
+  // The ready-made binaries clash with the symbols of Node.js; see bind-locally.mjs.
   if (process.platform === 'linux') bindPrebuilds(bindingFolder);
   return loads('rocksdb') || loads('@harperfast/rocksdb-js');
 }
 
 async function compileStorage() {
-  if (process.arch === 'arm64') {
-    fail(`RocksDB does not load on arm64 with Node.js ${process.versions.node}: install 22.18, or 24 or newer.`);
-  }
+  if (process.arch === 'arm64') fail(`RocksDB does not load on arm64: ${loadError('@harperfast/rocksdb-js')}`);
   report('RocksDB has no prebuilt binary for this machine: compiling it, which takes a while');
   const manager = findManager();
   if (manager !== undefined && !['make', 'g++', 'python3'].every(which)) {

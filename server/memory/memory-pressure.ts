@@ -55,8 +55,7 @@ function paceCollections(): void {
  * only before the first can begin, and never again.
  */
 function suspendShrinking(): () => void {
-  const hasFlag = parseInt(process.versions.v8, 10) >= 12;
-  let isSuspended = hasFlag && process.uptime() < BEFORE_FIRST_SHRINKING_S;
+  let isSuspended = process.uptime() < BEFORE_FIRST_SHRINKING_S;
   if (isSuspended) setFlagsFromString('--memory-reducer-gc-count=0');
   return () => {
     if (!isSuspended || usedBytes() < SHRINKING_BYTES_MIN) return;

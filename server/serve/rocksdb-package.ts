@@ -1,10 +1,15 @@
 /** Chooses the npm package for RocksDB: `rocksdb` where it has a binary, else `@harperfast/rocksdb-js`. */
-import { createRequire } from 'node:module';
+import { readFileSync } from 'node:fs';
+import { createRequire, findPackageJSON } from 'node:module';
 import { dirname } from 'node:path';
 import type { RocksPackage } from '../../store/engine/rocks-engine.js';
 import { realClock } from '../system/clock.js';
 import { ConfigError } from '../config/config.js';
 import { errorText } from '../errors/error-text.js';
+
+const ROCKSDB_JS = '@harperfast/rocksdb-js';
+/** As in the range of package.json's `peerDependencies`. */
+const MINOR_MIN = 15;
 
 /** Only the package that is needed is loaded. */
 export async function loadRocksdb(wanted?: 'rocksdb' | 'rocksdb-js'): Promise<RocksPackage> {
@@ -38,25 +43,22 @@ async function requireBound(name: string): Promise<void> {
 }
 
 async function loadRocksdbJs(why: string): Promise<RocksPackage> {
-  const { node } = process.versions;
-  if (!isNewEnough(node)) {
-    throw new ConfigError(
-      `${why}@harperfast/rocksdb-js needs Node.js 22.18, 24 or newer, but this is ${node}: start Quorate with a ` +
-        'newer Node.js',
-    );
-  }
   try {
+    checkVersion();
     return (await import('../../store/engine/package-rocksdb-js.js')).rocksJsPackage(realClock);
   } catch (error) {
     throw new ConfigError(
-      `${why}@harperfast/rocksdb-js does not load: install it alongside Quorate (add -g if Quorate is ` +
-        `installed globally): npm install @harperfast/rocksdb-js@2 (${causeOf(error)})`,
+      `${why}${ROCKSDB_JS} does not load: install it alongside Quorate (add -g if Quorate is installed globally): ` +
+        `npm install ${ROCKSDB_JS}@^2.${MINOR_MIN} (${causeOf(error)})`,
     );
   }
 }
 
-/** By the package's own requirement. */
-function isNewEnough(version: string): boolean {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  return major >= 24 || (major === 22 && minor >= 18);
+/** [safety] An older version would load, and then ignore options or lack the calls that read and sync the store. */
+function checkVersion(): void {
+  const path = findPackageJSON(ROCKSDB_JS, import.meta.url) ?? '';
+  const { version } = JSON.parse(readFileSync(path, 'utf8')) as { version: string };
+  const [major, minor = 0] = version.split('.').map(Number);
+  if (major === 2 && minor >= MINOR_MIN) return;
+  throw new Error(`${dirname(path)} has version ${version}, but Quorate needs 2.${MINOR_MIN} or a later 2.x`);
 }

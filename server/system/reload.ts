@@ -1,5 +1,4 @@
 /** Tools that renew certificates or rotate logs send SIGHUP to a server, which then reloads its files. */
-import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 
 export const onReload = (reload: () => void): void => void process.on('SIGHUP', reload);
@@ -11,8 +10,6 @@ export function surviveHangup(): void {
   onReload(() => {
     if (isStopping || terminals.every((descriptor) => isatty(descriptor))) return;
     isStopping = true;
-    // Node.js 20 aborts at its exit if it cannot reset a terminal that is still open.
-    process.once('exit', () => terminals.forEach((descriptor) => closeSync(descriptor)));
     process.kill(process.pid, 'SIGTERM');
   });
 }

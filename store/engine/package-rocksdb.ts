@@ -14,7 +14,6 @@ const openOptions = {
   compression: false,
   cacheSize: rocksLimits.cache_bytes,
   writeBufferSize: rocksLimits.write_buffer_bytes,
-  maxFileSize: 32 * 1024 * 1024,
   blockSize: 8 * 1024,
   maxOpenFiles: rocksLimits.open_files,
 };

@@ -24,7 +24,7 @@ const testNightly = (title: string, work: () => void | Promise<void>) => test(ti
 
 beforeEach(() => {
   root = join(temporaryDirectory(), 'my clone');
-  for (const name of ['package.json', 'scripts', 'deploy/nats-package'])
+  for (const name of ['package.json', 'scripts', 'deploy/bin', 'deploy/nats-package'])
     fs.cpSync(join(projectRoot, name), join(root, name), { recursive: true });
   write('tsconfig.json', '{"include":["store"]}');
   write('package-lock.json', lockOf('1'));
@@ -149,7 +149,7 @@ testNightly('where it cannot install, it says in one line what to do', () => {
     const { status, stderr } = setUp('--programs', env);
     assert.match(`${status} ${stderr}`, new RegExp(`^1 quorate: .*${advice}.*\n$`));
   };
-  for (const node of ['20.18.0', '21.7.0', '22.11.0']) refuses(pretending('process.versions', 'node', node), '22.12');
+  for (const node of ['9.0.0', '25.9.0']) refuses(pretending('process.versions', 'node', node), 'needs 26');
   for (const npm_execpath of ['/bin/pnpm.cjs', '/bin/yarn.js']) refuses({ npm_execpath }, 'use npm');
   refuses(pretending('process', 'platform', 'win32'), 'WSL');
 });

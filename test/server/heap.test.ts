@@ -101,11 +101,8 @@ test('[safety] shrinking the heap is suspended only once, because V8 aborts if i
   t.mock.method(v8, 'setFlagsFromString', (flag: string) =>
     limits.push(...(/gc-count=(\d)/.exec(flag)?.slice(1) ?? [])),
   );
-  const versions = Object.getOwnPropertyDescriptor(process, 'versions') ?? {};
-  Object.defineProperty(process, 'versions', { value: { ...process.versions, v8: '14.6' } });
   syncBuiltinESMExports();
   t.after(() => {
-    Object.defineProperty(process, 'versions', versions);
     t.mock.restoreAll();
     syncBuiltinESMExports();
   });

@@ -10,9 +10,9 @@ import { endWithThisProcess } from '../process/support/processes.js';
 import { directoryOnDisk } from './directories.js';
 import { PATIENCE_MS, until } from './until.js';
 
-/** Node 20 parses the extra certificates at every start. etcd's variables could name another cluster. */
+/** etcd's variables could name another cluster. */
 export const toolEnvironment = Object.fromEntries(
-  Object.entries(process.env).filter(([name]) => !/^(ETCD|QUORATE_|NODE_EXTRA_CA_CERTS)/.test(name)),
+  Object.entries(process.env).filter(([name]) => !/^(ETCD|QUORATE_)/.test(name)),
 );
 
 export class Etcd {

@@ -1,6 +1,5 @@
 /** The part `calls`: how many JavaScript functions real members call, those of packages and of Node.js included. */
 import { connect as connectNats } from 'nats';
-import { runtimeFlags } from '../../../cli/up/node-process.js';
 import { connect } from '../../../client/index.js';
 import { pause } from '../../../server/system/clock.js';
 import { leaderOf, startTestCluster, type ProcessCluster } from '../../process/support/cluster.js';
@@ -20,7 +19,7 @@ export const callsMethod =
 /** Returns the figures as Markdown. */
 export async function benchCalls(): Promise<string> {
   const preload = `--import=${new URL('preload.js', import.meta.url).href}`;
-  const cluster = await startTestCluster({ runtimeFlags: [...runtimeFlags, preload] });
+  const cluster = await startTestCluster({ runtimeFlags: [preload] });
   try {
     const leader = await findLeader(cluster);
     const members = [leader, cluster.names.find((name) => name !== leader) ?? ''];

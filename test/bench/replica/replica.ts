@@ -1,7 +1,7 @@
 /** `--only replica`: reads and events behind a slow link, what replicas cost the members, and a restart offline. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { program, runtimeFlags } from '../../../cli/up/node-process.js';
+import { program } from '../../../cli/up/node-process.js';
 import type { Client } from '../../../client/index.js';
 import { pause } from '../../../server/system/clock.js';
 import { fill, type HubAndLeaf, startHubAndLeaf } from '../../process/edge/hub-and-leaf.js';
@@ -27,7 +27,7 @@ export async function benchReplica({ plan, replica_keys }: BenchOptions): Promis
 
 async function atSites<T>(nodes: number, work: (sites: HubAndLeaf) => Promise<T>): Promise<T> {
   const flags = nodes === 0 ? { 'initial-members': 'n1' } : {};
-  const sites = await startHubAndLeaf({ nodes, flags, runtimeFlags, steadyLeader: true });
+  const sites = await startHubAndLeaf({ nodes, flags, runtimeFlags: [], steadyLeader: true });
   return work(sites).finally(sites.stop);
 }
 

@@ -1,87 +1,41 @@
-/** quoratectl's code cache, on real files: only whole, current code of the same user is ever run. */
+/** quoratectl keeps its compiled code only where no other user can change it. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { openCodeCache } from '../../../cli/quoratectl/launch/code-cache.js';
 import { temporaryDirectory } from '../../support/directories.js';
 import { outputOf, quoratectl } from '../../support/programs.js';
 
-const user = process.geteuid?.() ?? 0;
-const [source, code] = [Buffer.from('source 1'), Buffer.from('compiled code')];
+const cacheIn = (home: string): string => join(home, '.cache', 'quoratectl');
 
-function cachedFiles(home: string): string[] {
-  const directory = join(home, '.cache', 'quoratectl');
-  return fs.readdirSync(directory).map((name) => join(directory, name));
+/** Runs a command, and returns the files that are then below `HOME`. */
+async function filesAfterRun(HOME: string, env = {}): Promise<string[]> {
+  const wholeEnv = { HOME, TMPDIR: HOME, ...env };
+  assert.match(await outputOf(quoratectl(['version'], { wholeEnv })), /^quoratectl version/);
+  const entries = fs.readdirSync(HOME, { recursive: true, withFileTypes: true });
+  return entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name));
 }
 
-function filled() {
-  const HOME = temporaryDirectory();
-  const cache = openCodeCache({ HOME }, user);
-  assert.ok(cache !== undefined);
-  cache.write('main.cjs', source, code);
-  assert.deepEqual(cache.read('main.cjs', source), code);
-  return { HOME, cache, file: cachedFiles(HOME)[0] ?? '' };
-}
-
-test('the code of another source of the same length is not used', () => {
-  assert.equal(filled().cache.read('main.cjs', Buffer.from('source 2')), undefined);
+test('the cache is private, and is written again after it was truncated', async () => {
+  const home = temporaryDirectory();
+  const files = await filesAfterRun(home);
+  assert.ok(files.length > 0 && files.every((file) => file.startsWith(cacheIn(home))), files.join());
+  assert.equal(fs.statSync(cacheIn(home)).mode & 0o777, 0o700);
+  for (const file of files) fs.truncateSync(file, 30);
+  for (const file of await filesAfterRun(home)) assert.ok(fs.statSync(file).size > 30);
 });
 
-const faults: Record<string, (file: string) => void> = {
-  empty: (file) => fs.truncateSync(file),
-  torn: (file) => fs.truncateSync(file, fs.statSync(file).size - 1),
-  changed: (file) => fs.writeFileSync(file, fs.readFileSync(file).fill(0, 40, 41)),
-  'writable by others': (file) => fs.chmodSync(file, 0o620),
-  'a link': (file) => {
-    fs.renameSync(file, `${file}.target`);
-    fs.symlinkSync(`${file}.target`, file);
-  },
-  'a named pipe': (file) => {
-    fs.rmSync(file);
-    execFileSync('mkfifo', [file]);
-  },
-  // Only root can give a file away.
-  ...(user === 0 && { "another user's": (file: string) => fs.chownSync(file, 1, 1) }),
-};
-
-for (const [name, spoil] of Object.entries(faults)) {
-  test(`a file that is ${name} is not used, and is replaced`, () => {
-    const { cache, file } = filled();
-    spoil(file);
-    assert.equal(cache.read('main.cjs', source), undefined);
-    cache.write('main.cjs', source, code);
-    assert.deepEqual(cache.read('main.cjs', source), code);
-  });
-}
-
-test('a directory that another user owns or can write is not used', () => {
-  const { HOME, file } = filled();
-  assert.equal(openCodeCache({ HOME }, user + 1), undefined);
-  fs.chmodSync(dirname(file), 0o777);
-  assert.equal(openCodeCache({ HOME }, user), undefined);
+test('a directory that others can write is not used', async () => {
+  const home = temporaryDirectory();
+  fs.mkdirSync(cacheIn(home), { recursive: true });
+  fs.chmodSync(cacheIn(home), 0o777);
+  assert.deepEqual(await filesAfterRun(home), []);
 });
 
-test("nothing is created in another user's home, without a home, or when turned off", () => {
-  const HOME = temporaryDirectory();
-  assert.equal(openCodeCache({ HOME }, user + 1), undefined);
-  assert.equal(openCodeCache({}, user), undefined);
-  assert.equal(openCodeCache({ HOME: join(HOME, 'missing') }, user), undefined);
-  assert.equal(openCodeCache({ HOME, NODE_DISABLE_COMPILE_CACHE: '1' }, user), undefined);
-  assert.deepEqual(fs.readdirSync(HOME), []);
-});
-
-test('quoratectl writes its code cache once, and again after the cache was truncated', async () => {
-  const HOME = temporaryDirectory();
-  const run = async (): Promise<number[]> => {
-    assert.match(await outputOf(quoratectl(['version'], { wholeEnv: { HOME } })), /^quoratectl version/);
-    return cachedFiles(HOME).map((file) => fs.statSync(file).ino);
-  };
-  const written = await run();
-  assert.ok(written.length > 0);
-  assert.deepEqual(await run(), written);
-  for (const file of cachedFiles(HOME)) fs.truncateSync(file, 100);
-  await run();
-  for (const file of cachedFiles(HOME)) assert.ok(fs.statSync(file).size > 100);
+test("nothing is created in another user's home, without a home, or when turned off", async () => {
+  const home = temporaryDirectory();
+  const asOtherUser = `--import=data:text/javascript,process.geteuid=()=>${fs.statSync(home).uid + 1}`;
+  const cases = [{ NODE_OPTIONS: asOtherUser }, { HOME: join(home, 'missing') }, { NODE_DISABLE_COMPILE_CACHE: '1' }];
+  for (const env of cases) await filesAfterRun(home, env);
+  assert.deepEqual(fs.readdirSync(home), []);
 });

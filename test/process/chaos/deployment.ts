@@ -5,7 +5,6 @@
  */
 import { appendFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runtimeFlags } from '../../../cli/up/node-process.js';
 import { type Client, connect } from '../../../client/index.js';
 import { findNatsServer } from '../../../server/nats-server/program.js';
 import { within } from '../../../server/system/clock.js';
@@ -139,7 +138,7 @@ export class Deployment {
     const cluster = await startTestCluster({
       nodes: 0,
       servers: nats.urls,
-      runtimeFlags: [...runtimeFlags, `--import=${new URL('wrong-clock.js', import.meta.url).href}`],
+      runtimeFlags: [`--import=${new URL('wrong-clock.js', import.meta.url).href}`],
       flags: (name) => deployment.#flagsOf(name),
       program: (name) => (deployment.released.has(name) ? deployment.#releasedProgram : undefined),
     });
@@ -328,7 +327,7 @@ export class Deployment {
       '--allow-anonymous-reads',
       ...prefixes.filter((prefix) => prefix !== '').map((prefix) => `--prefix=${prefix}`),
     ];
-    const replica = new ReplicaProcess(`http://127.0.0.1:${port}`, cluster.dataDirectory(name), flags, runtimeFlags);
+    const replica = new ReplicaProcess(`http://127.0.0.1:${port}`, cluster.dataDirectory(name), flags);
     this.sites.push({ name, prefixes, link, leaf, replica });
     await replica.start();
   }

@@ -88,10 +88,8 @@ async function createSweep(root: string, fileSystems: readonly FileSystem[]): Pr
     NO_SYNC: flags['no-sync'] === true ? '1' : undefined,
     // Calls through io_uring would bypass the shim.
     UV_USE_IO_URING: '0',
-    // Starts take most of a sweep's time. Node 20 has no such cache.
+    // Starts take most of a sweep's time.
     NODE_COMPILE_CACHE: join(root, 'compiled'),
-    // Node 20 parses these certificates at every start.
-    NODE_EXTRA_CA_CERTS: undefined,
   };
   return new Sweep({ checkout, directory, environment, seed, jobs, filters: filters.map((text) => text.split(' ')) });
 }

@@ -18,7 +18,7 @@ export class ReplicaProcess {
     readonly url: string,
     readonly directory: string,
     private readonly flags: readonly string[],
-    private readonly runtimeFlags: readonly string[],
+    private readonly runtimeFlags: readonly string[] = [],
   ) {}
 
   launch(...more: string[]): void {

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect as connectNats, headers } from 'nats';
-import { runtimeFlags } from '../../../cli/up/node-process.js';
 import { relay } from '../../transport/nats/connection/support.js';
 import { ReplicaProcess } from '../edge/replica-process.js';
 import { startNatsCluster } from '../support/nats-server.js';
@@ -84,7 +83,7 @@ test('a replica that moves passes on each write once and in order, and its watch
   const [slow, quick] = [await relay(t, first, 75), await relay(t, second, 0, false)];
   const [port] = await freePorts(1);
   const flags = ['--name=edge', `--cluster-name=${cluster.clusterName}`, `--servers=${slow.url},${quick.url}`];
-  const replica = new ReplicaProcess(`http://127.0.0.1:${port}`, cluster.dataDirectory('edge'), flags, runtimeFlags);
+  const replica = new ReplicaProcess(`http://127.0.0.1:${port}`, cluster.dataDirectory('edge'), flags);
   t.after(() => replica.kill());
   await replica.start('--nats-user=app', '--nats-password=secret');
   const client = await cluster.connect({ replica: 'edge', ...patient });

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, test, type TestContext } from 'node:test';
 import { connect as connectNats, headers, type Msg } from 'nats';
-import { runtimeFlags } from '../../../cli/up/node-process.js';
 import { doctorOf, kindsOf } from '../../cli/doctor/doctor.js';
 import { ReplicaProcess } from '../edge/replica-process.js';
 import { startNatsServer } from '../support/nats-server.js';
@@ -63,7 +62,7 @@ test('a stream on all subjects harms no client and no replica, and doctor names 
 
   const [port] = await freePorts(1);
   const flags = ['--name=edge', '--cluster-name=test', `--servers=${server.url}`];
-  const replica = new ReplicaProcess(`http://127.0.0.1:${port}`, cluster.dataDirectory('edge'), flags, runtimeFlags);
+  const replica = new ReplicaProcess(`http://127.0.0.1:${port}`, cluster.dataDirectory('edge'), flags);
   t.after(() => replica.kill());
   await replica.start();
   const atSite = await cluster.connect({ replica: 'edge', timeoutMs: 20_000 });

@@ -17,7 +17,7 @@ const directory = directoryOnDisk();
 
 /** A new release of these must not fail an unrelated change, so only the nightly run takes the latest. */
 const newestNode = bySize('26.15.1', 'latest');
-const secondRocksDb = `@harperfast/rocksdb-js@${bySize('2.15.0', '2')}`;
+const secondRocksDb = `@harperfast/rocksdb-js@${bySize('2.15.0', '^2.15')}`;
 
 const compliance = ['store/engine/opening.test.js', 'store/engine/rocks-engine.test.js', 'store/mvcc.test.js'];
 
@@ -166,7 +166,7 @@ describe('installed outside the clone', { skip: reasonToSkip(), concurrency: 2 }
     natsTarball.catch(() => undefined);
     [tarball, oldest, newest] = await Promise.all([
       pack('npm', 'pack', '--silent'),
-      withNode('20.19.0'),
+      withNode('26.0.0'),
       withNode(newestNode),
     ]);
   });

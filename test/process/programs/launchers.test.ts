@@ -29,6 +29,14 @@ test("npm's links name Node.js in their first line, which its shims on Windows r
   }
 });
 
+test('each program tells an older Node.js in one sentence what it needs', async () => {
+  const NODE_OPTIONS = `--import=data:text/javascript,Object.defineProperty(process.versions,'node',{value:'24.1.0'})`;
+  for (const name of ['quorate', 'quorate-etcd', 'quoratectl']) {
+    const { code, stderr } = await run(name, ['--help'], { env: { ...env, NODE_OPTIONS } });
+    assert.match(`${code} ${stderr}`, /^1 quorate: this is Node\.js 24\.1\.0, but Quorate needs 26 or newer.*\n$/);
+  }
+});
+
 test("the command of a lock gets variables with odd names, and none of the launcher's", async () => {
   symlinkSync(process.execPath, join(cwd, 'node'));
   const script = `f() { :; }; export -f f; env 'a.b=c=d' PATH="$PWD" "$0" lock odd -- /usr/bin/env`;

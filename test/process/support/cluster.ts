@@ -12,7 +12,7 @@ import { type Ending, type Logged, patternOf, TestNode, wordsOf } from '../../su
 import { Changes, type UntilOptions, until } from '../../support/until.js';
 import { freePorts } from './ports.js';
 import type { NatsServer } from '../../../cli/up/nats-server.js';
-import { program, runtimeFlags } from '../../../cli/up/node-process.js';
+import { program } from '../../../cli/up/node-process.js';
 import { endChild, hasEnded } from '../../../server/process/process-control.js';
 import { endWithThisProcess } from './processes.js';
 
@@ -187,10 +187,8 @@ function spawnNode(
 ): TestNode {
   const name = flags['name'] ?? '';
   const own = typeof options.program === 'function' ? options.program(name) : options.program;
-  const words = [...(options.runtimeFlags ?? runtimeFlags), own ?? program, 'serve', ...wordsOf(flags)];
-  // Node 20 parses these certificates at every start, also without TLS; a test gives its nodes their own.
-  const env = { NODE_EXTRA_CA_CERTS: undefined };
-  const node = new TestNode(name, [process.execPath, ...words], { env, hasChannel: true });
+  const words = [...(options.runtimeFlags ?? []), own ?? program, 'serve', ...wordsOf(flags)];
+  const node = new TestNode(name, [process.execPath, ...words], { hasChannel: true });
   for (const input of [node.child.stdout, node.child.stderr]) {
     createInterface({ input }).on('line', (line) => {
       appendFileSync(outputFile, `${line}\n`);

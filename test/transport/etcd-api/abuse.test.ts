@@ -4,13 +4,12 @@ import { test } from 'node:test';
 import { status } from '@grpc/grpc-js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
 import { createChance } from '../../../test-kit/testing/simulated/random.js';
-import { runtimeFlags } from '../../../cli/up/node-process.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { abuseInEveryWay } from './abuse.js';
 import { gatewayBefore, startGateway } from './gateway-process.js';
 import { answerOf, cut, framed, openSession } from './raw-client.js';
 
-const cluster = await withCluster({ nodes: 1, runtimeFlags });
+const cluster = await withCluster({ nodes: 1, runtimeFlags: [] });
 const gateway = await startGateway(gatewayBefore(cluster));
 cluster.beforeStop(() => gateway.stop());
 
