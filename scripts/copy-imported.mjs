@@ -1,11 +1,25 @@
 /** Copies compiled files together with all that they import. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { createRequire, isBuiltin } from 'node:module';
+import { isBuiltin } from 'node:module';
 import { dirname, join } from 'node:path';
+import { parseSync, Visitor } from 'vite';
 import { withoutMapComment } from './setup/sources.mjs';
 
-// An import would first scan the whole compiler for its exports.
-const ts = createRequire(import.meta.url)('typescript6');
+/** What a module or its declarations import, or pass on. */
+function importsOf(file, text) {
+  const names = [];
+  const add = ({ source }) => {
+    if (typeof source?.value === 'string') names.push(source.value);
+  };
+  new Visitor({
+    ImportDeclaration: add,
+    ImportExpression: add,
+    TSImportType: add,
+    ExportAllDeclaration: add,
+    ExportNamedDeclaration: add,
+  }).visit(parseSync(file, text).program);
+  return names;
+}
 
 /** `entries` are paths below `from`, of modules or of their declarations. Returns the packages that they need. */
 export function copyImported(from, to, entries) {
@@ -14,9 +28,9 @@ export function copyImported(from, to, entries) {
   for (const file of files) {
     const text = readFileSync(join(from, file), 'utf8');
     const ending = file.endsWith('.d.ts') ? '.d.ts' : '.js';
-    for (const { fileName } of ts.preProcessFile(text).importedFiles) {
-      if (fileName.startsWith('.')) files.add(join(dirname(file), fileName).replace(/\.js$/, ending));
-      else if (!isBuiltin(fileName)) packages.add(fileName.split('/', fileName.startsWith('@') ? 2 : 1).join('/'));
+    for (const name of importsOf(file, text)) {
+      if (name.startsWith('.')) files.add(join(dirname(file), name).replace(/\.js$/, ending));
+      else if (!isBuiltin(name)) packages.add(name.split('/', name.startsWith('@') ? 2 : 1).join('/'));
     }
     mkdirSync(join(to, dirname(file)), { recursive: true });
     writeFileSync(join(to, file), withoutMapComment(text));

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
 import { describe, test } from 'node:test';
-import ts from 'typescript6';
+import { isExportDeclaration } from 'typescript/ast';
 import { folderCycles, importCycles } from './tidy/cycles.js';
 import { deadExports } from './tidy/dead-exports.js';
 import { entryFiles, folder_files_max, layers } from './tidy/rules.js';
@@ -110,7 +110,7 @@ describe('form', () => {
   refuse('no barrels, no utils', code, (source) => {
     const statements = source.tree.statements;
     const onlyPassesOn =
-      statements.length > 0 && statements.every((each) => ts.isExportDeclaration(each) && each.moduleSpecifier);
+      statements.length > 0 && statements.every((each) => isExportDeclaration(each) && each.moduleSpecifier);
     const isEntryPoint = entryFiles.includes(source.path);
     if (onlyPassesOn && !isEntryPoint) return [[1, 'only passes on what others export']];
     return /\/(utils?|helpers?|common|misc|index)\.ts$/.test(source.path) && !isEntryPoint

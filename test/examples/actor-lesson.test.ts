@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import ts from 'typescript6';
+import { createFileSystemLayer } from 'typescript/fs';
+import { compiler, describeProblems } from '../support/compiler.js';
 import { blocks } from './blocks.js';
 import { read, root } from './documents.js';
 
@@ -19,12 +20,11 @@ test("the lesson's counter fits today's actors", () => {
     [join(root, apply), read(apply).replace('type Subscriber =', "$& 'counter' |")],
   ]);
 
-  const { compilerOptions } = JSON.parse(read('tsconfig.json')) as { readonly compilerOptions: unknown };
-  const { options } = ts.convertCompilerOptionsFromJson(compilerOptions, root);
-  const host = { ...ts.createCompilerHost(options) };
-  host.getSourceFile = (path, version) =>
-    ts.createSourceFile(path, edited.get(path) ?? ts.sys.readFile(path) ?? '', version);
-  const program = ts.createProgram([counterFile], options, host);
-  const problems = [...edited.keys()].flatMap((path) => program.getSemanticDiagnostics(program.getSourceFile(path)));
-  assert.equal(ts.formatDiagnostics(problems, host), '');
+  const { options } = compiler.parseConfigFile(join(root, 'tsconfig.json'));
+  using snapshot = compiler.createSnapshot({
+    fileSystem: createFileSystemLayer([...edited]),
+    createPrograms: [{ rootFiles: [counterFile], compilerOptions: options }],
+  });
+  const [program] = snapshot.operation.createdPrograms;
+  assert.equal(describeProblems(program.getSemanticDiagnostics([...edited.keys()])), '');
 });

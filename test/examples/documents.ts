@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import ts from 'typescript6';
+import { compiler, describeProblems } from '../support/compiler.js';
 import { blocks } from './blocks.js';
 
 export const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -28,13 +28,20 @@ export function compile(name: string, sources: ReadonlyMap<string, string>): str
     writeFileSync(join(folder, path), source);
   }
   const [settings = ''] = blocks(read('docs/client.md'), 'json');
-  const { compilerOptions } = JSON.parse(settings) as { readonly compilerOptions: unknown };
-  const { options, errors } = ts.convertCompilerOptionsFromJson(compilerOptions, folder);
-  const files = [...sources.keys()].map((path) => join(folder, path));
-  const program = ts.createProgram(files, { ...options, noUncheckedIndexedAccess: true });
-  const found = [...errors, ...ts.getPreEmitDiagnostics(program), ...program.emit().diagnostics];
-  const host = { getCanonicalFileName: String, getCurrentDirectory: () => root, getNewLine: () => '\n' };
-  assert.ok(found.length === 0, ts.formatDiagnostics(found, host));
+  const { options, fileNames, errors } = compiler.parseJsonConfigFileContent(
+    { ...(JSON.parse(settings) as object), files: [...sources.keys()] },
+    { configDirectory: folder },
+  );
+  using program = compiler.createProgram(fileNames, { ...options, noUncheckedIndexedAccess: true });
+  const problems = [
+    ...errors,
+    ...program.getProgramDiagnostics(),
+    ...program.getSyntacticDiagnostics(),
+    ...program.getGlobalDiagnostics(),
+    ...program.getSemanticDiagnostics(),
+    ...program.emit().diagnostics,
+  ];
+  assert.ok(problems.length === 0, describeProblems(problems));
   return folder;
 }
 

@@ -87,7 +87,7 @@ function checkChart(chosen: readonly Configuration[], states_max: number): numbe
 
 /** Returns the violation's text. Throws if the bug no longer applies, survives, or has no playable scenario. */
 async function findBug(bug: PlantedBug, states_max: number): Promise<string> {
-  // It loads the TypeScript compiler, which a plain run does not need.
+  // It loads Vite, which a plain run does not need.
   const { chartWith } = await import('./plant.js');
   const machine = await chartWith(bug);
   const [configuration] = choose(configurations, [bug.foundIn]) as [Configuration];

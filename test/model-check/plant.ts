@@ -2,12 +2,11 @@
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import ts from 'typescript6';
+import { transformWithOxc } from 'vite';
 import type { RaftMachine } from '../../playground/player/raft-actor.js';
 import type { PlantedBug } from './planted-bugs.js';
 
 const RAFT = 'machines/raft';
-const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
 
 function withBug(source: string, { file, right, wrong }: PlantedBug): string {
   const parts = source.split(right);
@@ -17,14 +16,15 @@ function withBug(source: string, { file, right, wrong }: PlantedBug): string {
 
 /** Throws if the bug no longer applies to the source. */
 export async function chartWith(bug: PlantedBug): Promise<RaftMachine> {
-  const source = withBug(readFileSync(join(RAFT, bug.file), 'utf8'), bug);
+  const file = join(RAFT, bug.file);
+  const { code } = await transformWithOxc(withBug(readFileSync(file, 'utf8'), bug), file);
   // Inside the checkout, so that the copy finds the packages.
   mkdirSync('.cache', { recursive: true });
   const copy = mkdtempSync(resolve('.cache', 'planted-'));
   try {
     cpSync(join('dist', RAFT), join(copy, RAFT), { recursive: true });
     symlinkSync(resolve('dist', 'common'), join(copy, 'common'));
-    writeFileSync(join(copy, RAFT, bug.file.replace(/ts$/, 'js')), ts.transpile(source, compilerOptions));
+    writeFileSync(join(copy, file.replace(/ts$/, 'js')), code);
     const url = pathToFileURL(join(copy, RAFT, 'raft.machine.js'));
     const { raftChart } = (await import(url.href)) as { raftChart: RaftMachine };
     return raftChart;

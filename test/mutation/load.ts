@@ -3,11 +3,13 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire, SourceMap, type SourceMapPayload } from 'node:module';
 import { dirname, join, relative, resolve } from 'node:path';
 import { compileFunction } from 'node:vm';
-import ts from 'typescript6';
+import { isForStatement, isWhileStatement, type Node, type SourceFile } from 'typescript/ast';
+import { ModuleKind, ScriptTarget } from 'typescript/sync';
 import * as xstate from 'xstate';
 import type { withDirectSteps } from '../../machines/direct-steps.js';
 import type { RaftMachine } from '../../playground/player/raft-actor.js';
 import type { Check, Exports } from '../machines/raft/rules.js';
+import { compiler, parse, transpile } from '../support/compiler.js';
 
 export const RAFT = 'machines/raft';
 
@@ -15,11 +17,9 @@ export const RAFT = 'machines/raft';
 export interface Script {
   /** The path of its source, below the folder that was read. */
   readonly file: string;
-  readonly tree: ts.SourceFile;
+  readonly tree: SourceFile;
   readonly map: SourceMap;
 }
-
-const target = ts.ScriptTarget.ES2023;
 
 export const builtName = (file: string): string => file.replace(/ts$/, 'js');
 
@@ -27,12 +27,16 @@ export const raftFiles = (): string[] =>
   readdirSync(RAFT, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'));
 
 export function readScripts(folder: string, files: readonly string[]): readonly Script[] {
-  const compilerOptions = { target, module: ts.ModuleKind.ESNext, removeComments: true, sourceMap: true };
+  const compilerOptions = {
+    target: ScriptTarget.ESNext,
+    module: ModuleKind.ESNext,
+    removeComments: true,
+    sourceMap: true,
+  };
   return files.toSorted().map((file) => {
-    const { outputText, sourceMapText = '' } = ts.transpileModule(readFileSync(join(folder, file), 'utf8'), {
-      compilerOptions,
-    });
-    const tree = ts.createSourceFile(builtName(file), outputText, target, true);
+    const source = readFileSync(join(folder, file), 'utf8');
+    const { outputText, sourceMapText = '' } = compiler.transpileModule(source, { compilerOptions });
+    const tree = parse(builtName(file), outputText);
     return { file, tree, map: new SourceMap(JSON.parse(sourceMapText) as SourceMapPayload) };
   });
 }
@@ -40,26 +44,24 @@ export function readScripts(folder: string, files: readonly string[]): readonly 
 /** Endless loops are found by counting their turns, which gives the same result on a busy machine. */
 const TURNS_MAX = 200_000;
 
-const countTurns: ts.TransformerFactory<ts.SourceFile> = (context) => (tree) => {
-  const { factory } = context;
-  const visit = (node: ts.Node): ts.Node => {
-    const visited = ts.visitEachChild(node, visit, context);
-    const isLoop = node.parent !== undefined && (ts.isWhileStatement(node.parent) || ts.isForStatement(node.parent));
-    if (!isLoop || node !== node.parent.statement) return visited;
-    const count = factory.createCallExpression(factory.createIdentifier('countTurn'), [], []);
-    return factory.createBlock([factory.createExpressionStatement(count), visited as ts.Statement]);
+function withCountedTurns(code: string): string {
+  const insertions: { readonly at: number; readonly text: string }[] = [];
+  const visit = (node: Node): void => {
+    if (isWhileStatement(node) || isForStatement(node)) {
+      insertions.push({ at: node.statement.pos, text: '{ countTurn();' }, { at: node.statement.end, text: '}' });
+    }
+    node.forEachChild(visit);
   };
-  return visit(tree) as ts.SourceFile;
-};
+  visit(parse('module.js', code));
+  const lastFirst = insertions.sort((a, b) => b.at - a.at);
+  return lastFirst.reduce((changed, { at, text }) => changed.slice(0, at) + text + changed.slice(at), code);
+}
 
 export type Module = (exports: object, require: (path: string) => unknown, countTurn: () => void) => void;
 
 export function compile(code: string): Module {
-  const { outputText } = ts.transpileModule(code, {
-    compilerOptions: { target, module: ts.ModuleKind.CommonJS },
-    transformers: { before: [countTurns] },
-  });
-  return compileFunction(outputText, ['exports', 'require', 'countTurn']) as Module;
+  const commonJs = transpile(withCountedTurns(code), ModuleKind.CommonJS);
+  return compileFunction(commonJs, ['exports', 'require', 'countTurn']) as Module;
 }
 
 export const requireBuilt = createRequire(import.meta.url);

@@ -1,6 +1,6 @@
 /** The mutants of a script: those of Stryker, and smaller ones that leave out a field, a `± 1` or a bound. */
-import { readFileSync } from 'node:fs';
-import ts from 'typescript6';
+import * as ts from 'typescript/ast';
+import { fieldsOf } from '../support/compiler.js';
 import { RAFT, type Script } from './load.js';
 import type { StrykerMutant } from './stryker.js';
 
@@ -32,13 +32,6 @@ function short(code: string): string {
   return line.length <= 70 ? line : `${line.slice(0, 40)}…${line.slice(-29)}`;
 }
 
-function fieldsOf(file: string, type: string): readonly string[] {
-  const { statements } = ts.createSourceFile(file, readFileSync(file, 'utf8'), ts.ScriptTarget.Latest, true);
-  const declared = statements.filter(ts.isInterfaceDeclaration).find(({ name }) => name.text === type);
-  if (declared === undefined) throw new Error(`${file} declares no interface ${type}`);
-  return declared.members.map(({ name }) => name?.getText() ?? '');
-}
-
 const contextFields = fieldsOf(`${RAFT}/context.ts`, 'RaftContext');
 
 /** An object that lists changes, to a copy or to the context. Any other would not compile without one of its fields. */
@@ -46,7 +39,9 @@ function isUpdate(node: ts.Node): node is ts.ObjectLiteralExpression {
   if (!ts.isObjectLiteralExpression(node) || !isInFunction(node)) return false;
   const { properties } = node;
   if (properties.length < 2 || properties.length >= contextFields.length - 1) return false;
-  const isOfContext = properties.every(({ name }) => contextFields.includes(name?.getText() ?? ''));
+  const isOfContext = properties.every((each) =>
+    contextFields.includes(ts.getNameOfDeclaration(each)?.getText() ?? ''),
+  );
   return isOfContext || properties.some(ts.isSpreadAssignment);
 }
 
@@ -109,9 +104,9 @@ export function mutantsOf({ file, tree, map }: Script, strykers: readonly Stryke
     const here = [...unplaced].filter(({ start, end }) => end === node.end && start === node.getStart());
     for (const each of here) unplaced.delete(each);
     changes.push(...here.map(({ replacement }) => ({ node, replacement })), ...omissionsIn(node));
-    ts.forEachChild(node, visit);
+    node.forEachChild(visit);
   };
-  ts.forEachChild(tree, visit);
+  tree.forEachChild(visit);
   if (unplaced.size > 0) throw new Error(`${unplaced.size} of Stryker's mutants match no expression in ${file}`);
 
   const counts = new Map<string, number>();

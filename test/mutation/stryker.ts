@@ -1,8 +1,5 @@
 /** Stryker's instrumenter, which lists the mutants, and makes the code record those that a test reaches. */
-import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 /** Where no compiler, linter or other test meets Stryker's packages. */
@@ -35,18 +32,14 @@ interface Package {
   readonly Instrumenter: new (logger: object) => { instrument(files: File[], options: object): Promise<Instrumented> };
 }
 
-function install(): void {
-  const lock = readFileSync('test/mutation/package-lock.json', 'utf8');
-  const stamp = join(CACHE, 'node_modules', '.installed-lock');
-  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === lock) return;
-  for (const file of ['package.json', 'package-lock.json']) cpSync(join('test/mutation', file), join(CACHE, file));
-  execFileSync('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: CACHE, stdio: 'inherit' });
-  writeFileSync(stamp, lock);
-}
+/** A script, which the build does not copy to dist/. */
+const { installTools } = (await import(pathToFileURL('scripts/install-tools.mjs').href)) as {
+  readonly installTools: (source: string) => string;
+};
 
 export async function instrument(code: ReadonlyMap<string, string>): Promise<Instrumented> {
-  install();
-  const path = createRequire(resolve(CACHE, 'package.json')).resolve('@stryker-mutator/instrumenter');
+  const folder = installTools('test/mutation');
+  const path = createRequire(`${folder}/`).resolve('@stryker-mutator/instrumenter');
   const { Instrumenter } = (await import(pathToFileURL(path).href)) as Package;
   const logger = { debug: () => undefined, info: () => undefined, warn: console.error, isDebugEnabled: () => false };
   const files = [...code].map(([name, content]) => ({ name, content, mutate: true }));

@@ -2,23 +2,17 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import ts from 'typescript6';
+import * as ts from 'typescript/ast';
+import { fieldsOf, parse } from '../support/compiler.js';
 
 const actors = new URL('../../../actors/', import.meta.url);
 const read = (path: string): string => readFileSync(new URL(path, actors), 'utf8');
-const parse = (text: string) => ts.createSourceFile('file.ts', text, ts.ScriptTarget.Latest, true);
-
-function fieldsOf(path: string, name: string): readonly string[] {
-  const declared = parse(read(path)).statements.filter(ts.isInterfaceDeclaration);
-  const { members } = declared.find((each) => each.name.text === name) ?? assert.fail(`${path} has no ${name}`);
-  return members.map((member) => member.name?.getText() ?? '');
-}
 
 /** The names by which an actor reaches an object that others have too. */
 const shared = new Set([
   ...['input', 'ports', 'services', 'owner', 'statusNow', 'raftNow', 'membersNow', 'archiveNow', 'viewOf'],
-  ...fieldsOf('shared/ports.ts', 'NodePorts'),
-  ...fieldsOf('shared/services/services.ts', 'NodeServices'),
+  ...fieldsOf('actors/shared/ports.ts', 'NodePorts'),
+  ...fieldsOf('actors/shared/services/services.ts', 'NodeServices'),
 ]);
 
 function targetOf(node: ts.Node): ts.Node | undefined {
@@ -45,7 +39,7 @@ function sharedAssignments(text: string): readonly string[] {
     if (names.some((name) => shared.has(name)) && !names.some(isCounter)) found.push(node.getText());
     node.forEachChild(visit);
   };
-  visit(parse(text));
+  visit(parse('file.ts', text));
   return found;
 }
 

@@ -1,5 +1,5 @@
 /** Exports that nobody imports. */
-import ts from 'typescript6';
+import * as ts from 'typescript/ast';
 import { entrances } from './rules.js';
 import { lineOf, visitAll } from './sources.js';
 import type { Source } from './sources.js';
@@ -39,8 +39,7 @@ function exportsOf(source: Source): readonly Export[] {
         line,
       }));
     }
-    if (!ts.canHaveModifiers(statement)) return [];
-    if (statement.modifiers?.some((each) => each.kind === ts.SyntaxKind.ExportKeyword) !== true) return [];
+    if (statement.getModifiers()?.some((each) => each.kind === ts.SyntaxKind.ExportKeyword) !== true) return [];
     const isType = ts.isInterfaceDeclaration(statement) || ts.isTypeAliasDeclaration(statement);
     return declaredNames(statement).map((name) => ({ name, isType, line }));
   });

@@ -2,7 +2,8 @@
 import { existsSync, readFileSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import ts from 'typescript6';
+import * as ts from 'typescript/ast';
+import { parse } from '../support/compiler.js';
 
 export const root = fileURLToPath(new URL('../../../', import.meta.url));
 const { include } = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')) as { include: string[] };
@@ -45,9 +46,9 @@ export function readSources(): readonly Source[] {
 export function visitAll(source: Source, visit: (node: ts.Node) => void): void {
   const walk = (node: ts.Node): void => {
     visit(node);
-    ts.forEachChild(node, walk);
+    node.forEachChild(walk);
   };
-  ts.forEachChild(source.tree, walk);
+  source.tree.forEachChild(walk);
 }
 
 export const lineOf = (source: Source, node: ts.Node): number =>
@@ -55,7 +56,7 @@ export const lineOf = (source: Source, node: ts.Node): number =>
 
 function readSource(path: string, known: ReadonlySet<string>): Source {
   const text = readFileSync(join(root, path), 'utf8');
-  const tree = ts.createSourceFile(path, text, ts.ScriptTarget.ES2023, true);
+  const tree = parse(path, text);
   const source = { path, text, lines: text.split('\n'), tree, imports: [] };
   return { ...source, imports: readImports(source, known) };
 }
@@ -63,7 +64,7 @@ function readSource(path: string, known: ReadonlySet<string>): Source {
 function readImports(source: Source, known: ReadonlySet<string>): readonly Import[] {
   const found: Import[] = [];
   const add = (node: ts.Node, specifier: ts.Node, onlyTypes: boolean, names: readonly string[]) => {
-    if (!ts.isStringLiteralLike(specifier)) return;
+    if (!ts.isStringLiteralLikeNode(specifier)) return;
     const isPackage = !specifier.text.startsWith('.');
     const from = isPackage
       ? packageOf(specifier.text)

@@ -1,7 +1,9 @@
 /** Finds the functions that a program can hand to the client, by following the public types. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import ts from 'typescript6';
+import { isInterfaceDeclaration, isParameterDeclaration, type Node } from 'typescript/ast';
+import * as ts from 'typescript/sync';
+import { compiler } from '../../support/compiler.js';
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
 
@@ -11,16 +13,16 @@ type Maker = 'client' | 'program';
 /** The names of the callbacks, such as `ViewOptions.onInvalid` and `transact(apply)`. */
 export function findCallbacks(entryFiles: readonly string[]): readonly string[] {
   const paths = entryFiles.map((file) => join(root, file));
-  const program = ts.createProgram(paths, {
-    lib: ['lib.es2023.d.ts'],
+  using program = compiler.createProgram(paths, {
+    lib: ['lib.esnext.d.ts'],
     types: [],
     module: ts.ModuleKind.NodeNext,
     strict: true,
   });
-  const checker = program.getTypeChecker();
+  const { checker } = program.getProject();
   const finder = new Finder(checker);
   for (const path of paths) {
-    const module = checker.getSymbolAtLocation(program.getSourceFile(path) as ts.Node) as ts.Symbol;
+    const module = checker.getSymbolAtLocation(program.getSourceFile(path) as Node) as ts.Symbol;
     for (const exported of checker.getExportsOfModule(module)) {
       finder.visit(checker.getTypeOfSymbol(exported), exported.name, 'client');
     }
@@ -29,14 +31,14 @@ export function findCallbacks(entryFiles: readonly string[]): readonly string[] 
 }
 
 const isOurs = (symbol: ts.Symbol): boolean =>
-  symbol.declarations?.some((node) => !node.getSourceFile().fileName.includes('/node_modules/')) ?? true;
+  symbol.declarations.length === 0 || symbol.declarations.some(({ path }) => !path.includes('/node_modules/'));
 
 class Finder {
-  readonly #seen = { client: new Set<ts.Node>(), program: new Set<ts.Node>() };
+  readonly #seen = { client: new Set<Node>(), program: new Set<Node>() };
   readonly #found = new Set<string>();
   readonly #parameters: (() => void)[] = [];
 
-  constructor(private readonly checker: ts.TypeChecker) {}
+  constructor(private readonly checker: ts.Checker) {}
 
   /** Visits the parameters last, to know which of them are the client's own objects, such as a session. */
   finish(): readonly string[] {
@@ -45,10 +47,13 @@ class Finder {
   }
 
   visit(type: ts.Type, name: string, maker: Maker): void {
-    if (type.isUnionOrIntersection()) return type.types.forEach((part) => this.visit(part, name, maker));
-    if (!(type.flags & ts.TypeFlags.Object)) return;
-    if (type.symbol !== undefined && !isOurs(type.symbol)) {
-      for (const item of this.checker.getTypeArguments(type as ts.TypeReference)) this.visit(item, name, maker);
+    if (type.isUnionType() || type.isIntersectionType()) {
+      return type.getTypes().forEach((part) => this.visit(part, name, maker));
+    }
+    if (!type.isObjectType()) return;
+    const symbol = type.getSymbol();
+    if (symbol !== undefined && !isOurs(symbol) && type.isTypeReference()) {
+      for (const item of this.checker.getTypeArguments(type)) this.visit(item, name, maker);
     }
     for (const signature of type.getCallSignatures()) this.#visitFunction(signature, name, maker);
     for (const property of type.getProperties()) if (isOurs(property)) this.#visitMember(property, name, maker);
@@ -56,7 +61,7 @@ class Finder {
 
   #visitFunction(signature: ts.Signature, name: string, maker: Maker): void {
     if (maker === 'program') this.#found.add(name);
-    for (const parameter of signature.parameters) {
+    for (const parameter of signature.getParameters()) {
       if (maker === 'program') this.#visitMember(parameter, name, 'client');
       else this.#parameters.push(() => this.#visitMember(parameter, name, 'program'));
     }
@@ -64,12 +69,12 @@ class Finder {
   }
 
   #visitMember(member: ts.Symbol, owner: string, maker: Maker): void {
-    const node = member.declarations?.[0];
+    const node = member.declarations[0]?.resolve();
     if (node === undefined || this.#seen[maker].has(node) || this.#seen.client.has(node)) return;
     this.#seen[maker].add(node);
     const { parent } = node;
-    const typeName = ts.isInterfaceDeclaration(parent) ? parent.name.text : owner;
-    const name = ts.isParameter(node) ? `${owner}(${member.name})` : `${typeName}.${member.name}`;
+    const typeName = isInterfaceDeclaration(parent) ? parent.name.text : owner;
+    const name = isParameterDeclaration(node) ? `${owner}(${member.name})` : `${typeName}.${member.name}`;
     this.visit(this.checker.getTypeOfSymbol(member), name, maker);
   }
 }

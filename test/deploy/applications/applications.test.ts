@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { connect as connectNats } from 'nats';
-import ts from 'typescript6';
 import { connect, type ConnectOptions } from '../../../client/index.js';
 import type { Diagnosis } from '../../../doctor/rules/examination.js';
 import { openEtcdFile } from '../../../store/etcd-file/etcd-file.js';
 import { kindsOf } from '../../cli/doctor/doctor.js';
 import { blocks } from '../../examples/blocks.js';
 import { promisedBy, read, root } from '../../examples/documents.js';
+import { transpile } from '../../support/compiler.js';
 import { buildGo, python, pythonEnvironment, withGo, withPython } from '../../interop/nats/programs.js';
 import { outputOf, Program } from '../../support/programs.js';
 import { until } from '../../support/until.js';
@@ -47,9 +47,8 @@ const folder = join(root, 'dist/test/programs/applications');
 function writeProgram(name: string, source: string): string {
   const connecting = JSON.stringify(pathToFileURL(join(root, 'dist/examples/connecting.js')).href);
   const changed = source.replace(/await connect\([^)]*\)/, `await (await import(${connecting})).connectToCluster()`);
-  const compilerOptions = { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ES2022 };
   mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, name), ts.transpileModule(changed, { compilerOptions }).outputText);
+  writeFileSync(join(folder, name), transpile(changed));
   return join(folder, name);
 }
 

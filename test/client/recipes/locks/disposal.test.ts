@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { runInNewContext } from 'node:vm';
-import ts from 'typescript6';
+import { ModuleKind, ScriptTarget } from 'typescript/sync';
+import { compiler, describeProblems, transpile } from '../../../support/compiler.js';
 import { temporaryDirectory } from '../../../support/directories.js';
 
 const built = (name: string): string => fileURLToPath(new URL(`../../../../client/${name}.js`, import.meta.url));
@@ -20,18 +21,14 @@ test('a program compiles with an older lib and without Node’s types', () => {
     await using session = await openSession(client);
     await using held = await createMutex(session, 'lock').acquire();`,
   );
-  const program = ts.createProgram([file], {
+  using program = compiler.createProgram([file], {
     lib: ['lib.es2020.d.ts', 'lib.dom.d.ts'],
     types: [],
-    target: ts.ScriptTarget.ES2020,
-    module: ts.ModuleKind.NodeNext,
+    target: ScriptTarget.ES2020,
+    module: ModuleKind.NodeNext,
     strict: true,
   });
-  const problems = program.getSemanticDiagnostics(program.getSourceFile(file));
-  assert.deepEqual(
-    problems.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n')),
-    [],
-  );
+  assert.equal(describeProblems(program.getSemanticDiagnostics(file)), '');
 });
 
 test('down-levelled code disposes in a context to which Node.js has not added the symbol', async () => {
@@ -41,8 +38,7 @@ test('down-levelled code disposes in a context to which Node.js has not added th
       { await using handle = disposable({}, async () => { closed = true; }); }
       return closed;
     }`;
-  const compilerOptions = { target: ts.ScriptTarget.ES2020, module: ts.ModuleKind.CommonJS };
   const exports: { run?: () => Promise<boolean> } = {};
-  runInNewContext(ts.transpileModule(source, { compilerOptions }).outputText, { exports });
+  runInNewContext(transpile(source, ModuleKind.CommonJS, ScriptTarget.ES2020), { exports });
   assert.equal(await exports.run?.(), true);
 });

@@ -42,11 +42,11 @@ function withSlip({ within, right, wrong }: Slip): { readonly file: string; read
 /** `build` is a folder like dist/. Returns the module that it has replaced, as a path in that folder. */
 export async function plant(slip: Slip, build: string): Promise<string> {
   const { file, source } = withSlip(slip);
-  // It takes a second to load, which only a slip needs.
-  const { default: ts } = await import('typescript6');
-  const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
+  // It is slow to load, and only a slip needs it.
+  const { transformWithOxc } = await import('vite');
+  const { code } = await transformWithOxc(source, file);
   const module = file.replace(/ts$/, 'js');
-  writeFileSync(join(build, module), ts.transpile(source, compilerOptions));
+  writeFileSync(join(build, module), code);
   return module;
 }
 
