@@ -151,7 +151,7 @@ export function decodeMessage(type: protobuf.Type, bytes: Buffer): Message {
   throw new StatusError(Status.InvalidArgument, errors.RequestTooLarge.message);
 }
 
-/** Counts a request's fields, plus one for each empty message. Like the decoder, it reads fields by schema type. */
+/** Counts a request's fields, plus one for each empty message. Like the decoder, it goes by their wire types. */
 function countValues(outermost: protobuf.Type, bytes: Buffer): number {
   const reader = protobuf.Reader.create(bytes);
   const open = [{ type: outermost, end: bytes.length }];
@@ -162,18 +162,17 @@ function countValues(outermost: protobuf.Type, bytes: Buffer): number {
       continue;
     }
     const tag = reader.uint32();
+    const wireType = tag & 7;
     const field = inner.type.fieldsById[tag >>> 3];
     values++;
-    if (field?.resolvedType instanceof protobuf.Type) {
+    if (wireType === LENGTH_DELIMITED && field?.resolvedType instanceof protobuf.Type) {
       const length = reader.uint32();
       open.push({ type: field.resolvedType, end: reader.pos + length });
       if (length === 0) values++;
-    } else if (field === undefined || (field.repeated && field.resolvedType !== null)) reader.skipType(tag & 7);
-    else reader.skipType(field.type === 'bytes' || field.type === 'string' ? LENGTH_DELIMITED : VARINT);
+    } else reader.skipType(wireType);
   }
   return values;
 }
 
-/** The wire types of protobuf. */
-const VARINT = 0;
+/** The wire type of bytes, texts and messages. */
 const LENGTH_DELIMITED = 2;

@@ -46,6 +46,13 @@ class BufferWriter {
     return this.varint(value | 0, value >> 31);
   }
 
+  /** A packed list of enums. */
+  int32s(values: readonly number[]): this {
+    this.fork();
+    for (const value of values) this.int32(value);
+    return this.ldelim();
+  }
+
   int64(value: Int64 | number): this {
     if (typeof value === 'number') return this.varint(value | 0, Math.floor(value / HIGH) | 0);
     return this.varint(value.low | 0, value.high | 0);

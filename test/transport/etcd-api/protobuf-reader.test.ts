@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encode } from '@msgpack/msgpack';
+import protobuf from 'protobufjs';
 import { limits } from '../../../common/limits.js';
 import { decodeMessage } from '../../../transport/etcd-api/grpc-methods.js';
 import { parse as parseJson } from '../../../transport/etcd-api/json/json-stream.js';
@@ -26,4 +27,16 @@ test('too many nested values are refused, and as many brackets in a text are not
   readers[0]?.({
     success: [{ request_put: { value: Buffer.alloc(1_000_000, 0x0a00) } }, ...many.success.slice(0, 10)],
   });
+});
+
+test('a field of the wrong wire type hides no values from the count', () => {
+  const compare = Array<object>(limits.request_values_max).fill({});
+  const many = type.encode({ compare }).finish();
+  // The key of a comparison comes as a number. Taken for a length, it would cover all that follows.
+  const key = protobuf.Writer.create()
+    .uint32(3 << 3)
+    .uint32(many.length)
+    .finish();
+  const request = Buffer.concat([Buffer.from([(1 << 3) | 2, key.length]), key, many]);
+  assert.throws(() => decodeMessage(type, request), /etcdserver: request is too large/);
 });
