@@ -3,7 +3,6 @@
  *
  * A *copy* is a snapshot file that this member writes for downloads to read. Several downloads may share one copy.
  */
-import { toHex } from '../../common/base/bytes.js';
 import { busyError, errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { RequestBody, ResultBody } from '../../common/operations/registry.js';
@@ -44,7 +43,7 @@ export class Downloads {
   /** Returns the id of a new download. Its file will hold at least what is flushed now. */
   begin(): string {
     if (this.#byId.size >= limits.backup_downloads_max) throw tooMany(`${this.#byId.size} snapshot downloads`);
-    const id = toHex(this.ports.random.bytes(16));
+    const id = this.ports.random.bytes(16).toHex();
     this.#byId.set(id, { copy: null, expiry: this.#expireLater(id), pace: createPace(this.ports, 'read') });
     return id;
   }

@@ -12,7 +12,7 @@
  */
 import { errorOf, isError, QuorateError } from '../../common/api/errors.js';
 import type { LockOwner } from '../../common/api/lock-keys.js';
-import { compareBytes, EMPTY, fromText, toHex, toText } from '../../common/base/bytes.js';
+import { compareBytes, EMPTY, fromText, toText } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import {
   join,
@@ -127,7 +127,7 @@ async function checkForeignKey(client: LocalClient, caller: PendingRequest, { ke
 /** The value by which `lock.list` and `election.leader` show the contender. `doctor` lets a standby wait for ever. */
 function valueOf({ op, body }: HoldRequest): Uint8Array {
   if (op === 'election.hold') return body.value.length > 0 ? body.value : body.holder;
-  const lock_owner: LockOwner = { host: toText(body.holder) ?? toHex(body.holder), pid: 0, standby: true };
+  const lock_owner: LockOwner = { host: toText(body.holder) ?? body.holder.toHex(), pid: 0, standby: true };
   return fromText(JSON.stringify({ lock_owner }));
 }
 

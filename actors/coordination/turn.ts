@@ -1,6 +1,5 @@
 /** Waits until a contender's key is the first in its queue. */
 import { errorOf } from '../../common/api/errors.js';
-import { toHex } from '../../common/base/bytes.js';
 import { look, looked, type LockPlace } from '../../common/operations/lock-transactions.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { LockContext } from './context.js';
@@ -27,7 +26,7 @@ export async function awaitTurn(
   queued: Queued,
 ): Promise<TurnOutcome> {
   const { rev, deadline_ms, waiting_lease } = queued;
-  const key = toHex(queued.key);
+  const key = queued.key.toHex();
   for (;;) {
     const read = waits.beginQueueRead();
     let ahead: string;
@@ -37,7 +36,7 @@ export async function awaitTurn(
       response = done.response;
       const seen = looked(done.result, rev);
       if (seen.type !== 'behind') return { outcome: seen.type, response };
-      ahead = toHex(seen.key);
+      ahead = seen.key.toHex();
       // A deletion during the read would not end the wait below, so the queue is read again.
       if (read.mayBeDeleted(ahead) || read.mayBeDeleted(key)) continue;
     } finally {

@@ -3,7 +3,6 @@
  * deletion of the key ahead of it. An *observer* waits for any change of an election's keys. A wait brings no data:
  * when it ends, the request reads the store again.
  */
-import { toHex } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import { isBelow, WAITING_TTL_MS } from '../../common/operations/lock-transactions.js';
 import type { AppliedChanges } from '../../store/ports.js';
@@ -146,7 +145,7 @@ export class Waits {
     if (this.#queueReads === 0 && this.#contenders.size === 0) return;
     const deleted = new Set<string>();
     for (const { events } of changes.events) {
-      for (const event of events) if (event.type === 'delete') deleted.add(toHex(event.kv.key));
+      for (const event of events) if (event.type === 'delete') deleted.add(event.kv.key.toHex());
     }
     if (deleted.size === 0) return;
     this.#lastDeletion = changes.revision;

@@ -8,7 +8,6 @@ import { type Actor, type AnyActorRef, createActor } from 'xstate';
 import { endOf } from '../../common/api/deadline.js';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { CONFIGURATION_FORMAT, findMember, membersOf, removedIds } from '../../common/api/members.js';
-import { toHex } from '../../common/base/bytes.js';
 import { type Configuration, index, memberId, type MemberId, type Term } from '../../common/raft-types.js';
 import {
   type ChangeEvent,
@@ -114,9 +113,9 @@ export class Changes {
   addCommand(pending: PendingRequest<MemberOperation>): void {
     const { clock, random, vitals } = this.context.ports;
     const { id, request } = pending;
-    const key = id === null ? null : `${toHex(id.client)}-${id.number}`;
+    const key = id === null ? null : `${id.client.toHex()}-${id.number}`;
     // The id for the member, if the command adds one.
-    const fresh = memberId(BigInt(`0x${toHex(random.bytes(8))}`) || 1n);
+    const fresh = memberId(BigInt(`0x${random.bytes(8).toHex()}`) || 1n);
     onFinished(pending, (answer) => {
       if (!answer.ok && request.op === 'cluster.promote') countFailedPromotion(vitals.counts, answer.error);
     });

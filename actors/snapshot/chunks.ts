@@ -1,5 +1,4 @@
 /** Sends a snapshot in numbered chunks. The follower requests many at once, so that the link is never idle. */
-import { toHex } from '../../common/base/bytes.js';
 import type { SnapshotOffer } from '../../common/raft-types.js';
 import type { SnapshotSource } from '../../store/ports.js';
 
@@ -12,7 +11,7 @@ const CHUNKS_AHEAD_MAX = 32;
 /** Earlier versions serve one chunk at a time, and the ids of their offers lack this prefix. */
 const PIPELINED = 'pipelined-';
 
-export const offerId = (random: Uint8Array): string => PIPELINED + toHex(random);
+export const offerId = (random: Uint8Array): string => PIPELINED + random.toHex();
 
 /** The leader's side. Reads the chunks in order, and keeps the chunks that may be requested again. */
 export class OfferedChunks {

@@ -4,12 +4,11 @@
  * client's other calls (turns.ts), and backs off if it has many rivals (contention.ts).
  */
 import { isAnyError } from '../../common/base/realms.js';
-import { toHex } from '../../common/base/bytes.js';
 import { errors } from '../../common/api/errors.js';
 import { checkClient, checkFunction } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf, warnOnce } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
-import { ownCopy } from '../convert/requests.js';
+import { ownCopy, toBytes } from '../convert/requests.js';
 import { withJson } from '../convert/to-json.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, Client, Comparison, GetResponse, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
@@ -197,7 +196,7 @@ interface Write {
 /** By `keyName`. */
 type Reads = ReadonlyMap<string, Read>;
 
-const keyName = (key: Bytes): string => toHex(asBytes(key));
+const keyName = (key: Bytes): string => toBytes('the key', key).toHex();
 
 /** Reads the keys in one transaction, so at one revision. */
 async function readAll(client: Client, keys: readonly Bytes[], signal: AbortSignal): Promise<Reads> {

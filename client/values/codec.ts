@@ -36,7 +36,7 @@ export function decodeJson(bytes: Uint8Array): Outcome<unknown> {
 function encodeText(value: unknown): Outcome<string> {
   if (typeof value !== 'string')
     return { reason: `it is ${value === null ? 'null' : typeof value}; it must be a string` };
-  return /\p{Surrogate}/u.test(value) ? { reason: 'it has a lone surrogate, which UTF-8 cannot encode' } : { value };
+  return value.isWellFormed() ? { value } : { reason: 'it has a lone surrogate, which UTF-8 cannot encode' };
 }
 
 export const textCodec: Codec<string> = { decode: decodeText, encode: encodeText };

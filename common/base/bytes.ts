@@ -33,16 +33,7 @@ export function toText(bytes: Uint8Array): string | undefined {
 
 /** How JSON holds bytes: as text if they are UTF-8. */
 export const bytesAsJson = (bytes: Uint8Array): string | { readonly base64: string } =>
-  toText(bytes) ?? { base64: toBase64(bytes) };
-
-function toBase64(bytes: Uint8Array): string {
-  const parts: string[] = [];
-  for (let i = 0; i < bytes.length; i += 0x2000) {
-    // Spreading the bytes would take many times as long.
-    parts.push(Reflect.apply(String.fromCharCode, null, bytes.subarray(i, i + 0x2000)) as string);
-  }
-  return btoa(parts.join(''));
-}
+  toText(bytes) ?? { base64: bytes.toBase64() };
 
 /** A plain Uint8Array over the same memory. A Buffer's views would be Buffers too, with a different slice(). */
 export const plainBytes = (bytes: Uint8Array): Uint8Array =>
@@ -83,10 +74,7 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
 /** 16 hex digits: the form of ids in command lines, logs and subjects. */
 export const hex16 = (id: bigint): string => id.toString(16).padStart(16, '0');
 
-export const toHex = (bytes: Uint8Array): string =>
-  Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
-
-export const hexPairs = (bytes: Uint8Array): string => toHex(bytes).replace(/..(?!$)/g, '$& ');
+export const hexPairs = (bytes: Uint8Array): string => bytes.toHex().replace(/..(?!$)/g, '$& ');
 
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));

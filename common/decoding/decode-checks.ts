@@ -39,7 +39,7 @@ export function bytes(value: unknown, what: string): Uint8Array {
 }
 
 /** [safety] JSON can carry half of a surrogate pair, but UTF-8 cannot: once stored, it could not be read back. */
-export const isText = (value: unknown): value is string => typeof value === 'string' && !/\p{Surrogate}/u.test(value);
+export const isText = (value: unknown): value is string => typeof value === 'string' && value.isWellFormed();
 
 export function text(value: unknown, what: string): string {
   if (isText(value)) return value;

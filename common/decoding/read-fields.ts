@@ -35,7 +35,7 @@ export function readBytes(what: string, fields: Fields, name: string): Uint8Arra
   const base64 = isMap(value) && Object.keys(value).length === 1 ? value['base64'] : undefined;
   if (typeof base64 !== 'string') throw wrongType(what, name, value, 'a UTF-8 string, {"base64":"…"}, or bin');
   try {
-    return Uint8Array.from(atob(base64), (char) => char.charCodeAt(0));
+    return Uint8Array.fromBase64(base64);
   } catch {
     throw badRequest(`${what}: field "${name}": ${quote(base64)} is not base64`);
   }

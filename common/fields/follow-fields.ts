@@ -1,7 +1,6 @@
 /** The cursor and the events of `watch.follow`. */
 import { badRequest } from '../api/errors.js';
 import type { StoreEvent } from '../api/store-types.js';
-import { toHex } from '../base/bytes.js';
 import { describe, readMap, readText } from '../decoding/read-fields.js';
 import { field, valueField } from './field.js';
 import { presentIf, writeAll } from './message.js';
@@ -44,7 +43,7 @@ const CURSOR = new RegExp(`^1\\.${ID}\\.(\\d{1,15})\\.([1-9]\\d{0,14})\\.${ID}(?
 function printCursor({ cluster, timeline, revision, selection, rest }: Cursor): string {
   const position = ['1', cluster.toString(16), timeline, revision, selection.toString(16)];
   if (rest === null) return position.join('.');
-  if (rest.type === 'keys') return [...position, 'k', toHex(rest.after), rest.skip].join('.');
+  if (rest.type === 'keys') return [...position, 'k', rest.after.toHex(), rest.skip].join('.');
   return [...position, 'e', rest.sub, rest.numbering.toString(16)].join('.');
 }
 
@@ -55,7 +54,7 @@ function parseCursor(what: string, text: string): Cursor {
   }
   const [, cluster, timeline, revision, selection, after, skip, sub, numbering] = match;
   let rest: Cursor['rest'] = null;
-  if (after !== undefined) rest = { type: 'keys', after: bytesOfHex(after), skip: Number(skip) };
+  if (after !== undefined) rest = { type: 'keys', after: Uint8Array.fromHex(after), skip: Number(skip) };
   if (sub !== undefined) rest = { type: 'events', sub: Number(sub), numbering: idOfHex(numbering) };
   return {
     cluster: idOfHex(cluster),
@@ -67,7 +66,6 @@ function parseCursor(what: string, text: string): Cursor {
 }
 
 const idOfHex = (hex = '0'): bigint => BigInt(`0x${hex}`);
-const bytesOfHex = (hex: string): Uint8Array => Uint8Array.from(hex.match(/../g) ?? [], (pair) => parseInt(pair, 16));
 
 export const cursor = valueField<Cursor>(
   field.text.schema,

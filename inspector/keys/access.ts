@@ -6,7 +6,6 @@ import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
-import { toHex } from '../../common/base/bytes.js';
 import { realRandom } from '../../server/system/clock.js';
 import type { Environment } from '../../server/config/client-settings.js';
 import { configDirectory } from '../../server/config/client-settings.js';
@@ -55,7 +54,7 @@ export async function keyAccess(given: Given, environment: Environment): Promise
 
 /** The secret is saved in a file if possible, so that open pages and bookmarks survive a restart. */
 async function lastingSecret(directory: string | undefined, name: string): Promise<string> {
-  const fresh = toHex(realRandom.bytes(16));
+  const fresh = realRandom.bytes(16).toHex();
   if (directory === undefined) return fresh;
   const file = join(directory, 'quorate', name);
   if (savedSecret(file) === undefined) await replaceFileAt(file, `${fresh}\n`, true).catch(() => undefined);

@@ -22,7 +22,7 @@ import { contains, overlaps } from '../../common/api/ranges.js';
 import type { ReplicaStatus } from '../../common/api/replica-status.js';
 import type { Header } from '../../common/api/store-types.js';
 import type { KeyRange, WatchCreate } from '../../common/api/watch-types.js';
-import { hex16, toHex, toText } from '../../common/base/bytes.js';
+import { hex16, toText } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import type { Position } from '../../common/operations/timeline.js';
 import { overloadWarning } from '../../actors/shared/logging/overload-warning.js';
@@ -182,7 +182,7 @@ export class Replica {
       name,
       state,
       reason,
-      prefixes: prefixes.map((prefix) => toText(prefix) ?? toHex(prefix)),
+      prefixes: prefixes.map((prefix) => toText(prefix) ?? prefix.toHex()),
       cluster_id: cluster === null ? '' : hex16(cluster),
       has_copy: hasCopy,
       serves_reads: hasCopy,

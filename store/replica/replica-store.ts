@@ -10,7 +10,7 @@
 import { pairBytes } from '../../common/api/sizes.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
-import { hex16, toHex } from '../../common/base/bytes.js';
+import { hex16 } from '../../common/base/bytes.js';
 import type { Clock } from '../../common/base/clock.js';
 import { invariant } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
@@ -79,7 +79,7 @@ export class ReplicaStore {
     const { cluster } = file.current;
     this.#store = new MvccStore(options.engines, options.clock);
     this.#states = new ReplicaStates(options, this.#store, file);
-    this.#prefixes = [...new Set(options.prefixes.map(toHex))].sort();
+    this.#prefixes = [...new Set(options.prefixes.map((prefix) => prefix.toHex()))].sort();
     this.#cluster = cluster === null ? null : (BigInt(`0x${cluster}`) as ClusterId);
     this.ranges = sharedRanges(this.#prefixes);
     this.draft = new Draft(options.engines);

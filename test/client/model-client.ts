@@ -8,7 +8,7 @@ import { createKvApi } from '../../client/kv.js';
 import type { KeepAlive } from '../../client/lease-types.js';
 import type { Client, KeyValue, ResponseHeader } from '../../client/types.js';
 import type { EventCause, Watcher, WatchEvent, WatchOptions, WatchResponse } from '../../client/watch-types.js';
-import { fromText, prefixEnd, toHex, toText } from '../../common/base/bytes.js';
+import { fromText, prefixEnd, toText } from '../../common/base/bytes.js';
 import type { PutRequest, RangeResult, TxnOperation, TxnRequest, TxnResult } from '../../common/api/store-types.js';
 import type { CommandBody } from '../../common/operations/commands.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
@@ -57,7 +57,7 @@ export function modelCluster(): ModelCluster {
     const puts = putsOf(operation, decision.type === 'txn' ? decision.body : undefined);
     if (puts.some((put) => put.lease !== 0n && !leases.has(put.lease))) throw errorOf('LeaseNotFound');
     model = next;
-    for (const put of puts) leaseOfKey.set(toHex(put.key), put.lease);
+    for (const put of puts) leaseOfKey.set(put.key.toHex(), put.lease);
     for (const wake of [...watchers]) wake();
     switch (decision.type) {
       case 'put':
@@ -74,7 +74,7 @@ export function modelCluster(): ModelCluster {
   };
   const rangeWithLeases = (range: RangeResult): RangeResult => ({
     ...range,
-    kvs: range.kvs.map((kv) => ({ ...kv, lease: leaseOfKey.get(toHex(kv.key)) ?? 0n })),
+    kvs: range.kvs.map((kv) => ({ ...kv, lease: leaseOfKey.get(kv.key.toHex()) ?? 0n })),
   });
   const withLeases = (result: Result): Result => {
     if (result.op === 'kv.range') return { op: result.op, body: rangeWithLeases(result.body) };
@@ -115,8 +115,8 @@ export function modelCluster(): ModelCluster {
   });
   const end = async (id: bigint, cause: EventCause): Promise<void> => {
     leases.delete(id);
-    const keys = [...leaseOfKey].filter(([, lease]) => lease === id).map(([key]) => fromHex(key));
-    for (const key of keys) leaseOfKey.delete(toHex(key));
+    const keys = [...leaseOfKey].filter(([, lease]) => lease === id).map(([key]) => Uint8Array.fromHex(key));
+    for (const key of keys) leaseOfKey.delete(key.toHex());
     const success = keys.map((key) => ({ delete: { key, range_end: new Uint8Array(), prev_kv: false } }));
     causes.set(model.revision + 1, cause);
     if (keys.length > 0) run({ type: 'txn', txn: { compare: [], success, failure: [] } });
@@ -183,8 +183,6 @@ export function modelCluster(): ModelCluster {
   });
 }
 
-const fromHex = (hex: string): Uint8Array => Uint8Array.from(Buffer.from(hex, 'hex'));
-
 function execute(request: Request, run: (operation: CommandBody) => Result): Result {
   if (request.op === 'kv.put') return run({ type: 'put', put: request.body });
   if (request.op === 'kv.delete') return run({ type: 'delete', delete: request.body });
@@ -237,8 +235,8 @@ interface WatchParts {
 function watcherOn(parts: WatchParts, key: string | Uint8Array, options: WatchOptions): Watcher {
   const { modelNow, header, watchers } = parts;
   const spans = [{ key, prefix: options.prefix }, ...(options.ranges ?? [])].map((range) => {
-    const from = toHex(typeof range.key === 'string' ? fromText(range.key) : range.key);
-    return { from, end: range.prefix === true ? toHex(prefixEnd(fromHex(from))) : `${from}00` };
+    const from = (typeof range.key === 'string' ? fromText(range.key) : range.key).toHex();
+    return { from, end: range.prefix === true ? prefixEnd(Uint8Array.fromHex(from)).toHex() : `${from}00` };
   });
   const isWatched = (hex: string): boolean => spans.some(({ from, end }) => hex >= from && hex < end);
   let delivered = (options.startRevision ?? modelNow().revision + 1) - 1;
@@ -262,7 +260,7 @@ function watcherOn(parts: WatchParts, key: string | Uint8Array, options: WatchOp
         }
         delivered += 1;
         const events = eventsOf(model, delivered, parts.causes.get(delivered) ?? 'user').filter(
-          ({ type, kv }) => isWatched(toHex(kv.key)) && options.filters?.includes(`no${type}`) !== true,
+          ({ type, kv }) => isWatched(kv.key.toHex()) && options.filters?.includes(`no${type}`) !== true,
         );
         if (events.length > 0) yield { header: header(), events, initial: false };
       } else await new Promise<void>((resolve) => (wake = resolve));

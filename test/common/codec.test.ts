@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { PutRequest, TxnRequest } from '../../common/api/store-types.js';
 import type { Command, CommandBody } from '../../common/operations/commands.js';
-import { toHex } from '../../common/base/bytes.js';
 import { InvariantError } from '../../common/base/invariant.js';
 import {
   decodeCommand,
@@ -117,7 +116,7 @@ describe('versions', () => {
       ['timeoutNow', {}, '930e', ''],
     ] as const) {
       const message = { type, from: 1n, term: 2, ...fields } as PeerMessage;
-      assert.equal(toHex(encodePeerMessages([message])), `920191${head}cf000000000000000102${rest}`, type);
+      assert.equal(encodePeerMessages([message]).toHex(), `920191${head}cf000000000000000102${rest}`, type);
     }
   });
 

@@ -6,7 +6,7 @@ import { defaultWatch } from '../../common/api/default-requests.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import type { KeyValue, RangeRequest, StoreEvent } from '../../common/api/store-types.js';
-import { EMPTY, fromText, toHex, toText } from '../../common/base/bytes.js';
+import { EMPTY, fromText, toText } from '../../common/base/bytes.js';
 import type { Cursor } from '../../common/fields/follow-fields.js';
 import { openClusterClient } from '../../server/cluster-client/cluster-client.js';
 import type { Request } from '../../transport/ports/client-api.js';
@@ -66,13 +66,13 @@ class Follower {
     this.cursor = body.cursor;
     if (body.reset) this.#pairs.clear();
     for (const { type, kv } of body.events) {
-      if (type === 'put') this.#pairs.set(toHex(kv.key), kv);
-      else this.#pairs.delete(toHex(kv.key));
+      if (type === 'put') this.#pairs.set(kv.key.toHex(), kv);
+      else this.#pairs.delete(kv.key.toHex());
     }
     if (!body.complete) return;
     const model = await modelAt(body.cursor_revision);
     for (const key of ['/a/', '/a/1', '/a/2'].map((text) => fromText(text))) {
-      assert.equal(this.#pairs.get(toHex(key))?.mod_revision, pairAt(model, key, model.revision)?.mod_revision);
+      assert.equal(this.#pairs.get(key.toHex())?.mod_revision, pairAt(model, key, model.revision)?.mod_revision);
     }
   }
 }
@@ -87,8 +87,8 @@ async function openSite(t: TestContext) {
   const note = (event: StoreEvent): void => {
     const { kv } = event;
     const pairs = new Map<string, KeyValue>(contents.at(-1));
-    if (event.type === 'put') pairs.set(toHex(kv.key), kv);
-    else pairs.delete(toHex(kv.key));
+    if (event.type === 'put') pairs.set(kv.key.toHex(), kv);
+    else pairs.delete(kv.key.toHex());
     contents[kv.mod_revision] = pairs;
     changes.push(event);
   };

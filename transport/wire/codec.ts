@@ -171,7 +171,7 @@ export function parseRequestId(text: string): { readonly client: Uint8Array; rea
       `header ${headerNames.request}: ${JSON.stringify(text.slice(0, 64))} given; it must be <32 hex digits>-<number>`,
     );
   }
-  return { client: Uint8Array.from(hex.match(/../g) ?? [], (pair) => parseInt(pair, 16)), number };
+  return { client: Uint8Array.fromHex(hex), number };
 }
 
 /** Parses a header whose value is a whole number, 0 or more. */

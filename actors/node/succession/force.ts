@@ -1,5 +1,5 @@
 /** `--force-new-cluster`: a member whose cluster has lost its majority becomes a new cluster, with all of its data. */
-import { hex16, toHex } from '../../../common/base/bytes.js';
+import { hex16 } from '../../../common/base/bytes.js';
 import { successorOf } from '../../../common/lineage.js';
 import { findMember, membersOf, removedIds } from '../../../common/api/members.js';
 import { type ClusterId, type Configuration, index, term } from '../../../common/raft-types.js';
@@ -62,7 +62,7 @@ export async function forceNewCluster(input: ForceInput, old: ClusterId, signal:
   // Copying a large state takes long enough for members to come back.
   await requireAllStopped(input, signal);
 
-  const cluster = (BigInt(`0x${toHex(random.bytes(8))}`) || 1n) as ClusterId;
+  const cluster = (BigInt(`0x${random.bytes(8).toHex()}`) || 1n) as ClusterId;
   const fields = { cluster: hex16(cluster), old_cluster: hex16(old), old_revision: ports.kv.status.revision };
   const mark = {
     // The state is ahead of the log in a copy of a running node.

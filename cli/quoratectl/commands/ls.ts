@@ -1,6 +1,6 @@
 /** `ls`: the keys and folders of one level. */
 import type { Command } from 'commander';
-import { bytesAsJson, fromText, toHex } from '../../../common/base/bytes.js';
+import { bytesAsJson, fromText } from '../../../common/base/bytes.js';
 import { counted, grouped } from '../../../common/text/amounts.js';
 import { shownBytes } from '../../../common/text/escaping.js';
 import type { FolderEntry } from '../cluster/list-folder.js';
@@ -42,7 +42,7 @@ const ls: Run<unknown> = async (context, [prefix = '', ...rest]) => {
 const entriesOutput: Output<readonly FolderEntry[]> = {
   simple: (entries, hex) =>
     entries.map(({ path, count }) => {
-      const name = hex ? toHex(path).replace(/../g, '\\x$&') : shownBytes(path, Infinity);
+      const name = hex ? path.toHex().replace(/../g, '\\x$&') : shownBytes(path, Infinity);
       return count === undefined ? name : `${name}  (${counted(count, 'key')})`;
     }),
   table: (entries) => ({

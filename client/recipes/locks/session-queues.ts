@@ -3,7 +3,6 @@
  * that key, in the order of their calls.
  */
 import type { QueuePosition } from '../../../machines/client/contender.machine.js';
-import { toHex } from '../../../common/base/bytes.js';
 import { namespacePrefixOf } from '../../namespace.js';
 import { asBytes } from '../reads.js';
 import type { Client } from '../../types.js';
@@ -49,7 +48,7 @@ function queuesOf(session: object): Queues {
 /** The order of the session's contenders for `key`. */
 export function turnsAt(session: { readonly client: Client }, key: string): Turns {
   const queues = queuesOf(session);
-  const name = toHex(namespacePrefixOf(session.client)) + toHex(asBytes(key));
+  const name = namespacePrefixOf(session.client).toHex() + asBytes(key).toHex();
   return {
     isContested(taker) {
       for (const other of queues.get(name) ?? []) if (other !== taker && other.isWanted()) return true;

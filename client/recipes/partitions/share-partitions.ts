@@ -147,7 +147,7 @@ const reject = (found: string, wanted: string) => badRequest(`client: shareParti
 
 /** Half a surrogate pair is stored as another character, so the worker would not recognize its own keys. */
 function checkUnicode(name: string): void {
-  if (/\p{Surrogate}/u.test(name)) throw reject(`the name ${JSON.stringify(name)}`, 'it must be valid Unicode');
+  if (!name.isWellFormed()) throw reject(`the name ${JSON.stringify(name)}`, 'it must be valid Unicode');
 }
 
 function checkedList(given: unknown): PartitionList {

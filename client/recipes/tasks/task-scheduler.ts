@@ -241,7 +241,7 @@ function checkedName(prefix: string, given: unknown): string {
     throw badRequest(`client: the name of the task is ${describe(given)}; it must be a string`);
   }
   const key = recordKey(prefix, name);
-  if (!/\p{Surrogate}/u.test(key)) return name;
+  if (key.isWellFormed()) return name;
   throw badRequest(`client: the task's key ${JSON.stringify(key)} has a lone surrogate; it must be valid Unicode`);
 }
 

@@ -4,7 +4,7 @@ import { sizeText } from '../../../common/text/amounts.js';
 import type { WriteOutcome } from '../../keys/protocol.js';
 import { encodeEditable, type Editable, editableAs, editableOf } from '../model/editable.js';
 import { shortPath } from '../model/key-paths.js';
-import { jsonError, toBase64 } from '../model/value-formats.js';
+import { jsonError } from '../model/value-formats.js';
 import { linkTo } from '../route.js';
 import type { Draft } from './drafts.js';
 import { useWrite } from './use-write.js';
@@ -33,7 +33,7 @@ export function Editor({ draft, change, close, children }: Props) {
   const save = (over: number): void => {
     const bytes = encodeEditable(value);
     setProblem(bytes instanceof Error ? bytes.message : '');
-    if (!(bytes instanceof Error)) write('put', { key, seen: over, value: toBase64(bytes) });
+    if (!(bytes instanceof Error)) write('put', { key, seen: over, value: bytes.toBase64() });
   };
   const onKeyDown = (event: KeyboardEvent<HTMLFormElement>): void => {
     if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) event.currentTarget.requestSubmit();

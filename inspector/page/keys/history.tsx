@@ -2,7 +2,6 @@
 import { useMemo, useRef, useState } from 'react';
 import { sizeText } from '../../../common/text/amounts.js';
 import type { Change, KeyFacts } from '../../keys/protocol.js';
-import { fromBase64 } from '../model/value-formats.js';
 import { useRead } from './live.js';
 import { ValueView } from './value-view.js';
 import { Choice, Difference, Problem, Visible } from './widgets.js';
@@ -192,6 +191,6 @@ function OpenedChange({
 
 function ValueThen({ path, revision }: { readonly path: string; readonly revision: number }) {
   const { result, failure } = useRead('oldValue', { key: path, revision }, 0);
-  const bytes = useMemo(() => result && fromBase64(result.value), [result]);
+  const bytes = useMemo(() => result && Uint8Array.fromBase64(result.value), [result]);
   return bytes === undefined ? <Problem text={failure?.error} /> : <ValueView path={path} bytes={bytes} />;
 }

@@ -3,7 +3,6 @@ import { useEffect, useMemo, useRef, useState } from 'react';
 import type { KeyFacts, LeaseFacts } from '../../keys/protocol.js';
 import { countdownText } from '../model/format.js';
 import { shortPath } from '../model/key-paths.js';
-import { fromBase64 } from '../model/value-formats.js';
 import { linkTo } from '../route.js';
 import { Confirm, type Intent } from './confirm.js';
 import { draftOf, useDraft } from './drafts.js';
@@ -46,7 +45,7 @@ interface ContentProps {
 function KeyContent({ path, facts, refocus }: ContentProps) {
   const { editable, stale } = useLive();
   const { result: stored, failure } = useRead('value', { key: path, stale }, facts.modRevision);
-  const bytes = useMemo(() => fromBase64(stored?.value ?? ''), [stored]);
+  const bytes = useMemo(() => Uint8Array.fromBase64(stored?.value ?? ''), [stored]);
   const [draft, setDraft] = useDraft(path);
   const [intent, setIntent] = useState<Intent | null>(null);
   const [notice, setNotice] = useState('');

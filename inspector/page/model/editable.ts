@@ -53,5 +53,5 @@ function readHex(text: string): Uint8Array | Error {
   const wrong = text.split(/\s+/).find((word) => word.length % 2 === 1 || /[^\da-f]/i.test(word));
   if (wrong !== undefined)
     return new Error(`“${wrong.slice(0, 20)}” is not hex: write two digits per byte, such as 0a ff.`);
-  return Uint8Array.from(text.match(/\S\S/g) ?? [], (pair) => parseInt(pair, 16));
+  return Uint8Array.fromHex(text.replace(/\s/g, ''));
 }

@@ -1,9 +1,8 @@
-/** A value's bytes as indented JSON, as a hex dump, and as base64. */
+/** A value's bytes as indented JSON and as a hex dump. */
 import { hexPairs } from '../../../common/base/bytes.js';
 
 /** Deeper levels are not indented further, or the text would grow with the square of the depth. */
 const indent_levels_max = 16;
-const base64_step_bytes = 8192;
 
 /** Why a text is not JSON, or undefined if it is. */
 export function jsonError(text: string): string | undefined {
@@ -59,16 +58,4 @@ export const hexDump = (bytes: Uint8Array, offset: number): string =>
 export function textPart(text: string, part: number, length: number): string {
   const boundary = (at: number): number => (/[\udc00-\udfff]/.test(text.charAt(at)) ? at + 1 : at);
   return text.slice(boundary(part * length), boundary((part + 1) * length));
-}
-
-export const toBase64 = (bytes: Uint8Array): string =>
-  btoa(
-    rowsOf(bytes, base64_step_bytes)
-      .map((row) => String.fromCharCode(...row))
-      .join(''),
-  );
-
-export function fromBase64(base64: string): Uint8Array<ArrayBuffer> {
-  const latin1 = atob(base64);
-  return new Uint8Array(latin1.length).map((_, at) => latin1.charCodeAt(at));
 }

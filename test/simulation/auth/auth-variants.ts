@@ -6,7 +6,6 @@ import type { Author } from '../../../common/operations/commands.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { mayReadAll, single } from '../../../common/auth/key-rules.js';
 import { deny } from '../../../common/auth/rights.js';
-import { toHex } from '../../../common/base/bytes.js';
 import { decodeCommand, encodeCommand } from '../../../common/formats/codec.js';
 import { type Entry } from '../../../common/raft-types.js';
 import type { EngineWrite } from '../../../store/engine/ports.js';
@@ -60,7 +59,7 @@ const digestWithoutUser = withPorts(undefined, ({ kv }) => {
     if (entry.kind !== 'command') return entry;
     const command = decodeCommand(entry.data);
     if (command.request === null || command.principal === undefined) return entry;
-    const id = `${toHex(command.request.client)} ${command.request.number}`;
+    const id = `${command.request.client.toHex()} ${command.request.number}`;
     if (!senders.has(id)) senders.set(id, command.principal);
     return { ...entry, data: encodeCommand({ ...command, principal: senders.get(id) }) };
   };

@@ -4,7 +4,7 @@
  */
 import type { Command, CommandResult, CommandBody } from '../../../common/operations/commands.js';
 import { decodeCommand } from '../../../common/formats/codec.js';
-import { toHex, toText } from '../../../common/base/bytes.js';
+import { toText } from '../../../common/base/bytes.js';
 import type { ErrorName } from '../../../common/api/errors.js';
 import type { Entry } from '../../../common/raft-types.js';
 import type { AppliedEntry, KvStore } from '../../../store/ports.js';
@@ -287,7 +287,7 @@ function madeOf(input: Input, before: State, after: State): number | null | unde
 }
 
 const requestKey = ({ request }: Command): string | null =>
-  request === null ? null : `${toHex(request.client)}/${request.number}`;
+  request === null ? null : `${request.client.toHex()}/${request.number}`;
 
 function digestOf(entry: Entry): number {
   let hash: number = entry.term;

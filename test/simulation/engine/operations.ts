@@ -1,5 +1,5 @@
 /** Converts the model's operations to requests, and results to the model's outputs. */
-import { EMPTY, fromText, NUL, toHex, toText } from '../../../common/base/bytes.js';
+import { EMPTY, fromText, NUL, toText } from '../../../common/base/bytes.js';
 import type {
   KeyValue,
   OperationResult,
@@ -58,7 +58,7 @@ export function requestOf(input: Input): Request {
 /** The name under which the log knows a change: its request id, or its unique value. */
 export function tagOf(input: Input, request: RequestId | null): string | null {
   if (input.type === 'read' || input.type === 'readBoth' || input.type === 'others') return null;
-  if (request !== null) return `${toHex(request.client)}/${request.number}`;
+  if (request !== null) return `${request.client.toHex()}/${request.number}`;
   return input.type === 'delete' || input.type === 'compact' ? null : `value ${input.value}`;
 }
 

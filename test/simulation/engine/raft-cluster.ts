@@ -13,7 +13,7 @@ import {
   type ProposalId,
   type ReadId,
 } from '../../../common/raft-types.js';
-import { EMPTY, toHex } from '../../../common/base/bytes.js';
+import { EMPTY } from '../../../common/base/bytes.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { must, SimulationFailure } from '../checks/failure.js';
 import { createNetwork, type Network } from '../faults/network.js';
@@ -242,7 +242,7 @@ function watchOf({ counts, checks, asked, members, proposals, twist }: Bookkeepi
         awaited.delete(key);
         // Matched by index and term: another leader's entry may stand where ours was appended.
         if (row.term !== entry.term && twist.matchByIndex !== true) continue;
-        const own = entry.kind === 'command' && toHex(entry.data) === toHex(proposals.get(row.id) ?? EMPTY);
+        const own = entry.kind === 'command' && entry.data.toHex() === (proposals.get(row.id) ?? EMPTY).toHex();
         must(own, 'an answer is about the entry that was asked for', { id, index: entry.index, term: entry.term });
         counts.acknowledged++;
       }

@@ -20,7 +20,7 @@ export const isContent = (value: unknown): boolean => contentIn(value) !== undef
 /** Platforms without multi-line variables keep whole files in base64. Empty if the text is not in base64. */
 function fromBase64(text: string): string {
   try {
-    return textOfFile(Uint8Array.from(atob(text), (character) => character.charCodeAt(0)));
+    return textOfFile(Uint8Array.fromBase64(text));
   } catch {
     return '';
   }

@@ -7,7 +7,7 @@
  * connection, so this file also works out which requests such a *refusal* concerns.
  */
 import type { Msg, MsgHdrs, NatsConnection } from 'nats';
-import { EMPTY, toHex } from '../../../common/base/bytes.js';
+import { EMPTY } from '../../../common/base/bytes.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { BaseLink } from '../../base-link.js';
 import { type ClientLink, LinkError, type LinkMessage, WithdrawnError } from '../../ports/link.js';
@@ -23,7 +23,7 @@ import { clientLabel } from '../../../common/api/origin.js';
 /** The NATS packages have `stop`, but do not declare it. Without it, a reader could leave only at the next status. */
 type Statuses = ReturnType<NatsConnectionLike['status']> & { stop?(): void };
 
-export const uniqueToken = (): string => toHex(crypto.getRandomValues(new Uint8Array(11)));
+export const uniqueToken = (): string => crypto.getRandomValues(new Uint8Array(11)).toHex();
 
 /** A member limits the bytes in flight per connection, so links that share a connection send the same name. */
 const names = new WeakMap<NatsConnectionLike, string>();

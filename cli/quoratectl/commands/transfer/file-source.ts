@@ -165,7 +165,7 @@ function readBytesField(item: Fields, name: string): Uint8Array {
   if (isObject(given) && Object.keys(given).join() === 'base64') return base64Of(given, 'base64');
   if (given === undefined) throw new BadFile(`"${name}" is missing`);
   if (typeof given !== 'string') throw new BadFile(`"${name}" must be text in quotes, or {"base64": "…"}`);
-  if (/\p{Surrogate}/u.test(given)) throw new BadFile(`"${name}" has half of a surrogate pair, which is no text`);
+  if (!given.isWellFormed()) throw new BadFile(`"${name}" has half of a surrogate pair, which is no text`);
   return Buffer.from(given);
 }
 

@@ -1,6 +1,5 @@
 /** Writes the keys that views follow and `undo` puts back: single puts, large revisions and deleted ranges. */
 import { op } from '../../../../client/index.js';
-import { toHex } from '../../../../common/base/bytes.js';
 import { DOCUMENTS } from '../record.js';
 import type { Round } from '../round.js';
 import { keepWorking, recordedPut } from './repeat.js';
@@ -12,7 +11,7 @@ const FILES = 30;
 export async function writeDocuments(round: Round): Promise<void> {
   const { deployment, chance } = round;
   const client = await deployment.connect('app');
-  const drawValue = (): string => toHex(chance.bytes(chance.below(8, 200)));
+  const drawValue = (): string => chance.bytes(chance.below(8, 200)).toHex();
   await keepWorking(round, 'a write of documents', 25, () => {
     const folder = `${DOCUMENTS}${chance.below(0, FOLDERS)}/`;
     if (chance.happens(0.02)) return client.kv.delete(folder, { prefix: true });

@@ -1,6 +1,5 @@
 /** Two tenants under the same limits. One stays far below them, and the other exceeds each of them. */
 import { QuorateError } from '../../../../client/index.js';
-import { toHex } from '../../../../common/base/bytes.js';
 import { now_ms } from '../record.js';
 import type { Round } from '../round.js';
 import { keepWorking, recordedPut, repeat } from './repeat.js';
@@ -30,7 +29,7 @@ export async function flood(round: Round): Promise<void> {
   const write = (): Promise<unknown> => {
     const key = `tenants/flood/${chance.below(0, 1_000)}`;
     if (chance.happens(0.1)) return writer.kv.delete(key, { prefix: true });
-    return recordedPut(round, writer, key, toHex(chance.bytes(chance.below(8, 2_000))));
+    return recordedPut(round, writer, key, chance.bytes(chance.below(8, 2_000)).toHex());
   };
   const read = (): Promise<unknown> => reader.kv.get('tenants/flood/', { prefix: true });
   const countRefusal = (error: unknown): void => {
