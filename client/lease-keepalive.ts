@@ -120,8 +120,7 @@ function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepA
   const { clock, kept } = state;
   const now_ms = clock.now_ms();
   const ttl_ms = options.ttlMs === undefined ? 0 : ttlMs(options.ttlMs);
-  let resolveLost: KeptLease['resolveLost'] = () => undefined;
-  const lost = new Promise<Error>((resolve) => (resolveLost = resolve));
+  const { promise: lost, resolve: resolveLost } = Promise.withResolvers<Error>();
   const listeners: KeptLease['listeners'] = new Set();
   const lease: KeptLease = {
     id,

@@ -13,12 +13,6 @@ export interface Credentials {
 /** A read that is made only for its header, and needs no permission. */
 const HEADER_READ = rangeRequest.readRequest({ key: new Uint8Array(1), keys_only: true, limit: 1 });
 
-export function deferred<T = void>(): { readonly promise: Promise<T>; readonly resolve: (value: T) => void } {
-  let resolve: (value: T) => void = () => undefined;
-  const promise = new Promise<T>((given) => (resolve = given));
-  return { promise, resolve };
-}
-
 interface ReadResult {
   readonly hasRead: boolean;
   readonly took_ms: number;
@@ -29,9 +23,9 @@ interface ReadResult {
 export class ReadCheck {
   #result: ReadResult = { hasRead: false, took_ms: 0 };
   #loginFailure = '';
-  readonly #succeeded = deferred();
-  readonly #decided = deferred();
-  readonly #token = deferred<string>();
+  readonly #succeeded = Promise.withResolvers<void>();
+  readonly #decided = Promise.withResolvers<void>();
+  readonly #token = Promise.withResolvers<string>();
 
   /** Resolves when a read has succeeded. */
   readonly succeeded = this.#succeeded.promise;

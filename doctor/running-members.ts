@@ -4,7 +4,6 @@ import type { ClientLink } from '../transport/ports/link.js';
 import { leaderlessSubject, memberSubject } from '../transport/subjects.js';
 import { pause, within } from '../server/system/clock.js';
 import { failedFor, Questions } from './questions.js';
-import { deferred } from './read-check.js';
 
 const FIRST_ANSWER_MS = 1_500;
 /** The wait for the other members, after the first answer. */
@@ -14,7 +13,7 @@ const ANSWERS_WITHIN_MS = 300;
 export async function runningMembers(link: ClientLink, cluster: string, root: string): Promise<readonly string[]> {
   const questions = new Questions(link);
   const names = new Set<string>();
-  const answered = deferred();
+  const answered = Promise.withResolvers<void>();
   void questions.discover((info) => {
     if (info.cluster !== cluster) return;
     names.add(info.member ?? '');

@@ -9,7 +9,7 @@ import { DISCOVERY_SUBJECT } from '../transport/wire/member-info.js';
 import { pause, within } from '../server/system/clock.js';
 import { MemberVisit } from './member-visit.js';
 import { type AddressOf, failedFor, Questions, RETRY_MS } from './questions.js';
-import { type Credentials, deferred, ReadCheck } from './read-check.js';
+import { type Credentials, ReadCheck } from './read-check.js';
 import { highest } from './rules/cluster-view.js';
 import type { Examination } from './rules/examination.js';
 
@@ -32,7 +32,7 @@ export class Survey {
   /** The visits that have started, by member name and cluster id. */
   private readonly started = new Map<string, Promise<unknown>>();
   private readonly finished: MemberVisit[] = [];
-  private readonly firstMemberFound = deferred();
+  private readonly firstMemberFound = Promise.withResolvers<void>();
   /** The names that service discovery has listed for this cluster. */
   private readonly discovered = new Set<string>();
   private readonly otherClusters = new Set<string>();

@@ -52,10 +52,7 @@ interface Page {
 
 export async function servePage(options: PageServerOptions): Promise<PageServer> {
   const pages = new Set<Page>();
-  let open: (relay: Relay) => void = () => undefined;
-  const opened = new Promise<Relay>((resolve) => {
-    open = resolve;
-  });
+  const { promise: opened, resolve: open } = Promise.withResolvers<Relay>();
   const server = createServer((request, response) => {
     void answer(request, response).catch((error: unknown) => {
       if (!response.headersSent) respond(response, 500, { ok: false, error: errorText(error) });

@@ -64,8 +64,7 @@ export const backupActor = fromClass(Backup);
 
 /** Responds with the outcome of `work`. Any failure, thrown or rejected, becomes a QuorateError. */
 function respondWith<T>(respond: Respond<T>, work: () => T | Promise<T>): void {
-  const working = new Promise<T>((resolve) => resolve(work()));
-  respond(working.catch((error: unknown) => Promise.reject(asCopyError(error))));
+  respond(Promise.try(work).catch((error: unknown) => Promise.reject(asCopyError(error))));
 }
 
 async function writeFile(ports: CopyPorts, path: string, signal: AbortSignal): Promise<WrittenBackup> {

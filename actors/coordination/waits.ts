@@ -90,8 +90,7 @@ export class Waits {
 
   /** Waits for a change of a key below the name. The wait counts as an observer until `cancel`. */
   observe(name: Uint8Array, deadline_ms: number): { readonly ended: Promise<WaitEnd>; cancel(): void } {
-    let resume = (_end: WaitEnd): void => undefined;
-    const ended = new Promise<WaitEnd>((resolve) => (resume = resolve));
+    const { promise: ended, resolve: resume } = Promise.withResolvers<WaitEnd>();
     const wait: ObserverWait = { name, deadline_ms, resume };
     this.#observers.add(wait);
     if (!this.client.isServing) resume('deposed');

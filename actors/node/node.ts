@@ -53,8 +53,7 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
   const { ports, services, settings } = parts;
 
   // Callbacks through which the actors report to this function's caller.
-  let leaderKnown = (): void => undefined;
-  const serving = new Promise<void>((resolve) => (leaderKnown = resolve));
+  const { promise: serving, resolve: leaderKnown } = Promise.withResolvers<void>();
   let steppedDown = (): void => undefined;
   const lastWork: LastWork[] = [];
   let wantsRaftSteps: (() => boolean) | null = null;

@@ -36,8 +36,7 @@ export async function runCommandLine(words: readonly string[], surroundings: Run
   const { terminal, environment } = surroundings;
   const connections: Connection[] = [];
   let firstGlobals: Globals | undefined;
-  let interrupt: (error: unknown) => void = () => undefined;
-  const interrupted = new Promise<never>((_, reject) => (interrupt = reject));
+  const { promise: interrupted, reject: interrupt } = Promise.withResolvers<never>();
   const connect = async (globals: Globals): Promise<Connection> => {
     firstGlobals ??= globals;
     const connection = await surroundings.connect(globals);

@@ -43,10 +43,8 @@ export class UpCluster {
   private readonly warned = new Set<string>();
   private givenUp = 0;
   private stopping = false;
-  private end: (code: number) => void = () => undefined;
-  readonly ended = new Promise<number>((settle) => {
-    this.end = settle;
-  });
+  private readonly end = Promise.withResolvers<number>();
+  readonly ended = this.end.promise;
 
   constructor(private readonly options: UpOptions) {}
 
@@ -64,10 +62,7 @@ export class UpCluster {
     const { logs, showLogs } = this.options;
     const log = new NodeLog(own.name, join(logs, `${own.name}.log`), showLogs, this.warned);
     let served = false;
-    let settle: () => void = () => undefined;
-    const settled = new Promise<void>((resolve) => {
-      settle = resolve;
-    });
+    const { promise: settled, resolve: settle } = Promise.withResolvers<void>();
     this.settling.push(settled);
     const launch = () => {
       const child = command.launch((line) => {
@@ -129,7 +124,7 @@ export class UpCluster {
     this.givenUp++;
     if (this.givenUp < this.nodes.size) return;
     report('no node can be started: stopping');
-    this.end(exitCodes.failed);
+    this.end.resolve(exitCodes.failed);
   }
 
   /** Stops nodes first, so that they can hand over and drain, then NATS. A second call also stops later processes. */
@@ -137,7 +132,7 @@ export class UpCluster {
     this.stopping = true;
     await Promise.all([...this.nodes.values()].map((node) => node.stop(drain_max_ms)));
     await Promise.all(this.natsServers.map((server) => server.stop(drain_max_ms)));
-    this.end(exitCodes.stopped);
+    this.end.resolve(exitCodes.stopped);
   }
 }
 

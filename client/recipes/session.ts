@@ -160,9 +160,9 @@ function startSession(
     const error = renewals?.loss;
     if (error !== undefined) send({ type: 'lost', error });
   });
-  let resolveLost: (error: Error) => void;
+  const { promise: lost, resolve: resolveLost } = Promise.withResolvers<Error>();
   const controls: SessionControls = {
-    lost: new Promise((resolve) => (resolveLost = resolve)),
+    lost,
     signal: ended.signal,
     isRenewed: () => renewals?.alive === true,
     orphan: () => send({ type: 'orphan' }),

@@ -53,8 +53,7 @@ class Line {
 
   async run<T>(options: TurnOptions, work: (hasWaited: boolean) => Promise<T>): Promise<T> {
     const mustWait = !this.isEmpty;
-    let begin = (): void => undefined;
-    const turn = new Promise<void>((resolve) => (begin = resolve));
+    const { promise: turn, resolve: begin } = Promise.withResolvers<void>();
     this.#calls.add(begin);
     try {
       if (mustWait) await this.#wait(turn, begin, options);

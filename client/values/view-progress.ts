@@ -30,12 +30,12 @@ interface Waiter {
 export class ViewProgress {
   /** The revision whose state the view holds. */
   revision = 0;
+  readonly #opening = Promise.withResolvers<void>();
   /** Resolves when `openView` may return: the view is current, has ended, or cannot become current for now. */
-  readonly opened: Promise<void>;
+  readonly opened = this.#opening.promise;
   readonly #clock: Clock;
   readonly #readClusterRevision: (signal: AbortSignal) => Promise<number>;
   readonly #waiters = new Set<Waiter>();
-  #resolveOpened: () => void = () => undefined;
   #watcher: Watcher | undefined;
   /** The cluster that `revision` belongs to. */
   #clusterId = 0n;
@@ -51,7 +51,6 @@ export class ViewProgress {
   constructor(clock: Clock, readClusterRevision: (signal: AbortSignal) => Promise<number>) {
     this.#clock = clock;
     this.#readClusterRevision = readClusterRevision;
-    this.opened = new Promise((resolve) => (this.#resolveOpened = resolve));
     this.#ticked_ms = clock.now_ms();
     this.#tick();
   }
@@ -78,11 +77,11 @@ export class ViewProgress {
     watcher?.on('connected', () => void this.#confirm()).on('disconnected', () => this.#markStale());
     // A replica may be cut off for days, so the view opens as stale.
     watcher?.on('disconnected', (reason) => {
-      if (reason === REPLICA_CUT_OFF) this.#resolveOpened();
+      if (reason === REPLICA_CUT_OFF) this.#opening.resolve();
     });
     // At the limit of watchers the view also opens as stale, and is polled instead of watched.
     watcher?.created.catch((error: unknown) => {
-      if (needsPolling(error)) this.#resolveOpened();
+      if (needsPolling(error)) this.#opening.resolve();
     });
   }
 
@@ -104,7 +103,7 @@ export class ViewProgress {
     this.#clock.clearTimeout(this.#tickTimer);
     this.#markStale();
     for (const waiter of this.#waiters) waiter.end(error);
-    this.#resolveOpened();
+    this.#opening.resolve();
   }
 
   /** Resolves once the view includes `revision`. `clusterId` names the cluster that gave it, if that is known. */
@@ -156,7 +155,7 @@ export class ViewProgress {
       await this.reached(clusterRevision, { signal });
       if (signal.aborted || this.#endedBy !== undefined) return;
       this.#isConfirmed = true;
-      this.#resolveOpened();
+      this.#opening.resolve();
     } catch {
       if (signal.aborted) return;
       // The retries need no limit: an error that lasts ends the watcher too, and with it the view.

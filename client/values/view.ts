@@ -129,8 +129,7 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
   readonly #progress: ViewProgress;
   readonly #ended: AbortController;
   readonly #options: ViewOptions;
-  #fail: (error: QuorateError) => void = () => undefined;
-  readonly #failed = new Promise<QuorateError>((resolve) => (this.#fail = resolve));
+  readonly #failed = Promise.withResolvers<QuorateError>();
 
   constructor(progress: ViewProgress, ended: AbortController, options: ViewOptions) {
     super();
@@ -153,7 +152,7 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
   }
 
   get failed(): Promise<QuorateError> {
-    return this.#failed;
+    return this.#failed.promise;
   }
 
   async reached(target: Parameters<View<T>['reached']>[0], options: WaitOptions = {}): Promise<void> {
@@ -205,7 +204,7 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
     } catch (error) {
       const failure = asQuorateError(error, 'Internal');
       this.#ended.abort(failure);
-      this.#fail(failure);
+      this.#failed.resolve(failure);
     }
   }
 

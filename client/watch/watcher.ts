@@ -69,10 +69,9 @@ class WatcherState implements Subscriber, BufferOwner {
   readonly subscription: Subscription;
   isEnded = false;
   readonly emitter: Emitter<WatcherEvents> = createEmitter();
+  private readonly acceptance = Promise.withResolvers<ResponseHeader>();
   /** Resolves when a member has first accepted the watcher. */
-  readonly accepted: Promise<ResponseHeader>;
-  private resolveAccepted: (header: ResponseHeader) => void = () => undefined;
-  private rejectAccepted: (error: Error) => void = () => undefined;
+  readonly accepted = this.acceptance.promise;
   /** Stops listening to the caller's abort signal. */
   unhook: (() => void) | undefined;
   private readonly transform: WatcherParts['transform'];
@@ -81,10 +80,6 @@ class WatcherState implements Subscriber, BufferOwner {
     this.transform = transform;
     this.subscription = new Subscription(this, create, takeStream, connection, principal);
     this.buffer = new WatchBuffer(connection.watch_buffer_bytes, this);
-    this.accepted = new Promise((resolve, reject) => {
-      this.resolveAccepted = resolve;
-      this.rejectAccepted = reject;
-    });
     // A caller that does not await it gets the failure from the iterator or the `error` event.
     this.accepted.catch(() => undefined);
   }
@@ -92,7 +87,7 @@ class WatcherState implements Subscriber, BufferOwner {
   /* ---- called by the subscription ---- */
 
   created(header: Header, revision: number): void {
-    this.resolveAccepted(toHeader({ ...header, revision }));
+    this.acceptance.resolve(toHeader({ ...header, revision }));
   }
 
   fragment(response: SharedResponse): void {
@@ -127,7 +122,7 @@ class WatcherState implements Subscriber, BufferOwner {
   ended(error: Error | null): void {
     this.isEnded = true;
     this.unhook?.();
-    this.rejectAccepted(error ?? errorOf('WatchCanceled'));
+    this.acceptance.reject(error ?? errorOf('WatchCanceled'));
     this.buffer.end(error);
     if (error !== null) this.emitter.emit('error', error);
     this.emitter.emit('end');

@@ -48,8 +48,7 @@ export async function openNodeEtcdApi(
       steppedDown = listener;
     },
   };
-  let start = (): void => undefined;
-  const started = new Promise<void>((resolve) => (start = resolve));
+  const { promise: started, resolve: start } = Promise.withResolvers<void>();
   const api = await openEtcdApi({
     listeners,
     http,

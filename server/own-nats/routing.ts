@@ -55,8 +55,7 @@ export function startRouting(setup: RoutingSetup): Routing {
   let node: RunningNode | undefined;
   let greetings: Greetings | undefined;
   let restart = Promise.resolve();
-  let fail!: (error: Error) => void;
-  const failed = new Promise<Error>((resolve) => (fail = resolve));
+  const { promise: failed, resolve: fail } = Promise.withResolvers<Error>();
   const send = (greeting: Greeting): void => greetings?.send(greeting);
   const routeUp = (): void => reportRouteUp(node);
   const dropRoutes = (): void => {

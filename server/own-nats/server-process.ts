@@ -50,8 +50,7 @@ interface Run {
 export function runServer(program: string, files: OwnNatsFiles, logger: Logger, log: ServerLog): ServerProcess {
   let run: Run;
   let failedStarts = 0;
-  let fail: (error: Error) => void;
-  const failed = new Promise<Error>((resolve) => (fail = resolve));
+  const { promise: failed, resolve: fail } = Promise.withResolvers<Error>();
   const supervised = supervise({
     launch: () => {
       const launched_ms = realClock.now_ms();

@@ -17,9 +17,8 @@ import { DEFAULT_ENDPOINT, ServedCluster } from './served-cluster.js';
 export async function testServer(given: Given): Promise<number> {
   const values = readOptions(given);
   const seed = values.seed ?? seedFromEnvironment();
-  let stop = (): void => undefined;
-  const stopped = new Promise<void>((resolve) => (stop = resolve));
-  onStop('command', stop);
+  const { promise: stopped, resolve: stop } = Promise.withResolvers<void>();
+  onStop('command', () => stop());
   if (values['stop-with-stdin']) process.stdin.on('end', stop).on('error', stop).resume();
 
   const port = await openPort(values, values.port, '--port');

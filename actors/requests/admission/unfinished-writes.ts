@@ -41,8 +41,7 @@ export class UnfinishedWrites {
   /** Records a write. Returns the function to call when it has finished, or null if its order does not matter. */
   begin({ request, sender, origin }: PendingRequest): (() => void) | null {
     if (sender === undefined && !endsLease(request)) return null;
-    let finish = (): void => undefined;
-    const finished = new Promise<void>((resolve) => (finish = resolve));
+    const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
     for (const subject of this.#subjectsOf(request))
       this.#add(subject, sender ?? origin ?? ANY_SENDER, request, finished);
     return finish;

@@ -47,10 +47,8 @@ export function searchCluster({
   let isOver = false;
   let isLooking = false;
   let suspicion: string | undefined;
-  let suspect: (what: string) => void = () => undefined;
-  let fail: (error: CommandFailure) => void = () => undefined;
-  const suspected = new Promise<string>((resolve) => (suspect = resolve));
-  const known = new Promise<never>((_, reject) => (fail = reject));
+  const { promise: suspected, resolve: suspect } = Promise.withResolvers<string>();
+  const { promise: known, reject: fail } = Promise.withResolvers<never>();
   known.catch(() => undefined); // a command that has ended does not wait for it
   const stop = async (): Promise<void> => {
     isOver = true;

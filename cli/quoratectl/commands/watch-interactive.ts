@@ -14,8 +14,7 @@ export async function watchInteractively(context: CommandContext, target: WatchT
   await context.client();
   /** Each with the end of its output. */
   const watchers = new Map<Watcher, Promise<void>>();
-  let fail: (error: unknown) => void = () => undefined;
-  const failed = new Promise<never>((_, reject) => (fail = reject));
+  const { promise: failed, reject: fail } = Promise.withResolvers<never>();
   failed.catch(() => undefined); // handled where the next line is awaited
   try {
     for (;;) {

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';
 import { examineAcrossServers } from '../../../doctor/across-servers.js';
 import { examine } from '../../../doctor/examine.js';
-import { deferred } from '../../../doctor/read-check.js';
 import { diagnose } from '../../../doctor/rules/diagnose.js';
 import { realClock } from '../../../server/system/clock.js';
 import { connectLink } from '../../../transport/nats/link.js';
@@ -23,8 +22,8 @@ const options = { cluster: cluster.clusterName, servers: third, timeout_ms: 15_0
 async function linkHoldingReads(t: TestContext) {
   const link: ClientLink = await connectLink({ servers: [third] }, realClock);
   t.after(() => link.close());
-  const released = deferred();
-  const memberFound = deferred();
+  const released = Promise.withResolvers<void>();
+  const memberFound = Promise.withResolvers<void>();
   const stream = link.stream.bind(link);
   link.stream = (subject, ...request) => {
     if (subject.endsWith('.cluster.list')) memberFound.resolve();
@@ -37,7 +36,7 @@ async function linkHoldingReads(t: TestContext) {
 
 /** Resolves when the link has tried to visit another server, and has found none left. */
 function endOfVisits(link: ClientLink): Promise<void> {
-  const ended = deferred();
+  const ended = Promise.withResolvers<void>();
   const visit = (link as Required<ClientLink>).visit.bind(link);
   link.visit = (visited) => {
     const visiting = visit(visited);
@@ -98,7 +97,7 @@ test('a silent member is awaited as a busy one only once, although the server ex
   await cluster.kill('n1', 'SIGSTOP');
   t.after(() => cluster.kill('n1', 'SIGCONT'));
   let surveys = 0;
-  const seemsBusy = deferred();
+  const seemsBusy = Promise.withResolvers<void>();
   const stream = link.stream.bind(link);
   link.stream = (subject, ...request) => {
     // Each survey probes this subject once.

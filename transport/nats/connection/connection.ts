@@ -4,7 +4,7 @@
  * machines/nats/connection.machine.ts: this file has its actions, and checks.ts and nearest.ts have its operations.
  */
 import { randomInt } from 'node:crypto';
-import { DebugEvents, Events, type NatsConnection, deferred } from 'nats';
+import { DebugEvents, Events, type NatsConnection } from 'nats';
 import { type Actor, createActor, type EventObject, fromCallback } from 'xstate';
 import type { Clock, Random } from '../../../common/base/clock.js';
 import {
@@ -69,7 +69,7 @@ const RETIRE_CHECK_MS = 250;
 
 export class Connection implements PoolUser {
   readonly chart: Actor<typeof connectionMachine>;
-  readonly #established = deferred<void>();
+  readonly #established = Promise.withResolvers<void>();
   /** `#current` is the login in use. `#next` is a new login that the chart has not switched to yet. */
   #current: (Login & { readonly pings: Pings }) | undefined;
   #next: Login | undefined;
@@ -100,7 +100,7 @@ export class Connection implements PoolUser {
   open(): Promise<void> {
     this.dialler.pool.users.add(this);
     this.chart.start();
-    return this.#established;
+    return this.#established.promise;
   }
 
   /** Keeps dialling for ever, but resolves after the first dial, with its error if it has failed. */

@@ -60,8 +60,8 @@ export class NatsLink extends BaseLink {
   /** Since when each subject has been known to be silent. */
   private readonly silences = new Map<string, number>();
   private readonly withdrawals = new Withdrawals(this.clock);
-  private reportEnd: (error: LinkError) => void = () => undefined;
-  readonly ended = new Promise<LinkError>((resolve) => (this.reportEnd = resolve));
+  private readonly ending = Promise.withResolvers<LinkError>();
+  readonly ended = this.ending.promise;
   /** The server's latest refusal, until the next reconnect. */
   trouble: LinkError | undefined;
 
@@ -145,7 +145,9 @@ export class NatsLink extends BaseLink {
   private noteEnd(): void {
     if (this.isClosed || this.owns === 'connection') return;
     const how = this.nats?.isDraining() ? 'drained' : 'closed';
-    this.reportEnd(new LinkError('closed', `quorate: the client's NATS connection was ${how}; create a new client`));
+    this.ending.resolve(
+      new LinkError('closed', `quorate: the client's NATS connection was ${how}; create a new client`),
+    );
   }
 
   get max_payload(): number {
