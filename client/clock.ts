@@ -95,9 +95,7 @@ interface Timestamps {
 const timestampsByClock = new WeakMap<Clock, Timestamps>();
 
 function timestampsOf(clock: Clock): Timestamps {
-  const timestamps = timestampsByClock.get(clock) ?? { last: 0n };
-  timestampsByClock.set(clock, timestamps);
-  return timestamps;
+  return timestampsByClock.getOrInsertComputed(clock, () => ({ last: 0n }));
 }
 
 /** Registers a client's clock and random numbers, so that recipes built on the client use them too. */

@@ -70,14 +70,10 @@ function choicesIn(chart: Chart, snapshot: Snapshot): Choices {
   const collect = (of: (node: AnyStateNode) => readonly AnyTransitionDefinition[]): Choice[] =>
     nodes.flatMap(of).map((transition) => choiceOf(chart, transition));
   const known = new Map<string, Choice[]>();
-  const on = (type: string): Choice[] => {
-    let choices = known.get(type);
-    if (choices === undefined) {
-      choices = collect(({ transitions }) => [type, '*'].flatMap((key) => transitions.get(key) ?? []));
-      known.set(type, choices);
-    }
-    return choices;
-  };
+  const on = (type: string): Choice[] =>
+    known.getOrInsertComputed(type, () =>
+      collect(({ transitions }) => [type, '*'].flatMap((key) => transitions.get(key) ?? [])),
+    );
   return { on, always: collect(({ always }) => always ?? []) };
 }
 

@@ -118,7 +118,7 @@ const dueAt = (timer: LeaseTimer): number => timer.deadline_ms - (timer.eighths 
 function schedule(timers: LeaseTimers, timer: LeaseTimer, last: number): void {
   const due = Math.max(last + 1, turnOf(dueAt(timer)));
   timer.turn = due - last > DISTANT_TURNS ? due - (due % DISTANT_TURNS) : due;
-  timers.wheel.set(timer.turn, (timers.wheel.get(timer.turn) ?? new Set()).add(timer));
+  timers.wheel.getOrInsertComputed(timer.turn, () => new Set()).add(timer);
 }
 
 export interface Due {

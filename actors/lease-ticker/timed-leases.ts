@@ -242,9 +242,7 @@ export class TimedLeases {
   }
 
   #wait(id: bigint, resume: Resume): void {
-    const waiting = this.#waiting.get(id);
-    if (waiting === undefined) this.#waiting.set(id, [resume]);
-    else waiting.push(resume);
+    this.#waiting.getOrInsert(id, []).push(resume);
   }
 
   #resume(id: bigint, outcome: WaitOutcome): void {

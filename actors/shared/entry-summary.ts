@@ -27,9 +27,7 @@ function beginningOf(key: Uint8Array): number {
 const described = new WeakMap<Entry, EntrySummary>();
 
 export function entrySummary(entry: Entry): EntrySummary {
-  const summary = described.get(entry) ?? { index: entry.index, term: entry.term, ...contentOf(entry) };
-  described.set(entry, summary);
-  return summary;
+  return described.getOrInsertComputed(entry, () => ({ index: entry.index, term: entry.term, ...contentOf(entry) }));
 }
 
 type Content = Pick<EntrySummary, 'kind' | 'subject'>;

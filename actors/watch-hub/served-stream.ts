@@ -16,7 +16,6 @@ import {
   watchResponse,
 } from '../../common/api/watch-types.js';
 import { limits } from '../../common/limits.js';
-import { groupBy } from '../../common/traffic/load.js';
 import type { WatchStream } from '../../transport/ports/client-api.js';
 
 export class ServedStream<Watcher = unknown> {
@@ -221,7 +220,7 @@ export function streamToEnd<Owned extends OwnedStream>(all: Iterable<Owned>, new
   const streams = [...all];
   const candidates = streams.filter((each) => silenceOf(each) >= 0);
   if (candidates.length < CANDIDATES_MIN) return undefined;
-  const byUser = groupBy(candidates, ({ user }) => user);
+  const byUser = Map.groupBy(candidates, ({ user }) => user);
   const [most = []] = [...byUser.values()].sort((a, b) => b.length - a.length);
   const confirmed = streams.filter((each) => each.user === newcomer.user && silenceOf(each) < 0).length;
   if (most.length <= confirmed) return undefined;

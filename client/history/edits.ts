@@ -25,11 +25,7 @@ const SPENT = new Error('the diff reached its limit of comparisons');
 /** Gives equal texts the same number, so that comparing two items costs the same whatever their size. */
 export function makeNumbering(): (text: string) => number {
   const numbers = new Map<string, number>();
-  return (text) => {
-    const number = numbers.get(text) ?? numbers.size;
-    numbers.set(text, number);
-    return number;
-  };
+  return (text) => numbers.getOrInsert(text, numbers.size);
 }
 
 /** The shortest edits. Once the budget is spent they are still correct, but may replace items that are equal. */

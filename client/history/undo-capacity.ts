@@ -106,11 +106,10 @@ function growthsOf(writes: Iterable<Write>, usages: readonly RuleUsage[], namesp
     for (const { rule, length } of rules.ofKey(key)) {
       const prefix = prefixText(key.subarray(0, length));
       const id = JSON.stringify([rule.pattern, prefix]);
-      const growth = growths.get(id) ?? { rule, prefix, bytes: 0, keys: 0 };
+      const growth = growths.getOrInsert(id, { rule, prefix, bytes: 0, keys: 0 });
       growth.bytes += writeSize(step);
       if (step.action === 'put_back') growth.keys += 1;
       if (step.action === 'delete') growth.keys -= 1;
-      growths.set(id, growth);
     }
   }
   return growths.values();

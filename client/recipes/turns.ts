@@ -29,9 +29,8 @@ export async function inTurn<T>(
   options: TurnOptions,
   work: (hasWaited: boolean) => Promise<T>,
 ): Promise<T> {
-  const lines = linesOfClients.get(client) ?? new Map<string, Line>();
-  const line = lines.get(name) ?? new Line(clockOf(client));
-  linesOfClients.set(client, lines.set(name, line));
+  const lines = linesOfClients.getOrInsertComputed(client, () => new Map());
+  const line = lines.getOrInsertComputed(name, () => new Line(clockOf(client)));
   try {
     return await line.run(options, work);
   } finally {

@@ -237,8 +237,7 @@ function createEmitter<Events>(): Emitter<Events> {
   const listeners = new Map<keyof Events, Set<Events[keyof Events]>>();
   return {
     on: (event, listener) => {
-      const known = listeners.get(event) ?? new Set();
-      listeners.set(event, known.add(listener));
+      listeners.getOrInsertComputed(event, () => new Set()).add(listener);
     },
     off: (event, listener) => void listeners.get(event)?.delete(listener),
     emit: (event, ...given) => {

@@ -68,8 +68,8 @@ const readable = new WeakMap<Role, readonly Span[]>();
 
 export function mayRoleRead(role: Role | undefined, range: KeyRange): boolean {
   if (role === undefined) return false;
-  if (!readable.has(role)) readable.set(role, spansOf([role], 'read'));
-  return covers(readable.get(role) ?? [], range);
+  const spans = readable.getOrInsertComputed(role, () => spansOf([role], 'read'));
+  return covers(spans, range);
 }
 
 /** A user's roles, merged. */

@@ -192,9 +192,7 @@ export class RequestQueue {
 
   #queuesOf(lane: Lane, now_ms: number): LaneQueue {
     if (this.#second === null) this.#beginSecond(now_ms, true);
-    const queues = this.#lanes.get(lane) ?? new LaneQueue(this.#shedQueued, now_ms);
-    this.#lanes.set(lane, queues);
-    return queues;
+    return this.#lanes.getOrInsertComputed(lane, () => new LaneQueue(this.#shedQueued, now_ms));
   }
 
   #count(entries: number, bytes: number): void {
@@ -342,9 +340,7 @@ class Rejections {
       return;
     }
     const period = Math.floor(due_ms / PERIOD_MS);
-    const others = this.#delayed.get(period);
-    if (others === undefined) this.#delayed.set(period, [rejection]);
-    else others.push(rejection);
+    this.#delayed.getOrInsert(period, []).push(rejection);
     this.#delayed_bytes += bytes;
   }
 

@@ -32,19 +32,8 @@ export const totalBytes = (load: Load): number => load.bytes_in + load.bytes_out
 export const costOf = (load: Load): number =>
   load.reads + 2 * load.writes + totalBytes(load) / 4_000 + load.watchers / 10;
 
-export function groupBy<Item>(items: readonly Item[], nameOf: (item: Item) => string): Map<string, Item[]> {
-  const groups = new Map<string, Item[]>();
-  for (const item of items) {
-    const name = nameOf(item);
-    const group = groups.get(name);
-    if (group === undefined) groups.set(name, [item]);
-    else group.push(item);
-  }
-  return groups;
-}
-
 /** The name whose loads cost most together. */
 export function busiest<Item extends Load>(items: readonly Item[], nameOf: (item: Item) => string): string {
-  const costs = [...groupBy(items, nameOf)].map(([name, group]) => ({ name, cost: costOf(totalOf(group)) }));
+  const costs = [...Map.groupBy(items, nameOf)].map(([name, group]) => ({ name, cost: costOf(totalOf(group)) }));
   return costs.sort((a, b) => b.cost - a.cost)[0]?.name ?? '';
 }

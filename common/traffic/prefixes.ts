@@ -1,7 +1,7 @@
 /** Chooses the key prefixes by which traffic is counted and shown. A prefix has a character for each byte. */
 import { toName } from '../api/ranges.js';
 import { limits } from '../limits.js';
-import { busiest, groupBy, type Load, shareOf, totalOf } from './load.js';
+import { busiest, type Load, shareOf, totalOf } from './load.js';
 
 /** A directory with this share of any figure always gets its own row. */
 const HEAVY_SHARE = 0.15;
@@ -26,7 +26,7 @@ interface Placed extends Load {
 export function foldPrefixes<Flow extends Placed>(all: readonly Flow[]): Flow[] {
   const total = totalOf(all);
   const fold = (parent: string, flows: readonly Flow[]): Flow[] => {
-    const children = [...groupBy(flows, ({ prefix }) => childOf(parent, prefix))];
+    const children = [...Map.groupBy(flows, ({ prefix }) => childOf(parent, prefix))];
     const clients = new Set(children.map(([, below]) => busiest(below, ({ client }) => client)));
     const showsAll = children.length <= SIBLINGS_MAX && (parent.length <= 1 || clients.size > 1);
     const light = children.filter(([, below]) => !showsAll && shareOf(totalOf(below), total) < HEAVY_SHARE);

@@ -2,7 +2,7 @@
 import { fromName, toName } from '../api/ranges.js';
 import type { ResultBody } from '../operations/registry.js';
 import { printable, shownBytes } from '../text/escaping.js';
-import { busiest, costOf, groupBy, type Load, shareOf, totalOf } from './load.js';
+import { busiest, costOf, type Load, shareOf, totalOf } from './load.js';
 import { foldPrefixes } from './prefixes.js';
 
 export type MemberTraffic = ResultBody<'maintenance.traffic'>;
@@ -56,7 +56,7 @@ export function mergeTraffic(answers: readonly TrafficAnswer[]): Top {
 }
 
 const ranking = (flows: readonly TopRow[], subject: 'user' | 'client' | 'prefix'): TopRow[] =>
-  [...groupBy(flows, (flow) => flow[subject]).values()]
+  [...Map.groupBy(flows, (flow) => flow[subject]).values()]
     .map((group) => ({
       user: busiest(group, ({ user }) => user),
       client: busiest(group, ({ client }) => client),
@@ -67,8 +67,8 @@ const ranking = (flows: readonly TopRow[], subject: 'user' | 'client' | 'prefix'
 
 function nameClients(all: readonly Flow[]): TopRow[] {
   const total = totalOf(all);
-  return [...groupBy(all, programOf)].flatMap(([program, flows]) => {
-    const connections = groupBy(flows, clientOf);
+  return [...Map.groupBy(all, programOf)].flatMap(([program, flows]) => {
+    const connections = Map.groupBy(flows, clientOf);
     return [...connections].flatMap(([own, group]) => {
       const isFolded = connections.size > CONNECTIONS_MAX && shareOf(totalOf(group), total) < LIGHT_SHARE;
       const client = printable(isFolded ? `${program} (many connections)` : own);

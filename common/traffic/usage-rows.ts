@@ -1,15 +1,14 @@
 /** Joins the members' answers to `maintenance.usage`. */
 import { fullestShare, type LimitUse, shareOf, type Usage, type UsageRow } from '../fields/usage.js';
-import { groupBy } from './load.js';
 
 /** One row for each rule and scope. For each limit, the highest use counts, and the refusals add up. */
 export const joinRows = (rows: readonly UsageRow[]): UsageRow[] =>
-  [...groupBy(rows, ({ kind, scope, rule }) => `${kind} ${scope.join()} ${rule}`).values()].map((same) =>
+  [...Map.groupBy(rows, ({ kind, scope, rule }) => `${kind} ${scope.join()} ${rule}`).values()].map((same) =>
     same.reduce((first, row) => ({ ...row, uses: joinUses([...first.uses, ...row.uses]) })),
   );
 
 const joinUses = (uses: readonly LimitUse[]): LimitUse[] =>
-  [...groupBy(uses, ({ name }) => name).values()].map((same) => same.reduce(joinUse));
+  [...Map.groupBy(uses, ({ name }) => name).values()].map((same) => same.reduce(joinUse));
 
 function joinUse(known: LimitUse, use: LimitUse): LimitUse {
   const fullest = (shareOf(use) - shareOf(known) || use.used - known.used) > 0 ? use : known;

@@ -58,12 +58,10 @@ export function drawChart(
   isLabelled: boolean,
 ): Promise<DrawnChart | null> {
   const key = `${unfolded} ${isLabelled} ${definition}`;
-  const known = drawn.get(key);
-  if (known !== undefined) return known;
-  const chart = readChart(definition);
-  const drawing = chart === null ? Promise.resolve(null) : layOut(chart, unfolded, isLabelled);
-  drawn.set(key, drawing);
-  return drawing;
+  return drawn.getOrInsertComputed(key, () => {
+    const chart = readChart(definition);
+    return chart === null ? Promise.resolve(null) : layOut(chart, unfolded, isLabelled);
+  });
 }
 
 async function layOut(chart: Chart, unfolded: string | undefined, isLabelled: boolean): Promise<DrawnChart> {

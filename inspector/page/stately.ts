@@ -18,8 +18,7 @@ function forwardFeed(target: Window): EventSource {
     const message = readMessage(data);
     if (message.kind !== 'frame') return;
     const runId = `${message.frame.member} ${message.frame.life}`;
-    const run = runs.get(runId) ?? new StatelyEvents();
-    runs.set(runId, run);
+    const run = runs.getOrInsertComputed(runId, () => new StatelyEvents());
     const events = run.of(message.frame, routine?.checked === true);
     for (const event of events) target.postMessage(event, inspector.origin);
     forwarded += events.length;

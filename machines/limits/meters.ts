@@ -27,11 +27,7 @@ export const watchMeterOf = (scope: MeteredScope, name: MeterName, now_ms: numbe
   meterIn(scope.watchMeters, scope, name, now_ms);
 
 function meterIn(meters: Map<MeterName, Meter>, scope: Scope, name: MeterName, now_ms: number): Meter {
-  const known = meters.get(name);
-  if (known !== undefined) return known;
-  const meter = new Meter(scope, name, now_ms);
-  meters.set(name, meter);
-  return meter;
+  return meters.getOrInsertComputed(name, () => new Meter(scope, name, now_ms));
 }
 
 const limitsLoad = ({ values }: LimitRule): boolean =>

@@ -72,9 +72,8 @@ function sentencesOf(notes: readonly Note[]): readonly Sentence[] {
   for (const note of notes) {
     const fitsOnlyOneMember = /\bit(self)?\b/i.test(note.text);
     const key = fitsOnlyOneMember ? `${note.by} ${note.text}` : note.text;
-    const group = groups.get(key) ?? { note, ids: new Set() };
+    const group = groups.getOrInsert(key, { note, ids: new Set() });
     if (note.by !== undefined) group.ids.add(note.by);
-    groups.set(key, group);
   }
   return [...groups.values()].map(({ note: { weight, text }, ids }) => {
     if (ids.size === 0) return { weight, text };

@@ -32,9 +32,7 @@ const resumable = new WeakMap<RaftMachine, RaftMachine>();
 /** The same chart, which takes a live snapshot as it is. XState would revive it, and visit each byte of its log. */
 function resuming(machine: RaftMachine): RaftMachine {
   const restoreSnapshot = { value: (snapshot: RaftSnapshot) => snapshot };
-  const chart = resumable.get(machine) ?? (Object.create(machine, { restoreSnapshot }) as RaftMachine);
-  resumable.set(machine, chart);
-  return chart;
+  return resumable.getOrInsertComputed(machine, () => Object.create(machine, { restoreSnapshot }) as RaftMachine);
 }
 
 /** Not started yet; `failed` receives the error that stops it. With a `snapshot`, it continues from there. */
@@ -45,8 +43,7 @@ export function playRaft(
   failed: (error: Error) => void,
   snapshot?: RaftSnapshot,
 ): Actor<RaftMachine> {
-  const played = provided.get(machine) ?? machine.provide({ actions: { ready } });
-  provided.set(machine, played);
+  const played = provided.getOrInsertComputed(machine, () => machine.provide({ actions: { ready } }));
   const actor =
     snapshot === undefined ? createActor(played, { input }) : createActor(resuming(played), { input, snapshot });
   listeners.set(actor, onEffect);

@@ -26,12 +26,7 @@ export function certifiedCallers(node: Pick<OwnNode, 'vouchFor'>): (principal: P
   const known = new WeakMap<UserPrincipal, Certified>();
   return (principal) => {
     if (principal.type !== 'user') return principal;
-    let certified = known.get(principal);
-    if (certified === undefined) {
-      certified = new Certified(principal, node);
-      known.set(principal, certified);
-    }
-    return certified;
+    return known.getOrInsertComputed(principal, () => new Certified(principal, node));
   };
 }
 

@@ -44,11 +44,7 @@ export function permissionsOf({ link, clock }: Pick<ConnectionState, 'link' | 'c
     return known.verdict;
   };
   return (subject) => {
-    let known = subjects.get(subject);
-    if (known === undefined) {
-      known = { verdict: undefined, probed_ms: -Infinity, probe: null };
-      subjects.set(subject, known);
-    }
+    const known = subjects.getOrInsert(subject, { verdict: undefined, probed_ms: -Infinity, probe: null });
     const age_ms = clock.now_ms() - known.probed_ms;
     if (age_ms < VALID_MS / 2) return known.verdict ?? null;
     known.probe ??= probe(subject, known);

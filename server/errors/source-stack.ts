@@ -18,8 +18,7 @@ export function sourceStack(error: unknown): string | undefined {
   return stack.replace(PLACE, (place, url: string, line: string, column: string) => {
     const known = url.startsWith(ROOT) ? sourcePlaces.get(place) : place;
     if (known !== undefined) return known;
-    if (!maps.has(url)) maps.set(url, readMap(url));
-    const entry = maps.get(url)?.findEntry(Number(line) - 1, Number(column) - 1);
+    const entry = maps.getOrInsertComputed(url, readMap)?.findEntry(Number(line) - 1, Number(column) - 1);
     if (entry === undefined || !('originalSource' in entry) || !entry.originalSource) return place;
     const file = new URL(entry.originalSource, url).href.replace(ROOT, '');
     const source = `${file}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;

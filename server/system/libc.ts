@@ -11,8 +11,7 @@ export function loadLibc(): Call {
   const libc = koffi.load(null);
   const functions = new Map<string, ReturnType<typeof libc.func>>();
   return (signature, ...values) => {
-    const declared = functions.get(signature) ?? libc.func(signature);
-    functions.set(signature, declared);
+    const declared = functions.getOrInsertComputed(signature, () => libc.func(signature));
     const result = Number(declared(...values));
     if (result >= 0) return result;
     const code = getSystemErrorName(-koffi.errno());

@@ -56,12 +56,6 @@ const newestOf = ({ files, backups }: ClusterFiles): number =>
 const lastLost = (summaries: readonly FileSummary[]): number =>
   summaries.reduce((last, { lost }) => Math.max(last, lost), 0);
 
-function append<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [value]);
-  else list.push(value);
-}
-
 export class Archive {
   /** Caches what was read from the archive files and backups, by path. */
   readonly #summaries = new Map<string, FileSummary>();
@@ -82,7 +76,7 @@ export class Archive {
         const path = join(directory, name);
         const backup = parseBackupName(name);
         const named = backup ?? parseArchiveName(name);
-        if (named !== undefined) append(backup ? backups : files, named.cluster, { ...named, path });
+        if (named !== undefined) (backup ? backups : files).getOrInsert(named.cluster, []).push({ ...named, path });
         gone.delete(path);
       }
     }
@@ -193,7 +187,7 @@ export class Archive {
   /** The time and user of those revisions that are archived. It reads a few blocks for each, and inflates none. */
   async stamps(cluster: ClusterId, revisions: readonly number[], member?: string): Promise<Map<number, Stamp>> {
     const byMember = new Map<string, FoundFile[]>();
-    for (const file of (await this.#find(cluster, member)).files) append(byMember, file.member, file);
+    for (const file of (await this.#find(cluster, member)).files) byMember.getOrInsert(file.member, []).push(file);
     const wanted = [...revisions].sort((a, b) => a - b);
     const copies = new Map<number, Copy[]>();
     for (const files of byMember.values()) {
@@ -201,7 +195,8 @@ export class Archive {
         // After a failed write, a file may overlap the member's next file, but not the file after that.
         const end = files[at + 2]?.revision ?? Infinity;
         const inFile = wanted.filter((revision) => revision >= file.revision && revision < end);
-        for (const entry of await readStamps(this.disk, file, inFile)) append(copies, entry.revision, { file, entry });
+        for (const entry of await readStamps(this.disk, file, inFile))
+          copies.getOrInsert(entry.revision, []).push({ file, entry });
       }
     }
     return new Map(Array.from(copies, ([revision, each]) => [revision, mergeStamps(each)]));
@@ -213,7 +208,7 @@ export class Archive {
     for (const { file, auth } of await this.#summariesOf(cluster)) {
       for (const entry of auth) {
         const isWanted = entry.index !== COPY_INDEX && entry.revision >= first && entry.revision <= last;
-        if (isWanted) append(copies, entry.index, { file, entry });
+        if (isWanted) copies.getOrInsert(entry.index, []).push({ file, entry });
       }
     }
     const changes = [...copies.values()].map((each) => {

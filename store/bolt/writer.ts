@@ -9,9 +9,7 @@ export class BoltWriter {
 
   /** Creates the bucket at the first call. Names are latin-1. Buckets may be filled in any order. */
   bucket(name: string): TreeWriter {
-    const tree = this.#buckets.get(name) ?? new TreeWriter(this.output);
-    this.#buckets.set(name, tree);
-    return tree;
+    return this.#buckets.getOrInsertComputed(name, () => new TreeWriter(this.output));
   }
 
   /** Adds the last pages to `output`, and returns the two meta pages, which belong at the start of the file. */

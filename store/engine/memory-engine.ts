@@ -25,11 +25,11 @@ export class MemoryEngineFactory implements EngineFactory {
   beforeWrite: ((directory: string, sync: boolean) => Promise<void>) | null = null;
 
   async open(directory: string, accept?: Acceptance): Promise<Engine> {
-    let files = this.#directories.get(directory);
-    if (files === undefined) {
-      files = { tree: new BTree<string, Uint8Array>(), unsynced: [], holder: null };
-      this.#directories.set(directory, files);
-    }
+    const files = this.#directories.getOrInsertComputed(directory, () => ({
+      tree: new BTree<string, Uint8Array>(),
+      unsynced: [],
+      holder: null,
+    }));
     if (files.holder !== null) throw new Error(`engine directory ${directory} is already open; close it first`);
     const engine = new MemoryEngine(files, (sync) => this.beforeWrite?.(directory, sync));
     files.holder = engine;

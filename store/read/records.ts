@@ -127,7 +127,5 @@ export async function fetchLocations(
 function fetchShared(state: StoreState, locations: readonly RevisionLocation[]): Promise<readonly KeyValue[]> {
   const { fetches } = state;
   const name = locations.map(({ main, sub }) => `${main}.${sub}`).join();
-  const pairs = fetches.get(name) ?? fetchLocations(state, locations).finally(() => fetches.delete(name));
-  fetches.set(name, pairs);
-  return pairs;
+  return fetches.getOrInsertComputed(name, () => fetchLocations(state, locations).finally(() => fetches.delete(name)));
 }

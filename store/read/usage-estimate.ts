@@ -7,7 +7,6 @@
  * Each stratum gets its own mean size.
  */
 import type { PrefixSize } from '../../common/api/limit-rules.js';
-import { groupBy } from '../../common/traffic/load.js';
 import type { UsageEstimate } from '../ports.js';
 import { countFrom, isDeleted, type KeyHistory, locationAtNumber } from '../state/key-history.js';
 import { FIRST_KEY, type KeyIndex, PAST_LAST_KEY } from '../state/key-index.js';
@@ -75,7 +74,7 @@ async function estimate({ index, flushed, engine }: StoreState): Promise<UsageEs
       ? (sum(old, stratumSize) * old_records) / (old_sampled || 1)
       : total_bytes - sum(current, stratumSize);
   const bounded = (bytes: number): number => Math.round(Math.max(0, Math.min(total_bytes, bytes)));
-  const prefixes = [...groupBy(strata, ({ prefix }) => prefix)]
+  const prefixes = [...Map.groupBy(strata, ({ prefix }) => prefix)]
     .filter(([prefix]) => prefix !== '')
     .map(([prefix, parts]) => ({ prefix: fromLatin1(prefix), bytes: bounded(sum(parts, stratumSize)) }))
     .sort((a, b) => b.bytes - a.bytes);
@@ -118,8 +117,8 @@ const prefixOf = (key: string, length: number): string => key.slice(0, key.index
  * prefix. The prefixes with the fewest records are grouped under the empty prefix.
  */
 function groupByPrefix(samples: readonly Sample[]): ReadonlyMap<string, readonly Sample[]> {
-  const groups = [...groupBy(samples, ({ key }) => prefixOf(key, 0) || key)].flatMap(([first, group]) => {
-    const deeper = groupBy(group, ({ key }) => prefixOf(key, first.length));
+  const groups = [...Map.groupBy(samples, ({ key }) => prefixOf(key, 0) || key)].flatMap(([first, group]) => {
+    const deeper = Map.groupBy(group, ({ key }) => prefixOf(key, first.length));
     return deeper.size > PREFIXES_SAMPLED ? [[first, group] as const] : [...deeper];
   });
   const ranked = groups

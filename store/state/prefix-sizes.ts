@@ -56,11 +56,7 @@ export class PrefixCounts {
     for (const { rule, length } of this.#rules.ofKey(key)) {
       const counters = this.#byPattern.get(rule.pattern) as Counters;
       const prefix = counterName(counters, key, length);
-      let counter = counters.get(prefix);
-      if (counter === undefined) {
-        counter = { bytes: 0, keys: 0 };
-        counters.set(prefix, counter);
-      }
+      const counter = counters.getOrInsertComputed(prefix, () => ({ bytes: 0, keys: 0 }));
       counter.bytes += bytes;
       counter.keys += keys;
       const isEmptied = bytes < 0 && counter.bytes <= 0;

@@ -129,12 +129,7 @@ export class RequestTable implements ReplicatedTable {
       result,
       result_bytes: typeof result === 'number' ? 0 : result.length,
     };
-    let numbers = this.#clients.get(record.client);
-    if (numbers === undefined) {
-      numbers = new ClientRequests();
-      this.#clients.set(record.client, numbers);
-    }
-    numbers.add(record);
+    this.#clients.getOrInsertComputed(record.client, () => new ClientRequests()).add(record);
     this.#order.push(record);
     this.#record_bytes += storedBytes(record);
     this.#held_bytes += heldBytes(record);

@@ -25,13 +25,8 @@ export const metricTypeOf = (kind: ServedKind): string =>
 export function createClientApiCounter(): ClientApiCounter {
   const served = new Map<ServedKind, Served>();
   const meters = { served, streams_opened: 0 };
-  const servedOf = (kind: ServedKind): Served => {
-    const known = served.get(kind);
-    if (known !== undefined) return known;
-    const first: Served = { ok: doubling(FIRST_S, BUCKETS), failed: doubling(FIRST_S, BUCKETS) };
-    served.set(kind, first);
-    return first;
-  };
+  const servedOf = (kind: ServedKind): Served =>
+    served.getOrInsertComputed(kind, () => ({ ok: doubling(FIRST_S, BUCKETS), failed: doubling(FIRST_S, BUCKETS) }));
   return {
     meters,
     answered: (kind, took_ms, ok) => count(ok ? servedOf(kind).ok : servedOf(kind).failed, took_ms / 1_000),

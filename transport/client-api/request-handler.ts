@@ -116,11 +116,7 @@ export class RequestHandler {
   }
 
   /** The counters of an endpoint on all its subjects, since the node started. */
-  readonly total = (endpoint: Endpoint): EndpointTally => {
-    const total = this.#totals.get(endpoint) ?? newTally();
-    this.#totals.set(endpoint, total);
-    return total;
-  };
+  readonly total = (endpoint: Endpoint): EndpointTally => this.#totals.getOrInsertComputed(endpoint, newTally);
 
   receive(message: RequestMessage): void {
     for (const tally of this.#talliesOf(message)) tally.messages += 1;

@@ -23,12 +23,7 @@ function root(): protobuf.Root {
 const types = new Map<string, protobuf.Type>();
 
 export function messageType(name: string): protobuf.Type {
-  let type = types.get(name);
-  if (type === undefined) {
-    type = root().lookupType(name);
-    types.set(name, type);
-  }
-  return type;
+  return types.getOrInsertComputed(name, () => root().lookupType(name));
 }
 
 /** The names of the messages that a method takes and answers. */

@@ -1,7 +1,6 @@
 /** An in-process stand-in for NATS, with a delivery policy that can misbehave as NATS can. */
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
-import { groupBy } from '../../common/traffic/load.js';
 import type { ServingMember } from '../ports/client-api.js';
 import { type Channel, type JoinRoute, splitUserSubject } from '../subjects.js';
 
@@ -109,9 +108,7 @@ export class MemoryNetwork {
 
   subscribe(subscription: Subscription): () => void {
     const { subject } = subscription;
-    const subscriptions = this.bySubject.get(subject) ?? new Set();
-    subscriptions.add(subscription);
-    this.bySubject.set(subject, subscriptions);
+    const subscriptions = this.bySubject.getOrInsertComputed(subject, () => new Set()).add(subscription);
     return () => {
       const wasSubscribed = subscriptions.delete(subscription);
       if (wasSubscribed && subscriptions.size === 0) this.bySubject.delete(subject);
@@ -121,7 +118,7 @@ export class MemoryNetwork {
   /** One member of each queue group receives the request. Returns false if there is no receiver. */
   request(from: string, request: MemoryRequest): boolean {
     const subscriptions = this.bySubject.get(splitUserSubject(request.subject)?.subject ?? request.subject) ?? [];
-    const groups = groupBy([...subscriptions], ({ group }) => group);
+    const groups = Map.groupBy(subscriptions, ({ group }) => group);
     for (const group of groups.values()) {
       const chosen = group[this.turn % group.length] as Subscription;
       this.turn++;

@@ -273,8 +273,7 @@ export abstract class PeerProtocol implements PeerTransport {
   private sendAppend(to: MemberId, append: AppendEntries, encoded: Map<AppendEntries, Uint8Array>): void {
     const after = append.prevLog.index;
     const sealAppend = (): Uint8Array => {
-      const body = encoded.get(append) ?? encodePeerMessages([append]);
-      encoded.set(append, body);
+      const body = encoded.getOrInsertComputed(append, () => encodePeerMessages([append]));
       return seal(this.opened.auth, 'messages', to, body);
     };
     this.sendBulk(to, 'bulk', { after, last: after + append.entries.length, seal: sealAppend });

@@ -129,9 +129,8 @@ export class Backlog {
       const before = { main: upTo + 1, sub: 0 };
       const part = await kv.history({ ...WHOLE_HISTORY, from: first, sub, before });
       for (const { revision, events } of part.revisions) {
-        const changes = found.get(revision) ?? [];
+        const changes = found.getOrInsert(revision, []);
         for (const { event } of events) changes.push({ ...event, tombstone: event.type === 'delete' });
-        found.set(revision, changes);
       }
       sub = part.next_sub;
     } while (sub !== 0);

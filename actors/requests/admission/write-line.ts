@@ -271,9 +271,7 @@ class UndecodedWrites {
   }
 
   begin(sender: Sender): void {
-    const count = this.#bySender.get(sender) ?? { writes: 0, waiters: [] };
-    count.writes++;
-    this.#bySender.set(sender, count);
+    this.#bySender.getOrInsertComputed(sender, () => ({ writes: 0, waiters: [] })).writes++;
   }
 
   /** Counts a write again when it is decoded, so that requests that wait for it go on only after its response. */

@@ -70,8 +70,7 @@ export class LeaseLimit {
     const name = holderName(pending);
     // The names of clients need not differ, but their ids do.
     const key = pending.principal.type === 'user' ? name : name + toName(pending.id?.client ?? EMPTY);
-    const holder = this.#holders.get(key) ?? { ids: new Set(), in_flight: 0, next_search_ms: 0 };
-    this.#holders.set(key, holder);
+    const holder = this.#holders.getOrInsertComputed(key, () => ({ ids: new Set(), in_flight: 0, next_search_ms: 0 }));
     const share = Math.floor(leases_max / 2 / SHARES);
     const fits = (): boolean => holder.ids.size + holder.in_flight + ids.length <= share;
     if (!fits()) forgetEnded(ports, holder);

@@ -108,9 +108,8 @@ export class SizeLimits {
     const isKnown = this.#rejections.has(idOf(rule, size.prefix));
     const hasCapacity = isKnown || !hasStar(rule) || this.#rejections.size < SCOPES_PER_RULE_MAX;
     const prefix = hasCapacity ? size.prefix : '';
-    const rejections = this.#rejections.get(idOf(rule, prefix)) ?? { rule, prefix };
+    const rejections = this.#rejections.getOrInsert(idOf(rule, prefix), { rule, prefix });
     rejections[limit] = { count: (rejections[limit]?.count ?? 0) + 1, last_ms: now_ms };
-    this.#rejections.set(idOf(rule, prefix), rejections);
   }
 }
 
@@ -126,9 +125,7 @@ function growthsOf(view: PrefixSizeView, operations: readonly TxnOperation[]): M
 /** Adds an empty growth if the prefix has none yet. */
 function growthAt(growths: Map<string, Growth>, size: PrefixSize): Growth {
   const id = idOf(size.rule, size.prefix);
-  const growth = growths.get(id) ?? { size, bytes: 0, keys: [], transactions: [] };
-  growths.set(id, growth);
-  return growth;
+  return growths.getOrInsertComputed(id, () => ({ size, bytes: 0, keys: [], transactions: [] }));
 }
 
 function addPut(growths: Map<string, Growth>, view: PrefixSizeView, put: PutRequest): void {

@@ -133,10 +133,7 @@ export class PendingWrites {
         continue;
       }
       this.#proposed.set(write.id, write);
-      const proposal = { id: write.id, data: write.data };
-      const batch = batches.get(write.term);
-      if (batch) batch.push(proposal);
-      else batches.set(write.term, [proposal]);
+      batches.getOrInsert(write.term, []).push({ id: write.id, data: write.data });
     }
     this.#gathered = [];
     return batches;

@@ -46,8 +46,7 @@ export function createLogThrottle<Reason = string>(
 
   const count = (kind: string): Counter<Reason> => {
     const key = counters.has(kind) || counters.size < kinds_max ? kind : OTHERS;
-    const counter = counters.get(key) ?? { logged_ms: -Infinity, unlogged: 0, held: null };
-    counters.set(key, counter);
+    const counter = counters.getOrInsertComputed(key, () => ({ logged_ms: -Infinity, unlogged: 0, held: null }));
     counter.unlogged++;
     return counter;
   };

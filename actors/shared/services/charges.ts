@@ -9,7 +9,6 @@ import { compareBytes } from '../../../common/base/bytes.js';
 import { ROWS_AT_ONCE } from '../../../common/api/sizes.js';
 import type { PairLists } from '../../../common/operations/operation.js';
 import { sizes } from '../../../common/operations/registry.js';
-import { groupBy } from '../../../common/traffic/load.js';
 import type { Costs } from '../../../machines/limits/costs.js';
 import type { Meter } from '../../../machines/limits/meter.js';
 import type { Answer } from '../../../transport/ports/client-api.js';
@@ -74,7 +73,7 @@ export const paysByKey = ({ scope }: Meter, isOneRange: boolean): boolean =>
 /** What the pairs below each meter's prefix cost. A long list is sampled. */
 export function costsByKey(rules: LimitRules, meters: readonly Meter[], lists: PairLists): ReadonlyMap<Meter, number> {
   const costs = new Map(meters.map((meter) => [meter, 0]));
-  const byPattern = groupBy(meters, ({ scope }) => scope.rule.pattern);
+  const byPattern = Map.groupBy(meters, ({ scope }) => scope.rule.pattern);
   const add = (key: Uint8Array, cost: number): void => {
     for (const meter of rules.ofKey(key).flatMap(({ rule }) => byPattern.get(rule.pattern) ?? [])) {
       const { prefix } = meter.scope;

@@ -8,7 +8,7 @@ import { fromName } from '../../../common/api/ranges.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { limits } from '../../../common/limits.js';
 import { printable } from '../../../common/text/escaping.js';
-import { addLoad, groupBy, type Load, totalOf } from '../../../common/traffic/load.js';
+import { addLoad, type Load, totalOf } from '../../../common/traffic/load.js';
 import { prefixOf } from '../../../common/traffic/prefixes.js';
 import { clientOf, type MemberTraffic } from '../../../common/traffic/top.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
@@ -98,7 +98,7 @@ export class TrafficCounter {
   topClient(figureOf: (load: Load) => number): { top_client: string } | undefined {
     const { flows } = this.report(null);
     const half = figureOf(totalOf(flows)) / 2;
-    const clients = groupBy(flows, (flow) => clientOf({ ...flow, connection: '' }));
+    const clients = Map.groupBy(flows, (flow) => clientOf({ ...flow, connection: '' }));
     const [client] = [...clients].find(([, own]) => figureOf(totalOf(own)) > half) ?? [];
     return client === undefined ? undefined : { top_client: printable(client) };
   }

@@ -89,8 +89,7 @@ export class LateResponseCheck {
   }
 
   #probeIfDue({ queue }: Attempt, subject: string, waited_ms: number, now_ms: number): void {
-    const probes = this.#probesBySubject.get(subject) ?? { open: [], last_ms: -Infinity };
-    this.#probesBySubject.set(subject, probes);
+    const probes = this.#probesBySubject.getOrInsertComputed(subject, () => ({ open: [], last_ms: -Infinity }));
     // The probe leaves at the first check after the pause, which may be one interval later.
     const pause_ms = Math.min(PAUSE_MAX_MS - LATE_MIN_MS, PAUSE_SHARE * waited_ms);
     // If responses are slow anyway, as under load, the pause between probes is at least their usual delay.

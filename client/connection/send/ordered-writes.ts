@@ -26,9 +26,8 @@ export async function inOrder<T>(
   send: (call: CallOptions) => Promise<T>,
 ): Promise<T> {
   const clock = clockOf(client);
-  const lines = linesOfClients.get(client) ?? new Map<string, Line>();
-  const line = lines.get(name) ?? new Line();
-  linesOfClients.set(client, lines.set(name, line));
+  const lines = linesOfClients.getOrInsertComputed(client, () => new Map());
+  const line = lines.getOrInsertComputed(name, () => new Line());
   const write = line.join();
   const deadline_ms = clock.now_ms() + (call?.timeoutMs ?? Infinity);
   const awaitRound = (): Promise<void> =>

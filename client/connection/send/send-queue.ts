@@ -63,11 +63,7 @@ export class SendQueues {
   /** The queue for a destination. It is created at its first use. */
   to(destination: Destination): SendQueue {
     const name = sendQueueName(destination);
-    const known = this.#byName.get(name);
-    if (known !== undefined) return known;
-    const queue = new SendQueue(destination, this.#clock);
-    this.#byName.set(name, queue);
-    return queue;
+    return this.#byName.getOrInsertComputed(name, () => new SendQueue(destination, this.#clock));
   }
 
   add(call: Call): void {

@@ -55,9 +55,7 @@ export function turnsAt(session: { readonly client: Client }, key: string): Turn
       return false;
     },
     join(taker) {
-      const queue = queues.get(name) ?? new Set();
-      queue.add(taker);
-      queues.set(name, queue);
+      const queue = queues.getOrInsertComputed(name, () => new Set()).add(taker);
       return firstOf(queue) === taker;
     },
     takeOver(taker, position) {

@@ -55,15 +55,14 @@ function groupsOf(workers: readonly Candidate[]): readonly Group[] {
   const lists = [...new Set(workers.map(({ partitions }) => partitions))];
   const listsWith = new Map<string, number[]>();
   for (const [at, list] of lists.entries()) {
-    for (const partition of list) listsWith.set(partition, [...(listsWith.get(partition) ?? []), at]);
+    for (const partition of list) listsWith.getOrInsert(partition, []).push(at);
   }
   const groups = new Map<string, Group>();
   for (const [partition, found] of listsWith) {
     const name = found.join();
     const isListedBy = ({ partitions }: Candidate): boolean => found.includes(lists.indexOf(partitions));
-    const group = groups.get(name) ?? { workers: workers.filter(isListedBy).map(({ id }) => id), partitions: [] };
-    group.partitions.push(partition);
-    groups.set(name, group);
+    const newGroup = () => ({ workers: workers.filter(isListedBy).map(({ id }) => id), partitions: [] });
+    groups.getOrInsertComputed(name, newGroup).partitions.push(partition);
   }
   return [...groups.values()].sort((a, b) => a.workers.length - b.workers.length);
 }

@@ -70,9 +70,7 @@ function lags(history: readonly MemberHistory[], stretch: Stretch): ReadonlyMap<
       // A replacement shares the name of the member that it replaces. It is listed later, so it wins in the map.
       for (const [name, match] of new Map(summary.peers.map((peer) => [peer.name, peer.match]))) {
         if (knownMatch(match) === null) continue;
-        const samples = found.get(name) ?? [];
-        found.set(name, samples);
-        samples.push({ at_ms, value: Math.max(0, summary.last - match) });
+        found.getOrInsert(name, []).push({ at_ms, value: Math.max(0, summary.last - match) });
       }
     }
   }

@@ -185,9 +185,7 @@ export class EventLog {
   }
 
   #historyOf(member: string): TrackedHistory {
-    const history = this.#histories.get(member) ?? emptyHistory();
-    this.#histories.set(member, history);
-    return history;
+    return this.#histories.getOrInsertComputed(member, emptyHistory);
   }
 }
 

@@ -64,8 +64,7 @@ function eventsByMember(newestFirst: Iterable<InspectionFrame>): ReadonlyMap<str
   for (const { member, events } of newestFirst) {
     if (looked >= frames_max) break;
     looked += 1;
-    const known = byMember.get(member) ?? [];
-    byMember.set(member, known);
+    const known = byMember.getOrInsert(member, []);
     for (const report of [...events].reverse()) known.push({ at_ms: Number(report.createdAt), report });
   }
   for (const events of byMember.values()) events.reverse();

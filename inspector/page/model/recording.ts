@@ -69,8 +69,7 @@ export function createRecording(bounds: Bounds = usual_bounds): Recording {
   return {
     add(report, bytes) {
       const frame = withSharedDefinitions(report, definitions);
-      const reel = reels.get(frame.member) ?? newReel(frame.member);
-      reels.set(frame.member, reel);
+      const reel = reels.getOrInsertComputed(frame.member, newReel);
       missing.untold += frame.untold;
       missing.lost += lostBefore(frame, reel);
       keep(reel, { frame, bytes });

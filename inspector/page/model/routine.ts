@@ -25,9 +25,7 @@ export const messagesIn = ({ events }: InspectionFrame): readonly Placed[] =>
 const eventful = new WeakMap<InspectionFrame, readonly Placed[]>();
 
 export function eventfulIn(frame: InspectionFrame): readonly Placed[] {
-  const found = eventful.get(frame) ?? withoutRoutine(messagesIn(frame));
-  eventful.set(frame, found);
-  return found;
+  return eventful.getOrInsertComputed(frame, () => withoutRoutine(messagesIn(frame)));
 }
 
 const contentOf = ({ report }: Placed): Content => (report.type === 'quorate.letter' ? report.message : report.event);

@@ -65,8 +65,6 @@ export class Outlets {
   laneFor(round_trip_ms: number): WatchLane | undefined {
     if (round_trip_ms < FAR_MS_MIN) return undefined;
     const index = Math.floor(round_trip_ms / LANE_WIDTH_MS);
-    const lane = this.#lanes.get(index) ?? new WatchLane(this.clock);
-    this.#lanes.set(index, lane);
-    return lane;
+    return this.#lanes.getOrInsertComputed(index, () => new WatchLane(this.clock));
   }
 }

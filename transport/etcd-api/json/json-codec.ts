@@ -43,11 +43,7 @@ const pathTo = (path: string, name: string): string => (path === '' ? name : `${
 const camelCased = new Map<string, string>();
 
 function valueOf({ name }: Field, given: Readonly<Record<string, unknown>>, path: string): unknown {
-  let other = camelCased.get(name);
-  if (other === undefined) {
-    other = protobuf.util.camelCase(name);
-    camelCased.set(name, other);
-  }
+  const other = camelCased.getOrInsertComputed(name, () => protobuf.util.camelCase(name));
   const value = given[name];
   const alias = other === name ? undefined : given[other];
   if (value === undefined || alias === undefined) return value ?? alias;

@@ -22,12 +22,10 @@ export interface EncodedResponse {
 /** Encodes the events in chunks of at most `bytes_max`, unless a single one is larger. */
 export function writeChunks(events: readonly WatchEvent[], bytes_max: number): readonly Uint8Array[] {
   if (events.length === 1) return [writeOne(events[0] as WatchEvent)];
-  const known = together.get(events);
-  if (known !== undefined) return known;
-  const groups = grouped(events.map(writeOne), ({ length }) => length, Math.min(bytes_max, CHUNK_BYTES));
-  const made = groups.map((group) => (group.length === 1 ? (group[0] as Uint8Array) : Buffer.concat(group)));
-  together.set(events, made);
-  return made;
+  return together.getOrInsertComputed(events, () => {
+    const groups = grouped(events.map(writeOne), ({ length }) => length, Math.min(bytes_max, CHUNK_BYTES));
+    return groups.map((group) => (group.length === 1 ? (group[0] as Uint8Array) : Buffer.concat(group)));
+  });
 }
 
 /** The responses that carry the chunks, each of at most `bytes_max`. All but the last are marked as fragments. */
@@ -40,11 +38,7 @@ export const encodeResponse = (fields: Message, events?: Uint8Array): Uint8Array
   encodeMessage(messageType('etcdserverpb.WatchResponse'), fields, events);
 
 function writeOne(event: WatchEvent): Uint8Array {
-  const known = written.get(event);
-  if (known !== undefined) return known;
-  const made = encodeResponse({ events: [eventMessage(event)] });
-  written.set(event, made);
-  return made;
+  return written.getOrInsertComputed(event, () => encodeResponse({ events: [eventMessage(event)] }));
 }
 
 const eventMessage = ({ event, prev_kv }: WatchEvent): Message => ({

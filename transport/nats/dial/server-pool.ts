@@ -88,9 +88,7 @@ const pools = new WeakMap<readonly string[], ServerPool>();
 
 /** Connections that are given the same array share a pool. */
 export function poolOf(urls: readonly string[]): ServerPool {
-  const pool = pools.get(urls) ?? new ServerPool(urls);
-  pools.set(urls, pool);
-  return pool;
+  return pools.getOrInsertComputed(urls, () => new ServerPool(urls));
 }
 
 export class ServerPool {

@@ -121,8 +121,7 @@ export class NatsLink extends BaseLink {
   unserved(subject: string, _cluster_id: string, isSilent?: () => boolean): void {
     const { nats, answers } = this;
     if (isSilent === undefined || nats?.info?.cluster === undefined || !this.connected) return;
-    const since_ms = this.silences.get(subject) ?? this.clock.now_ms();
-    this.silences.set(subject, since_ms);
+    const since_ms = this.silences.getOrInsert(subject, this.clock.now_ms());
     if (answers?.drain === undefined || this.clock.now_ms() - since_ms < RENEWAL_MS) return;
     this.silences.clear();
     this.answers = null;

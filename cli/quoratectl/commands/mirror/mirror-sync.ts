@@ -151,8 +151,7 @@ function byRevision(events: readonly WatchEvent[]): readonly (readonly WatchEven
   const revisions = new Map<number, Map<string, WatchEvent>>();
   for (const event of events) {
     const { key, modRevision } = event.kv;
-    const changes = revisions.get(modRevision) ?? new Map<string, WatchEvent>();
-    revisions.set(modRevision, changes.set(Buffer.from(key).toString('latin1'), event));
+    revisions.getOrInsertComputed(modRevision, () => new Map()).set(Buffer.from(key).toString('latin1'), event);
   }
   return [...revisions.values()].map((changes) => [...changes.values()]);
 }

@@ -157,12 +157,10 @@ function gather(arrows: readonly Arrow[], parents: StateIndex['parents']): reado
   for (const { source, target, event, guard } of arrows) {
     const edge = edgeOf(source, target, parents);
     if (edge === undefined) continue;
-    const kept = edges.get(edge.id) ?? { edge, labels: new Map<string, Labelled>() };
-    edges.set(edge.id, kept);
+    const kept = edges.getOrInsertComputed(edge.id, () => ({ edge, labels: new Map<string, Labelled>() }));
     const from = source === edge.from ? '' : lastOf(source);
-    const label = kept.labels.get(`${from} ${guard}`) ?? { from, guard, events: new Set<string>() };
+    const label = kept.labels.getOrInsert(`${from} ${guard}`, { from, guard, events: new Set() });
     if (event !== '') label.events.add(event);
-    kept.labels.set(`${from} ${guard}`, label);
   }
   return [...edges.values()].map(({ edge, labels }) => ({
     ...edge,
