@@ -152,7 +152,7 @@ function reportTrouble(watch: Watch, trouble: Trouble): void {
 }
 
 const firstRefusal = ({ trackedMembers }: Watch): Trouble =>
-  [...trackedMembers.values()].find(({ refusal }) => refusal !== null)?.refusal ?? NO_TROUBLE;
+  trackedMembers.values().find(({ refusal }) => refusal !== null)?.refusal ?? NO_TROUBLE;
 
 function denialOf({ cluster }: Watch, error: unknown): Trouble | null {
   if (!(error instanceof LinkError) || error.reason !== 'denied') return null;

@@ -59,7 +59,7 @@ export class ClientUrls {
   /** Forgets removed members. Broadcasts at once if there is a new member or a new leader. */
   statusChanged(configuration: Configuration, leader: MemberId | null): void {
     const members = idsOf(configuration);
-    const hasNewMember = members.has(this.#self) && [...members].some((member) => !this.#members.has(member));
+    const hasNewMember = members.has(this.#self) && !members.isSubsetOf(this.#members);
     const hasNewLeader = leader !== null && leader !== this.#leader;
     this.#members = members;
     this.#leader = leader;

@@ -73,7 +73,7 @@ export function withExports(users: string, cluster: Cluster, accounts: AppAccoun
       return `    { ${kind}: ${natsString(subject)},${responses} accounts: [${natsString(account)}] } # for ${app}\n`;
     }),
   );
-  let text = [...accounts.keys()].reduce(withoutExports, users);
+  let text = accounts.keys().reduce(withoutExports, users);
   if (!EXPORTS_START.test(text)) text = text.replace(USERS_START, '  exports: [\n  ]\n');
   if (!EXPORTS_START.test(text))
     throw new ConfigError(`${usersPath(cluster)} has no line that begins with "users": correct it`);

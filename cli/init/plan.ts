@@ -165,8 +165,8 @@ export function requireOwnMachines(flag: string, listed: PeerUrls): void {
     }
     owners.set(host, name);
   }
-  const local = [...owners.keys()].find(isLoopback);
-  if (local === undefined || [...owners.keys()].every(isLoopback)) return;
+  const local = owners.keys().find(isLoopback);
+  if (local === undefined || owners.keys().every(isLoopback)) return;
   throw new ConfigError(
     `--${flag}: the other machines cannot reach ${owners.get(local)} at ${local}: use the address of its machine`,
   );

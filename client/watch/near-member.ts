@@ -112,6 +112,6 @@ export class NearMember {
     const { all, accepted } = this.watchers;
     const hasValidToken = ({ principal }: Subscription): boolean =>
       tokenToSend(principal) === '' || principal === this.connection.login?.principal;
-    return accepted.size === all.size && [...accepted.values()].every(hasValidToken);
+    return accepted.size === all.size && accepted.values().every(hasValidToken);
   }
 }

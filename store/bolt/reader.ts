@@ -58,8 +58,7 @@ export class BoltReader {
   }
 
   bucket(name: string): Bucket | undefined {
-    for (const bucket of this.buckets()) if (bucket.name === name) return bucket;
-    return undefined;
+    return this.buckets().find((bucket) => bucket.name === name);
   }
 
   /** Yields nothing if the bucket is missing. */
@@ -71,8 +70,7 @@ export class BoltReader {
 
   /** Scans the whole bucket, so use it only for small buckets. */
   get(name: string, key: string): Buffer | undefined {
-    for (const [found, value] of this.entries(name)) if (found.toString('latin1') === key) return value;
-    return undefined;
+    return this.entries(name).find(([found]) => found.toString('latin1') === key)?.[1];
   }
 
   *#bucketLeaves(name: string, value: Buffer, walk: Walk): Generator<TreePage, void> {

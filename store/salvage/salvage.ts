@@ -242,7 +242,7 @@ function accountsAfterLoss(auth: Accounts, entries: readonly Entry[]): FileAccou
   const isEnabledFlagLost = auth.users.size >= auth.revision;
   if (!auth.enabled && !isEnabledFlagLost && !showsAuthentication(entries, auth)) return accountsOf(auth);
   const users = new Map(auth.users);
-  const revision = [...users.values()].reduce((last, user) => Math.max(last, user.password_revision), auth.revision);
+  const revision = users.values().reduce((last, user) => Math.max(last, user.password_revision), auth.revision);
   const lostRoot: User = { name: ROOT, hash: '', no_password: false, password_revision: revision, roles: [] };
   const root = users.get(ROOT) ?? lostRoot;
   users.set(ROOT, { ...root, roles: [...new Set([...root.roles, ROOT])].sort() });

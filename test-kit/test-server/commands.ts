@@ -53,7 +53,7 @@ const leaseCommands: Readonly<Record<string, Command>> = {
     for (const { host, leases } of served.endpoints.values()) if (host.isReachable) leases.reportLost(id);
   }),
   '/keep': onLease(({ endpoints }, { id, grantedTtlMs }) => {
-    const owner = [...endpoints.values()].find(({ leases }) => leases.granted.has(id));
+    const owner = endpoints.values().find(({ leases }) => leases.granted.has(id));
     (owner ?? endpoints.get(DEFAULT_ENDPOINT))?.leases.keep(id, grantedTtlMs);
   }),
   '/abandon': onLease(({ endpoints }, { id }) => {

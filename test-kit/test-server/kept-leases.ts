@@ -64,7 +64,7 @@ export class KeptLeases {
   isUndecided(): boolean {
     if (this.#recent.size > 0) return true;
     const now_ms = realClock.now_ms();
-    return [...this.#streams.values()].some((first_ms) => first_ms !== null && now_ms < first_ms + CLOSE_STREAM_MS);
+    return this.#streams.values().some((first_ms) => first_ms !== null && now_ms < first_ms + CLOSE_STREAM_MS);
   }
 
   keep(id: bigint, ttl_ms: number): void {

@@ -39,8 +39,7 @@ export class ServedCluster {
     this.#rootToken = rootToken(core.members[0]?.sign ?? null, NEVER_MS);
     // Calls that cannot succeed move no time: clients repeat them in the background, and leases would end at random.
     core.scheduler.needsTime = () =>
-      core.hasQuorum &&
-      [...this.endpoints.values()].some(({ host, callers }) => host.isReachable && callers.needsTime());
+      core.hasQuorum && this.endpoints.values().some(({ host, callers }) => host.isReachable && callers.needsTime());
   }
 
   async serve(name: string, port: Port): Promise<Endpoint> {

@@ -77,7 +77,7 @@ export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi 
 
   async findServing(): Promise<ServingMember | null> {
     const { cluster_name } = this.whenOpen().self;
-    return [...this.network.serving.values()].find(({ name }) => name === cluster_name) ?? null;
+    return this.network.serving.values().find(({ name }) => name === cluster_name) ?? null;
   }
 
   async serve(cluster: ClusterId): Promise<void> {

@@ -45,7 +45,7 @@ const doctor: Run<unknown> = async (context, words) => {
   const { diagnoseCluster } = await import('../cluster/diagnose-cluster.js');
   const diagnosis = await diagnoseCluster(globals, context.settings);
   const { diagnosisOutput } = await import('./diagnostics/diagnosis-output.js');
-  const sameFlags = [...context.settings.keys()].some(isAboutConnection) ? [SAME_FLAGS] : [];
+  const sameFlags = context.settings.keys().some(isAboutConnection) ? [SAME_FLAGS] : [];
   await context.print(diagnosisOutput(nodeSettings.size > 0 ? [OWN_LOGIN] : sameFlags), diagnosis);
   if (diagnosis.health !== 'healthy') throw new SilentFailure(exitCodeOf[diagnosis.health]);
 };

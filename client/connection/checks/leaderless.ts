@@ -70,7 +70,7 @@ export class LeaderLossCheck {
   #isUnexplained(queue: SendQueue): boolean {
     if (this.#parts.link.isOpenToAll !== true || this.#wasDenied) return false;
     if (!queue.reach.isSilent || queue.reach.hasLeaderlessReport || !needsLeader(queue)) return false;
-    return [...this.#parts.attempts.values()].some((attempt) => attempt.queue === queue);
+    return this.#parts.attempts.values().some((attempt) => attempt.queue === queue);
   }
 
   async #failCallsIfLeaderless(): Promise<void> {

@@ -44,11 +44,11 @@ export class SendQueues {
 
   /** Whether the last attempt of some queue got NATS's "no responders". */
   get isAnyUnserved(): boolean {
-    return [...this.values()].some(({ reach }) => reach.isUnserved);
+    return this.#byName.values().some(({ reach }) => reach.isUnserved);
   }
 
   get isAnySilent(): boolean {
-    return [...this.values()].some(({ reach }) => reach.isSilent);
+    return this.#byName.values().some(({ reach }) => reach.isSilent);
   }
 
   isAnyDue(now_ms: number): boolean {

@@ -201,7 +201,7 @@ export class PartitionWorker {
     const { list, unfinished } = this.#job;
     const isStuck = (partition: string): boolean =>
       !this.#roster.own.has(partition) && unfinished.get(partition)?.isOverdue === true;
-    if (!this.#mayLeaveOut || ![...unfinished.keys()].some(isStuck)) return list;
+    if (!this.#mayLeaveOut || !unfinished.keys().some(isStuck)) return list;
     return namesIn(list).filter((partition) => !isStuck(partition));
   }
 

@@ -149,7 +149,7 @@ export class Roster {
     const { partitions: list, answers } = fieldsOf(entry.value);
     if (!isList(list)) return;
     const text = JSON.stringify(list);
-    const partitions = [...this.#workers.values()].find((other) => other.text === text)?.partitions ?? namesIn(list);
+    const partitions = this.#workers.values().find((other) => other.text === text)?.partitions ?? namesIn(list);
     const { lease, createRevision: revision } = entry;
     this.#workers.set(id, { id, lease, partitions, text, answers: answers === true, revision });
     if (partitions.length === 0 && id !== this.#id) this.#lastCallRevision = this.#revision;

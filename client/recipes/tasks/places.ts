@@ -102,7 +102,7 @@ export class Places {
   }
 
   runs(name: string): boolean {
-    return [...this.#taken.values()].some((place) => place.name === name);
+    return this.#taken.values().some((place) => place.name === name);
   }
 
   cancel(task: OpenTask): void {

@@ -94,6 +94,6 @@ function ActorTree(props: PanelProps) {
 }
 
 function receivedText({ boxes }: Actor, at_ms: number): string {
-  const rate = [...boxes.values()].reduce((sum, box) => sum + rateAt(box, at_ms), 0);
+  const rate = boxes.values().reduce((sum, box) => sum + rateAt(box, at_ms), 0);
   return rate > 0.05 ? rateText(rate) : '';
 }

@@ -35,7 +35,7 @@ export function leaderOf(
   members: ReadonlyMap<string, Member>,
   ages_ms: ReadonlyMap<string, number>,
 ): Member | undefined {
-  return [...members.values()].find(({ name }) => {
+  return members.values().find(({ name }) => {
     const { kind, role } = statusOf(name, members, ages_ms.get(name));
     return kind === 'reporting' && role === 'leader';
   });

@@ -197,8 +197,7 @@ function dropOver(actors: Map<string, Actor>): void {
 
 /** The actor whose chart is Raft's. */
 export function raftOf(member: Member): Actor | undefined {
-  for (const actor of member.actors.values()) if (isRaft(actor.name)) return actor;
-  return undefined;
+  return member.actors.values().find((actor) => isRaft(actor.name));
 }
 
 /** From the summary, or else from the chart. */

@@ -35,6 +35,6 @@ export class Withdrawals {
   noteDenied(subject: string): boolean {
     const now_ms = this.clock.now_ms();
     if (this.#served.has(subject) && !this.#denied_ms.has(subject)) this.#denied_ms.set(subject, now_ms);
-    return [...this.#denied_ms.values()].some((since_ms) => now_ms - since_ms < OUTAGE_MS);
+    return this.#denied_ms.values().some((since_ms) => now_ms - since_ms < OUTAGE_MS);
   }
 }

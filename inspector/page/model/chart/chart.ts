@@ -140,7 +140,7 @@ function resolve(target: string, source: string, { byId, parents, aliases }: Sta
   if (target.startsWith('.')) return known(`${source}${target}`, byId);
   if (!target.startsWith('#')) return known(`${parents.get(source) ?? source}.${target}`, byId);
   const given = target.slice(1);
-  const alias = [...aliases.keys()].find((name) => given === name || given.startsWith(`${name}.`));
+  const alias = aliases.keys().find((name) => given === name || given.startsWith(`${name}.`));
   return known(alias === undefined ? given : `${aliases.get(alias) ?? alias}${given.slice(alias.length)}`, byId);
 }
 

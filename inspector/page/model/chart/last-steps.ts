@@ -26,7 +26,7 @@ export function lastSteps(chart: Chart, drawing: Drawing, all: readonly Taken[])
     next_ms = taken.at_ms;
     const width = taken.event.length * character_px + 6;
     const box = { x: Math.min(edge.middle.x, drawing.width - width), y: edge.middle.y - height / 2, width, height };
-    if (![...steps.values()].some((newer) => overlap(newer.box, box))) steps.set(edge.id, { taken, box });
+    if (!steps.values().some((newer) => overlap(newer.box, box))) steps.set(edge.id, { taken, box });
   }
   return steps;
 }
