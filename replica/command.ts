@@ -74,11 +74,8 @@ export async function runReplica(given: Given): Promise<number> {
     logger.warn('--allow-anonymous-reads: anyone who reaches this replica can read its prefixes');
   const followed = followedNatsAccess(values, () => resolveOptions(replicaOptions, given), logger);
   const access = { ...followed, inbox_prefix: values['inbox-prefix'] };
-  const parts: Closable[] = [];
-  const keep: Setup['keep'] = (part) => {
-    parts.unshift(part);
-    return part;
-  };
+  const parts = new AsyncDisposableStack();
+  const keep: Setup['keep'] = (part) => parts.adopt(part, () => part.close());
   const requestLog = keep(openRequestLog(logger, slowThresholds(values)));
   const stop = new AbortController();
   onStop('server', (why) => {
@@ -91,11 +88,17 @@ export async function runReplica(given: Given): Promise<number> {
     } catch (error) {
       if (!stop.signal.aborted || !isError(error, 'Canceled')) throw error;
     } finally {
-      for (const part of parts) await part.close();
+      await parts.disposeAsync().catch(throwFirst);
     }
   };
   await Promise.race([run(), giveUpAfter(stop.signal)]);
   return exitCodes.stopped;
+}
+
+/** If several parts fail to close, the stack wraps their errors in one that names no cause. */
+function throwFirst(error: unknown): never {
+  if (error instanceof SuppressedError) throwFirst(error.suppressed);
+  throw error;
 }
 
 /** Rejects if the stop takes so long that the disk must be stuck. */

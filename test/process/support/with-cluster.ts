@@ -33,28 +33,24 @@ function flagsOf({ flags, program }: ProcessClusterOptions) {
  */
 export async function withCluster(options: ProcessClusterOptions = {}, t?: TestContext): Promise<ScopedCluster> {
   const cluster = await startTestCluster({ runtimeFlags: shortLivedFlags, ...options, flags: flagsOf(options) });
-  const cleanUps: (() => unknown)[] = [() => cluster.stop()];
-  const cleanUpAll = async (): Promise<void> => {
-    try {
-      await cleanUps.pop()?.();
-    } finally {
-      if (cleanUps.length > 0) await cleanUpAll();
-    }
-  };
+  const cleanUps = new AsyncDisposableStack();
+  const beforeStop = (cleanUp: () => unknown): void => cleanUps.defer(async () => void (await cleanUp()));
+  const cleanUpAll = (): Promise<void> => cleanUps.disposeAsync();
+  beforeStop(() => cluster.stop());
   if (t === undefined) after(cleanUpAll);
   else t.after(cleanUpAll);
 
   return Object.assign(cluster, {
-    beforeStop: (cleanUp: () => unknown) => void cleanUps.push(cleanUp),
+    beforeStop,
     connectNats: async () => {
       const nats = await connectNats({ servers: [...cluster.servers] });
-      cleanUps.push(() => nats.close());
+      beforeStop(() => nats.close());
       return nats;
     },
     connect: async (own: Partial<ConnectOptions> = {}) => {
       try {
         const client = await connect({ servers: cluster.servers, clusterName: cluster.clusterName, ...own });
-        cleanUps.push(() => client.close());
+        beforeStop(() => client.close());
         return client;
       } catch (error) {
         // A file that fails above its first test runs no hook, and would leave the cluster's files behind.
