@@ -14,8 +14,9 @@ const npmList = 'node_modules/.package-lock.json';
 const isLinked = () => lstatSync(inRoot('node_modules'), { throwIfNoEntry: false })?.isSymbolicLink() === true;
 /** Where npm installs. It is inside node_modules, because that may be a mount point. */
 const stagingFolder = () => (isLinked() ? '.cache/staged' : 'node_modules/.staged');
+const compilerBinary = `@typescript/typescript-${process.platform}-${process.arch}/package.json`;
 /** These need binaries. npm silently leaves out a binary that does not fit the machine or the Node.js that installs. */
-const nativePackages = ['vite', 'lightningcss', '@node-rs/crc32'];
+const nativePackages = ['vite', 'lightningcss', '@node-rs/crc32', compilerBinary];
 
 const compilers = {
   'apt-get': ['build-essential', 'python3'],
@@ -148,7 +149,7 @@ async function compileStorage() {
 
 /** In a process of its own: a binary that does not fit may abort the one that loads it. */
 function loadError(...names) {
-  const script = names.map((name) => `import('${name}');`).join('');
+  const script = names.map((name) => `require('${name}');`).join('');
   const { status, signal, stderr } = spawnSync(process.execPath, ['-e', script], { cwd: root, encoding: 'utf8' });
   return status === 0 ? undefined : (/^\w*Error\b.*/m.exec(stderr)?.[0] ?? signal ?? `exit code ${status}`);
 }

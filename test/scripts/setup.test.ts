@@ -17,6 +17,7 @@ const standIn = (name: string, work: string) => `const fs = process.getBuiltinMo
   console.error('step: ' + ['${name}', ...process.argv.slice(2, 4)].join(' ')); ${work}; eval(process.env.${name});`;
 const ci = 'npm ci --ignore-scripts';
 const tsc = 'tsc -p tsconfig.json';
+const compilerBinary = `@typescript/typescript-${process.platform}-${process.arch}`;
 let root = '';
 
 /** The small size keeps `npm start`, and what an installation from a git URL needs. */
@@ -29,7 +30,7 @@ beforeEach(() => {
   write('tsconfig.json', '{"include":["store"]}');
   write('package-lock.json', lockOf('1'));
   write('store/source.ts', '');
-  for (const name of ['vite', 'lightningcss', '@node-rs/crc32', 'rocksdb', 'typescript']) {
+  for (const name of ['vite', 'lightningcss', '@node-rs/crc32', 'rocksdb', 'typescript', compilerBinary]) {
     write(`registry/${name}/package.json`, '{"main":"index.js","scripts":{"install":"compile"}}');
     write(`registry/${name}/index.js`, '');
   }

@@ -136,7 +136,8 @@ async function tryTestCluster({ cwd, folder, env }: Installation): Promise<void>
     console.log(reason.name, cluster.now);`;
   writeFileSync(join(cwd, 'lease.ts'), source);
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-  await run('node', [compiler, '--strict', '--module', 'nodenext', '--target', 'es2022', 'lease.ts'], { cwd, env });
+  const options = ['--ignoreConfig', '--strict', '--module', 'nodenext', '--target', 'es2022'];
+  await run('node', [compiler, ...options, 'lease.ts'], { cwd, env });
   assert.equal((await run('node', ['lease.js'], { cwd, env })).stdout, 'QuorateError 3000\n');
 }
 
