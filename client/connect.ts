@@ -6,6 +6,7 @@ import { connectLink } from '../transport/nats/link.js';
 import { type ClientLink, LinkError } from '../transport/ports/link.js';
 import type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
 import { connectOptionsOf } from './arguments/connect.js';
+import { checkRuntime } from './arguments/runtime.js';
 import { createClient, openConnection } from './client.js';
 import { watchForStall, withStall } from './connection/stalls.js';
 import { withCallHook } from './connection/tracing.js';
@@ -26,6 +27,7 @@ export function connect(
  */
 export function connect(options?: ConnectOptions): Promise<Client>;
 export async function connect(target?: unknown, more?: ConnectOptions): Promise<Client> {
+  checkRuntime();
   try {
     const options = connectOptionsOf(target, more);
     const connection = await openConnection(options, (clock) => dial(options, clock));

@@ -4,6 +4,7 @@
  */
 import { inspect } from 'node:util';
 import type { Logger } from '../../actors/shared/ports.js';
+import { checkRuntime } from '../../client/arguments/runtime.js';
 import { clockOf } from '../../client/clock.js';
 import type { Client } from '../../client/types.js';
 import { badArgument, checkOptions, durationOf, refuseFurtherTargets, testError, wholeNumberOf } from './arguments.js';
@@ -33,6 +34,7 @@ const DEFAULT_SLOW_SYNC = '500ms';
 
 /** Starts a cluster in this process, and resolves when it has a leader. */
 export async function testCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  checkRuntime();
   checkOptions('testCluster()', options, { members: null, seed: null, onAdvance: 'function', log: 'function' });
   const members = wholeNumberOf('members', options.members ?? 3, 1, MEMBERS_MAX);
   const seed = options.seed === undefined ? defaultSeed() : seedOf('seed', options.seed);
