@@ -82,7 +82,8 @@ describe('in a CommonJS project', { skip }, async () => {
   test('ts-jest runs them, and their types hold with module: commonjs and node16', async () => {
     const imports = `import ${names} from 'quorate-client'; import { testCluster } from 'quorate/testing';`;
     write('typed.test.ts', `${imports}${jestTests}\n// @ts-expect-error: text\nvoid (() => connect({ servers: 5 }));`);
-    write('tsconfig.json', JSON.stringify({ compilerOptions: { module: 'commonjs', target: 'es2022', strict: true } }));
+    const compilerOptions = { module: 'commonjs', target: 'es2022', strict: true, types: ['jest', 'node'] };
+    write('tsconfig.json', JSON.stringify({ compilerOptions }));
     await tool('jest', '--preset=ts-jest', 'typed.test.ts');
     await tool('tsc', '--noEmit');
     await tool('tsc', '--noEmit', '--module', 'node16');
