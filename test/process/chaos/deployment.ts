@@ -5,7 +5,8 @@
  */
 import { appendFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Client, connect } from '../../../client/index.js';
+import * as currentLibrary from '../../../client/index.js';
+import type { Client } from '../../../client/index.js';
 import { findNatsServer } from '../../../server/nats-server/program.js';
 import { within } from '../../../server/system/clock.js';
 import { describeEnd } from '../../../server/errors/exit-codes.js';
@@ -13,7 +14,7 @@ import { doctorOf } from '../../cli/doctor/doctor.js';
 import type { Ending } from '../../support/node.js';
 import { ReplicaProcess } from '../edge/replica-process.js';
 import { hubConfig, startLeaf } from '../edge/hub-and-leaf.js';
-import { loadReleased } from '../faults/released-build.js';
+import { type Library, loadReleased, type Released } from '../faults/released-build.js';
 import { leaderOf, startTestCluster, type ProcessCluster } from '../support/cluster.js';
 import { startNatsCluster, type TestNatsCluster, type TestNatsServer } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
@@ -28,6 +29,7 @@ export const FOUNDERS = ['n1', 'n2', 'n3'];
 export const MEMBER_NAMES = [...FOUNDERS, 'n4', 'n5'];
 /** The member whose disk can fill up. The others have real disks, whose syncs take time. */
 export const SMALL_MEMBER = 'n3';
+export const SNAPSHOT_COUNT = 500;
 export const DISK_SIZE = 'size=2g';
 export const PASSWORD = 'secret';
 /** The NATS login of another account. Whoever gives none is in Quorate's. */
@@ -71,11 +73,24 @@ export interface ReplicaSite {
   readonly replica: ReplicaProcess;
 }
 
+export type Version = 'released' | 'current';
+
+/** Where a program runs, and with which version of the client. */
+export interface Place {
+  readonly name: string;
+  /** Without one, it runs at the center. */
+  readonly site?: ReplicaSite;
+  readonly version: Version;
+  readonly library: Library;
+}
+
+export const CENTER: Place = { name: 'the center', version: 'current', library: currentLibrary };
+
 export interface DeploymentOptions {
   readonly hasReplicas: boolean;
   /** The disks of one member, of the replicas and of the backups can fill up. */
   readonly hasSmallDisks: boolean;
-  /** The cluster is founded by the last release. */
+  /** The cluster is founded by the last release, and some programs use its client. */
   readonly beginsReleased: boolean;
 }
 
@@ -112,7 +127,7 @@ export class Deployment {
   readonly #clients = new Set<Client>();
   readonly #mounted: string[] = [];
   #operator: Client | undefined;
-  #releasedProgram: string | undefined;
+  #release: Released | undefined;
 
   private constructor(
     readonly nats: TestNatsCluster,
@@ -140,7 +155,7 @@ export class Deployment {
       servers: nats.urls,
       runtimeFlags: [`--import=${new URL('wrong-clock.js', import.meta.url).href}`],
       flags: (name) => deployment.#flagsOf(name),
-      program: (name) => (deployment.released.has(name) ? deployment.#releasedProgram : undefined),
+      program: (name) => (deployment.released.has(name) ? deployment.#release?.program : undefined),
     });
     const deployment: Deployment = new Deployment(nats, cluster, { links, leafPort, round_trip_ms });
     return deployment;
@@ -152,7 +167,7 @@ export class Deployment {
     writeFileSync(join(cluster.directory, 'password'), PASSWORD, { mode: 0o600 });
     for (const name of MEMBER_NAMES) await this.#addLink(name);
     if (beginsReleased) {
-      this.#releasedProgram = (await loadReleased()).program;
+      this.#release = await loadReleased();
       for (const name of FOUNDERS) this.released.add(name);
     }
     // Not before that long build: only from the members' start on does an interrupt unmount the disks.
@@ -180,6 +195,18 @@ export class Deployment {
     return this.#operator;
   }
 
+  get places(): Place[] {
+    const library = this.#release?.client;
+    const released: Place[] =
+      library === undefined ? [] : [{ name: 'a released client', version: 'released', library }];
+    return [CENTER, ...this.sites.map((site) => ({ ...CENTER, name: site.name, site })), ...released];
+  }
+
+  /** Of the member's process, by its command line. */
+  versionOf(member: string): Version {
+    return this.cluster.commandLine(member).some((word) => word === this.#release?.program) ? 'released' : 'current';
+  }
+
   /** The link between a member and NATS. */
   linkOf(member: string): Link {
     return this.#addressesOf(member).link;
@@ -195,12 +222,20 @@ export class Deployment {
   }
 
   /** Connects to a NATS server, by default any central one, or to the replica of a site. */
-  async connect(username: User, site: ReplicaSite | string = this.nats.urls.join()): Promise<Client> {
+  async connect(
+    username: User,
+    site: ReplicaSite | string = this.nats.urls.join(),
+    { connect }: Library = currentLibrary,
+  ): Promise<Client> {
     const place = typeof site === 'string' ? { servers: site } : { servers: site.leaf.url, replica: site.name };
     const login = { username, userPassword: PASSWORD };
     const client = await insist(() => connect({ clusterName: this.cluster.clusterName, ...place, ...login }));
     this.#clients.add(client);
     return client;
+  }
+
+  connectAt({ site, library }: Place): Promise<Client> {
+    return this.connect('app', site, library);
   }
 
   async disconnect(client: Client): Promise<void> {
@@ -268,7 +303,7 @@ export class Deployment {
       'listen-client-urls': url,
       'initial-members': FOUNDERS.join(),
       join: 'true',
-      'snapshot-count': '500',
+      'snapshot-count': String(SNAPSHOT_COUNT),
       'bcrypt-cost': '4',
       'limits-file': join(this.cluster.directory, 'limits.yaml'),
       'backup-dir': this.backups,

@@ -1,4 +1,4 @@
-/** What a chaos run is made of, and its two usual forms. */
+/** What a chaos run is made of, and its usual forms. */
 import { LAST_RELEASE, releasedIsMissing } from '../faults/released-build.js';
 import { type CallerName, callers } from './callers/all.js';
 import { type FaultName, faultOf, faults } from './faults/all.js';
@@ -56,13 +56,24 @@ export const membersAlone = (seed: number, seconds: number): Plan => ({
   recoveries: [],
 });
 
+/** One round, in which members of the last release are upgraded and go back. */
+export const mixedVersions = (seed: number): Plan => ({
+  // The first fault always begins, and takes longer than this.
+  ...membersAlone(seed, 2),
+  callers: ['keys over NATS', 'documents', 'leases', 'lock'],
+  faults: ['upgrade and go back'],
+});
+
+/** They demand that no call fails, or that all callers succeed at each step. Other faults or a flood prevent that. */
+const ONLY_ALONE: readonly FaultName[] = ['rolling restart', 'upgrade and go back'];
+const soakFaults = (Object.keys(faults) as FaultName[]).filter((name) => !ONLY_ALONE.includes(name));
+
 /** The soak: everything at once, as far as this machine permits it. */
 export function wholeProduct(seed: number, seconds: number): Plan {
   const isAvailable = { 'small disks': canFillDisks(), 'the last release': !releasedIsMissing };
   const fits = (name: FaultName): boolean => {
     const { needs } = faultOf(name);
-    // That fault demands that no call fails, which holds only without other faults and without a flood.
-    return name !== 'rolling restart' && (needs === undefined || isAvailable[needs]);
+    return needs === undefined || isAvailable[needs];
   };
   return {
     seed,
@@ -72,7 +83,7 @@ export function wholeProduct(seed: number, seconds: number): Plan {
     round_trip_ms: 0,
     hasReplicas: true,
     callers: Object.keys(callers) as CallerName[],
-    faults: (Object.keys(faults) as FaultName[]).filter(fits),
+    faults: soakFaults.filter(fits),
     overlap: 0.5,
     recoveries: Object.keys(recoveries) as RecoveryName[],
   };
@@ -85,7 +96,7 @@ const LACKS = {
 
 /** One sentence for each fault that `wholeProduct` could not take. */
 export function leftOutOf(whole: Plan): string[] {
-  return (Object.keys(faults) as FaultName[]).flatMap((name) => {
+  return soakFaults.flatMap((name) => {
     const { needs } = faultOf(name);
     return needs === undefined || whole.faults.includes(name) ? [] : [`LEFT OUT: ${name}, because ${LACKS[needs]}.`];
   });

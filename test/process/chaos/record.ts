@@ -139,6 +139,8 @@ export interface RoundRecord {
   readonly faults: Struck[];
   /** Times in which NATS or a majority of the members was down. */
   readonly outages: Span[];
+  /** Which versions have led which, and which have sent snapshots to which. */
+  readonly upgradeSteps: string[];
   /** The store before the callers began, every change since, and the store at the end. */
   first: Snapshot;
   readonly changes: Change[];
@@ -190,6 +192,7 @@ export const RECIPES = `${APPS}recipes/`;
 export const emptyRecord = (round: number, measurements: Measurement[] = []): RoundRecord => ({
   faults: [],
   outages: [],
+  upgradeSteps: [],
   first: { revision: 1, kvs: [] },
   changes: [],
   last: { revision: 1, kvs: [] },

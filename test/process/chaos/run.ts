@@ -191,7 +191,7 @@ class Run {
 
   async #strike(name: FaultName, round: Round): Promise<void> {
     const { record, ledger, chance } = round;
-    const { run, restarts, strikes } = faultOf(name);
+    const { run, restarts, strikes, isLong } = faultOf(name);
     // Of two faults, either may begin in the middle of the other.
     await pause(chance.below(0, this.plan.overlap > 0 ? 1_500 : 1));
     const struck = {
@@ -204,7 +204,7 @@ class Run {
     };
     record.faults.push(struck);
     this.#log(`${name} …`);
-    await inTime(`"${name}" has healed`, run(round), { max_ms: STEP_MS_MAX });
+    await inTime(`"${name}" has healed`, run(round), { max_ms: (isLong ? 2 : 1) * STEP_MS_MAX });
     struck.ended_ms = now_ms();
     struck.lastRevision = ledger.revision;
     this.#log(`${name}: healed`);

@@ -33,7 +33,7 @@ export class Schedule {
     private readonly chance: Chance,
   ) {
     this.#deck = new Deck(names, chance);
-    this.#opening = this.#deck.draw((name) => faultOf(name).needs === 'the last release');
+    this.#opening = this.#deck.draw((name) => name === 'rolling upgrade');
   }
 
   /** The faults of the next turn. `isSteady` leaves out those that restart a process. */

@@ -18,16 +18,18 @@ const isInHistory = spawnSync('git', ['cat-file', '-e', LAST_RELEASE], { cwd: pr
 /** For a test's `skip`. */
 export const releasedIsMissing = isInHistory ? false : `not a clone with ${LAST_RELEASE}`;
 
+/** What the package exports. */
+export type Library = typeof currentClient;
+
 export interface Released {
   /** Its `quorate`. */
   readonly program: string;
-  /** What its package exports. */
-  readonly client: typeof currentClient;
+  readonly client: Library;
 }
 
 export async function loadReleased(): Promise<Released> {
   const root = await buildReleased();
-  const client = (await import(pathToFileURL(join(root, 'dist/client/index.js')).href)) as Released['client'];
+  const client = (await import(pathToFileURL(join(root, 'dist/client/index.js')).href)) as Library;
   return { program: join(root, 'deploy/bin/quorate'), client };
 }
 

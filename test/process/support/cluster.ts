@@ -59,6 +59,8 @@ export interface ProcessCluster {
   send(name: string, message: string): void;
   /** Of the process that was started last. */
   pid(name: string): number;
+  /** Of the process that was started last. */
+  commandLine(name: string): readonly string[];
   /** Of the NATS server that was started for this cluster. */
   readonly natsPid: number;
   /** Resolves once a node has logged this, before or after a restart. */
@@ -161,6 +163,7 @@ async function layOut(options: ProcessClusterOptions = {}): Promise<ProcessClust
       await changes.until(`this holds: ${String(condition)}`, condition, options);
     },
     pid: (name) => processOf(name).child.pid ?? 0,
+    commandLine: (name) => processOf(name).child.spawnargs,
     get natsPid() {
       return nats?.pid ?? 0;
     },

@@ -1,21 +1,24 @@
 /** The calls of `keys.ts` with the TypeScript client. */
-import { type Client, compare, op, type OpResponse } from '../../../../client/index.js';
+import type { Client, OpResponse } from '../../../../client/index.js';
 import type { Input, ModelKv, Output } from '../../../simulation/checks/model.js';
+import { CENTER } from '../deployment.js';
 import { modelKv } from '../ledger.js';
 import type { Round } from '../round.js';
 
 const CONNECTIONS = 3;
 const CALLERS_PER_CONNECTION = 3;
 
-/** Each replica gets one of the connections. */
+/** Each place gets one of the connections, and the center those that are left. */
 export async function callKeysOverNats({ deployment, record, keyCallers, chance, signal }: Round): Promise<void> {
-  const places = Array.from({ length: CONNECTIONS }, (_, index) => deployment.sites[index]);
-  const clients = await Promise.all(places.map((site) => deployment.connect('app', site)));
+  const places = deployment.places.filter((place) => place !== CENTER);
+  while (places.length < CONNECTIONS || !places.includes(CENTER)) places.push(CENTER);
+  const clients = await Promise.all(places.map((place) => deployment.connectAt(place)));
   const callers = clients.flatMap((client, index) => {
+    const { name: place, library } = places[index] ?? CENTER;
     const confined = client.namespace(record.keys.prefix);
     return Array.from({ length: CALLERS_PER_CONNECTION }, (_, caller) => {
-      const name = `${places[index]?.name ?? `nats${index}`}.${caller}`;
-      return keyCallers.run(name, (input) => performOverNats(confined, input), chance.fork(), signal);
+      const name = `${place} ${index}.${caller}`;
+      return keyCallers.run(name, (input) => performOverNats(confined, input, library), chance.fork(), signal);
     });
   });
   await Promise.all(callers);
@@ -25,7 +28,7 @@ export async function callKeysOverNats({ deployment, record, keyCallers, chance,
 const kvsIn = (responses: readonly OpResponse[]): readonly ModelKv[] =>
   responses.flatMap((each) => (each.type === 'get' ? each.kvs.map(modelKv) : []));
 
-export async function performOverNats(client: Client, input: Input): Promise<Output> {
+export async function performOverNats(client: Client, input: Input, { compare, op } = CENTER.library): Promise<Output> {
   const { kv } = client;
   switch (input.type) {
     case 'others':

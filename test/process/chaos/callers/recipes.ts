@@ -1,8 +1,9 @@
 /** Callers of leases, of a lock and of a queue: at the center, at each replica, and over gRPC where it has them. */
-import { type Client, createMutex, createQueue, op, openSession, QuorateError } from '../../../../client/index.js';
+import { type Client, QuorateError } from '../../../../client/index.js';
 import { toText } from '../../../../common/base/bytes.js';
 import { pause } from '../../../../server/system/clock.js';
 import { COUNTER, LOCK, type Written } from '../../support/fencing-judge.js';
+import type { Place } from '../deployment.js';
 import { insist } from '../patience.js';
 import { type Lease, now_ms, RECIPES } from '../record.js';
 import type { Round } from '../round.js';
@@ -13,15 +14,18 @@ import { keepWorking } from './repeat.js';
 const TTL_MS = 3_000;
 const LEASED = `${RECIPES}leased/`;
 
-async function atEachPlace(round: Round, work: (client: Client, place: string) => Promise<unknown>): Promise<void> {
+async function atEachPlace(round: Round, work: (client: Client, place: Place) => Promise<unknown>): Promise<void> {
   const { deployment } = round;
-  const workAt = async (site: (typeof deployment.sites)[number] | undefined): Promise<void> => {
-    const client = await deployment.connect('app', site);
-    await work(client, site?.name ?? 'center');
+  const workAt = async (place: Place): Promise<void> => {
+    const client = await deployment.connectAt(place);
+    await work(client, place);
     await deployment.disconnect(client);
   };
-  await Promise.all([undefined, ...deployment.sites].map(workAt));
+  await Promise.all(deployment.places.map(workAt));
 }
+
+/** Work must succeed with each version of the client, but not at each place. */
+const apiOf = ({ version }: Place): string => (version === 'released' ? 'NATS with the released client' : 'NATS');
 
 async function grantOverNats(client: Client, ttl_ms: number): Promise<HeldLease> {
   const { id, ttlMs } = await client.lease.grant(ttl_ms);
@@ -37,10 +41,10 @@ async function grantOverNats(client: Client, ttl_ms: number): Promise<HeldLease>
 /** Each lease is renewed a few times, and then revoked or left to expire. */
 export async function holdLeases(round: Round): Promise<void> {
   const { record, chance, deployment } = round;
-  const holdOne = async (grant: () => Promise<HeldLease>): Promise<void> => {
+  const holdOne = async (holder: string, grant: () => Promise<HeldLease>): Promise<void> => {
     const granted_ms = now_ms();
     const held = await grant();
-    const lease: Lease = { key: `${LEASED}${held.id}`, promised_ms: granted_ms + held.ttl_ms };
+    const lease: Lease = { key: `${LEASED}${holder}/${held.id}`, promised_ms: granted_ms + held.ttl_ms };
     record.leases.push(lease);
     await held.attach(lease.key);
     for (let renewals = chance.below(1, 4); renewals > 0; renewals--) {
@@ -54,12 +58,12 @@ export async function holdLeases(round: Round): Promise<void> {
     lease.promised_ms = Math.min(lease.promised_ms, now_ms());
     await held.revoke();
   };
-  const hold = (api: string, grant: () => Promise<HeldLease>): Promise<void> =>
-    keepWorking(round, `a lease over ${api}`, 100, () => holdOne(grant));
+  const hold = (holder: string, api: string, grant: () => Promise<HeldLease>): Promise<void> =>
+    keepWorking(round, `a lease over ${api}`, 100, () => holdOne(holder, grant));
   const grpc = new GrpcRecipes(round);
   await Promise.all([
-    atEachPlace(round, (client) => hold('NATS', () => grantOverNats(client, TTL_MS))),
-    hold('gRPC', () => grpc.grant(TTL_MS)),
+    atEachPlace(round, (client, place) => hold(place.name, apiOf(place), () => grantOverNats(client, TTL_MS))),
+    hold('gRPC', 'gRPC', () => grpc.grant(TTL_MS)),
   ]);
   grpc.close();
   await until('the leases that nobody renews have expired', async () => {
@@ -71,7 +75,8 @@ export async function holdLeases(round: Round): Promise<void> {
 /** Each holder of the lock reads a counter, and raises it if its key of the lock still exists. */
 export async function contendForLock(round: Round): Promise<void> {
   const { record, signal } = round;
-  const holdOnce = async (client: Client, who: string): Promise<void> => {
+  const holdOnce = async (client: Client, { name: who, library }: Place): Promise<void> => {
+    const { createMutex, op, openSession } = library;
     await using session = await openSession(client, { ttlMs: TTL_MS });
     const { key, fencingToken, isOwner } = await createMutex(session, LOCK).acquire({ signal });
     const last = await client.json<Written>().get(COUNTER);
@@ -80,9 +85,9 @@ export async function contendForLock(round: Round): Promise<void> {
     const { succeeded, header } = await client.kv.txn().if(isOwner()).then(raise).commit();
     if (succeeded) record.locks.writes.push({ ...written, key, revision: header.revision });
   };
-  const contendAt = (client: Client, place: string): Promise<void> => {
+  const contendAt = (client: Client, place: Place): Promise<void> => {
     const confined = client.namespace(record.locks.prefix);
-    return keepWorking(round, 'the lock over NATS', 150, () => holdOnce(confined, place));
+    return keepWorking(round, `the lock over ${apiOf(place)}`, 150, () => holdOnce(confined, place));
   };
   const grpc = new GrpcRecipes(round);
   await Promise.all([
@@ -97,10 +102,10 @@ export async function useQueue(round: Round): Promise<void> {
   const calls = record.queue;
   let items = 0;
   await atEachPlace(round, (client, place) => {
-    const queue = createQueue(client, calls.prefix);
+    const queue = place.library.createQueue(client, calls.prefix);
     const produce = async (): Promise<void> => {
       items++;
-      const item = `${place}-${items}`;
+      const item = `${place.name}-${items}`;
       await queue.enqueue(item);
       calls.enqueued.push(item);
     };

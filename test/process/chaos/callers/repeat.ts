@@ -36,9 +36,8 @@ export function keepWorking(round: Round, work: string, pause_ms: number, step: 
   });
 }
 
-/** Resolves when each kind of work has succeeded lately. */
-export async function untilAllWork({ successes }: Round): Promise<void> {
-  const since_ms = now_ms() - SUCCESS_AGE_MS_MAX;
+/** Resolves when each kind of work has succeeded since then, by default lately. */
+export async function untilAllWork({ successes }: Round, since_ms = now_ms() - SUCCESS_AGE_MS_MAX): Promise<void> {
   for (const work of successes.keys()) await until(`${work} succeeds`, () => (successes.get(work) ?? 0) > since_ms);
 }
 

@@ -1,5 +1,5 @@
 /** Views of the documents, at the center and at the replicas. They stay open for the whole run, through recoveries. */
-import { openView, type View } from '../../../../client/index.js';
+import type { View } from '../../../../client/index.js';
 import type { Deployment } from '../deployment.js';
 import { insist } from '../patience.js';
 import { DOCUMENTS, type RoundRecord } from '../record.js';
@@ -12,9 +12,9 @@ export class Views {
 
   static async open(deployment: Deployment): Promise<Views> {
     const views = new Map<string, View<string>>();
-    for (const site of [undefined, ...deployment.sites]) {
-      const client = await deployment.connect('app', site);
-      views.set(`the view at ${site?.name ?? 'the center'}`, await insist(() => openView(client, DOCUMENTS)));
+    for (const place of deployment.places) {
+      const client = await deployment.connectAt(place);
+      views.set(`the view at ${place.name}`, await insist(() => place.library.openView(client, DOCUMENTS)));
     }
     return new Views(views);
   }

@@ -45,11 +45,11 @@ export async function startWatchers(round: Round, stopped: AbortSignal): Promise
   };
   const running: Promise<void>[] = [];
   const clients: Client[] = [];
-  for (const site of [undefined, ...deployment.sites]) {
-    const client = await deployment.connect('app', site);
+  for (const place of deployment.places) {
+    const client = await deployment.connectAt(place);
     clients.push(client);
     for (const prefix of [APPS, DOCUMENTS]) {
-      running.push(keepWatching(`${prefix} at ${site?.name ?? 'the center'}`, prefix, followOverNats(client)));
+      running.push(keepWatching(`${prefix} at ${place.name}`, prefix, followOverNats(client)));
     }
   }
   for (const prefix of [APPS, DOCUMENTS])

@@ -8,6 +8,7 @@ import { breakLink, memberLink, narrowLink, siteLink, slowLink } from './links.j
 import { addMember, removeMember, replaceMember } from './members.js';
 import { sendBursts, subscribeAndHang, subscribeToAll } from './neighbours.js';
 import * as processes from './processes.js';
+import { rollingUpgrade, upgradeAndGoBack } from './upgrades.js';
 
 export interface Fault {
   /** Two faults can run at once if they strike different parts. */
@@ -16,6 +17,8 @@ export interface Fault {
   readonly run: (round: Round) => Promise<void>;
   /** It ends a member or a replica, whose use of memory then begins anew. */
   readonly restarts?: true;
+  /** It has so many steps that it gets twice the usual time. */
+  readonly isLong?: true;
   readonly needs?: 'small disks' | 'the last release';
 }
 
@@ -32,7 +35,8 @@ export const faults = {
   'lose the quorum': { ...endsMembers, run: processes.loseQuorum },
   'flip a bit': { ...endsMembers, run: processes.flipBit },
   'rolling restart': { ...endsMembers, run: processes.rollingRestart },
-  'rolling upgrade': { ...endsMembers, needs: 'the last release', run: processes.rollingUpgrade },
+  'rolling upgrade': { ...endsMembers, needs: 'the last release', run: rollingUpgrade },
+  'upgrade and go back': { ...endsMembers, needs: 'the last release', isLong: true, run: upgradeAndGoBack },
   'add a member': { ...endsMembers, run: addMember },
   'remove a member': { ...endsMembers, run: removeMember },
   'replace a member': { ...endsMembers, run: replaceMember },

@@ -77,23 +77,6 @@ export async function rollingRestart({ deployment, record, keyCallers, chance }:
   if (failed !== undefined) throw new Error(`a call failed during a rolling restart: ${failed.error}`);
 }
 
-/** While one member still runs the last release, the others first go back to it. Later, formats may be newer. */
-export async function rollingUpgrade({ deployment, chance }: Round): Promise<void> {
-  const { members, released, cluster } = deployment;
-  const restart = async (name: string, version: 'released' | 'current'): Promise<void> => {
-    if (version === 'released') released.add(name);
-    else released.delete(name);
-    await deployment.kill(name, 'SIGTERM');
-    await cluster.start(name);
-    await pause(chance.below(0, 2_000));
-  };
-  const mayReturn = members.some((member) => released.has(member));
-  for (const name of members.filter((member) => mayReturn && !released.has(member))) {
-    await restart(name, 'released');
-  }
-  for (const name of chance.shuffled(members)) await restart(name, 'current');
-}
-
 export async function killNats(round: Round): Promise<void> {
   const { nats } = round.deployment;
   await nats.stop();
