@@ -51,14 +51,18 @@ export function pointAt(file: string, server: string): string {
   return file;
 }
 
-/** Runs a compiled program against `server`, and resolves with the lines that it prints. */
-export async function run(file: string, server: string): Promise<readonly string[]> {
+/**
+ * Runs a compiled program against `server`, and resolves with the lines that it prints. `report` is the only thing that
+ * the client may log, and must.
+ */
+export async function run(file: string, server: string, report = /^/): Promise<readonly string[]> {
   pointAt(file, server);
   // With this variable, a program that uses node:test would report in the runner's binary format.
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
   const { stdout, stderr } = await promisify(execFile)(process.execPath, [file], { env, timeout: 120_000 }).catch(
     (error: Error & { readonly stdout: string }) => assert.fail(`${error.message}\n${error.stdout}`),
   );
-  assert.doesNotMatch(stderr, /quorate/i, 'the client has warned');
+  assert.match(stderr, report);
+  assert.doesNotMatch(stderr.replace(report, ''), /quorate/i, 'the client has warned');
   return stdout.split('\n').slice(0, -1);
 }

@@ -32,9 +32,14 @@ const services: Readonly<Record<string, RegExp>> = {
   'examples/04-election.ts': /^a leads$/,
   'examples/10-schedule.ts': /^a runs tick /,
   'examples/12-xstate.ts': /leading/,
-  'examples/13-partitions.ts': /^a owns partition /,
   'examples/14-cron.ts': / waits until /,
 };
+
+/** `settings.test.ts` stores an invalid value on purpose, and gives no handler for what its validator throws. */
+const VALIDATOR_REPORT = /^quorate: the validator of examples\/configuration failed: .*workers is -1.*\n( +at .*\n)*/;
+
+/** It needs JetStream, so it is only compiled. docs/partitions.md runs the same recipe. */
+const PARTITIONS = 'examples/13-partitions.ts';
 
 function sources(): ReadonlyMap<string, string> {
   const paths = [...examples(), ...guides, ...Object.keys(programs)];
@@ -58,7 +63,8 @@ describe('the programs of the last release', { skip }, () => {
     const [server = ''] = (await withCluster({ nodes: 1, clusterName: 'quorate' }, t)).servers;
     for (const path of guides) assert.deepEqual(await run(built(path), server), promisedBy(sourceOf(path)), path);
     for (const [path, prints] of Object.entries({ ...programs, 'service.test.ts': / pass 1$/m })) {
-      assert.match((await run(built(path), server)).join('\n'), prints, path);
+      const report = path.endsWith('settings.test.ts') ? VALIDATOR_REPORT : undefined;
+      assert.match((await run(built(path), server, report)).join('\n'), prints, path);
     }
   });
 
@@ -68,6 +74,7 @@ describe('the programs of the last release', { skip }, () => {
     const runExample = async (path: string): Promise<void> => {
       const works = services[path];
       const program = startProgram(cluster, built(path), ...(works === undefined ? [] : ['a']));
+      t.after(() => void program.child.kill('SIGKILL'));
       if (works !== undefined) await program.prints(works).then(() => program.child.kill('SIGTERM'));
       assert.equal(await program.ended, 0, path);
       // The lines of the others depend on timing.
@@ -75,7 +82,7 @@ describe('the programs of the last release', { skip }, () => {
       assert.notDeepEqual(program.lines, [], path);
       for (const line of program.lines) assert.ok(expected.includes(line), `${path} prints ${line}`);
     };
-    const [first = '', ...others] = examples().filter((path) => /\/\d\d-/.test(path));
+    const [first = '', ...others] = examples().filter((path) => /\/\d\d-/.test(path) && path !== PARTITIONS);
     // The first one compacts, which would disturb the others.
     await runExample(first);
     // Three at a time: the examples have leases of 2 s, which a crowded machine would let expire.
