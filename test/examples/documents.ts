@@ -17,17 +17,17 @@ export const promisedBy = (program: string): readonly string[] =>
   [...program.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)].flatMap(([, lines = '']) => lines.split(' | '));
 
 /**
- * Compiles the sources, given by path, with the settings that the guide recommends, and returns their folder. That is
+ * Compiles the sources, given by path, with the settings that `guide` recommends, and returns their folder. That is
  * inside the package, where its own name leads to its built types and code.
  */
-export function compile(name: string, sources: ReadonlyMap<string, string>): string {
+export function compile(name: string, sources: ReadonlyMap<string, string>, guide = read('docs/client.md')): string {
   const folder = join(root, 'dist', 'test', 'programs', name);
   rmSync(folder, { recursive: true, force: true });
   for (const [path, source] of sources) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), source);
   }
-  const [settings = ''] = blocks(read('docs/client.md'), 'json');
+  const [settings = ''] = blocks(guide, 'json');
   const { options, fileNames, errors } = compiler.parseJsonConfigFileContent(
     { ...(JSON.parse(settings) as object), files: [...sources.keys()] },
     { configDirectory: folder },

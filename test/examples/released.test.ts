@@ -56,7 +56,7 @@ function sources(): ReadonlyMap<string, string> {
 
 describe('the programs of the last release', { skip }, () => {
   let folder: string;
-  before(() => void (folder = compile('released', sources())));
+  before(() => void (folder = compile('released', sources(), read('docs/client.md'))));
   const built = (path: string): string => join(folder, path.replace(/\.\w+$/, '.js'));
 
   test('those in its documents', async (t) => {
