@@ -17,6 +17,7 @@ const OLD = '00000000000000aa';
 const NEW = '00000000000000bb';
 const STATE = 'configmaps/q-state';
 const KEPT = 'secrets/q-cluster';
+const sample = new URL('../../../../test/formats/pod-1/', import.meta.url);
 const restoring = { 'restore-file': '/backups' };
 
 const start = (pod: Pod, flags = {}) =>
@@ -48,6 +49,26 @@ test('a volume of 0.2.0 gets its record at the first start', async () => {
   const record: unknown = JSON.parse(readFileSync(`${pod.directory}.owner`, 'utf8'));
   assert.deepEqual(record, { namespace: 'prod', set: 'q', pod: 'q-1', cluster: OLD });
 });
+
+test('a volume of 0.3.0 is known by its record', async () => {
+  const pod = withData(installed().emptyPod('q-0'));
+  cpSync(sample, dirname(pod.directory), { recursive: true });
+  assert.deepEqual(ownerOf({ ...pod, namespace: 'copy' }), { namespace: 'prod', set: 'q', pod: 'q-0', cluster: OLD });
+  await start(pod);
+  assert.equal(readFileSync(`${pod.directory}.owner`, 'utf8'), readFileSync(new URL('q-0.owner', sample), 'utf8'));
+});
+
+for (const [version, file] of Object.entries({ '0.2.0': 'q-0/FOUNDER', '0.3.0': 'q-0.founder' })) {
+  test(`only the volume that ${version} has marked may found the cluster`, async () => {
+    const { emptyPod } = installed();
+    const pod = emptyPod('q-0');
+    const mark = readFileSync(new URL('q-0.founder', sample), 'utf8');
+    mkdirSync(pod.directory, { recursive: true });
+    writeFileSync(join(dirname(pod.directory), file), mark);
+    await pod.kubernetes.state.update(() => ({ founder: mark }));
+    assert.deepEqual([await claimFounding(emptyPod('q-0')), await claimFounding(pod)], [false, true]);
+  });
+}
 
 for (const hasRecord of [true, false]) {
   test(`a copied volume ${hasRecord ? 'with' : 'without'} a record writes nothing until it is moved`, async () => {

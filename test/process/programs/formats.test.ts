@@ -1,11 +1,14 @@
 /** What every earlier format has stored opens, whole (test/formats/README.md says what that is). */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { gunzipSync } from 'node:zlib';
 import type { Client } from '../../../client/index.js';
+import { drawing, OwnNodes } from '../../server/own-nats/nodes.js';
+import { outputOf, quorate } from '../../support/programs.js';
 import { withCluster } from '../support/with-cluster.js';
 
 const formats = fileURLToPath(new URL('../../../../test/formats/', import.meta.url));
@@ -89,3 +92,35 @@ for (const [archive, expected] of Object.entries(archives)) {
     assert.equal(seen.at(-1), 'delete key/45 211');
   });
 }
+
+test('a backup of 0.1.0 is restored with its keys, history, lease and users', async (t) => {
+  const cluster = await withCluster({ nodes: 0, flags: { 'initial-members': 'n1' } }, t);
+  const backup = join(cluster.directory, 'backup.db');
+  writeFileSync(backup, gunzipSync(readFileSync(join(formats, 'backup-1.db.gz'))));
+  const node = ['--name=n1', `--cluster-name=${cluster.clusterName}`, `--data-dir=${cluster.dataDirectory('n1')}`];
+  const peerKey = `--peer-key-file=${join(cluster.directory, 'peer.key')}`;
+  await outputOf(quorate(['restore', backup, ...node, peerKey, '--bump-revision=0']));
+  await cluster.start('n1');
+  const client = await cluster.connect({ timeoutMs: 60_000, ...root });
+  const { hash, header } = await client.maintenance.hashKv('n1');
+  // As 0.1.0 reports them after its own restore.
+  assert.deepEqual([hash, header.revision], [787_070_498, 142]);
+  const { leases } = await client.lease.list();
+  const { keys } = await client.lease.timeToLive(leases[0] ?? 0n, { keys: true });
+  assert.deepEqual([leases.length, keys.map(text)], [1, ['leased']]);
+  const reader = await cluster.connect({ timeoutMs: 60_000, username: 'reader', userPassword: 'of reader' });
+  assert.equal((await reader.kv.get('key/', { prefix: true })).count, 19);
+  await assert.rejects(reader.kv.get('leased'), /permission denied/);
+});
+
+test("a node of 0.1.0 with a NATS server of its own keeps its peer key and its clients' password", async (t) => {
+  const nodes = new OwnNodes(t);
+  const node = await nodes.add('n1', drawing);
+  mkdirSync(node.directory);
+  execFileSync('tar', ['xzf', join(formats, 'own-nats-1.tgz'), '-C', node.directory]);
+  const secrets = () => [readFileSync(node.files.peerKey, 'utf8'), node.access().password];
+  const stored = secrets();
+  await node.launch().ready();
+  assert.deepEqual(secrets(), stored);
+  assert.equal(await (await nodes.connect(node)).text.get('key'), 'value');
+});
