@@ -103,7 +103,7 @@ function chooseFiles() {
 
 const files = chooseFiles();
 
-// The released versions and the installed packages that tests start look for the clone's NATS server only on PATH.
+// The last release and the installed packages that tests start look for the clone's NATS server only on PATH.
 const env = { ...process.env, PATH: [process.env.PATH, join(root, '.cache')].join(delimiter) };
 
 const running = new Set();
