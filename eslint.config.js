@@ -146,7 +146,6 @@ export default defineConfig(
     // Tables that are read from top to bottom, and better in one piece.
     files: [
       'common/raft-types.ts',
-      'machines/compat/released-raft.ts',
       'common/api/errors.ts',
       'store/ports.ts',
       'client/types.ts',

@@ -106,7 +106,6 @@ const leftOut = [
   'machines/raft/chart-coverage.',
   'machines/raft/direct-steps.',
   'machines/ranges.',
-  'machines/released-raft.',
   'replica/catching-up.',
   'replica/command.',
   'replica/cursors.',
