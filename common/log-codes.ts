@@ -1,5 +1,4 @@
 /** The fields by which programs recognise log lines, and which line ends which problem. A code never changes. */
-import { releasedTopic } from './compat/released-lines.js';
 
 /**
  * - `event`: something that is over once logged. It is not kept as a warning, so it cannot displace a lasting problem.
@@ -120,13 +119,12 @@ export type Topic = LogCode | Subcode;
 
 export interface CodedLine {
   readonly code: string;
-  readonly text: string;
   readonly fields?: Readonly<Record<string, string>>;
 }
 
 /** A line of a later version may have a topic that this version does not know. */
-export const topicOf = ({ code, text, fields = {} }: CodedLine): Topic =>
-  (fields['subcode'] ?? fields['ends'] ?? releasedTopic(code, text) ?? code) as Topic;
+export const topicOf = ({ code, fields = {} }: CodedLine): Topic =>
+  (fields['subcode'] ?? fields['ends'] ?? code) as Topic;
 
 export const isAbout = (line: CodedLine, ...topics: readonly Topic[]): boolean => topics.includes(topicOf(line));
 

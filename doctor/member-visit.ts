@@ -49,7 +49,7 @@ export class MemberVisit {
     this.answer = { id: header.member_id, cluster_id: header.cluster_id, status, ...latest };
   }
 
-  /** After the visit. Version 0.7.0 and earlier reject the request. */
+  /** After the visit. */
   async tryLogins(questions: Questions): Promise<NonNullable<Examination['logins']>> {
     if (!this.answer?.report) return [];
     const address = this.addressOf('maintenance.report', await this.check.token);
@@ -108,16 +108,15 @@ export class MemberVisit {
     );
     this.isReportDenied ||= isAboutRights(error) || failedFor(error, 'denied');
     this.check.noteError(error);
-    if (report === null) return { report, predates_reports: failedFor(error, 'noResponders'), clock_offset_ms: 0 };
+    if (report === null) return { report, clock_offset_ms: 0 };
     // A clock that is right shows a time between the request and the answer.
     const nearest_ms = Math.min(Math.max(report.wall_ms, sent_ms), this.clock.wall_ms());
-    return { report, predates_reports: false, clock_offset_ms: report.wall_ms - nearest_ms };
+    return { report, clock_offset_ms: report.wall_ms - nearest_ms };
   }
 
   private async requestUsage(token: string): Promise<MemberAnswer['usage']> {
     const address = this.addressOf('maintenance.usage', token);
-    const { body, error } = await this.questions.request('maintenance.usage', {}, address);
-    return failedFor(error, 'noResponders') ? null : body;
+    return (await this.questions.request('maintenance.usage', {}, address)).body;
   }
 
   private async requestTraffic(token: string): Promise<void> {

@@ -155,8 +155,7 @@ export function logStorageProblems(
   const fullMemory = ongoingWarning(
     logger,
     'memory-full',
-    'memory is full: this member rejects puts whenever it leads. Compact, delete data or add memory; ' +
-      'during an upgrade, do so before you restart the next member',
+    'memory is full: this member rejects puts whenever it leads. Compact, delete data or add memory',
     'memory is no longer full',
   );
   const slowSyncs = createLogThrottle<number>(ports.clock, (took_ms, times, _, ago_ms) =>

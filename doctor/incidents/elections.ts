@@ -113,7 +113,7 @@ function electionOf(events: readonly PastEvent[], term: number, wins: ReadonlyMa
   // A voter logs the loss just before the win, so clock skew may put it after.
   const isInTime = ({ member, at_ms }: PastEvent): boolean => at_ms <= to_ms + (member === former ? 0 : SLACK_MS);
   const seen = departures.filter((each) => !isReport(each) && isInTime(each));
-  // Versions up to 0.9.0 do not log the number of voters.
+  // Only the line of a win has the number of voters, and there may be none.
   const members = new Set([former, ...events.map(({ member }) => member)]);
   const voters = Number(fieldOf(won ?? [...wins.values()].at(-1), 'voters')) || Math.max(3, members.size);
   const start = startOf(seen, former, voters);

@@ -52,7 +52,7 @@ export function diagnose(examination: Examination): Diagnosis {
   return { health, verdict, findings, notes, facts, logged, is_unreached, ...past };
 }
 
-/** Version 0.8.0 released these notes as warnings, so scripts look for them in `findings`. */
+/** The manual promises that scripts find these notes in `findings` too. */
 const RELEASED_AS_WARNINGS = ['cannot-reconnect', 'dead-nats-server'];
 
 /** The diagnosis as `doctor -w json` prints it. `health` and the verdict do not count the notes that are moved. */

@@ -13,10 +13,7 @@ export function differences(values: readonly (readonly [name: string, value: str
 }
 
 const versions: Rule = ({ own }) => {
-  // Builds may share a version.
-  const versionOf = ({ status, predates_reports }: (typeof own)[number]): string =>
-    `${status.version}${predates_reports ? ', an earlier build' : ''}`;
-  const evidence = differences(own.map((answer) => [answer.status.name, versionOf(answer)]));
+  const evidence = differences(own.map(({ status }) => [status.name, status.version]));
   const remedy = ['Finish the upgrade, one member at a time (docs/upgrading.md).'];
   return evidence.length === 0
     ? []

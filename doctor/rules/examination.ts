@@ -39,12 +39,10 @@ export interface MemberAnswer {
   readonly id: MemberId;
   readonly cluster_id: ClusterId;
   readonly status: StatusResult;
-  /** Null if the member's version has no reports, or if the caller may not see them. */
+  /** Null if the member has sent none, as when the caller may not see it. */
   readonly report: MemberReport | null;
-  /** The member's usage of its limits. Null if its version has no limits, and undefined if the usage was not read. */
-  readonly usage?: Usage | null | undefined;
-  /** The member's version does not support `maintenance.report`. */
-  readonly predates_reports: boolean;
+  /** The member's usage of its limits. Undefined if it was not read. */
+  readonly usage?: Usage | undefined;
   /** How far the member's clock is ahead of the caller's, or behind if negative. The round trip is subtracted. */
   readonly clock_offset_ms: number;
 }

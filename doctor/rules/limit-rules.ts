@@ -97,19 +97,13 @@ const limitReached: Rule = (view) => {
   });
 };
 
-function rulesInForce(usage: Usage | null | undefined): string {
-  if (!usage) return 'a version without limits';
-  return usage.digest ? `rules with the digest ${usage.digest}` : 'no --limits-file';
-}
+const rulesInForce = ({ digest }: Usage): string => (digest ? `rules with the digest ${digest}` : 'no --limits-file');
 
 const unequalFiles: Rule = ({ own, leader }) => {
-  const known = own.filter(({ usage }) => usage !== undefined);
-  if (!known.some(({ usage }) => usage?.digest)) return [];
-  const evidence = differences(known.map(({ status, usage }) => [status.name, rulesInForce(usage)]));
+  const evidence = differences(own.flatMap(({ status, usage }) => (usage ? [[status.name, rulesInForce(usage)]] : [])));
   if (evidence.length === 0) return [];
   const remedy = ['Give every member the same --limits-file.'];
-  if (!known.every(({ usage }) => usage)) remedy.unshift('Finish the upgrade.');
-  if (leader?.usage === undefined || leader.usage?.digest) {
+  if (leader?.usage === undefined || leader.usage.digest) {
     return warning('limits-file', 'The members have different limits.', { evidence, remedy });
   }
   const { name } = leader.status;

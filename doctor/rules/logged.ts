@@ -12,40 +12,12 @@ const RECENT_MS = 150_000;
 /** Matches the details of the rejected requests that `doctor` itself causes when it runs without the role root. */
 const OWN_REQUEST = /^op: (maintenance\.(report|usage|traffic)|cluster\.list)(,|$)/;
 
-/** Versions up to 0.3.0 log no codes, so their lines are known by their text. The first row that matches counts. */
-const RELEASED_TEXTS: readonly (readonly [RegExp, LogCode])[] = [
-  [/^waiting to join .*the name \S+ belongs to member/, 'name-taken'],
-  [/^waiting to join/, 'waiting-to-join'],
-  [/^waiting for a NATS/, 'waiting-for-nats'],
-  [/^waiting for the peer key/, 'waiting-for-peer-key'],
-  [/^waiting /, 'waiting-for-members'],
-  [/a restored directory joins none/, 'restored-beside-cluster'],
-  [/is in a cluster already/, 'cluster-exists'],
-  [/must restore the same file/, 'restored-states-differ'],
-  [/all must list the same/, 'member-lists-differ'],
-  [/^two data directories answer to the name/, 'duplicate-name'],
-  [/^(a process with an empty data directory asks|\S+ may not join: quorate: the name)/, 'name-claimed'],
-  [/^no leader/, 'leader-lost'],
-  [/^a member is silent/, 'member-silent'],
-  [/^a peer cannot/, 'peer-unreachable'],
-  [/^(a peer (has|is|belongs) |the TLS handshake with a peer)/, 'peer-refused'],
-  [/^NATS refuses/, 'nats-refused'],
-  [/^NATS has dropped/, 'nats-slow-consumer'],
-  [/^NATS /, 'nats-unreachable'],
-  [/^the disk is slow/, 'disk-slow'],
-  [/^the quota is full/, 'quota-full'],
-];
-
-const codeOf = ({ code, text, details }: LoggedWarning): string =>
-  code || (RELEASED_TEXTS.find(([pattern]) => pattern.test(`${text} ${details}`))?.[1] ?? 'other');
-
 export const hasCode = (warning: LoggedWarning, ...codes: readonly LogCode[]): boolean =>
-  codes.some((code) => code === codeOf(warning));
+  codes.some((code) => code === warning.code);
 
 /** The member whose name a new node claims, if the line is about that. */
 export function claimedName(warning: LoggedWarning): string | undefined {
-  if (!hasCode(warning, 'name-claimed')) return undefined;
-  return warning.member || /(?:asks to be|the name) ([\w.-]+)[; ]/.exec(warning.text)?.[1];
+  return hasCode(warning, 'name-claimed') ? warning.member : undefined;
 }
 
 /** A warning, with the name of the node that logged it. */
@@ -77,7 +49,7 @@ export function recentlyLogged({ reports, local }: ClusterView): readonly Logged
 /** The lines that are printed beside the findings, because they may name a cause that no rule knows. */
 export const loggedLines = (view: ClusterView): readonly string[] =>
   recentlyLogged(view)
-    .filter((each) => !view.has_read || logKind(codeOf(each)) !== 'passing')
+    .filter((each) => !view.has_read || logKind(each.code) !== 'passing')
     .filter(({ details }) => !OWN_REQUEST.test(details))
     .map(lineOf);
 
@@ -104,7 +76,7 @@ export function pastEvents({ own }: ClusterView): readonly PastEvent[] {
 export function completeSince({ own, members }: ClusterView): CompleteSince {
   const starts = own.flatMap(({ id, report, clock_offset_ms }) => {
     if (report === null) return [];
-    // Versions up to 0.9.0 start over at each start.
+    // A member that does not know the time has at least the events of this run.
     const age_ms = report.events_since_ms > 0 ? report.wall_ms - report.events_since_ms : report.uptime_ms;
     return { id, at_ms: report.wall_ms - clock_offset_ms - age_ms, age_ms };
   });
@@ -116,26 +88,11 @@ export function completeSince({ own, members }: ClusterView): CompleteSince {
   };
 }
 
-function eventsIn({ wall_ms, events, warnings, departures }: MemberReport): Omit<PastEvent, 'member' | 'at_ms'>[] {
-  if (events.length > 0) {
-    return events.map((each) => ({
-      ...each,
-      age_ms: wall_ms - each.at_ms,
-      details: fieldsText(each.fields),
-      fields: Object.fromEntries(each.fields.map(({ name, value }) => [name, value])),
-    }));
-  }
-  // Versions up to 0.7.0 have only warnings. They log a handover as lost contact, but their departures are right.
-  const problems = warnings.filter((each) => !hasCode(each, 'leader-lost'));
-  return [
-    ...problems.map((each) => ({ ...each, level: 'warn' as const, code: codeOf(each) })),
-    ...departures.map(({ age_ms, leader, why }) => ({
-      age_ms,
-      level: 'info' as const,
-      code: why === 'handed over' ? 'leader-handover' : 'leader-lost',
-      text: 'the leader changed',
-      details: `why: ${why}, former_leader: ${leader}`,
-      fields: { why, former_leader: leader },
-    })),
-  ];
+function eventsIn({ wall_ms, events }: MemberReport): Omit<PastEvent, 'member' | 'at_ms'>[] {
+  return events.map((each) => ({
+    ...each,
+    age_ms: wall_ms - each.at_ms,
+    details: fieldsText(each.fields),
+    fields: Object.fromEntries(each.fields.map(({ name, value }) => [name, value])),
+  }));
 }

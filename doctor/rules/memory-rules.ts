@@ -1,8 +1,8 @@
-/** Rules about the memory that keys, history and leases take. Members of 0.3.0 and earlier do not report it. */
+/** Rules about the memory that keys, history and leases take. */
 import { memoryCosts } from '../../common/api/memory.js';
 import { fillsMemory, MEMORY_WARNING_SHARE, type StatusResult } from '../../common/operations/status.js';
 import { counted, percent, sizeText } from '../../common/text/amounts.js';
-import { type ClusterView, down, highest, type Reported, type Rule, warning } from './cluster-view.js';
+import { down, highest, type Reported, type Rule, warning } from './cluster-view.js';
 import { compactNow, DELETE_KEYS, keepCompacting } from './history-advice.js';
 
 /** A smaller part of the memory is not worth a remedy. */
@@ -13,11 +13,7 @@ const FOLLOWER_SHARE_MIN = 0.75;
 const MORE_MEMORY =
   'If you need the data, restart the members one at a time with more memory (docs/planning.md#memory).';
 
-const PAUSE_UPGRADE = 'Upgrade no other member until this is fixed. Version 0.3.0 and earlier have no such limit.';
-
 const shareUsed = ({ memory_in_use, memory_limit }: StatusResult): number => memory_in_use / memory_limit;
-
-const reporting = ({ own }: ClusterView): ClusterView['own'] => own.filter(({ status }) => status.memory_limit > 0);
 
 function waysToFreeMemory(member: Reported | undefined): readonly string[] {
   if (member === undefined) return ['Run doctor as root (--user) to see what uses the memory.'];
@@ -36,7 +32,7 @@ function waysToFreeMemory(member: Reported | undefined): readonly string[] {
 const fullMemory: Rule = (view) => {
   const { leader } = view;
   const isRefusing = leader !== undefined && fillsMemory(leader.status);
-  const fullest = isRefusing ? leader : highest(reporting(view), ({ status }) => shareUsed(status));
+  const fullest = isRefusing ? leader : highest(view.own, ({ status }) => shareUsed(status));
   if (fullest === undefined || shareUsed(fullest.status) < MEMORY_WARNING_SHARE) return [];
   const { name, memory_in_use, memory_limit } = fullest.status;
   const details = {
@@ -46,10 +42,8 @@ const fullMemory: Rule = (view) => {
   };
   if (isRefusing) return down('memory', `The memory of the leader ${name} is full, so puts are rejected.`, details);
   if (fillsMemory(fullest.status)) {
-    const isUpgrading = reporting(view).length < view.own.length;
-    const remedy = isUpgrading ? [PAUSE_UPGRADE, ...details.remedy] : details.remedy;
     const problem = `The memory of ${name} is full, so puts will be rejected as soon as it becomes the leader.`;
-    return warning('memory', problem, { ...details, remedy });
+    return warning('memory', problem, details);
   }
   return warning('memory', `${name} uses ${percent(memory_in_use, memory_limit)} of its memory for data.`, details);
 };
@@ -57,7 +51,7 @@ const fullMemory: Rule = (view) => {
 const unequalMemory: Rule = (view) => {
   const leader = view.leader?.status;
   if (leader === undefined) return [];
-  return reporting(view)
+  return view.own
     .filter(({ status }) => status.memory_limit < FOLLOWER_SHARE_MIN * leader.memory_limit)
     .flatMap(({ status: { name, memory_limit } }) =>
       warning('unequal-memory', `${name} has much less memory than the leader ${leader.name}.`, {

@@ -22,10 +22,7 @@ const PREFIXES_REPORTED = 5;
 /** Below this much free quota, hardly any put fits. */
 const SMALL_PUT_BYTES = 1024;
 
-const SMALL_KEYS = [
-  'The sampled keys are small. Run `quoratectl lease list` to count the leases, which 0.2.0 does not report.',
-  'If there are few leases, look for a few large values.',
-];
+const SMALL_KEYS = 'The sampled keys are small. Look for a few large values.';
 
 export function largestPrefixes({ prefixes }: MemberReport): readonly string[] {
   const sizes = prefixes.map(({ prefix, bytes: size }) => `${quotedKey(prefix)} ${sizeText(size)}`);
@@ -86,7 +83,7 @@ function waysToFreeSpace(member: Reported): readonly string[] {
   if (keys < MAIN_SHARE) return remedy;
   if (!hasEstimate(member.report)) return [...remedy, 'Run doctor again: the member was too busy to measure its data.'];
   const hasAllPrefixes = member.report.prefixes.length < PREFIXES_REPORTED;
-  if (hasAllPrefixes && listed_prefixes < NOTABLE_SHARE) return [...remedy, ...SMALL_KEYS];
+  if (hasAllPrefixes && listed_prefixes < NOTABLE_SHARE) return [...remedy, SMALL_KEYS];
   return [...remedy, DELETE_KEYS];
 }
 

@@ -1,4 +1,4 @@
-/** Rules about the memory that watchers take. Members of 0.4.0 and earlier do not report it. */
+/** Rules about the memory that watchers take. */
 import { MEMORY_WARNING_SHARE } from '../../common/operations/status.js';
 import { percent, sizeText } from '../../common/text/amounts.js';
 import { highest, type Reported, type Rule, warning } from './cluster-view.js';
@@ -15,14 +15,13 @@ const useOf = ({ name, report }: Reported): string =>
   `Watchers use ${sizeText(report.watcher_memory_in_use)} of ${sizeText(report.watcher_memory_limit)} on ${name}.`;
 
 export const watcherMemory: Rule = ({ reports }) => {
-  const reporting = reports.filter(({ report }) => report.watcher_memory_limit > 0);
-  const nearlyFull = reporting.filter((member) => shareUsed(member) > MEMORY_WARNING_SHARE);
+  const nearlyFull = reports.filter((member) => shareUsed(member) > MEMORY_WARNING_SHARE);
   const fullest = highest(nearlyFull, shareUsed);
   if (fullest === undefined) return [];
   const share = percent(fullest.report.watcher_memory_in_use, fullest.report.watcher_memory_limit);
   return warning('watcher-memory', `${fullest.name} uses ${share} of its memory for watchers.`, {
     members: nearlyFull.map(({ name }) => name),
-    evidence: [...reporting.map(useOf), 'A full member rejects new watchers.'],
+    evidence: [...reports.map(useOf), 'A full member rejects new watchers.'],
     remedy: REMEDY,
   });
 };

@@ -44,8 +44,6 @@ export class RecentLines {
   }
 
   add(at_ms: number, level: LoggedEvent['level'], text: string, given?: Record<string, unknown>): void {
-    // Every line gets a code. `doctor` assumes that a line without a code is from an older version, and matches its
-    // text.
     const { code = 'other', do: advice, ...rest } = given ?? {};
     const fields = fieldsOf(rest);
     const event = { at_ms, level, code: textOf(code), text: textOf(text), fields };
@@ -87,8 +85,8 @@ export class RecentLines {
   }
 }
 
-function codedLine({ code, text, fields }: LoggedEvent): CodedLine {
-  return { code, text, fields: Object.fromEntries(fields.map(({ name, value }) => [name, value])) };
+function codedLine({ code, fields }: LoggedEvent): CodedLine {
+  return { code, fields: Object.fromEntries(fields.map(({ name, value }) => [name, value])) };
 }
 
 /** Logging must not throw, whatever the fields hold. */

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import type { LogCode } from '../../common/log-codes.js';
 import { diagnose } from '../../doctor/rules/diagnose.js';
 import type { Diagnosis, LocalNode } from '../../doctor/rules/examination.js';
 import { examined, type Changes } from './examined.js';
@@ -16,8 +17,8 @@ const departed = (why: string, ...terms: number[]) =>
 const ALL = ['n1', 'n2', 'n3'];
 const ONE_SERVER = { is_clustered: false, is_local: true, is_open: false };
 const refusing = (reason: string): Changes => ({ down: ALL, top: { no_connection: { is_refused: true, reason } } });
-const logs = (text: string, details = '') => ({
-  warnings: [{ age_ms: 5_000, code: '', member: '', text, details, advice: '' }],
+const logs = (code: LogCode | 'other', { text = 'any text', member = '', details = '' } = {}) => ({
+  warnings: [{ age_ms: 5_000, code, member, text, details, advice: '' }],
 });
 const localNode = (port: LocalNode['peers'][number]['port'], changes: Partial<LocalNode> = {}): LocalNode => ({
   ...{ name: 'n3', is_running: true, has_own_nats: true, is_member: true, start_ages_ms: [], end: null },
@@ -97,7 +98,6 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
   ['etcd-api-disconnected', { reports: { n2: { etcd_api_trouble: 'not connected' } } }, /The etcd API of n2 cannot/],
   ['mute-node', { top: { unresponsive: [{ name: 'n9', reason: 'no answer in time' }] } }, /is up, but .* n9 uses/],
   ['login-failed', { top: { login_failure: 'wrong password' } }, /--password/],
-  ['versions-differ', { answers: { n3: { report: null, predates_reports: true } } }, /n3: 0\.1\.0, an earlier build/],
   ['no-leader', { statuses: { n1: { role: 'follower' } }, top: { has_read: false } }, /No leader is elected/],
   [
     'silent-member',
@@ -159,8 +159,8 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
   ],
   [
     'memory',
-    { statuses: { n1: { memory_limit: 0 }, n2: { memory_in_use: 410 * MiB, errors: ['memberID:2 alarm:NOSPACE'] } } },
-    /n2 is full, so puts will be rejected as soon as it becomes the leader.*Upgrade no other.*quoratectl compaction/,
+    { statuses: { n2: { memory_in_use: 410 * MiB, errors: ['memberID:2 alarm:NOSPACE'] } } },
+    /n2 is full, so puts will be rejected as soon as it becomes the leader.*quoratectl compaction/,
   ],
   ['unequal-memory', { statuses: { n3: { memory_limit: 64 * MiB } } }, /n3 has much less memory.*400 MiB.*64 MiB/],
   ['no-compaction', { statuses: { n1: { revision: 2_000_000 } } }, /--auto-compaction-retention/],
@@ -277,7 +277,7 @@ test('a member with damaged data is advised to be replaced, not restarted', () =
 test('[safety] replacing a member is not advised while it runs elsewhere, or without a quorum', () => {
   const local = localNode('open', { is_member: false });
   assert.match(remediesOf({ top: { local } }), /^Stop this node/);
-  const reports = { n1: logs('a process with an empty data directory asks to be n2; it has') };
+  const reports = { n1: logs('name-claimed', { member: 'n2' }) };
   const top = { local, has_read: false, disconnected: ['n2', 'n3'], nats: ONE_SERVER };
   const peers = { n2: { silent_ms: 9_000 } };
   const remedies = remediesOf({ reports, peers, down: ['n2', 'n3'], statuses: { n1: { role: 'follower' } }, top });
@@ -286,7 +286,7 @@ test('[safety] replacing a member is not advised while it runs elsewhere, or wit
 });
 
 test('a wiped member is recognised from its own log if the member list needs a login', () => {
-  const log = logs('n1 is in a cluster already, and this data directory of n3 is new: it takes part once');
+  const log = logs('cluster-exists');
   const top = { local: localNode('open', { is_member: false, ...log }), member_list: [], is_report_denied: true };
   const answers = { n1: { report: null }, n2: { report: null } };
   const remedies = remediesOf({ down: ['n3'], answers, top });
@@ -304,21 +304,18 @@ test('initial members with conflicting settings are told to fix them, not to sta
     details: '',
     advice: 'start all first members',
   };
-  const nodeThatLogs = (text: string) =>
-    localNode('open', { is_member: false, warnings: [...logs(text).warnings, waiting] });
-  for (const [text, remedy] of [
-    [
-      'n1 has an empty data directory, this node has …: all listed members must restore the same file',
-      /from the same file/,
-    ],
-    ['n1 lists the members n1,n3, this node lists n1,n2,n3: all must list the same', /same --initial-members/],
-    ['two data directories answer to the name n1: each member needs a name of its own', /another --name/],
+  const nodeThatLogs = (code: LogCode) =>
+    localNode('open', { is_member: false, warnings: [...logs(code).warnings, waiting] });
+  for (const [code, remedy] of [
+    ['restored-states-differ', /from the same file/],
+    ['member-lists-differ', /same --initial-members/],
+    ['duplicate-name', /another --name/],
   ] as const) {
-    const remedies = remediesOf({ down: ALL, top: { local: nodeThatLogs(text) } });
+    const remedies = remediesOf({ down: ALL, top: { local: nodeThatLogs(code) } });
     assert.match(remedies, remedy);
     assert.doesNotMatch(remedies, /start all first members|member replace/i);
   }
-  const local = nodeThatLogs('n1 is in a cluster already, and a restored directory joins none: stop and restore it');
+  const local = nodeThatLogs('restored-beside-cluster');
   const besideOldMembers = remediesOf({ down: ['n3'], top: { local, disconnected: ['n3'] } });
   assert.match(besideOldMembers, /^To keep the running cluster.*DANGER: To finish the restore/);
   assert.doesNotMatch(besideOldMembers, /n3 is stopped/);
@@ -326,38 +323,43 @@ test('initial members with conflicting settings are told to fix them, not to sta
 
 test('requests that were rejected from an earlier doctor without a login are not shown as warnings', () => {
   const loggedFor = (op: string) => {
-    const n1 = logs('a request is refused', `op: ${op}, user: , reason: etcdserver: user name is empty, times: 1`);
+    const n1 = logs('other', { details: `op: ${op}, user: , reason: etcdserver: user name is empty, times: 1` });
     return diagnose(examined({ reports: { n1 } })).logged?.length;
   };
   assert.deepEqual(['maintenance.usage', 'cluster.list', 'kv.put'].map(loggedFor), [0, 0, 1]);
 });
 
 test('warnings that a member logged before it joined the cluster are not shown', () => {
-  const n3 = logs('n1 is in a cluster already, and this data directory of n3 is new (quoratectl member replace n3)');
+  const n3 = logs('cluster-exists');
   assert.deepEqual(diagnose(examined({ reports: { n3 } })).logged, []);
 });
 
-test('[safety] deleting keys is not advised if they are small and a 0.2.0 member reports no leases', () => {
+test('[safety] deleting keys is not advised if they are small', () => {
   const statuses = { n1: { db_size_in_use: 99 * MiB } };
   const remediesFor = (...names: string[]): string => {
     const prefixes = names.map((name) => ({ prefix: Buffer.from(name), bytes: 57 }));
     return remediesOf({ statuses, reports: { n1: { prefixes } } });
   };
-  assert.match(remediesFor('cfg/'), /quoratectl lease list/);
+  assert.match(remediesFor('cfg/'), /a few large values/);
   assert.doesNotMatch(remediesFor('cfg/'), /Delete keys/);
   assert.match(remediesFor('a', 'b', 'c', 'd', 'e'), /Delete keys/, 'a full list leaves other keys out');
 });
 
 test('an old warning is not reported as the cause of a new problem', () => {
   const reports = {
-    n1: logs('a process with an empty data directory asks to be n3; it'),
+    n1: logs('name-claimed', { member: 'n3' }),
     n2: { wrong_key_from: ['n3'] },
   };
   assert.deepEqual(kindsOf({ reports, down: ['n3'], top: { disconnected: ['n3'] } }), ['silent-member']);
 });
 
 test('a rejected peer is a finding while a member is missing, and afterwards only a logged warning', () => {
-  const reports = { n1: logs('a peer has a certificate that is not accepted', 'x509: certificate is valid for other') };
+  const reports = {
+    n1: logs('peer-refused', {
+      text: 'a peer has a certificate that is not accepted',
+      details: 'x509: certificate is valid for other',
+    }),
+  };
   const [first] = diagnose(examined({ reports, down: ['n3'], top: { disconnected: ['n3'] } })).findings;
   assert.match(JSON.stringify(first), /refused-peer.*valid for other.*--peer-cert-file/);
   const { health, logged } = diagnose(examined({ reports }));

@@ -70,7 +70,7 @@ test('a node remembers how its previous run ended, whatever its log level', asyn
   assert.match(await run(), /killed/);
 });
 
-test('doctor lists the events of old and new members in order, escaped, and stays healthy', () => {
+test('doctor lists the events of the members in order, escaped, and stays healthy', () => {
   const stall = { code: 'event-loop-stalled' };
   const n1 = reportOf(
     [2 * DAY_MS, 'too old', {}],
@@ -79,12 +79,10 @@ test('doctor lists the events of old and new members in order, escaped, and stay
     [9_000, 'role changed', { code: 'role-changed' }],
     [5_000, 'lease expired', { code: 'lease-expired', key: '\x1b[2J' }],
   );
-  const n2 = { wall_ms: NOW_MS, departures: [{ age_ms: 60_000, leader: 'n3', term: 2, why: 'handed over' }] };
-  const { health, events = [] } = diagnose(examined({ reports: { n1, n2 } }));
+  const { health, events = [] } = diagnose(examined({ reports: { n1 } }));
   assert.equal(health, 'healthy');
   assert.deepEqual(recentEventLines(events, []).slice(2), [
     '  8 h ago: n1 stalled for 900 ms (paused, starved of CPU or blocked in a system call). And 1 more like it.',
-    '  60 s ago: n2 logged: the leader changed (why: handed over, former_leader: n3).',
     '  5 s ago: The lease of the key \\x1b[2J expired: cause unknown.',
     '  1 older or less important incident left out.',
   ]);
@@ -96,7 +94,7 @@ test('doctor keeps a crash and a lost lock before slow requests, and says how mu
   });
   const n1 = reportOf(
     [20 * HOUR_MS, 'restarted after the previous run failed', { code: 'previous-run', exit_code: 1 }],
-    [19 * HOUR_MS, 'lease expired, and a lock was lost', { code: 'lease-expired', lock: 'nightly' }],
+    [19 * HOUR_MS, 'lease expired', { code: 'lease-expired', subcode: 'lock-expired', lock: 'nightly' }],
     ...slow,
   );
   const { events = [] } = diagnose(examined({ reports: { n1 } }));
@@ -180,9 +178,10 @@ test('a line that is dropped takes the problem that it ended with it, and no pro
   };
   const code = 'recovered';
   assert.deepEqual(leftAfter('elected leader', { code: 'leader-elected' }), ['quota', 'disk', 'n2', 'n3']);
-  assert.deepEqual(leftAfter('following a leader', { code: 'leader-elected' }), ['quota', 'disk']);
-  assert.deepEqual(leftAfter('the disk is fast again', { code }), ['quota', 'n2', 'n3', 'leader']);
-  assert.deepEqual(leftAfter('member is reachable again', { code, member: 'n2' }), ['quota', 'disk', 'n3', 'leader']);
+  assert.deepEqual(leftAfter('following', { code: 'leader-elected', subcode: 'leader-followed' }), ['quota', 'disk']);
+  assert.deepEqual(leftAfter('the disk is fast again', { code, ends: 'disk-slow' }), ['quota', 'n2', 'n3', 'leader']);
+  const back = { code, ends: 'member-silent', member: 'n2' };
+  assert.deepEqual(leftAfter('member is reachable again', back), ['quota', 'disk', 'n3', 'leader']);
   assert.deepEqual(leftAfter('any text', { code, ends: 'quota-full' }), ['disk', 'n2', 'n3', 'leader']);
   const changed = { code: 'membership-changed', member: 'n2' };
   assert.deepEqual(leftAfter('', { ...changed, state: 'removed' }), ['quota', 'disk', 'n3', 'leader']);

@@ -61,7 +61,6 @@ export function examined(changes: Changes): Examination {
         status: status(name),
         report: report(name),
         clock_offset_ms: 0,
-        predates_reports: false,
       },
       ...changes.answers?.[name],
     }));

@@ -26,7 +26,7 @@ const told = (events: readonly PastEvent[]): string[] =>
 const KILLED = 'ended abruptly (killed, out of memory, a power cut or a stuck disk)';
 
 const expected: Record<string, readonly string[]> = {
-  'nine faults of 0.8.0': [
+  'nine faults': [
     'n3 was elected leader in term 2.',
     '! n1 took over from n3, which stalled for 3 s (paused, starved of CPU or blocked in a system call). ' +
       'No leader for 1 s.',
@@ -63,7 +63,7 @@ const expected: Record<string, readonly string[]> = {
   'all killed': [
     `! n1, n2 and n3 ${KILLED}, and restarted. n1 was elected leader in term 10. No leader for an unknown time.`,
   ],
-  'stuck and restarted, 0.8.0': [
+  'stuck and restarted, without the voters': [
     '! n2 took over from n1, which handed over, cause unknown. No leader for 79 ms. ' +
       'n1 was stopped on request, and was down for 4.3 s.',
   ],
@@ -109,7 +109,7 @@ for (const [name, texts] of Object.entries(expected)) {
 test('elections keep their causes if a clock was set after they were logged', () => {
   const causes = (events: readonly PastEvent[]) =>
     told(events).flatMap((text) => /n. took over from n., \w+ \w+/.exec(text)?.[0] ?? []);
-  const events = staged('nine faults of 0.8.0');
+  const events = staged('nine faults');
   const shifted = events.map((each) => (each.member === 'n1' ? { ...each, at_ms: each.at_ms - 25_000 } : each));
   const expectedCauses = causes(events).map((text) => text.replace(/ (stalled|was)$/, ''));
   const found = causes(shifted).map((text) => text.replace(/ (stalled|was)$/, ''));
@@ -133,8 +133,8 @@ test('a member that lost its leader, and follows it again after a restart, has c
   const rows: Row[] = [
     [0, 0, 'n1', 'info', 'leader-elected', 'elected leader', { leader: 'n1', term: '2' }],
     [9_000, 0, 'n2', 'warn', 'leader-lost', 'no leader', { former_leader: 'n1', term: '2', why: 'no message' }],
-    [20_000, 0, 'n2', 'warn', 'previous-run', 'restarted after the previous run was killed', {}],
-    [21_000, 0, 'n2', 'info', 'leader-elected', 'following a leader', { leader: 'n1', term: '2' }],
+    [20_000, 0, 'n2', 'warn', 'previous-run', 'restarted after the previous run was killed', { subcode: 'run-killed' }],
+    [21_000, 0, 'n2', 'info', 'leader-elected', '', { subcode: 'leader-followed', leader: 'n1', term: '2' }],
   ];
   assert.deepEqual(told(rows.map(eventOf)).slice(1), [
     '! n2 lost contact with the leader n1: no message.',
@@ -144,8 +144,8 @@ test('a member that lost its leader, and follows it again after a restart, has c
 
 test('a drill is no warning, but the crash of another member at that time is one', () => {
   const restart = ['warn', 'previous-run', 'restarted after the previous run was killed'] as const;
-  const drill: Row = [0, 0, 'n1', ...restart, { drill: 'kill' }];
-  const crash: Row = [500, 0, 'n2', ...restart, {}];
+  const drill: Row = [0, 0, 'n1', ...restart, { drill: 'kill', subcode: 'run-killed' }];
+  const crash: Row = [500, 0, 'n2', ...restart, { subcode: 'run-killed' }];
   assert.deepEqual(told([drill, crash].map(eventOf)), [
     'n1 was killed in a drill, and restarted.',
     `! n2 ${KILLED}, and restarted.`,
@@ -159,7 +159,15 @@ test('a fault that a drill cannot cause, or that outlasts it, is a warning', () 
     return incidentsIn(events).some(({ isWarning }) => isWarning);
   };
   const silent: Row = [2_000, 0, 'n2', 'warn', 'member-silent', 'silent', { member: 'n1', silent_ms: '2000' }];
-  const back = (at_ms: number): Row => [at_ms, 0, 'n2', 'info', 'recovered', 'member is reachable', { member: 'n1' }];
+  const back = (at_ms: number): Row => [
+    at_ms,
+    0,
+    'n2',
+    'info',
+    'recovered',
+    '',
+    { ends: 'member-silent', member: 'n1' },
+  ];
   const disk: Row = [4_000, 0, 'n1', 'warn', 'slow-sync', 'slow sync', { took_ms: '4000' }];
   assert.equal(warnsOf('isolate', 3_000, silent), false);
   assert.equal(warnsOf('isolate', 90_000, silent, back(5_100)), false);
@@ -186,7 +194,7 @@ test('each change of the members is told, and a leader that hands over to be rem
 test('an outage has no duration if the lines of the member that saw it begin are missing', () => {
   const report = { why: 'no response from a quorum', former_leader: 'n1', term: '5', reported_by: 'n1' };
   const rows: Row[] = [
-    [-9_000, 0, 'n2', 'info', 'leader-elected', 'following a leader', { leader: 'n1', term: '5' }],
+    [-9_000, 0, 'n2', 'info', 'leader-elected', '', { subcode: 'leader-followed', leader: 'n1', term: '5' }],
     [15_200, 0, 'n2', 'info', 'leader-resigned', 'the former leader reported why it stepped down', report],
   ];
   const events = [...rows.map(eventOf), ...staged('quorum lost').filter(({ member }) => member !== 'n1')];
@@ -228,8 +236,8 @@ test('a flood names its client, and is neither a slow disk nor the fault of a vi
       [2_000, 0, 'n2', 'warn', 'slow-sync', 'a sync of the Raft log was slow', { took_ms: '400' }],
       [4_000, 0, 'n1', 'warn', 'disk-slow', 'the disk is slow', disk],
       [5_000, 0, 'n1', 'warn', 'overloaded', 'overloaded', { top_client: 'flood', busiest_client: 'orders' }],
-      [25_000, 0, 'n1', 'info', 'recovered', 'no longer overloaded', { lasted_ms: '15000' }],
-      [70_000, 0, 'n1', 'info', 'recovered', 'the disk is fast again', { lasted_ms: '61000' }],
+      [25_000, 0, 'n1', 'info', 'recovered', 'no longer overloaded', { ends: 'overloaded', lasted_ms: '15000' }],
+      [70_000, 0, 'n1', 'info', 'recovered', 'the disk is fast again', { ends: 'disk-slow', lasted_ms: '61000' }],
     ];
     return told(rows.map(eventOf));
   };
@@ -241,7 +249,7 @@ test('a flood names its client, and is neither a slow disk nor the fault of a vi
 });
 
 test('a full store, a lost lock and a lost NATS server are named', () => {
-  const expiry = { lock: 'nightly', holder: 'billing', why: 'it was never renewed' };
+  const expiry = { subcode: 'lock-expired', lock: 'nightly', holder: 'billing', why: 'it was never renewed' };
   const rows: Row[] = [
     [0, 0, 'n1', 'warn', 'quota-full', 'the quota is full', { top_client: 'importer' }],
     [10_000, 0, 'n1', 'info', 'lease-expired', 'lease expired, and a lock was lost', expiry],

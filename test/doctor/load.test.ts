@@ -92,7 +92,6 @@ test('limits that differ between members, are not enforced or cannot be loaded a
   assert.match(withLeader({ usage: undefined }), /healthy/);
   assert.match(withLeader(limited({}, { digest: 'other' })), /different limits/);
   assert.match(withLeader(limited({}, { digest: '' })), /The leader n1 enforces no limits/);
-  assert.match(withLeader({ usage: null }), /The leader n1 enforces no limits/);
   assert.match(withLeader(limited({}, { idle_rules: ['no such user'] })), /rules that do not work as written/);
   assert.match(withLeader(limited({}, { lease_refusal: 'too many' })), /New leases are rejected/);
   assert.match(withLeader(limited({}, { file_error: 'line 3' })), /file of n1 cannot be used/);

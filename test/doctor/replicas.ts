@@ -10,6 +10,7 @@ export const replicaStatus = (changes: Partial<ReplicaStatus> = {}): ReplicaStat
   has_copy: true,
   serves_reads: true,
   revision: 7,
+  new_copy: null,
   age_ms: 400,
   stale_reads_ms: 0,
   keys: 3,

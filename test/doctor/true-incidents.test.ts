@@ -1,7 +1,6 @@
 /** Whichever members' lines are missing, no sentence about a simulated night is false. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { topicOf } from '../../common/log-codes.js';
 import { type Incident, incidentsIn } from '../../doctor/incidents/incidents.js';
 import type { PastEvent } from '../../doctor/rules/examination.js';
 import { createChance } from '../../test-kit/testing/simulated/random.js';
@@ -132,10 +131,7 @@ function* viewsOf(events: readonly PastEvent[], seed: number): Generator<readonl
   }
 }
 
-/** This version must understand the lines by their fields, and a released version by their texts. */
-function assertReadBothWays(events: readonly PastEvent[]): void {
-  for (const event of events)
-    assert.equal(topicOf({ ...event, fields: {} }), topicOf({ ...event, text: '' }), event.text);
+function assertReadByFields(events: readonly PastEvent[]): void {
   const disruptions = (lines: readonly PastEvent[]) =>
     incidentsIn(lines).flatMap((each) => (each.isDisruption ? each.text : []));
   const told = disruptions(events);
@@ -148,7 +144,7 @@ test('every sentence is true, whichever lines are missing', async () => {
   const falsehoods = new Set<string>();
   for (let seed = 1; seed <= 16; seed++) {
     const night = await StagedNight.play(seed, seed % 4 === 0 ? 5 : 3);
-    assertReadBothWays(night.events);
+    assertReadByFields(night.events);
     for (const { at_ms: now_ms } of night.samples.filter((_, index) => index % 150 === 149)) {
       const samples = night.samples.filter(({ at_ms }) => at_ms <= now_ms);
       const events = night.events.filter(({ at_ms }) => at_ms <= now_ms);

@@ -98,13 +98,13 @@ test('only the run after the drill "kill" says that a drill ended the last one',
   assert.deepEqual(await fieldsOfNextRun(), ['subcode', 'why']);
 });
 
-test('a directory without a cluster gets no file, so that earlier versions still restore into it', async () => {
+test('a directory without a cluster gets no file, so that it stays empty for a restore', async () => {
   const directory = temporaryDirectory();
   (await recordStart(directory)).end(0, '');
   assert.equal(existsSync(fileIn(directory)), false);
 });
 
-test('the file is hidden, so that earlier versions restore into a directory that was emptied by hand', async () => {
+test('the file is hidden, so that a directory that was emptied by hand looks empty', async () => {
   const directory = sample();
   (await recordStart(directory)).end(0, '');
   const visible = readdirSync(directory).filter((name) => !name.startsWith('.'));
@@ -124,8 +124,8 @@ test("root creates no file in another user's directory", async (t) => {
 test('the beginning of a problem is dropped together with its end', () => {
   const lines = new RecentLines();
   lines.add(0, 'warn', 'lost contact with a member', { code: 'member-silent' });
-  lines.add(1, 'info', 'member is reachable again', { code: 'recovered' });
+  lines.add(1, 'info', 'member is reachable again', { code: 'recovered', ends: 'member-silent' });
   for (let n = 2; n < 200; n++)
-    lines.add(n, 'info', 'member is reachable again', { code: 'recovered', n: 'n'.repeat(500) });
+    lines.add(n, 'info', 'member is reachable again', { code: 'recovered', ends: 'member-silent', n: 'n'.repeat(500) });
   assert.deepEqual(new Set(lines.events().map(({ code }) => code)), new Set(['recovered']));
 });
