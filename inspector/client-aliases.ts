@@ -27,7 +27,7 @@ export class ClientAliases {
 
   #hideIn(event: Inspected): Inspected {
     if (event.type === '@xstate.event') return withoutOrigins(event) as Inspected;
-    if (event.type !== 'quorate.standing' || event.actors?.watchHub === undefined) return event;
+    if (event.type !== 'quorate.standing' || event.actors.watchHub === undefined) return event;
     const { watchHub } = event.actors;
     const slowest = watchHub.slowest.map((watcher) => ({ ...watcher, client: this.#aliasOf(watcher.client) }));
     return { ...event, actors: { ...event.actors, watchHub: { ...watchHub, slowest } } };

@@ -166,7 +166,7 @@ const failureOf = (error: unknown): Outcome => ({
 
 /** Of the events that no member reports any more. */
 const KEPT_MAX = 1_000;
-/** The times of an old version's events vary from one report to the next. No member restarts this fast. */
+/** An event's time is rounded, so it varies from one report to the next. No member restarts this fast. */
 const JITTER_MS = 200;
 
 const ownTimeOf = ({ at_ms, clock_offset_ms = 0 }: PastEvent): number => at_ms + clock_offset_ms;

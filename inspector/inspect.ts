@@ -28,7 +28,6 @@ import { reportCrashes } from '../server/process/crash-report.js';
 import { exitCodes } from '../server/errors/exit-codes.js';
 import { openLogger } from '../server/log/logger.js';
 import { onStop } from '../server/process/process-control.js';
-import { hasCredentials } from '../transport/nats/credentials/credentials.js';
 import { isContent } from '../transport/nats/credentials/given-content.js';
 import { connectLink } from '../transport/nats/link.js';
 import { secretsIn } from '../transport/nats/server-urls.js';
@@ -85,10 +84,7 @@ export async function inspect(given: Given): Promise<number> {
   const onLoopback = isLoopback(values.host);
   // `withOwnServer` returns a new object only if it has found an embedded server.
   const identity = identityOf(values, completed !== given);
-  const keys = await keyAccess(
-    { mode: values.keys, onLoopback, hasUser: login !== null, hasNatsCredentials: hasCredentials(access), identity },
-    given.environment,
-  );
+  const keys = await keyAccess({ mode: values.keys, onLoopback, hasUser: login !== null, identity }, given.environment);
   if (!onLoopback && login !== null) {
     logger.warn('--host is not loopback: anyone who reaches it can use the Cluster view as --user, without a login', {
       host: values.host,

@@ -46,7 +46,9 @@ export interface InspectionInput {
   readonly frames_per_second: number;
   readonly self: MemberId;
   nameOf(member: MemberId): string;
-  summary(requests: number): Omit<MemberSummaryReport, 'type' | 'createdAt'> | null;
+  summary(
+    requests: number,
+  ): Omit<MemberSummaryReport, 'type' | 'createdAt' | 'client_requests' | 'sent' | 'actors'> | null;
   actorSummaries(isWanted: (actor: string) => boolean): Partial<ActorSummaries>;
   wall_ms(): number;
 }
@@ -210,7 +212,7 @@ export class Inspection {
     this.#events.push(snapshotReport(actor, { snapshot: redactedSnapshot(actor), event: { type } }, this.#now()));
   }
 
-  /** The actors' summaries go inside the member's, because released inspector pages fail on unknown event types. */
+  /** The actors' summaries go inside the member's, because an inspector fails on an event type that it lacks. */
   #reportSummary(): void {
     const summary = this.input.summary(this.#requests);
     if (summary === null) return;

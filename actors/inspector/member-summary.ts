@@ -24,7 +24,7 @@ export function memberSummaryOf(
   { kv, peers }: Pick<NodePorts, 'kv' | 'peers'>,
   cluster: ClusterId,
   requests: number,
-): Omit<MemberSummaryReport, 'type' | 'createdAt'> | null {
+): Omit<MemberSummaryReport, 'type' | 'createdAt' | 'client_requests' | 'sent' | 'actors'> | null {
   const raft = raftNow(system);
   if (raft === undefined) return null;
   const { context } = raft;

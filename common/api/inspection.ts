@@ -89,8 +89,8 @@ export interface MemberSummaryReport {
   readonly db_size: number;
   /** Requests that came since the inspection began. */
   readonly requests: number;
-  /** The number of those requests that came from clients, without health checks. Absent in older versions. */
-  readonly client_requests?: number;
+  /** The number of those requests that came from clients, without health checks. */
+  readonly client_requests: number;
   /** The replication progress of the other members. Empty except at the leader. */
   readonly peers: readonly {
     readonly name: string;
@@ -99,23 +99,23 @@ export interface MemberSummaryReport {
     readonly next: number;
     /** Learners are not counted in a quorum. */
     readonly voter: boolean;
-    /** A member and its replacement have the same name. Older versions report no ids. */
-    readonly id?: string;
+    /** A member and its replacement have the same name. */
+    readonly id: string;
     /** The peer has responded within the last election timeout. */
-    readonly responsive?: boolean;
-    /** The shortest round trip of the last seconds. Absent in older versions, and 0 while it is not known. */
-    readonly round_trip_ms?: number;
+    readonly responsive: boolean;
+    /** The shortest round trip of the last seconds, or 0 while it is not known. */
+    readonly round_trip_ms: number;
   }[];
   /** This member's id. All ids in a summary are 16 hexadecimal digits. */
-  readonly id?: string;
-  /** Absent in older versions, and until a joining node has received a configuration. */
+  readonly id: string;
+  /** Absent until a joining node has received a configuration. */
   readonly membership?: ReportedMembership;
-  /** As in the member's status. Absent in older versions, and null while it has none. */
-  readonly nats_server?: { readonly address: string; readonly name: string; readonly round_trip_ms: number } | null;
-  /** Raft's messages to other members since the inspection began, by type. Absent in older versions. */
-  readonly sent?: Readonly<Record<string, number>>;
-  /** The summaries of the actors that the filter selects. Absent in older versions. */
-  readonly actors?: Partial<ActorSummaries>;
+  /** As in the member's status. Null while it has none. */
+  readonly nats_server: { readonly address: string; readonly name: string; readonly round_trip_ms: number } | null;
+  /** Raft's messages to other members since the inspection began, by type. */
+  readonly sent: Readonly<Record<string, number>>;
+  /** The summaries of the actors that the filter selects. */
+  readonly actors: Partial<ActorSummaries>;
 }
 
 /** The latest configuration that a member knows to be committed. */

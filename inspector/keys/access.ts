@@ -18,8 +18,6 @@ export interface KeyAccess {
   readonly mode: (typeof KEY_MODES)[number];
   /** The token that a request must present, if one is required. */
   readonly token?: string;
-  /** Also accepted: the token that earlier versions printed, which is the same for all inspectors of an account. */
-  readonly sharedToken?: string;
   /** The inspector has a `--user`, so the token is required whatever the other flags say. */
   readonly hasUser?: boolean;
 }
@@ -29,7 +27,6 @@ interface Given {
   readonly mode: KeyAccess['mode'] | undefined;
   readonly onLoopback: boolean;
   readonly hasUser: boolean;
-  readonly hasNatsCredentials: boolean;
   /** The cluster and the credentials: all that decides which keys the inspector can reach. */
   readonly identity: object;
 }
@@ -39,17 +36,17 @@ interface Given {
  * valid for an inspector with other permissions, and is derived from a secret that has never been in a link.
  */
 export async function keyAccess(given: Given, environment: Environment): Promise<KeyAccess> {
-  const { onLoopback, hasUser, hasNatsCredentials, identity } = given;
+  const { onLoopback, hasUser, identity } = given;
   const mode = given.mode ?? (onLoopback ? 'read' : 'off');
   if (mode === 'off' || (given.mode !== undefined && !hasUser)) return { mode };
   const directory = configDirectory(environment);
-  const sharedToken = await lastingSecret(directory, 'inspector-token');
-  // The shared token is part of the hash, so deleting its file invalidates all links.
+  const salt = await lastingSecret(directory, 'inspector-token');
+  // This file is part of the hash, so deleting it invalidates all links.
   const token = createHmac('sha256', await lastingSecret(directory, 'inspector-secret'))
-    .update(JSON.stringify([sharedToken, mode, identity]))
+    .update(JSON.stringify([salt, mode, identity]))
     .digest('hex')
     .slice(0, 32);
-  return hasUser || hasNatsCredentials ? { mode, token, hasUser } : { mode, token, sharedToken };
+  return { mode, token, hasUser };
 }
 
 /** The secret is saved in a file if possible, so that open pages and bookmarks survive a restart. */
@@ -72,7 +69,7 @@ function savedSecret(file: string): string | undefined {
 
 /** Why a request is refused, or undefined if it is allowed. */
 export function refusalOf(
-  { mode, token, sharedToken, hasUser }: KeyAccess,
+  { mode, token, hasUser }: KeyAccess,
   request: IncomingMessage,
   writes: boolean,
 ): string | undefined {
@@ -82,8 +79,7 @@ export function refusalOf(
     return 'Key browsing is off. Restart quorate inspect with --keys to show keys to anyone who can reach this page.';
   }
   const presented = digest(String(request.headers['x-quorate-token']));
-  const matches = (right?: string): boolean => right !== undefined && timingSafeEqual(digest(right), presented);
-  if (token !== undefined && !matches(token) && !matches(sharedToken)) {
+  if (token !== undefined && !timingSafeEqual(digest(token), presented)) {
     const open = 'Open the link that quorate inspect printed. It contains the access token.';
     return hasUser
       ? open

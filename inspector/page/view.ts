@@ -30,7 +30,7 @@ export interface View {
   readonly at_ms: number;
   readonly span: Recording['span'];
   readonly members: ReadonlyMap<string, Member>;
-  /** Empty if no member reports the membership. Older versions do not report it. */
+  /** Empty if no member reports the membership. */
   readonly membership: readonly ListedMember[];
   /** The age of each member's last report at this time. Members without one are absent. */
   readonly ages_ms: ReadonlyMap<string, number>;

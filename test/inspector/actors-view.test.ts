@@ -11,7 +11,8 @@ import { figureText } from '../../inspector/page/actors/status.js';
 import { afterFrame, type Member, unheard } from '../../inspector/page/model/member.js';
 import { actor, counted, frame, summary } from './frames.js';
 
-const peer = (name: string) => ({ name, state: 'streaming', match: 1, next: 2, voter: true });
+const streaming = { state: 'streaming', match: 1, next: 2, voter: true, responsive: true, round_trip_ms: 0 };
+const peer = (name: string) => ({ ...streaming, name, id: name });
 const leading = { role: 'leader', peers: [peer('n2'), peer('n3')] };
 
 /** After one report each 200 ms, from 1,000 ms on. */
@@ -138,9 +139,8 @@ test('what happened while another view was open is not shown as happening now', 
   );
 });
 
-test('the health checks at an older member are not said to come from clients', () => {
+test('health checks are not said to come from clients', () => {
   const figure = (facts: Partial<MemberSummaryReport>) => figureText(memberAfter('n1', facts), 'requests', []);
-  assert.equal(figure({ requests: 9 }), '9 requests');
   assert.equal(figure({ requests: 9, client_requests: 2 }), '2 from clients');
 });
 

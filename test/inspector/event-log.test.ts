@@ -91,7 +91,9 @@ describe('the curves', () => {
     const peers = [{ name: 'n2', state: 'streaming', match: 7, next: 8, voter: true }];
     for (let n = 0; n <= 20; n++) {
       eventLog.add(
-        frame('n1', n, 1_000 + n * 100, [summary({ role: 'leader', commit: n, last: 10, requests: n * 5, peers })]),
+        frame('n1', n, 1_000 + n * 100, [
+          summary({ role: 'leader', commit: n, last: 10, client_requests: n * 5, peers }),
+        ]),
       );
     }
     const stretch = { from_ms: 1_000, to_ms: 20_000 };
@@ -111,13 +113,13 @@ describe('the curves', () => {
 
 describe('messages', () => {
   const frames = [
-    frame('n1', 2, 2_000, [actorMessage('x:2', 'decided', 'x:1'), peerMessage('heard', 'n2', 'append.accepted')]),
+    frame('n1', 2, 2_000, [actorMessage('x:2', 'applied', 'x:1'), peerMessage('heard', 'n2', 'append.accepted')]),
     frame('n2', 1, 1_950, [
       peerMessage('sent', 'n1', 'append.accepted'),
       peerMessage('sent', 'n1', 'heartbeat.answered'),
     ]),
     frame('n1', 1, 1_900, [
-      actorMessage('x:1', 'proposed', 'x:2'),
+      actorMessage('x:1', 'propose', 'x:2'),
       actorMessage('x:1', 'tick'),
       peerMessage('sent', 'n2', 'append.sent'),
     ]),
@@ -141,13 +143,13 @@ describe('messages', () => {
   test('inside a member are shown with their sender; with all, those between members go from actor to actor', () => {
     assert.deepEqual(texts({ scope: { kind: 'inside', member: 'n1' } }), [
       'n1/requests propose n1/raft',
-      'n1/raft decided n1/requests',
+      'n1/raft applied n1/requests',
     ]);
     assert.deepEqual(texts({ scope: { kind: 'all' } }), [
       'n1/requests propose n1/raft',
       'n1/peers appendEntries n2/raft',
       'n2/peers appendEntriesResponse n1/raft',
-      'n1/raft decided n1/requests',
+      'n1/raft applied n1/requests',
     ]);
     assert.deepEqual(columnsOf(select({ scope: { kind: 'all' } }).messages), [
       'n1/requests',

@@ -63,8 +63,13 @@ export const counted =
     boxes: [{ sessionId, sourceId: null, letter: 'tick', count, waiting_max }],
   });
 
+type Facts = Partial<Omit<MemberSummaryReport, 'peers'>> & { readonly peers?: readonly Partial<Peer>[] };
+type Peer = MemberSummaryReport['peers'][number];
+
+const anyPeer = { name: '', state: '', match: 0, next: 0, voter: true, id: '', responsive: true, round_trip_ms: 0 };
+
 export const summary =
-  (facts: Partial<MemberSummaryReport>): Timed =>
+  ({ peers = [], ...facts }: Facts): Timed =>
   (at_ms) => ({
     type: 'quorate.standing',
     createdAt: String(at_ms),
@@ -78,7 +83,12 @@ export const summary =
     revision: 0,
     db_size: 0,
     requests: 0,
-    peers: [],
+    client_requests: 0,
+    peers: peers.map((peer) => ({ ...anyPeer, ...peer })),
+    id: '',
+    nats_server: null,
+    sent: {},
+    actors: {},
     ...facts,
   });
 

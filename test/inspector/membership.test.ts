@@ -70,7 +70,7 @@ test('a new cluster under the same name starts the list anew', () => {
 });
 
 test('namesakes have their own progress, while the leader reports', () => {
-  const peer = { name: 'n2', state: 'snapshotting', next: 0 };
+  const peer = { name: 'n2', state: 'snapshotting', next: 0, round_trip_ms: 0 };
   const peers = [
     { ...peer, id: 'b', voter: true, match: 70, responsive: false },
     { ...peer, id: 'c', voter: false, match: 20, responsive: true },

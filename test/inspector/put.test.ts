@@ -31,12 +31,12 @@ const between = (
 /** Entry 57 of term 4 at n2, beside a put before it and one after it; n3 answers before n1. */
 const way: readonly Inspected[] = [
   event(90, 'confirmAppended', { term: 4, first: 56, ids: [1] }),
-  event(100, 'proposed', { term: 4, batch: [{ id: 2 }] }),
+  event(100, 'propose', { term: 4, batch: [{ id: 2 }] }),
   event(101, 'confirmAppended', { term: 4, first: 57, ids: [2, 3] }),
   between(101, 'sent', 'n1', 'append.sent', { previous: { index: 56 }, entries: [{}, {}] }),
   between(101, 'sent', 'n3', 'append.sent', { previous: { index: 56 }, entries: [{}, {}] }),
   between(102, 'heard', 'n1', 'append.accepted', { upTo: 56 }),
-  event(103, 'log.kept', { term: 4, end: { index: 58 } }),
+  event(103, 'log.persisted', { term: 4, lastLog: { index: 58 } }),
   between(104, 'heard', 'n3', 'append.accepted', { upTo: 58 }),
   event(105, 'applied', { term: 4, leases: [] }),
   event(106, 'applied', { entries: [{ index: 57 }, { index: 58 }] }),
@@ -72,21 +72,13 @@ describe('a put', () => {
     assert.equal(traceOfPut(reported(way), { term: 4, index: 59 }), undefined);
   });
 
-  // Would be red if the page knew only the events of released members, which the other tests use.
-  test('is found by the events of the running chart', () => {
-    const running = way
-      .with(1, event(100, 'propose', { term: 4, batch: [{ id: 2 }] }))
-      .with(6, event(103, 'log.persisted', { term: 4, lastLog: { index: 58 } }));
-    assert.deepEqual(traceOfPut(reported(running), put), traceOfPut(reported(way), put));
-  });
-
   // Would be red if a long batch, of which only the beginning is reported, hid the entries at its end.
   test('is found at the end of a batch that was shortened', () => {
     const many = [{ index: 50 }, '… 99 more'];
     const events = [
       event(1, 'confirmAppended', { term: 4, first: 50, ids: [1, '… 99 more'] }),
       between(2, 'sent', 'n1', 'append.sent', { previous: { index: 49 }, entries: many }),
-      event(4, 'decided', { decided: many }),
+      event(4, 'applied', { entries: many }),
     ];
     const trace = traceOfPut(reported(events), { term: 4, index: 149 });
     assert.deepEqual([trace?.sent.length, trace?.applied_ms], [1, 4]);

@@ -176,6 +176,13 @@ test('frames of several members come back newest first', () => {
   assert.deepEqual(order(1_060), ['n2 1', 'n1 1']);
 });
 
+test('the summaries of an old recording get the fields that they lack', () => {
+  const recorded = frame('n1', 1, 1_000, [summary({ requests: 9, client_requests: 9 })]);
+  const lacking = /^(client_requests|id|nats_server|sent|actors)$/;
+  const line = JSON.stringify(recorded, (key, value: unknown) => (lacking.test(key) ? undefined : value));
+  assert.deepEqual(readRecordedLine(line, 1), recorded);
+});
+
 test('a line of a file that is no frame is refused with its number and why', () => {
   const line = JSON.stringify(frame('n1', 1, 1_000, []));
   assert.equal(readRecordedLine(line, 1).member, 'n1');

@@ -49,8 +49,7 @@ function SummaryPanel(props: PanelProps) {
   if (actor.name === 'watchHub' && watchHub) return <WatchPanel {...props} hub={watchHub} />;
   const summary = summaryOf(member, actor);
   if (summary !== undefined && 'facts' in summary) return <BriefPanel {...props} summary={summary as BriefSummary} />;
-  const isOlderVersion = member.summary !== null && member.summary.actors === undefined;
-  return isOlderVersion && <p className="idle">{member.name} runs an older version, which reports no summaries.</p>;
+  return null;
 }
 
 function BriefPanel({ actor, summary }: PanelProps & { readonly summary: BriefSummary }) {

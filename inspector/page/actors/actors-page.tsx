@@ -112,8 +112,6 @@ function Chosen({ view, member, reporting, name, problems }: ChosenProps) {
     );
   }
   const queued = queueOf(member, actor) ?? 0;
-  // An older member reports no summaries, so an actor without a chart has only its messages to show.
-  const isBare = member.summary?.actors === undefined && actor.value === undefined;
   return (
     <section key={`${member.name} ${name}`} className="panel chosen-actor" aria-label="Selected actor" tabIndex={0}>
       <h2 data-troubled={problems.some((each) => each.member === member.name && each.actor === name)}>
@@ -122,7 +120,7 @@ function Chosen({ view, member, reporting, name, problems }: ChosenProps) {
         {queued > 0 && <span className="hint">{queueText(name, queued)} waiting</span>}
       </h2>
       <ActorPanel view={view} member={member} reporting={reporting} actor={actor} />
-      <details open={!with_own_panel.has(name) || isBare}>
+      <details open={!with_own_panel.has(name)}>
         <summary>Messages that it receives{actor.context !== undefined && ', and its context'}</summary>
         <Mailbox member={member} actor={actor} at_ms={view.at_ms} />
         {name === 'requests' && <p className="hint">This table includes the inspector’s own health checks.</p>}

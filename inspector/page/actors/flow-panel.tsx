@@ -1,6 +1,5 @@
 /** The picture of a member, with the caption of its replay, and the other actors folded away below. */
 import { counted } from '../../../common/text/amounts.js';
-import { countsHealthChecks } from '../model/activity.js';
 import type { Member } from '../model/member.js';
 import { linkToActor, useRoute } from '../route.js';
 import type { View } from '../view.js';
@@ -31,7 +30,7 @@ export function FlowPanel({ view, member, names, reporting, chosen, problems }: 
     .sort((a, b) => a.name.localeCompare(b.name));
   return (
     <section className="panel flow-panel" aria-label="Picture of the actors">
-      <Caption member={member} step={step} />
+      <Caption step={step} />
       <FlowPicture
         member={member}
         others={names.filter((name) => name !== member.name)}
@@ -67,13 +66,11 @@ export function FlowPanel({ view, member, names, reporting, chosen, problems }: 
   );
 }
 
-function Caption({ member, step }: { readonly member: Member; readonly step: CurrentStep | undefined }) {
+function Caption({ step }: { readonly step: CurrentStep | undefined }) {
   if (step === undefined) {
     return (
       <p className="journey quiet">
-        {countsHealthChecks(member.summary)
-          ? `${member.name} runs an older version, so its requests include this page’s health checks.`
-          : 'Select an actor to see inside it. Writes, leases and watches are replayed here in slow motion.'}
+        Select an actor to see inside it. Writes, leases and watches are replayed here in slow motion.
       </p>
     );
   }

@@ -12,7 +12,6 @@ import {
   box,
   idOf,
   insetOf,
-  isUncounted,
   notesAt,
   outsideBoxes,
   picture,
@@ -161,9 +160,8 @@ function ArrowLine(props: ArrowProps) {
 }
 
 /** The text that replaces the rate of a message that is not flowing now. */
-function restingText({ arrow, member, reporting, at_ms, step }: ArrowProps): string {
+function restingText({ arrow, reporting, at_ms, step }: ArrowProps): string {
   if (step?.hops[idOf(arrow)] !== undefined) return 'replay';
-  if (isUncounted(member, arrow)) return 'not counted';
   const sending = arrow.from === 'watchHub' ? reporting.filter((each) => trafficOf(each, arrow, at_ms).length > 0) : [];
   if (sending.length === 0) return rateText(0);
   const per_second = sending.reduce((sum, { activity }) => sum + rateAt(activity.events, at_ms), 0);

@@ -138,10 +138,6 @@ export interface Traffic {
   readonly per_second: number;
 }
 
-/** Older versions do not count the messages that they send to other members or to watchers. */
-export const isUncounted = ({ summary }: Member, { from, to }: Arrow): boolean =>
-  summary?.actors === undefined && (to === 'others' || from === 'watchHub');
-
 /** Below this rate, a message no longer counts as flowing. */
 const rate_min = 0.05;
 

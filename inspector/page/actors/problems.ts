@@ -30,7 +30,7 @@ export function syncTimeOf({ batches, usual_sync_ms, syncing_ms }: LogSummary, n
 }
 
 function slowSyncOf({ summary, at_ms }: Member): number {
-  const log = summary?.actors?.log;
+  const log = summary?.actors.log;
   const sync_ms = log === undefined ? 0 : syncTimeOf(log, at_ms);
   return sync_ms >= slow_sync_ms ? sync_ms : 0;
 }
@@ -51,10 +51,10 @@ export function problemsOf(members: readonly Member[], clientName: (alias: strin
 
 const isLeader = ({ summary }: Member): boolean => summary?.role === 'leader';
 
-const hasStalledSync = ({ summary }: Member): boolean => (summary?.actors?.log?.syncing_ms ?? 0) >= stalled_ms;
+const hasStalledSync = ({ summary }: Member): boolean => (summary?.actors.log?.syncing_ms ?? 0) >= stalled_ms;
 
 function overload({ name, summary }: Member): readonly Problem[] {
-  if (summary?.actors?.requests?.state !== 'overloaded') return [];
+  if (summary?.actors.requests?.state !== 'overloaded') return [];
   const text = `${name} gets more requests than it can serve, and rejects some. The Clients tab shows who sends them.`;
   return [{ member: name, actor: 'requests', title: 'A member is overloaded', text }];
 }
@@ -81,7 +81,7 @@ function isNeededForQuorum(member: Member, members: readonly Member[]): boolean 
 }
 
 function slowFlush(member: Member): readonly Problem[] {
-  const apply = member.summary?.actors?.apply;
+  const apply = member.summary?.actors.apply;
   if (apply?.awaits_flush !== true) return [];
   const title = isLeader(member) ? 'Writes are slow' : 'A member is behind';
   const backlog = counted(apply.queued, 'more entry', 'more entries');
@@ -96,7 +96,7 @@ export const notReading = ({ phase, paused_ms = 0 }: WatcherSummary): boolean =>
   phase === 'lagging' || paused_ms >= brief_pause_ms;
 
 function slowReader(member: Member, clientName: (alias: string) => string): readonly Problem[] {
-  const [slowest, ...others] = member.summary?.actors?.watchHub?.slowest.filter(notReading) ?? [];
+  const [slowest, ...others] = member.summary?.actors.watchHub?.slowest.filter(notReading) ?? [];
   if (slowest === undefined) return [];
   const { client, keys, lag, paused_ms } = slowest;
   const what =

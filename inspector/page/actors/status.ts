@@ -2,7 +2,7 @@
 import type { ActorSummaries, Summary, WatchHubSummary } from '../../../common/api/actor-summaries.js';
 import { counted, grouped } from '../../../common/text/amounts.js';
 import { roundTripText } from '../../../common/text/durations.js';
-import { clientRequestsOf, countsHealthChecks, watchersIn } from '../model/activity.js';
+import { watchersIn } from '../model/activity.js';
 import { valueText } from '../model/chart/chart.js';
 import type { Actor, Member } from '../model/member.js';
 import { infoOf } from './catalog.js';
@@ -24,7 +24,7 @@ export function stateText(member: Member, actor: Actor): string {
   return valueText(actor.value) || (summaryOf(member, actor)?.state ?? 'running');
 }
 
-/** Raft's queue is its entries that are not committed yet. Undefined for older versions. */
+/** Raft's queue is its entries that are not committed yet. */
 export function queueOf(member: Member, actor: Actor): number | undefined {
   const { summary } = member;
   if (actor.name === 'raft' && summary !== null) return Math.max(0, summary.last - summary.commit);
@@ -38,8 +38,7 @@ export function figureText(member: Member, name: string, reporting: readonly Mem
   const { summary } = member;
   if (summary === null) return '';
   const { log, apply, leaseTicker, watchHub } = summariesOf(member);
-  if (name === 'requests' && countsHealthChecks(summary)) return counted(summary.requests, 'request');
-  if (name === 'requests') return `${grouped(clientRequestsOf(summary))} from clients`;
+  if (name === 'requests') return `${grouped(summary.client_requests)} from clients`;
   if (name === 'raft') return `term ${summary.term} · commit ${grouped(summary.commit)}`;
   if (name === 'peers') return peersText(member);
   if (name === 'apply') return `revision ${grouped(summary.revision)}`;
@@ -72,6 +71,6 @@ function watchersText(hub: WatchHubSummary, reporting: readonly Member[]): strin
 
 function peersText({ summary }: Member): string {
   if (summary?.role !== 'leader') return summary?.leader ? `talks to ${summary.leader}` : 'knows no leader';
-  const responsive = summary.peers.filter((peer) => peer.responsive !== false);
+  const responsive = summary.peers.filter((peer) => peer.responsive);
   return summary.peers.length === 0 ? 'no other member' : `${responsive.length} of ${summary.peers.length} responding`;
 }

@@ -52,12 +52,6 @@ const watched_max = 100;
 /** No reports arrive while another view is open. After a gap this long, the activity starts from scratch. */
 const gap_ms = 10_000;
 
-/** Older versions count the inspector's own health checks as clients' requests. */
-export const countsHealthChecks = (summary: MemberSummaryReport | null): boolean =>
-  summary !== null && summary.client_requests === undefined;
-
-export const clientRequestsOf = (summary: MemberSummaryReport): number => summary.client_requests ?? summary.requests;
-
 export const watchersIn = (hub: WatchHubSummary | undefined): number =>
   hub === undefined ? 0 : hub.live + hub.lagging + hub.catching_up;
 
@@ -75,19 +69,19 @@ export function activityAfter(
   if (before === null || at_ms - Number(before.createdAt) > gap_ms) return noActivity;
   const grown = (rate: Rate, count: (summary: MemberSummaryReport) => number): Rate =>
     count(now) > count(before) ? added(rate, count(now) - count(before), at_ms) : rate;
-  const types = Object.keys(now.sent ?? {});
-  const open = activity.unanswered + Math.max(0, clientRequestsOf(now) - clientRequestsOf(before));
+  const types = Object.keys(now.sent);
+  const open = activity.unanswered + Math.max(0, now.client_requests - before.client_requests);
   const unanswered = Math.min(open, now.actors?.requests?.queued ?? 0);
   // Events may leave one report after their revision was applied.
   const revisions = { first: Math.min(before.revision + 1, now.revision), last: now.revision };
   return {
     ...replayAfter(activity, journeysBetween(before, now), at_ms),
     watched: eventsOf(now) > eventsOf(before) ? [...activity.watched, revisions].slice(-watched_max) : activity.watched,
-    requests: grown(activity.requests, clientRequestsOf),
+    requests: grown(activity.requests, ({ client_requests }) => client_requests),
     answers: added(activity.answers, open - unanswered, at_ms),
     unanswered,
     events: grown(activity.events, eventsOf),
-    sent: new Map(types.map((type) => [type, grown(activity.sent.get(type) ?? none, ({ sent }) => sent?.[type] ?? 0)])),
+    sent: new Map(types.map((type) => [type, grown(activity.sent.get(type) ?? none, ({ sent }) => sent[type] ?? 0)])),
   };
 }
 

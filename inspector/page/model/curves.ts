@@ -1,6 +1,5 @@
 /** The timeline's graphics: the members' summaries over a time range as SVG paths, and their roles as bands. */
 import { countLeading } from '../../../common/base/binary-search.js';
-import { clientRequestsOf } from './activity.js';
 import type { MemberHistory, RoleSpan, EventLog } from './event-log.js';
 import { knownMatch } from './member-status.js';
 
@@ -89,7 +88,7 @@ function requestRates({ summaries }: MemberHistory, stretch: Stretch): readonly 
     while ((points[back]?.at_ms ?? at_ms) < at_ms - rate_over_ms) back++;
     const before = points[back];
     if (before === undefined || before.at_ms === at_ms) continue;
-    const more = clientRequestsOf(summary) - clientRequestsOf(before.summary);
+    const more = summary.client_requests - before.summary.client_requests;
     // A count that has dropped means that the member has restarted, so the sample is skipped.
     if (more >= 0) samples.push({ at_ms, value: (more * 1000) / (at_ms - before.at_ms) });
   }

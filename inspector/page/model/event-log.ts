@@ -216,8 +216,7 @@ function addSummary({ summaries, roles }: TrackedHistory, summary: MemberSummary
 /** The lines for what has changed between two summaries of a member. */
 function* changeTexts(before: MemberSummaryReport | undefined, { id, leader, role, term }: MemberSummaryReport) {
   if (before === undefined) return;
-  const hasNewId = before.id !== undefined && id !== undefined && id !== before.id;
-  if (hasNewId) yield `changed its member ID from ${shortId(before.id)} to ${shortId(id)}`;
+  if (id !== before.id) yield `changed its member ID from ${shortId(before.id)} to ${shortId(id)}`;
   const hasNewLeader = leader !== null && leader !== before.leader;
   if (hasNewLeader && role !== 'leader') yield `follows ${leader} in term ${term}`;
 }

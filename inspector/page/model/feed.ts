@@ -1,6 +1,6 @@
 /** Parses the messages of `/feed` and the lines of a recorded file. */
 import type { FeedMessage } from '../../feed.js';
-import type { InspectionFrame } from '../../../common/api/inspection.js';
+import type { Inspected, InspectionFrame, MemberSummaryReport } from '../../../common/api/inspection.js';
 
 export function readMessage(text: string): FeedMessage {
   const message = JSON.parse(text) as FeedMessage | null;
@@ -27,5 +27,14 @@ export function readRecordedLine(line: string, number: number): InspectionFrame 
   if (typeof frame.at_ms !== 'number' || typeof frame.number !== 'number')
     return refuse('has no "at_ms" or no "number"');
   if (!Array.isArray(frame.events)) return refuse('has no "events" array');
-  return frame as InspectionFrame;
+  return { ...(frame as InspectionFrame), events: frame.events.map(completed) };
+}
+
+/** The summaries of an old recording lack some fields. */
+function completed(event: Inspected): Inspected {
+  if (event?.type !== 'quorate.standing') return event;
+  const lacking = { client_requests: event.requests, id: '', nats_server: null, sent: {}, actors: {} };
+  const peers = (event as Partial<MemberSummaryReport>).peers ?? [];
+  const peerLacks = { id: '', responsive: true, round_trip_ms: 0 };
+  return { ...lacking, ...event, peers: peers.map((peer) => ({ ...peerLacks, ...peer })) };
 }

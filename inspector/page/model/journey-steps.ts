@@ -9,7 +9,7 @@ export type ArrowId = `${End} ${End}`;
 export interface Write {
   readonly type: 'write';
   readonly index: number;
-  /** Undefined for older versions. */
+  /** Undefined if no summary has reported it. */
   readonly entry: AppliedSummary | undefined;
   readonly isLeader: boolean;
   readonly hasFollowers: boolean;

@@ -60,7 +60,7 @@ const confirms_within_ms = 1_000;
 export function progressText(eventLog: EventLog, leader: Member, follower: Member): string {
   const peer = leader.summary?.peers.findLast(({ id, name }) => (id ? id === follower.id : name === follower.name));
   if (leader.summary === null || peer === undefined || knownMatch(peer.match) === null) return '';
-  if (peer.responsive === false) return 'does not respond to it';
+  if (!peer.responsive) return 'does not respond to it';
   const due_ms = Number(leader.summary.createdAt) - confirms_within_ms;
   const due = eventLog.of(leader.name).summaries.findLast(({ at_ms }) => at_ms <= due_ms)?.summary.commit;
   if (peer.match >= (due ?? leader.summary.commit)) return 'up to date';
@@ -128,9 +128,8 @@ function termOf({ summary, actors }: Member): number {
   return Math.max(summary?.term ?? 0, ...terms);
 }
 
-/** Older versions call the field `term`. */
 function termIn(context: unknown): number {
   const { hardState } = (context ?? {}) as { readonly hardState?: Readonly<Record<string, unknown>> };
-  const term = hardState?.['currentTerm'] ?? hardState?.['term'];
+  const term = hardState?.['currentTerm'];
   return typeof term === 'number' ? term : 0;
 }

@@ -52,7 +52,7 @@ export interface PastState {
 
 export interface Member {
   readonly name: string;
-  /** The id that last reported under this name; undefined for older versions. */
+  /** The id that last reported under this name; undefined before its first summary. */
   readonly id?: string | undefined;
   readonly life: string;
   /** The time of its last report. */

@@ -121,7 +121,7 @@ function inside(
   key: string,
   nameOf: (member: string, sessionId: string) => string,
 ): Message {
-  const { type, ...fields } = inRaftWords(event);
+  const { type, ...fields } = event;
   const from = sourceId === undefined ? 'outside' : nameOf(member, sourceId);
   return {
     key,
@@ -223,9 +223,6 @@ export interface Followed {
   readonly until_ms: number;
 }
 
-/** Earlier versions call the message `decided`. */
-export const isApplied = ({ type }: { readonly type: string }): boolean => type === 'applied' || type === 'decided';
-
 /** The last put that a leader received and applied; undefined if none was reported completely. */
 export function lastPut(
   newestFirst: Iterable<InspectionFrame>,
@@ -237,9 +234,9 @@ export function lastPut(
       if (report.type !== '@xstate.event') continue;
       const name = nameOf(frame.member, report.sessionId);
       const at_ms = Number(report.createdAt);
-      if (isApplied(report.event) && name === 'requests') applied.set(frame.member, at_ms);
+      if (report.event.type === 'applied' && name === 'requests') applied.set(frame.member, at_ms);
       const end_ms = applied.get(frame.member);
-      if (inRaftWords(report.event).type === 'propose' && name === 'raft' && end_ms !== undefined) {
+      if (report.event.type === 'propose' && name === 'raft' && end_ms !== undefined) {
         return { member: frame.member, from_ms: at_ms - 2, until_ms: end_ms + 1 };
       }
     }

@@ -1,7 +1,5 @@
 /** Traces one put through the members, finding it in the leader's reports by its log index. */
-import { inRaftWords } from '../../../common/compat/feed-names.js';
 import type { Inspected, InspectionFrame } from '../../../common/api/inspection.js';
-import { isApplied } from './messages.js';
 
 export interface Passed {
   readonly member: string;
@@ -40,12 +38,7 @@ export function traceOfPut(
     );
     if (position < 0) continue;
     const after = events.slice(position);
-    const applied = after.find(
-      ({ report }) =>
-        report.type === '@xstate.event' &&
-        isApplied(report.event) &&
-        spans(report.event['entries'] ?? report.event['decided'], index),
-    );
+    const applied = after.find(({ report }) => isEvent(report, 'applied') && spans(report.event['entries'], index));
     return {
       leader,
       proposed_ms: events.slice(0, position).findLast(({ report }) => isEvent(report, 'propose'))?.at_ms ?? null,
@@ -72,7 +65,7 @@ function eventsByMember(newestFirst: Iterable<InspectionFrame>): ReadonlyMap<str
 }
 
 function isEvent(report: Inspected, type: string): report is Extract<Inspected, { readonly type: '@xstate.event' }> {
-  return report.type === '@xstate.event' && inRaftWords(report.event).type === type;
+  return report.type === '@xstate.event' && report.event.type === type;
 }
 
 function firstOfEach(events: readonly Event[], memberIn: (report: Inspected) => string | undefined): readonly Passed[] {
@@ -96,8 +89,7 @@ function receiverOf(report: Inspected, index: number): string | undefined {
 }
 
 function keeperOf(report: Inspected, leader: string, index: number): string | undefined {
-  if (isEvent(report, 'log.persisted'))
-    return indexIn(inRaftWords(report.event)['lastLog']) >= index ? leader : undefined;
+  if (isEvent(report, 'log.persisted')) return indexIn(report.event['lastLog']) >= index ? leader : undefined;
   if (report.type !== 'quorate.letter' || report.way !== 'heard' || report.message.type !== 'append.accepted')
     return undefined;
   return Number(report.message['upTo']) >= index ? report.peer : undefined;

@@ -45,8 +45,8 @@ const routine_types =
 function isRoutine({ type = '', id, messages, requests, request }: Content): boolean {
   if (type === 'send' && messages) return messages.every(({ message }) => isRoutine(message ?? {}));
   if (type === 'arrived' && requests) return requests.every((each) => isHealthCheck(each.request ?? {}));
-  // With these ids, a follower says each second that it has watchers, or asks an older leader for its commit index.
-  if (type.startsWith('readIndex')) return id === 0 || id === 2 ** 32;
+  // With this id, a follower says each second that it has watchers.
+  if (type.startsWith('readIndex')) return id === 0;
   // A client acknowledges each heartbeat of its watch stream.
   if (type === 'received') return request?.type === 'acknowledge';
   return routine_types.test(type);

@@ -8,7 +8,6 @@ import { onCard } from '../model/chart/raft-layout.js';
 import { type Member, raftOf, roleOf } from '../model/member.js';
 import { leaderOf, type MemberStatus, progressText, statusOf, unresponsiveIn } from '../model/member-status.js';
 import { shortId } from '../model/membership.js';
-import { clientRequestsOf, countsHealthChecks } from '../model/activity.js';
 import { agoText, timeText } from '../model/format.js';
 import type { View } from '../view.js';
 import { ChartView } from './chart-view.js';
@@ -109,11 +108,11 @@ function Details({ member }: { readonly member: Member }) {
   return (
     <div className="member-details">
       {summary && <Numbers summary={summary} />}
-      {id !== undefined && <p title={id}>Member ID {shortId(id)}</p>}
+      {id && <p title={id}>Member ID {shortId(id)}</p>}
       {summary?.nats_server && <p className="nats-server">{natsServerText(summary.nats_server)}</p>}
       <Trail member={member} />
       {summary?.peers.map((peer) => (
-        <p key={peer.id ?? peer.name} className="peer">
+        <p key={peer.id || peer.name} className="peer">
           {peerText(peer)}
         </p>
       ))}
@@ -147,11 +146,7 @@ function Numbers({ summary }: { readonly summary: MemberSummaryReport }) {
     ['last index', grouped(summary.last), 'The last entry in the log, committed or not'],
     ['revision', grouped(summary.revision), 'The store’s current revision'],
     ['db size', sizeText(summary.db_size), 'Size of the database'],
-    [
-      'requests',
-      grouped(clientRequestsOf(summary)),
-      `${countsHealthChecks(summary) ? 'Requests and health checks' : 'Clients’ requests'} since the inspection began`,
-    ],
+    ['requests', grouped(summary.client_requests), 'Clients’ requests since the inspection began'],
   ];
   return (
     <dl className="facts">
@@ -166,7 +161,7 @@ function Numbers({ summary }: { readonly summary: MemberSummaryReport }) {
 }
 
 /** How the leader replicates to a follower. */
-function peerText({ name, state, responsive, round_trip_ms = 0 }: MemberSummaryReport['peers'][number]): string {
+function peerText({ name, state, responsive, round_trip_ms }: MemberSummaryReport['peers'][number]): string {
   const trip = responsive === true && round_trip_ms > 0 ? `, round trip ${roundTripText(round_trip_ms)}` : '';
   return `To ${name}: ${state}${trip}`;
 }

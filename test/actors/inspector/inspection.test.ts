@@ -264,34 +264,11 @@ test('the lease ticker and the watch hub report their charts, and frequent messa
   await ports.kv.close();
 });
 
-test('messages to the requests actor appear in the feed under their released types', () => {
-  const requests = fromCallback(() => undefined);
-  const machine = setup({ actors: { requests } }).createMachine({ invoke: { src: 'requests', systemId: 'requests' } });
-  const root = createActor(machine, { systemId: 'node' }).start();
-  const inspection = inspect(root);
-  post(root.system, 'requests', { type: 'arrived', requests: [] });
-  post(root.system, 'requests', { type: 'arrivedUnmetered', requests: [] });
-  post(root.system, 'requests', { type: 'startRounds' });
-  const { events } = inspection.frame();
-  const types = ofType(events, '@xstate.event').map(({ event }) => event.type);
-  const counted = ofType(events, 'quorate.mailboxes').flatMap(({ boxes }) => boxes.map(({ letter }) => letter));
-  assert.deepEqual(types, ['arrived', 'received', 'flush']);
-  assert.deepEqual(counted, types);
-});
-
 test('the jobs of log and apply appear in the feed inside the released message `add`', () => {
   const jobs = { persist: 'log', trimLog: 'log', install: 'log', apply: 'apply', switch: 'apply' };
   for (const [type, actor] of Object.entries(jobs)) {
     assert.deepEqual(withReleasedType(actor, { type }), { type: 'add', items: [{ type }] });
   }
-});
-
-test("an actor's renamed messages to itself keep their released types in the feed", () => {
-  assert.deepEqual(withReleasedType('apply', { type: 'groupDone' }), { type: 'written' });
-  const released = ['pauseEnded', 'continueDelivery', 'previousValuesRead', 'read'].map(
-    (type) => withReleasedType('watchHub', { type }).type,
-  );
-  assert.deepEqual(released, ['rested', 'continue', 'previous', 'read']);
 });
 
 test('a summary that throws is logged once and left out, and the others are still reported', () => {

@@ -165,11 +165,12 @@ describe('the Actors view', { skip }, () => {
     assert.equal(await page.locator('.way.lit tspan').textContent(), 'replay');
   });
 
-  test('a recording without summaries shows the picture, and says what it lacks', async () => {
+  test('a recording without summaries shows the picture', async () => {
+    const lacking = /^(client_requests|id|nats_server|sent|actors)$/;
     const old = frame('n1', 1, 1_000, [actor('x:1', 'raft', 'a'), actor('x:2', 'leaseTicker'), summary({})]);
-    const buffer = Buffer.from(JSON.stringify(old));
+    const buffer = Buffer.from(JSON.stringify(old, (key, value: unknown) => (lacking.test(key) ? undefined : value)));
     await page.locator('input[type="file"]').setInputFiles({ name: 'old.ndjson', mimeType: 'text/plain', buffer });
-    await panel.getByText('runs an older version').waitFor();
+    await page.getByText('old.ndjson').first().waitFor();
     assert.deepEqual(errors, []);
   });
 });

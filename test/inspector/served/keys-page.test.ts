@@ -65,7 +65,6 @@ describe('the key browser', { skip }, () => {
   test('opens with the printed link, whose token leaves the address and outlasts a restart', async () => {
     await visit('app');
     await shows('No access to keys');
-    // Earlier versions printed the link in this form.
     await page.goto(inspecting.link.replace('#cluster', '#keys'));
     await shows(/124 keys .* read-only/);
     assert.equal(page.url(), `${inspecting.url}/#keys`);

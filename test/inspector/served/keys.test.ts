@@ -145,10 +145,10 @@ test('a link outlasts a restart, and opens no inspector with other rights', asyn
     inspector('--user', 'team:t', '--keys', 'edit'),
     inspector('--nats-user', 'reader', '--nats-password', 'p'),
   ]);
-  const released = readFileSync(join(cluster.directory, 'quorate', 'inspector-token'), 'utf8').trim();
-  const tokens = [tokenOf(team), tokenOf(anonymous), released];
+  const salt = readFileSync(join(cluster.directory, 'quorate', 'inspector-token'), 'utf8').trim();
+  const tokens = [tokenOf(team), tokenOf(anonymous), salt];
   await open(again, tokens[0]);
-  await open(anonymous, released);
+  await assert.rejects(open(anonymous, salt), /Open the/);
   for (const other of others) for (const token of tokens) await assert.rejects(open(other, token), /Open the/);
 });
 
