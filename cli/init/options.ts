@@ -55,7 +55,6 @@ export const planOptions = {
   archive: {
     help: `Keep every change in ${directories.backups} this long, or off; also changes an existing folder`,
     kind: archiveTime,
-    ignoresInvalidVariable: true,
   },
   operator: { help: 'NATS runs in operator mode: print nsc commands for its users', kind: yesOrNo, preset: false },
 } satisfies Options;

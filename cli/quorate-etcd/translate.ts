@@ -11,7 +11,6 @@ import { settleClients, settleOrigins, settlePeers } from './addresses.js';
 import { etcdFlags } from './flags.js';
 import { collectSettings, isOn } from './settings.js';
 import type { Draft, Note, Settings } from './types.js';
-import { slowRequestOptions } from '../../server/options/slow-request-options.js';
 
 export interface Translation {
   readonly given: Given;
@@ -35,7 +34,6 @@ export function translate(commandLine: Settings, variables: Given['environment']
   settleOrigins(draft);
   settleLimits(draft);
   settleLog(draft);
-  settleThresholds(draft);
   // A value from a QUORATE_ variable stays in that variable, so that errors name it.
   const flags = Object.fromEntries(Object.entries(draft.flags).filter(([flag, text]) => text !== inherited[flag]));
   return { given: { flags, environment }, notes, sources };
@@ -145,16 +143,6 @@ function settleLimits({ flags, notes }: Draft): void {
   flags['auto-compaction-retention'] = '0';
   const advice = 'give a number of revisions, or --auto-compaction-mode periodic';
   notes.push(['warn', 'auto-compaction is off: revision mode does not accept a duration', { do: advice }]);
-}
-
-/** Earlier versions started with any value for these. */
-function settleThresholds({ etcd, flags, notes }: Draft): void {
-  for (const [flag, { kind }] of Object.entries(slowRequestOptions)) {
-    const setting = etcd.get(flag);
-    if (setting === undefined || kind.read(setting.text) !== undefined) continue;
-    flags[flag] = '';
-    notes.push(['warn', 'ignoring an invalid value', { setting: setting.source, expected: kind.takes }]);
-  }
 }
 
 function settleLog({ etcd, flags }: Draft): void {

@@ -16,8 +16,6 @@ export interface Option<T> {
   readonly help: string;
   readonly kind: Kind<T>;
   readonly preset?: T;
-  /** Earlier versions started with any value in its variable. */
-  readonly ignoresInvalidVariable?: true;
 }
 export type Options = Readonly<Record<string, Option<unknown>>>;
 
@@ -48,20 +46,13 @@ export function collectTexts(options: Options, given: Given): ReadonlyMap<string
     ? new Map<string, string>()
     : readConfigFile(readPath(fileName), Object.keys(options), (text) => new ConfigError(text));
   const texts = new Map<string, Sourced>();
-  for (const [flag, option] of Object.entries(options)) {
-    const usable = hasIgnoredVariable(flag, option, given.environment) ? { ...given, environment: {} } : given;
+  for (const flag of Object.keys(options)) {
     const inFile = file.get(flag) ?? '';
     const found =
-      textOf(flag, usable) ??
-      (isNothing(inFile) ? undefined : { text: inFile, source: `--${flag} (from ${fileName})` });
+      textOf(flag, given) ?? (isNothing(inFile) ? undefined : { text: inFile, source: `--${flag} (from ${fileName})` });
     if (found !== undefined) texts.set(flag, found);
   }
   return texts;
-}
-
-export function hasIgnoredVariable(flag: string, option: Option<unknown>, environment: Given['environment']): boolean {
-  const text = environment[environmentName(flag)] ?? '';
-  return option.ignoresInvalidVariable === true && !isNothing(text) && option.kind.read(text) === undefined;
 }
 
 /** Compose files and systemd leave variables empty, also with quotes that `docker run --env-file` keeps. */

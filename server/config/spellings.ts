@@ -60,7 +60,7 @@ export function readDurationMs(text: string): number | undefined {
 
 /**
  * Expands `~/` to the home directory, even without a shell. An existing path with the literal name wins, because
- * earlier versions did not expand it.
+ * it may hold data.
  */
 export function readPath(text: string): string {
   const written = bare(text);

@@ -13,7 +13,6 @@ const threshold = (help: string): Option<number> => ({
     takes: 'a duration such as 500ms or 2s, or 0 for the default',
     read: readDurationMs,
   },
-  ignoresInvalidVariable: true,
 });
 
 export const slowRequestOptions = {

@@ -2,11 +2,10 @@
 import { statfsSync, statSync } from 'node:fs';
 import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
 import { readConfigFile } from '../config/config-file.js';
-import { ConfigError, environmentName, hasIgnoredVariable } from '../config/config.js';
+import { ConfigError, environmentName } from '../config/config.js';
 import { missingHeapFlag } from '../memory/heap.js';
 import { openToOthers } from './listeners.js';
 import type { EtcdApiListener } from './listeners.js';
-import { slowRequestOptions } from './slow-request-options.js';
 
 const inMemory: ReadonlySet<number> = new Set([0x01021994, 0x858458f6]); // tmpfs, ramfs
 
@@ -43,10 +42,6 @@ export function warnOfVariables(
   const known = new Set(['context', ...flags].map(environmentName));
   const unknown = Object.keys(environment).filter((name) => name.startsWith('QUORATE_') && !known.has(name));
   if (unknown.length > 0) logger.warn('ignoring unknown environment variables', { variables: unknown });
-  for (const [flag, option] of Object.entries(slowRequestOptions)) {
-    if (!hasIgnoredVariable(flag, option, environment)) continue;
-    logger.warn('ignoring an invalid value', { setting: environmentName(flag), expected: option.kind.takes });
-  }
   const etcds = Object.keys(environment).filter((name) => isEtcdSetting(name) && environment[name] !== '');
   if (etcds.length === 0) return;
   logger.warn("ignoring etcd's environment variables", {

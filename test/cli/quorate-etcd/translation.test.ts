@@ -44,7 +44,7 @@ function gives(start: users.Start, expected: Partial<Outcome>): string {
   return found.log;
 }
 
-test('the thresholds for slow requests work in each spelling, and an invalid one only gives a warning', () => {
+test('the thresholds for slow requests work in each spelling, and an invalid one stops the start', () => {
   const expected = { slow_thresholds: { apply_ms: 20, request_ms: 2_000 } };
   const defaults = { slow_thresholds: { apply_ms: 100, request_ms: 300 } };
   for (const start of ['warning', 'experimental-warning']) {
@@ -52,14 +52,14 @@ test('the thresholds for slow requests work in each spelling, and an invalid one
     gives(file(`${start}-apply-duration: 20000000\n${start}-unary-request-duration: 2s`), expected);
     gives(file(`${start}-apply-duration: 0`), defaults);
     for (const invalid of ['-1s', '100', 'soon']) {
-      assert.match(gives(line(`--${start}-apply-duration=${invalid}`), defaults), /ignoring an invalid value/);
+      assert.throws(() => outcome(line(`--${start}-apply-duration=${invalid}`)), /apply-duration.*a duration such as/);
     }
   }
   gives(
     line('--name a', { ETCD_WARNING_APPLY_DURATION: '20ms', QUORATE_WARNING_UNARY_REQUEST_DURATION: '2s' }),
     expected,
   );
-  gives(line('--name a', { QUORATE_WARNING_APPLY_DURATION: 'soon' }), defaults);
+  assert.throws(() => outcome(line('--name a', { QUORATE_WARNING_APPLY_DURATION: 'soon' })), /a duration such as/);
 });
 
 describe("etcd's users", () => {
