@@ -13,7 +13,7 @@ type Refusal = (message: string) => Error;
  */
 export function readOwnServer(directory: string, given: Settings, refusal: Refusal): Settings {
   const { url, cluster_name, user, password, inbox_prefix, direct_url } = accessIn(directory, refusal);
-  const isDirect = direct_url !== undefined && !given.has('servers') && !given.has('nats-password');
+  const isDirect = !given.has('servers') && !given.has('nats-password');
   const direct = isDirect ? readDirectPassword(filesIn(directory)) : undefined;
   return new Map([
     ['servers', direct === undefined ? url : `${url},${direct_url}`],

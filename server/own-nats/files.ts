@@ -28,10 +28,10 @@ export interface ClientAccess {
   readonly user: string;
   readonly password: string;
   readonly inbox_prefix: string;
-  /** The password of the user `replica`. Earlier versions have none. */
-  readonly replica_password?: string;
-  /** The URL of the server itself, which accepts only the password in `direct.json`. Earlier versions have none. */
-  readonly direct_url?: string;
+  /** The password of the user `replica`. */
+  readonly replica_password: string;
+  /** The URL of the server itself, which accepts only the password in `direct.json`. */
+  readonly direct_url: string;
 }
 
 /** For a file that each start rewrites. A power cut may leave it empty. Files that must last use `replaceFile`. */

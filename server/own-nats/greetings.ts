@@ -17,9 +17,7 @@ export interface Greeting {
   readonly wants_key: boolean;
   /** Identifies the key that the sender has generated or received. */
   readonly key_id: string | null;
-  /** Always true. Otherwise a lone member of an earlier version exits when another cluster greets it. */
-  readonly is_alone: boolean;
-  /** The ids of the nodes without a key that have dialled it. Versions whose routes take no password leave it out. */
+  /** The ids of the nodes without a key that have dialled it. Absent if its routes take no password. */
   readonly callers?: readonly string[];
   /** The sender asks the others to greet at once. */
   readonly wants_reply: boolean;

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
 import { START_ALL } from '../../actors/node/bootstrap.js';
 import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
+import { ConfigError } from '../config/config.js';
 import { pause, realClock } from '../system/clock.js';
 import { listenAddressOf } from '../listening/listen.js';
 import type { Greeting } from './greetings.js';
@@ -50,7 +51,7 @@ export class OtherNodes {
 
   greet(more: Partial<Greeting> = {}): void {
     const { settings, secrets, routes, send } = this.options;
-    const own = { name: settings.name, urls: settings.peer_urls, is_alone: true, callers: routes.callerIds };
+    const own = { name: settings.name, urls: settings.peer_urls, callers: routes.callerIds };
     send({ ...own, wants_key: secrets.key === null, key_id: secrets.drawnId, wants_reply: false, ...more });
   }
 
@@ -96,20 +97,12 @@ export class OtherNodes {
     return !(wants_key || routes.isEmpty || routes.lists(urls) || callers.includes(this.#callerId));
   }
 
-  /** [safety] The server of an earlier version accepts any password, so this node must avoid dialling it. */
-  #keepApart({ name, urls, callers }: Greeting): void {
-    const { secrets, routes, logger, dropRoutes } = this.options;
-    if (secrets.key === null) {
-      this.#strangers.add(urls.join());
-      return;
-    }
-    const isOfEarlierVersion = callers === undefined;
-    if (!isOfEarlierVersion) return;
-    const isNews = routes.avoid(urls);
-    if (!isNews) return;
-    const advice = 'upgrade that cluster, and remove its address from this one with `member update` or `member remove`';
-    logger.warn('a peer belongs to another cluster', { code: 'peer-refused', peer: name, urls, do: advice });
-    dropRoutes();
+  /** [safety] A server that takes routes without a password would pass this node's requests to its own cluster. */
+  #keepApart({ urls, callers }: Greeting): void {
+    const { secrets, fail } = this.options;
+    if (secrets.key === null) this.#strangers.add(urls.join());
+    else if (callers === undefined)
+      fail(new ConfigError(`${urls.join()} runs another cluster of Quorate 0.1.0: stop it`));
   }
 
   /**

@@ -80,7 +80,7 @@ async function start(setup: OwnNatsSetup): Promise<OwnNats> {
   };
   const writeConfig = configWriter(files, config, secrets, routes);
   // Routes need no login if their certificates are derived from a given peer key. Such certificates prove as much as
-  // the password, and earlier versions have them too.
+  // the password.
   const needsLogin = setup.peerKey === null || setup.plan.routeTls !== null;
   const write = (login: RouteLogin, undialled?: readonly string[]): boolean =>
     writeConfig(needsLogin ? login : null, undialled);

@@ -123,7 +123,7 @@ function rejectedCertificate(address: string, reason: string): Warning {
 }
 
 function failedLogin(address: string, message: string): Warning | null {
-  // An earlier version sends no login. If that node is a member, this server dials it instead.
+  // Only a member's login shows a different key.
   if (!/Violation|User "member"/.test(message)) return null;
   const text = 'a peer belongs to another cluster: its peer key differs, so its route was rejected';
   const advice =
