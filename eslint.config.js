@@ -144,12 +144,7 @@ export default defineConfig(
   ...Object.entries(allowedGlobals).map(allowOnly),
   {
     // Tables that are read from top to bottom, and better in one piece.
-    files: [
-      'common/raft-types.ts',
-      'common/api/errors.ts',
-      'store/ports.ts',
-      'client/types.ts',
-    ],
+    files: ['common/raft-types.ts', 'common/api/errors.ts', 'store/ports.ts', 'client/types.ts'],
     rules: { 'max-len': 'off', 'max-lines': 'off' },
   },
   {

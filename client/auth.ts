@@ -4,16 +4,14 @@ import type { Operation, Request } from '../transport/ports/client-api.js';
 import type { Auth } from './auth-types.js';
 import type { Connection } from './connection/connection.js';
 import { rangeOf } from './convert/requests.js';
-import { call, explainOldLeader, readHeader, rejectOnThrow, send } from './operation-call.js';
+import { call, readHeader, rejectOnThrow, send } from './operation-call.js';
 import type { CallOptions } from './types.js';
-
-const explain = explainOldLeader('has no users and roles');
 
 export function createAuthApi(connection: Connection): Auth {
   const read = <Op extends Operation>(op: Op, body: RequestBody<Op>, options?: CallOptions) =>
-    call(connection, op, body, options).catch(explain);
+    call(connection, op, body, options);
   const change = <Op extends Operation>(op: Op, body: RequestBody<Op>, options?: CallOptions) =>
-    rejectOnThrow(() => send(connection, { op, body } as Request, options, readHeader)).catch(explain);
+    rejectOnThrow(() => send(connection, { op, body } as Request, options, readHeader));
   return {
     enable: (options) => change('auth.enable', {}, options),
     disable: (options) => change('auth.disable', {}, options),

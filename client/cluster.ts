@@ -1,7 +1,7 @@
 /** The client's membership methods. */
 import { listOf, objectOf } from './arguments/kinds.js';
 import type { Connection } from './connection/connection.js';
-import { call, explainOldLeader } from './operation-call.js';
+import { call } from './operation-call.js';
 import type { Cluster, NewMember } from './types.js';
 import { memberId } from '../common/raft-types.js';
 import { badRequest } from '../common/api/errors.js';
@@ -19,19 +19,17 @@ const toAddRequest = ({ name = '', peerUrls = [], isLearner = false }: NewMember
   is_learner: isLearner,
 });
 
-const explain = explainOldLeader('cannot change members');
-
 export const createClusterApi = (connection: Connection): Cluster => ({
   memberList: (options) => call(connection, 'cluster.list', { linearizable: options?.linearizable !== false }, options),
   memberAdd: async (member, options) => {
     const newMember = typeof member === 'string' ? { name: member } : objectOf('the new member', member);
-    return call(connection, 'cluster.add', toAddRequest(newMember), options).catch(explain);
+    return call(connection, 'cluster.add', toAddRequest(newMember), options);
   },
-  memberRemove: async (member, options) => call(connection, 'cluster.remove', target(member), options).catch(explain),
-  memberPromote: async (member, options) => call(connection, 'cluster.promote', target(member), options).catch(explain),
-  memberReplace: async (member, options) => call(connection, 'cluster.replace', target(member), options).catch(explain),
+  memberRemove: async (member, options) => call(connection, 'cluster.remove', target(member), options),
+  memberPromote: async (member, options) => call(connection, 'cluster.promote', target(member), options),
+  memberReplace: async (member, options) => call(connection, 'cluster.replace', target(member), options),
   memberUpdate: async (member, urls, options) => {
     const body = { ...target(member), peer_urls: [...listOf('peerUrls', urls)] };
-    return call(connection, 'cluster.update', body, options).catch(explain);
+    return call(connection, 'cluster.update', body, options);
   },
 });

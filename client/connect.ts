@@ -71,7 +71,7 @@ export class ConnectError extends QuorateError {
   constructor(error: Pick<LinkError, 'reason' | 'message' | 'cause'>) {
     super(codeOf(error), error.message, false, error.cause === undefined ? undefined : { cause: error.cause });
     this.reason = error.reason;
-    // Released programs know this error by that name.
+    // The API reference promises this name.
     Object.assign(this, { name: 'LinkError' });
   }
 }

@@ -1,5 +1,5 @@
 /** The client's maintenance methods: status, traffic, hash, defragmentation, snapshots, and leadership transfer. */
-import { badRequest, isRefusal, silentMember } from '../common/api/errors.js';
+import { badRequest, isRefusal, type QuorateError } from '../common/api/errors.js';
 import { isOptional, OPTIONAL_MS, openDownload, type SendRequest } from '../common/operations/snapshot-download.js';
 import { memberId } from '../common/raft-types.js';
 import type { Request } from '../transport/ports/client-api.js';
@@ -48,16 +48,13 @@ export const createMaintenanceApi = (connection: Connection): Maintenance => ({
 export async function fetchTop(connection: Connection, members: readonly string[], timeoutMs: number): Promise<Top> {
   const fetchTraffic = async (member: string): Promise<TrafficAnswer> => {
     const options = { member, timeoutMs };
-    // Every version serves the status, so it distinguishes an old member from a member that is down.
-    const status = call(connection, 'maintenance.status', {}, options).catch(() => null);
     try {
       return { member, traffic: await send(connection, { op: 'maintenance.traffic', body: {} }, options, readTraffic) };
     } catch (error) {
       if (isRefusal(error)) throw error;
-      if ((await status) === null) return { member, reason: 'it does not answer' };
-      const { message } = error as Error;
-      const isOld = message === silentMember(member).message;
-      return { member, reason: isOld ? 'it runs a version before 0.2.0, which does not count traffic' : message };
+      const { code, message } = error as QuorateError;
+      const isSilent = code === 'Unavailable' || code === 'DeadlineExceeded';
+      return { member, reason: isSilent ? 'it does not answer' : message };
     }
   };
   return mergeTraffic(await Promise.all(members.map(fetchTraffic)));
@@ -116,7 +113,7 @@ async function openSnapshot(connection: Connection, options: SnapshotOptions = {
   return { member, ...rest, sizeBytes: size_bytes, close: end, [Symbol.asyncIterator]: copies };
 }
 
-/** The member that has applied the most, among those that can save a snapshot. Undefined if none responds. */
+/** The member that has applied the most. Undefined if none responds. */
 async function mostAdvancedMember(connection: Connection, options: SnapshotOptions): Promise<string | undefined> {
   const { signal, timeoutMs, avoid = [] } = options;
   const list = (member?: string) =>
@@ -127,12 +124,8 @@ async function mostAdvancedMember(connection: Connection, options: SnapshotOptio
     if (leaderless === null) throw error;
     return list(leaderless.name);
   });
-  const statusOf = async (member: string) => {
-    const callOptions = { signal, timeoutMs: OPTIONAL_MS, member };
-    // This request has no effect. It only filters out members of a version without snapshots, which do not respond.
-    await call(connection, 'snapshot.end', { id: '' }, callOptions);
-    return call(connection, 'maintenance.status', {}, callOptions);
-  };
+  const statusOf = (member: string) =>
+    call(connection, 'maintenance.status', {}, { signal, timeoutMs: OPTIONAL_MS, member });
   const candidates = members.filter(({ name, state }) => name !== '' && state !== 'joining' && !avoid.includes(name));
   const responses = await Promise.all(candidates.map(({ name }) => statusOf(name).catch(() => undefined)));
   const statuses = responses.filter((status) => status !== undefined);

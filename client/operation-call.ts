@@ -1,5 +1,5 @@
 /** Calls a declared operation: the step that all methods of the client's API share. */
-import { asQuorateError, badRequest, detailedError, QuorateError, truncatedError } from '../common/api/errors.js';
+import { asQuorateError, badRequest, truncatedError } from '../common/api/errors.js';
 import type { RequestBody, ResultBody } from '../common/operations/registry.js';
 import type { Operation, Request } from '../transport/ports/client-api.js';
 import { checkName } from '../transport/subjects.js';
@@ -54,14 +54,6 @@ export function createReader<Op extends Operation, T>(
 
 /** Never throws: a node can give the header of a write even when it no longer keeps the result. */
 export const readHeader = (answer: Succeeded): WithHeader => ({ header: toHeader(answer.header) });
-
-/** A leader of an earlier version only says that it does not know the operation. `lack` says what it cannot do. */
-export const explainOldLeader =
-  (lack: string) =>
-  (error: unknown): never => {
-    if (!(error instanceof QuorateError) || !error.message.includes('unknown op "')) throw error;
-    throw detailedError('NotCapable', `the leader runs a version that ${lack}: upgrade every member`);
-  };
 
 /** Turns an error in a call's arguments into a rejection, like every other failure of the call. */
 export function rejectOnThrow<T>(start: () => Promise<T>): Promise<T> {

@@ -199,9 +199,9 @@ export interface StatusResponse {
   readonly role: string;
   /** The revision of this member's store. */
   readonly revision: number;
-  /** The member's health. Members of earlier versions do not report it. */
+  /** The member's health. */
   readonly vitals?: Vitals;
-  /** The NATS server that the member uses. Absent while it has none, and from members of earlier versions. */
+  /** The NATS server that the member uses. Absent while it has none. */
   readonly natsServer?: {
     /** `host:port`, as it was configured or discovered. */
     readonly address: string;
@@ -227,7 +227,7 @@ export interface Vitals {
   readonly storeWriteP99Ms: number;
   readonly storeWriteMaxMs: number;
   readonly storeWriteUnderWayMs: number;
-  /** Memory of the member's process that is in RAM, now; 0: a member of an earlier version. */
+  /** Memory of the member's process that is in RAM, now. */
   readonly residentMemoryBytes: number;
 }
 

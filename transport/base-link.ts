@@ -7,7 +7,7 @@ import type { Clock } from '../common/base/clock.js';
 import { TransientMap } from '../common/base/transient-map.js';
 import { type ClientLink, LinkError, type LinkMessage, type LinkStream, type StreamHandlers } from './ports/link.js';
 import { headerNames } from './wire/codec.js';
-import { EmptyReplies, type Expected, expectedOf, isExpected } from './wire/foreign-replies.js';
+import { type Expected, expectedOf, isExpected, isExpectedEmpty } from './wire/foreign-replies.js';
 import { acknowledgingStream } from './wire/jetstream-ack.js';
 import { isRepeat, wholeOf } from './wire/piece-headers.js';
 import type { Assembly } from './wire/pieces.js';
@@ -35,7 +35,6 @@ interface PendingAnswer {
 export abstract class BaseLink implements ClientLink {
   private readonly waiting = new TransientMap<string, PendingAnswer>();
   private last_token = 0;
-  private readonly emptyReplies = new EmptyReplies();
   readonly streams = new Set<string>();
 
   constructor(protected readonly clock: Clock) {}
@@ -135,7 +134,7 @@ export abstract class BaseLink implements ClientLink {
     if (stream !== undefined && this.streams.size < STREAMS_MAX) this.streams.add(stream);
     const isOurs =
       received.body.length === 0
-        ? this.emptyReplies.isExpected(waiting.expected, received, this.clock.now_ms())
+        ? isExpectedEmpty(waiting.expected, received)
         : isExpected(waiting.expected, waiting.body, received);
     if (stream !== undefined || !isOurs) return true;
     const serial = received.headers.get(headerNames.pieceSerial);

@@ -160,7 +160,7 @@ export type JoinRoute = (typeof JOIN_ROUTES)[number];
 /** All nodes subscribe to both. The subject shows which side sent a frame that cannot be verified. */
 export const joinSubject = (cluster: string, route: JoinRoute): string => `_quorate.${cluster}.${route}`;
 
-/** Members exchange client URLs here. It is a separate subject so that earlier versions do not receive them. */
+/** Members exchange client URLs here. */
 export const addressesSubject = (cluster: string, id: MemberId): string => `_quorate.${cluster}.addresses.${hex16(id)}`;
 
 /** Like `addressesSubject`, for state hashes. */

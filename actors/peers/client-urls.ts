@@ -74,14 +74,10 @@ export class ClientUrls {
     if (now_ms - this.#broadcast_ms >= limits.client_urls_interval_ms) this.#broadcast();
   }
 
-  #isNews({ member, epoch, format, jwt }: ClientAddresses): boolean {
+  #isNews({ member, epoch }: ClientAddresses): boolean {
     if (member === this.#self || !this.#members.has(member)) return false;
     const known = this.#byMember.get(member);
-    if (known === undefined || epoch > known.epoch) return true;
-    // Members of earlier versions drop unknown fields when they pass a report on. So a fuller copy of it is news too.
-    const addsFormat = Boolean(format) && !known.format;
-    const addsJwt = Boolean(jwt) && !known.jwt;
-    return epoch === known.epoch && (addsFormat || addsJwt);
+    return known === undefined || epoch > known.epoch;
   }
 
   #broadcast(): void {

@@ -10,7 +10,7 @@ import type { Outgoing } from '../../transport/ports/peers.js';
 
 /**
  * A reserved read id. A member with watchers or waiting serializable reads periodically requests a read index with it,
- * which asks the leader not to delay its commit notices. An older leader responds as usual, which Raft ignores.
+ * which asks the leader not to delay its commit notices.
  */
 const WATCHING = 0 as ReadId;
 export const WATCHING_INTERVAL_MS = 1_000;

@@ -83,7 +83,6 @@ class Peers implements Actor<PeersMessage> {
       case 'heard':
         this.#observer.received(message.message);
         this.#leaderProbe.received(message.message);
-        this.#progress.received(message.message);
         if (reportsWatching(message.message)) this.#notices.markWatching(message.message.from);
         return;
       case 'noResponders':

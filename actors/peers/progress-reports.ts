@@ -1,18 +1,15 @@
 /**
  * Each voter tells the others once a second how far it has applied the log, and lag.ts compares that with this member.
  * Raft's own messages cannot show it: a heartbeat's commit index stops at what its receiver has acknowledged.
- *
- * Members of 0.5.0 and earlier send no reports, so they are assumed to have applied what they know to be committed. A
- * follower asks such a leader for its commit index, and a leader knows how much such a follower has stored.
  */
 import { hasVoter, isJoining } from '../../common/api/members.js';
-import type { EffectOf, MemberId, PeerMessage, ReadId } from '../../common/raft-types.js';
+import type { EffectOf, MemberId } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { lastIndex } from '../../machines/raft/unstable-log.js';
 import type { ProgressReport } from '../../transport/ports/peers.js';
 import { post, type System } from '../shared/messages/dispatch.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
-import { isFetchingState, isResponsive, raftNow } from '../shared/views/raft.js';
+import { isFetchingState, raftNow } from '../shared/views/raft.js';
 import { statusNow } from '../shared/views/status.js';
 import { Lag, type Others } from './lag.js';
 
@@ -23,8 +20,6 @@ const CHECK_MS = 100;
 const VALID_MS = 2_500;
 /** A member reports that it is stuck once committed entries have waited this long without any being applied. */
 const STUCK_MS = 1_000;
-/** [safety] No read has this id (requests/reads/pending-reads.ts), so Raft ignores the response. */
-const COMMIT_QUERY = (2 ** 32) as ReadId;
 
 interface Input {
   readonly ports: Pick<NodePorts, 'peers' | 'logger'> & { readonly kv: Pick<NodePorts['kv'], 'applied'> };
@@ -42,15 +37,11 @@ export class ProgressReports {
   readonly #lag: Lag;
   /** The last report of each other voter. */
   readonly #reports = new Map<MemberId, Received>();
-  /** The leader's commit index, which is used in place of its report if it sends none. */
-  #leaderCommit: Received | null = null;
   #status: EffectOf<'reportStatus'> | null = null;
   /** Counts ticks, so that a pause of this process neither outdates the reports nor looks like a stall. */
   #now_ms = 0;
   #checked_ms = 0;
   #sent_ms = 0;
-  /** When the status last changed. The others get some time to report after that. */
-  #changed_ms = 0;
   /** The applied index, and when it last rose or had reached the commit index. */
   #applied = { index: 0, at_ms: 0 };
   #pieces = 0;
@@ -69,17 +60,11 @@ export class ProgressReports {
 
   statusChanged(status: EffectOf<'reportStatus'>): void {
     this.#status = status;
-    this.#changed_ms = this.#now_ms;
     for (const id of this.#reports.keys()) if (!hasVoter(status.configuration, id)) this.#reports.delete(id);
   }
 
   receive(from: MemberId, report: ProgressReport): void {
     this.#reports.set(from, { ...report, from, at_ms: this.#now_ms });
-  }
-
-  received(message: PeerMessage): void {
-    if (message.type !== 'readIndexResponse' || message.id !== COMMIT_QUERY || message.index === null) return;
-    this.#leaderCommit = this.#assumed(message.from, message.index);
   }
 
   tick(): void {
@@ -97,7 +82,7 @@ export class ProgressReports {
 
     // Only voters matter here: a learner or a joining member takes no watchers anyway.
     const isVoter = hasVoter(status.configuration, this.#self) && !isJoining(status, this.#self);
-    const working = isVoter ? this.#working(status, raft) : [];
+    const working = isVoter ? this.#working() : [];
     this.#lag.check(this.#now_ms, index, summaryOf(working));
     if (!isVoter || this.#now_ms - this.#sent_ms < INTERVAL_MS) return;
     this.#sent_ms = this.#now_ms;
@@ -131,7 +116,7 @@ export class ProgressReports {
     post(this.system, 'requests', { type: 'handOver', target: successor.from, why });
   }
 
-  #send({ configuration, leader, term }: EffectOf<'reportStatus'>): void {
+  #send({ configuration, leader }: EffectOf<'reportStatus'>): void {
     const { peers } = this.input.ports;
     // Clients leave a member that has no leader, so no watcher should be sent to such a member.
     if (leader === null) return;
@@ -144,33 +129,11 @@ export class ProgressReports {
         takes_watchers: statusNow(this.system)?.routing()?.isReady === true,
       },
     );
-    if (leader === this.#self || !this.#sendsNoReports(leader)) return;
-    peers.send([{ to: leader, message: { type: 'readIndex', from: this.#self, term, id: COMMIT_QUERY } }]);
   }
 
   /** The valid reports of the members that are not stuck. */
-  #working(status: EffectOf<'reportStatus'>, raft: RaftContext): readonly Received[] {
-    const all = [...this.#reports.values(), ...this.#standIns(status, raft)];
-    return all.filter(({ at_ms, is_stuck }) => !is_stuck && this.#now_ms - at_ms < VALID_MS);
-  }
-
-  /** Reports derived from Raft's state, for the members that send none themselves. */
-  #standIns({ role, configuration }: EffectOf<'reportStatus'>, raft: RaftContext): readonly Received[] {
-    if (role !== 'leader') return this.#leaderCommit === null ? [] : [this.#leaderCommit];
-    return configuration.voters.flatMap(({ id }) => {
-      const progress = raft.progress.get(id);
-      if (progress === undefined || !this.#sendsNoReports(id) || !isResponsive(raft, progress)) return [];
-      return [this.#assumed(id, Math.min(progress.matchIndex, raft.hardState.commitIndex))];
-    });
-  }
-
-  #sendsNoReports(member: MemberId): boolean {
-    const last_ms = Math.max(this.#changed_ms, this.#reports.get(member)?.at_ms ?? 0);
-    return this.#now_ms - last_ms >= VALID_MS;
-  }
-
-  #assumed(from: MemberId, applied_index: number): Received {
-    return { from, applied_index, is_stuck: false, takes_watchers: true, at_ms: this.#now_ms };
+  #working(): readonly Received[] {
+    return [...this.#reports.values()].filter(({ at_ms, is_stuck }) => !is_stuck && this.#now_ms - at_ms < VALID_MS);
   }
 }
 

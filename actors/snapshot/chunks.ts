@@ -1,5 +1,4 @@
 /** Sends a snapshot in numbered chunks. The follower requests many at once, so that the link is never idle. */
-import type { SnapshotOffer } from '../../common/raft-types.js';
 import type { SnapshotSource } from '../../store/ports.js';
 
 /** Null: after the last one. */
@@ -8,7 +7,7 @@ type Chunk = Uint8Array | null;
 /** The most chunks that a follower requests at once, and that the leader keeps. Both ends rely on this number. */
 const CHUNKS_AHEAD_MAX = 32;
 
-/** Earlier versions serve one chunk at a time, and the ids of their offers lack this prefix. */
+/** A follower of 0.11.0 requests one chunk at a time unless the offer's id has this prefix. */
 const PIPELINED = 'pipelined-';
 
 export const offerId = (random: Uint8Array): string => PIPELINED + random.toHex();
@@ -44,12 +43,11 @@ export class OfferedChunks {
 }
 
 /** The follower's side. Returns a function that gives one chunk after the other. */
-export function pullAhead({ id }: SnapshotOffer, pull: (number: number) => Promise<Chunk>): () => Promise<Chunk> {
-  const ahead_max = id.startsWith(PIPELINED) ? CHUNKS_AHEAD_MAX : 1;
+export function pullAhead(pull: (number: number) => Promise<Chunk>): () => Promise<Chunk> {
   const pending: Promise<Chunk>[] = [];
   let requested = 0;
   return () => {
-    for (; pending.length < ahead_max; requested++) {
+    for (; pending.length < CHUNKS_AHEAD_MAX; requested++) {
       const chunk = pull(requested);
       // The caller gets the error, if it reads that far.
       chunk.catch(() => undefined);

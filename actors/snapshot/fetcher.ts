@@ -74,7 +74,7 @@ export class Fetcher {
     if (this.#current !== fetch) return;
     const { snapshot } = fetch.offer;
     const sink = await this.ports.snapshots.receive();
-    const nextChunk = pullAhead(snapshot, (number) => this.#pull(fetch, number));
+    const nextChunk = pullAhead((number) => this.#pull(fetch, number));
     try {
       for (;;) {
         const chunk = await this.#unlessGivenUp(fetch, nextChunk);

@@ -4,7 +4,7 @@
  * Responses gather in the *outbox*, and `flush` sends them as numbered messages. The client acknowledges the numbers
  * that it has read. The *window* bounds the bytes that are in the outbox or not yet acknowledged.
  */
-import { eventsNotEncoded, NO_MEMORY_FOR_WATCHER } from '../../common/api/errors.js';
+import { eventsNotEncoded } from '../../common/api/errors.js';
 import { eventsBytes, grouped } from '../../common/api/sizes.js';
 import type { Header } from '../../common/api/store-types.js';
 import {
@@ -61,14 +61,9 @@ export class ServedStream<Watcher = unknown> {
       : null;
   }
 
-  /** The response to a rejected `create`. As in etcd, it usually has both `created` and `canceled`, and no watch id. */
+  /** The response to a rejected `create`. As in etcd, it has both `created` and `canceled`, and no watch id. */
   rejectionOf(create: WatchCreate, revision: number, why: Partial<WatchResponse>): WatchResponse {
-    const rejection = { ...why, canceled: true, asked_id: create.watch_id };
-    // Clients up to 0.4.0 end a watcher if its rejection has `created`. Without it, they time out and try elsewhere.
-    const isOurClientResuming = this.stream.mayBeOurClient === true && isResumed(create);
-    const shouldTryElsewhere = why.cancel_reason === NO_MEMORY_FOR_WATCHER && isOurClientResuming;
-    if (shouldTryElsewhere) return watchResponse([create.watch_id], revision, rejection);
-    return watchResponse([NO_WATCH_ID], revision, { ...rejection, created: true });
+    return watchResponse([NO_WATCH_ID], revision, { ...why, created: true, canceled: true, asked_id: create.watch_id });
   }
 
   /* ---- the window and the outbox ---- */
@@ -187,10 +182,6 @@ export class ServedStream<Watcher = unknown> {
     return messages.every(send);
   }
 }
-
-/** Every version of our client resumes a watcher with such a request. It sends `after_index` only for a new watcher. */
-const isResumed = ({ watch_id, fragment, start_revision, after_index }: WatchCreate): boolean =>
-  watch_id > 0 && fragment && start_revision > 0 && after_index === 0;
 
 /** The response without these watchers, or nothing if no watcher is left. */
 function withoutIds(response: WatchResponse, ids: ReadonlySet<number>): readonly WatchResponse[] {

@@ -73,7 +73,7 @@ enable_unit() {
 const CHECKS = `[ "$(id -u)" = 0 ] || fail "run this as root"
 ! has_systemd || [ -x /usr/local/bin/quorate ] || fail "/usr/local/bin/quorate is missing: install Quorate first"
 [ -f "./$name.yaml" ] || fail "$name.yaml is missing in $PWD"
-# Quorate reads the node's file. With version 0.7.0 or earlier, this script reads lines of the form "flag: value".
+# Quorate reads the node's file. If it is not on PATH, this script reads lines of the form "flag: value".
 steps=$(quorate init --help 2>/dev/null | grep -e ${INSTALL_STEP} || true)
 has_steps() { [ -n "$steps" ]; }
 step() { quorate init ${INSTALL_STEP} "$1" -- "./$name.yaml" || exit 1; }
@@ -81,7 +81,7 @@ step() { quorate init ${INSTALL_STEP} "$1" -- "./$name.yaml" || exit 1; }
 if has_steps; then
   files=$(step files)
 else
-  echo "Warning: this machine has no Quorate newer than 0.7.0, so the node's login is not tried." >&2
+  echo "Warning: quorate is not on PATH, or is too old, so the node's login is not tried." >&2
   files="$(tr -d '\\r"\\047' <"./$name.yaml" |
     awk -v etc="$etc/" '/^[a-z]/ && sub("^" etc, "", $2) && $2 !~ "/" { print $2 }')"
 fi
@@ -115,8 +115,6 @@ fi
 if is_changed setting nats-password; then
   ! grep -qs '^ *QUORATE_NATS_PASSWORD=' "$etc/$name.env" ||
     fail "QUORATE_NATS_PASSWORD in $etc/$name.env would override the new password: remove it, and restart the node"
-  ! is_running || quorate init --help | grep -q -e --new-password ||
-    fail "this version of Quorate cannot take a new password while it runs: upgrade the nodes first"
 fi
 if has_steps && is_installed "$name.yaml"; then step check; fi
 `;

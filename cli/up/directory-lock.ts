@@ -1,6 +1,6 @@
 /**
  * Allows one `quorate up` per directory, by the kind of lock that nodes take. `up.pid` names the owner and shows that
- * an owner was killed. Earlier versions know only that file.
+ * an owner was killed.
  */
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -46,8 +46,7 @@ export function needsRequestId(request: Request): boolean {
 }
 
 /**
- * These reads stay linearizable at `batch.read`, which needs no further permission. An older node rejects them there,
- * whereas at their own endpoints it would not respond at all.
+ * These reads stay linearizable at `batch.read`, which needs no further permission.
  */
 const LINEARIZABLE_AT_BATCH_READ: readonly Operation[] = ['kv.history', 'kv.revision', 'kv.timeline'];
 

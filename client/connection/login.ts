@@ -132,7 +132,7 @@ export class Login {
 
 /* ---- tokens ------------------------------------------------------------------------------------------------------ */
 
-/** Empty if there is none. A malformed token is not sent, because versions without users reject the field. */
+/** Empty if there is none. A malformed token is not sent, so it fails only the calls that need a user. */
 export function tokenToSend(principal: Principal): string {
   const token = principal.type === 'token' ? principal.token : '';
   return token !== '' && (isOwnToken(token) || isJwt(token)) ? token : '';

@@ -60,7 +60,7 @@ function spareMemberFor(state: ConnectionState, { queue, member }: Attempt, call
 }
 
 function roleOf({ login, discovery }: ConnectionState, { queue }: Attempt, call: Call): Facts['role'] {
-  // Members of a version without users never respond to a login, so calls must not wait for it.
+  // Calls must not wait for a login that no member serves: they may need none.
   if (call === login?.call || discovery.isOptional(call)) return 'optional';
   return call === queue.indexRead ? 'indexRead' : undefined;
 }

@@ -11,7 +11,6 @@ import type { Call } from './call.js';
 import { type Destination, TO_LEADER, unbatchedDestination } from './destination.js';
 import { deniedError, isForeign, isOutcome, outcomeError, noOutcomeError, withMaybeApplied } from './errors.js';
 import { errorFor } from './login.js';
-import { rejectionIn } from './send/large-request.js';
 import { isLimitedForNow } from './wait.js';
 
 /** Why an attempt has brought no result for a call. */
@@ -136,11 +135,8 @@ function decideEnded(error: Error | undefined, facts: Facts): Decision {
   switch (error.reason) {
     case 'noResponders':
       return { isUndelivered: true, step: afterNoResponders(facts) };
-    case 'tooLarge': {
-      const rejection = rejectionIn(error);
-      const step = rejection ? fail(noOutcomeError(deliveriesAfter(facts, true), rejection)) : resend(facts, 'backoff');
-      return { isUndelivered: true, step };
-    }
+    case 'tooLarge':
+      return { isUndelivered: true, step: resend(facts, 'backoff') };
     case 'denied':
       return mayBeDelivered(afterDenial(error, facts));
     case 'disconnected':

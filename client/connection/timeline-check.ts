@@ -7,7 +7,6 @@
  * counts.
  */
 import { defaultRange } from '../../common/api/default-requests.js';
-import { QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { NUL } from '../../common/base/bytes.js';
 import type { Position, Verdict } from '../../common/operations/timeline.js';
@@ -27,11 +26,6 @@ const CHECK_MS = 40_000;
 /** The pause before each question on the watch subject. Most checks are over by then. */
 const ASK_AFTER_MS = 250;
 const ASK_TIMEOUT_MS = 5_000;
-/**
- * Members of 0.4.0 respond there without a verdict. After this many such responses in a row, the check assumes that
- * NATS drops the ordinary request, and gives up.
- */
-const EMPTY_RESPONSES_MAX = 16;
 
 /** A read for its header alone. It replaces `kv.timeline` where there are no timelines. */
 const REVISION_READ: Request = { op: 'kv.range', body: { ...defaultRange(NUL), keys_only: true, limit: 1 } };
@@ -69,9 +63,8 @@ async function requestVerdict(state: ConnectionState, position: Position, signal
     return await read(state, { op: 'kv.timeline', body: position }, signal);
   } catch (error) {
     if (!(isFinal(error) || isWithdrawn(error)) || signal.aborted) throw error;
-    // NATS has denied the subject, or a member or replica of an earlier version has rejected the operation.
-    const answer = await askOnWatchSubject(state, position);
-    return typeof answer === 'string' ? read(state, REVISION_READ, signal) : answer;
+    // NATS has denied the subject.
+    return (await askOnWatchSubject(state, position)) ?? read(state, REVISION_READ, signal);
   }
 }
 
@@ -80,30 +73,26 @@ async function keepAsking(
   position: Position,
   signal: AbortSignal,
 ): Promise<Succeeded> {
-  let emptyResponses = 0;
-  while (emptyResponses < EMPTY_RESPONSES_MAX) {
+  for (;;) {
     await pause(parts.clock, ASK_AFTER_MS, signal, 'background');
     const answer = await askOnWatchSubject(parts, position);
-    if (typeof answer !== 'string') return answer;
-    emptyResponses = answer === 'empty' ? emptyResponses + 1 : 0;
+    if (answer !== null) return answer;
   }
-  throw new QuorateError('Unimplemented', 'quorate: the members are too old to check a timeline on the watch subjects');
 }
 
-/** `empty`: the member is too old to give a verdict. */
-async function askOnWatchSubject(parts: AskParts, position: Position): Promise<Succeeded | 'empty' | 'failed'> {
+/** Null if no verdict arrives. */
+async function askOnWatchSubject(parts: AskParts, position: Position): Promise<Succeeded | null> {
   const { history, identity, link } = parts;
-  if (!history.isWatched) return 'failed';
+  if (!history.isWatched) return null;
   const subject = clusterSubject(subjectPrefixOf(parts, { type: 'anyMember' }), 'watch.create');
   const headers = timelineProbe(position);
   identity.addTo(headers);
   try {
     const { body } = await link.request(subject, PROBE_BODY, headers, ASK_TIMEOUT_MS);
-    if (body.length === 0) return 'empty';
     const answer = decodeAnswer('kv.timeline', body);
-    return answer.ok ? answer : 'failed';
+    return answer.ok ? answer : null;
   } catch {
-    return 'failed';
+    return null;
   }
 }
 

@@ -20,7 +20,7 @@
  * Invariants:
  * - The revision of `furthest` never falls, until `forget` starts over.
  * - `furthest` leaves its timeline only after a check. Timeline 0 is the exception: it stands for headers without one,
- *   from members of earlier versions, and there only a lower revision shows a loss.
+ *   from before the first timeline, and there only a lower revision shows a loss.
  * - One check runs at a time. The verdict of a check that began before `forget` is dropped.
  * - Watch messages wait for the check, except at a replica that is cut off (watch/history-gate.ts). Results of calls do
  *   not wait, because they rest on no earlier revision.

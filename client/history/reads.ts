@@ -1,5 +1,5 @@
 /** Reads a key's past: a page of its changes, its pair at a revision, and the difference between two revisions. */
-import { detailedError, futureRevision, isError, QuorateError } from '../../common/api/errors.js';
+import { detailedError, futureRevision, isError } from '../../common/api/errors.js';
 import { atLeast } from '../arguments/numbers.js';
 import { CALL_OPTIONS } from '../arguments/option-names.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
@@ -8,7 +8,7 @@ import { toBytes } from '../convert/requests.js';
 import type { Bytes, CallOptions, KeyValue, Kv, ResponseHeader } from '../types.js';
 import { diffValues } from './diff-values.js';
 import type { DiffOptions, DiffResponse, HistoryOptions, HistoryResponse } from '../history-types.js';
-import { completeStamps, isMoment, isUnknownOperation, readPage, revisionAt, toRevision } from './times.js';
+import { completeStamps, isMoment, readPage, revisionAt, toRevision } from './times.js';
 
 export async function readHistory(
   connection: Connection,
@@ -22,16 +22,10 @@ export async function readHistory(
     revision: atLeast(0, 'revision', upTo ?? 0),
     limit: atLeast(0, 'limit', limit ?? 0),
   };
-  try {
-    const page = await readPage(connection, body, options);
-    const events = await completeStamps(connection, body.key, page, callOptions);
-    const { header, more, nextRevision, compactRevision } = page;
-    return { header, events, more, nextRevision, compactRevision };
-  } catch (error) {
-    if (!isUnknownOperation(error)) throw error;
-    const message = "quorate: the member that answered is too old to list a key's history; upgrade the members";
-    throw new QuorateError('Unimplemented', message, false, { cause: error });
-  }
+  const page = await readPage(connection, body, options);
+  const events = await completeStamps(connection, body.key, page, callOptions);
+  const { header, more, nextRevision, compactRevision } = page;
+  return { header, events, more, nextRevision, compactRevision };
 }
 
 /**
@@ -53,10 +47,7 @@ export async function pairAt(
       throw futureRevision(revision, header.revision);
     }
     if (!isError(error, 'Compacted')) throw error;
-    const page = await kv.history(key, { ...options, revision, limit: 1 }).catch((failure: unknown) => {
-      // If the member is too old to list a history, the first error is thrown.
-      throw failure instanceof QuorateError && failure.code === 'Unimplemented' ? error : failure;
-    });
+    const page = await kv.history(key, { ...options, revision, limit: 1 });
     const [kept] = page.events;
     if (kept !== undefined) return { header: page.header, pair: kept.kv };
     throw detailedError('Compacted', `revision ${revision} is before the compaction at ${page.compactRevision}`);

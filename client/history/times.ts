@@ -21,12 +21,7 @@ const NO_ARCHIVE_MS = 10_000;
 /** When each connection last found that no member has an archive. */
 const noArchiveFoundAt = new WeakMap<Connection, number>();
 
-/** Whether the member is of a version that does not have the operation. */
-export const isUnknownOperation = (error: unknown): boolean =>
-  error instanceof QuorateError && error.message.includes('batch: unknown op');
-
-const lacksArchive = (error: unknown): boolean =>
-  isUnknownOperation(error) || (error as Error).message === noArchive().message;
+const lacksArchive = (error: unknown): boolean => (error as Error).message === noArchive().message;
 
 function timeOf(moment: Moment, now_ms: number): Date {
   const text = isDate(moment) ? (moment.toJSON() ?? 'Invalid Date') : moment;
@@ -63,7 +58,7 @@ export async function revisionAt(
   try {
     return await request(given);
   } catch (error) {
-    const othersMayKnow = isUnknownOperation(error) || (error as QuorateError).code === 'FailedPrecondition';
+    const othersMayKnow = (error as QuorateError).code === 'FailedPrecondition';
     if (!othersMayKnow || isRefusal(error)) throw error;
     const members = await optionsForEachMember(connection, { ...given }, REVISION_TIMEOUT_MS);
     return Promise.any(members.map(request)).catch(({ errors }: { errors: QuorateError[] }) => {

@@ -51,7 +51,7 @@ export async function findShortage(
   }
   // Deletions are never rejected for their size.
   if (!hasPuts) return undefined;
-  // A replica, an old member or a NATS permission may withhold the figures. The leader still checks each write.
+  // A replica or a NATS permission may withhold the figures. The leader still checks each write.
   const leader = await leaderName(client, options).catch(() => undefined);
   if (leader === undefined) return undefined;
   const [status, usage] = await Promise.all([

@@ -95,6 +95,6 @@ export function attachShutdown(client: object, shutdown: Shutdown): void {
   Object.assign(client, { [SHUTDOWN]: shutdown });
 }
 
-/** A client of an earlier version has no `Shutdown`, and closes at once. */
+/** A program's stand-in for a client has no `Shutdown`, and closes at once. */
 export const shutdownOf = (client: object): Shutdown =>
   (client as { [SHUTDOWN]?: Shutdown })[SHUTDOWN] ?? new Shutdown(clockOf(client));

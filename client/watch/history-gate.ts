@@ -48,17 +48,15 @@ export class HistoryGate {
   /**
    * A replica that is cut off cannot respond to a check, and its watchers must go on. A later check may end them.
    * [safety] The replica may have been reset, and have copied another history. So events pass only if its last
-   * heartbeat lists a position that includes what the client has seen. A replica of 0.4.0 or earlier lists none, and is
-   * trusted.
+   * heartbeat lists a position that includes what the client has seen.
    */
   #mayPassUnchecked(message: WatchMessage): boolean {
     const { connection } = this;
     const lastHeartbeat = this.#lastHeartbeat;
     if (connection.replica === undefined || lastHeartbeat?.heartbeat?.leader !== false) return false;
     if (message.responses.every(({ events }) => events.length === 0)) return true;
-    const { positions } = lastHeartbeat.heartbeat;
+    const { positions = [] } = lastHeartbeat.heartbeat;
     const isOfReplicaTimeline = message.header.timeline === lastHeartbeat.header.timeline;
-    if (positions === undefined) return isOfReplicaTimeline;
     const replicaHas = ({ timeline, revision }: Pick<Header, 'timeline' | 'revision'>): boolean =>
       positions.some((each) => each.timeline === timeline && each.revision >= revision);
     return replicaHas(connection.history.furthest) && (isOfReplicaTimeline || replicaHas(message.header));

@@ -62,7 +62,7 @@ export class MemberCheck {
     }
   }
 
-  /** Asks another member to respond when it has a new leader. An older member responds at once instead. */
+  /** Asks another member to respond when it has a new leader. If too many wait there, it responds at once. */
   #awaitNextLeader(now_ms: number): void {
     const { connection, attachment } = this;
     const { members } = connection;

@@ -3,7 +3,7 @@
  * were measured (connection/members/), or while the near member was down.
  *
  * The stream also leaves a member that lags. That member would close the stream itself only if it made no progress at
- * all, and a member of 0.5.0 or earlier never would.
+ * all.
  *
  * To move, the stream drops its attachment, and chooses a member as usual. Its watchers notice only a move that fails.
  */

@@ -20,7 +20,7 @@ import { headerNames } from '../../transport/wire/codec.js';
 import { encodeOpening } from '../../transport/wire/watch-requests.js';
 import { warnOnce } from '../arguments/options.js';
 import { subjectPrefixOf } from '../connection/destination.js';
-import { openStream, rejectionIn } from '../connection/send/large-request.js';
+import { openStream } from '../connection/send/large-request.js';
 import type { LocalMember } from '../connection/server-options.js';
 import type { ConnectionState } from '../connection/state.js';
 import { tokenToSend } from '../connection/login.js';
@@ -253,7 +253,7 @@ class Stream implements SubscribedStream {
 
   #handleLinkError(error: LinkError): void {
     if (error.reason === 'denied') return this.#handleDenial(error);
-    if (error.reason === 'tooLarge') return this.endAll(rejectionIn(error) ?? errorOf('RequestTooLarge'));
+    if (error.reason === 'tooLarge') return this.endAll(errorOf('RequestTooLarge'));
     if (error.reason === 'disconnected') this.#stream.timeouts.noteDisconnected();
     loseMember(this.#stream, error.message);
   }

@@ -175,7 +175,7 @@ export const isOverRate = (error: unknown): boolean =>
 
 const OVERLOAD = `${errors.RequestTooManyRequests.message}; this member is overloaded, so retry after a pause`;
 
-/** The text begins like a rate limit's error. So no released client retries the call after its later calls. */
+/** The text begins like a rate limit's error. So no client retries the call after its later calls. */
 export const overloadError = (): QuorateError => stacklessError('ResourceExhausted', OVERLOAD, false);
 
 export const isOverload = (error: unknown): boolean => error instanceof QuorateError && error.message === OVERLOAD;
@@ -213,12 +213,11 @@ export function isRetryable(error: QuorateError): boolean {
 const WATCHERS_FULL =
   "quorate: this member's memory for watchers is full; cancel watchers, or give the member more memory";
 
-/** The text begins like a rate limit's error, so that the recipes of every released client poll instead of failing. */
+/** The text begins like a rate limit's error, so that a client's recipes poll instead of failing. */
 export const NO_MEMORY_FOR_WATCHER = `${errors.RequestTooManyRequests.message}; ${WATCHERS_FULL}`;
 
 export const noMemoryForWatcher = (): QuorateError => new QuorateError('ResourceExhausted', NO_MEMORY_FOR_WATCHER);
 
-/** Members of 0.4.0 send only the end of the text. */
 export const isNoMemoryForWatcher = (reason: string): boolean => reason.endsWith(WATCHERS_FULL);
 
 const REFUSALS = ['PermissionDenied', 'UserEmpty', 'InvalidAuthToken'] as const;

@@ -37,9 +37,9 @@ export interface ClientAddresses {
   /** The epoch in which the member announced them. The latest wins. */
   readonly epoch: Epoch;
   readonly urls: readonly string[];
-  /** The newest log format that the member knows. Earlier versions neither report it nor pass it on. */
+  /** The newest log format that the member knows. An old members.json lacks it. */
   readonly format?: number;
-  /** The member verifies JWTs. Earlier versions do not pass this on. */
+  /** The member verifies JWTs. */
   readonly jwt?: true;
   /** Its --initial-advertise-peer-urls. The first configuration has no place for them. */
   readonly peer_urls?: readonly string[];

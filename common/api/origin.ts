@@ -45,7 +45,7 @@ export const namedSender = (name: string): Sender => NAMED + inHeader(name.slice
 /** Whether its connection may also write as another sender. */
 export const isUnnamed = (sender: Sender | undefined): boolean => sender !== undefined && !sender.startsWith(NAMED);
 
-/** A replica passes a named sender on as a fourth part of the origin, which earlier versions ignore. */
+/** A replica passes a named sender on as a fourth part of the origin. */
 export function withSender(origin: Origin, sender: Sender | undefined): Origin {
   if (sender === undefined || isUnnamed(sender)) return origin;
   const { connection, name, address } = readOrigin(origin);

@@ -22,7 +22,7 @@ export interface ReplicaStatus {
   /** In hex. Empty before the first copy. */
   readonly cluster_id: string;
   readonly has_copy: boolean;
-  /** The replica answers serializable reads. A replica of 0.2.0 may refuse them although it has a copy. */
+  /** The replica answers serializable reads. */
   readonly serves_reads: boolean;
   readonly revision: number;
   /** The copy has every write that was acknowledged at least this long ago. Null if that is unknown. */
@@ -32,6 +32,6 @@ export interface ReplicaStatus {
   readonly keys: number;
   readonly db_size: number;
   readonly watchers: number;
-  /** Null unless a copy is being made. A replica of 0.2.0 leaves it out. */
-  readonly new_copy?: CopyProgress | null;
+  /** Null unless a copy is being made. */
+  readonly new_copy: CopyProgress | null;
 }

@@ -16,7 +16,7 @@ const lock = {
   host: field.text,
   pid: field.integer,
   holders: field.integer,
-  /** Above 0 for a semaphore. Its `kind` is `lock`, because released clients reject any further word. */
+  /** Above 0 for a semaphore. Its `kind` is `lock`, because clients reject any further word. */
   permits: field.integer,
   held_ms: field.integer,
   /** The lock may have been held for longer than `held_ms`. */

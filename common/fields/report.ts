@@ -63,7 +63,7 @@ const archive = field.optionalMap('archive', {
   abandoned: field.texts,
 });
 
-/** A log line. `code` and `member` are its fields of these names, which 0.3.0 does not send. */
+/** A log line. `code` and `member` are its fields of these names. */
 export const warningFields = {
   code: field.text,
   member: field.text,
@@ -142,7 +142,7 @@ export const report = message('report', {
   election_timeout_ms: field.number,
   /** The latest warnings and errors of its log, without repeats. `advice` may be empty. */
   warnings: field.list(field.map('warning', { age_ms: field.number, ...warningFields })),
-  /** The member's recent warnings, errors and lines with a code, oldest first. Versions up to 0.7.0 send none. */
+  /** The member's recent warnings, errors and lines with a code, oldest first. */
   events: field.list(loggedEvent),
   /** No event is missing from this time on, by the member's clock. 0: not known. */
   events_since_ms: field.number,

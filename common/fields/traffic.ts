@@ -18,7 +18,7 @@ const flow = field.map('flow', {
   /** The bytes of the keys and values in requests, and in answers and watch events. */
   bytes_in: field.number,
   bytes_out: field.number,
-  /** The cost of finding the results, beyond their own bytes, in the measure of cost.ts. Version 0.2.0 reports 0. */
+  /** The cost of finding the results, beyond their own bytes, in the measure of cost.ts. */
   bytes_scanned: field.number,
   watchers: field.number,
   refusals: field.number,

@@ -29,7 +29,7 @@ const token = {
 export const authOperations = [
   operation('auth.authenticate', {
     request: { name: text, password: text },
-    // `jwt` is the same login as a JWT, or empty. Clients of earlier versions can send only `token`.
+    // `jwt` is the same login as a JWT, or empty.
     response: { ...token, jwt: text },
     servedBy: 'member',
     route: 'readIndex',

@@ -24,7 +24,6 @@ const vitals = field.optionalMap('vitals', {
   store_write_p99_ms: field.number,
   store_write_max_ms: field.number,
   store_write_under_way_ms: field.number,
-  /** 0 from members of earlier versions. */
   resident_memory_bytes: field.number,
 });
 
@@ -66,7 +65,7 @@ const status = message('status', {
   db_size_in_use: field.integer,
   /** 0 if the member knows no leader. */
   leader: field.uint64,
-  /** Not in etcd: the member knows no leader, but has had one since it started. False from earlier versions. */
+  /** Not in etcd: the member knows no leader, but has had one since it started. */
   leader_lost: field.flag,
   raft_index: field.integer,
   raft_term: field.integer,
@@ -77,21 +76,21 @@ const status = message('status', {
   backup_error: field.text,
   /** Not in etcd: the member runs its own NATS server, so its peer URLs are dialled. */
   own_nats: field.flag,
-  /** Not in etcd: its cluster began with a restore or `--force-new-cluster`. False from 0.2.0 and earlier. */
+  /** Not in etcd: its cluster began with a restore or `--force-new-cluster`. */
   is_successor: field.flag,
-  /** Not in etcd: the memory that its keys, history and leases take, and may take. 0 from 0.3.0 and earlier. */
+  /** Not in etcd: the memory that its keys, history and leases take, and may take. */
   memory_in_use: field.integer,
   memory_limit: field.integer,
   /** Not in etcd: the Raft role, and the revision of the store. */
   role: field.text,
   revision: field.integer,
-  /** Not in etcd: the node's health over the last 30 to 60 seconds. Null from members of earlier versions. */
+  /** Not in etcd: the node's health over the last 30 to 60 seconds. */
   vitals,
-  /** Not in etcd: the NATS server that it uses. Null while it has none, and from 0.4.0 and earlier. */
+  /** Not in etcd: the NATS server that it uses. Null while it has none. */
   nats_server: natsServer,
-  /** Not in etcd, and from a leader only: the other members that answer it. Empty from 0.4.0 and earlier. */
+  /** Not in etcd, and from a leader only: the other members that answer it. */
   peers: field.list(peer),
-  /** Not in etcd: where requests wait under load. Null from 0.5.0 and earlier. */
+  /** Not in etcd: where requests wait under load. */
   queue,
 });
 

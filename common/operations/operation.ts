@@ -65,7 +65,7 @@ export interface Size<Body, Result> {
   resultBytes(result: Result): number;
   /** The pairs, events or other items. A result with many is encoded in slices. */
   rows(result: Result): number;
-  /** Rows count only in the log, not against limits. Released versions counted none, and no limit may get stricter. */
+  /** Rows count only in the log, not against limits. No limit may get stricter in an upgrade. */
   readonly hasFreeRows?: true;
   /** The pairs in the result. A prefix's rate limit is charged for the pairs below that prefix. */
   pairs(result: Result): PairLists;

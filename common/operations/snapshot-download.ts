@@ -1,5 +1,5 @@
 /** The reader's side of the snapshot operations, shared by the client and the etcd API. */
-import { detailedError, QuorateError } from '../api/errors.js';
+import { QuorateError } from '../api/errors.js';
 import type { Clock } from '../base/clock.js';
 import { limits } from '../limits.js';
 import { FlowWindow } from '../network/flow-window.js';
@@ -69,12 +69,12 @@ export async function openDownload(send: SendRequest, options: DownloadOptions):
   }
 }
 
-/** The cluster's subject reaches only members that run, know a leader and have these operations. */
+/** The cluster's subject reaches only members that run and know a leader. */
 async function beginAtBestMember(send: SendRequest, options: DownloadOptions): Promise<Begun> {
   const { serializable, member, avoid = [] } = options;
   const begin = (): Promise<Begun> => send('snapshot.begin', { serializable }, member);
   const cost = (begun: Begun): number => (avoid.includes(begun.member) ? 2 : Number(begun.is_leader));
-  let best = await begin().catch((error: unknown) => explainOldVersion(send, member, error));
+  let best = await begin();
   for (let draws = 1; member === undefined && cost(best) > 0 && draws < DRAWS_MAX; draws++) {
     const next = await begin().catch(() => null);
     if (next === null) break;
@@ -85,23 +85,6 @@ async function beginAtBestMember(send: SendRequest, options: DownloadOptions): P
   }
   return best;
 }
-
-/** An earlier version does not subscribe to these operations, so it seems to be down. But it answers for its status. */
-async function explainOldVersion(send: SendRequest, member: string | undefined, error: unknown): Promise<never> {
-  if (!isUnserved(error)) throw error;
-  const [status, probe] = await Promise.allSettled([
-    send('maintenance.status', {}, member),
-    send('snapshot.end', { id: '' }, member),
-  ]);
-  if (status.status === 'rejected' || probe.status === 'fulfilled' || !isUnserved(probe.reason)) throw error;
-  throw detailedError(
-    'NotCapable',
-    `member ${status.value.name} runs a version that cannot save snapshots: upgrade it`,
-  );
-}
-
-const isUnserved = (error: unknown): boolean =>
-  error instanceof QuorateError && /^etcdserver: no leader$|^quorate: no member named/.test(error.message);
 
 async function endQuietly(send: SendRequest, { id, member }: Begun): Promise<void> {
   await send('snapshot.end', { id }, member).catch(() => undefined);
@@ -149,4 +132,4 @@ async function* readChunks(
 
 /** The timeout of requests that a download can do without, so that a member that is down does not hold it up. */
 export const OPTIONAL_MS = 1_000;
-export const isOptional = (op: string): boolean => op === 'snapshot.end' || op === 'maintenance.status';
+export const isOptional = (op: string): boolean => op === 'snapshot.end';

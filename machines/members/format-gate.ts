@@ -4,7 +4,7 @@ import type { ClientAddresses } from '../../common/api/members.js';
 import type { Member, MemberId } from '../../common/raft-types.js';
 import { namesOf } from './plans.js';
 
-/** Every released member reads commands up to this format, even a member that reports no format. */
+/** Every member reads commands up to this format, even a member that reports no format. */
 export const UNGATED_COMMAND_FORMAT = 2;
 
 /** [safety] A report from before the member's latest start proves nothing: it may run an older build now. */

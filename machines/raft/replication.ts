@@ -234,7 +234,7 @@ export const decrementNextIndex: Handler<EventOf<'appendEntriesRejection'>> = (c
 export const handleHeartbeatResponse: Handler<EventOf<'heartbeatResponse'>> = (c, event) => {
   const progress = c.progress.get(event.from);
   if (progress === undefined) return nothing;
-  // [safety] Members of earlier versions answer a late heartbeat in the new term with its old round.
+  // [safety] A round that this leader has not begun yet must confirm no read.
   const isOwn = event.round <= c.round;
   const round = isOwn && event.round > progress.round ? event.round : progress.round;
   const active = { ...progress, active_tick: c.ticks, round };

@@ -258,7 +258,7 @@ export class Tracker {
     if (own !== null && own !== cluster_id) {
       const status = await this.upstream.status();
       if (status.header.cluster_id !== cluster_id) return;
-      // A member of 0.2.0 or earlier shows a restore only by the jump of its revision.
+      // A cluster that 0.2.0 or earlier has restored shows that only by the jump of its revision.
       const isSuccessor = status.is_successor || status.revision >= REVISION_JUMP;
       const reason = `cluster ${hex16(cluster_id)} answers, but the copy is of cluster ${hex16(own)}`;
       if (!isSuccessor) return this.#send({ type: 'otherCluster', reason });

@@ -29,7 +29,6 @@ export class Upstream {
   readonly clock: Clock;
   /** How many keys `checkRights` has last counted in `ranges`. */
   keyCount = 0;
-  #hasRateLimits = false;
 
   constructor(
     readonly connection: Connection,
@@ -59,20 +58,9 @@ export class Upstream {
     return { ...resultOf(answered, 'maintenance.status'), header: answered.header };
   }
 
-  /**
-   * The header of a linearizable read. A header probe is best for that, because no rate limit refuses it.
-   * [safety] But a member of 0.1.0 may answer a header probe with an old revision. So a key of the prefixes is read
-   * instead, until a refusal shows that the cluster has rate limits, which that version lacks.
-   */
+  /** The header of a linearizable read. It is a header probe, because no rate limit refuses that. */
   async header(): Promise<Header> {
-    if (this.#hasRateLimits) return (await this.range({ keys_only: true, limit: 1 })).header;
-    try {
-      return (await this.range({ key: this.#firstKey, count_only: true })).header;
-    } catch (error) {
-      if (!isOverRate(error)) throw error;
-      this.#hasRateLimits = true;
-      return this.header();
-    }
+    return (await this.range({ keys_only: true, limit: 1 })).header;
   }
 
   /** Changes whenever the revisions that the cluster has shown so far lose their meaning. */
@@ -127,7 +115,7 @@ export class Upstream {
 
   /** The cluster's compact revision if it is above `revision`, or else 0. A refused read does not name it. */
   async compactedAfter(revision: number, signal: AbortSignal): Promise<number> {
-    const key = this.#firstKey;
+    const key = this.ranges[0]?.key ?? NUL;
     const answer = await this.range({ key, revision, count_only: true }, signal).catch((error: unknown) => error);
     if (!isError(answer, 'Compacted')) return 0;
     const { watch } = createWatchApi(this.connection, this.streams);
@@ -147,9 +135,5 @@ export class Upstream {
   close(): Promise<void> {
     this.streams.close();
     return this.connection.close();
-  }
-
-  get #firstKey(): Uint8Array {
-    return this.ranges[0]?.key ?? NUL;
   }
 }

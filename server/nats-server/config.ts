@@ -16,7 +16,7 @@ export function commonSettings(whole_request_bytes: number | null): readonly str
   if (whole_request_bytes === null) return pings;
   return [
     ...pings,
-    '# Only for clients that send no pieces: plain NATS clients, and those of earlier versions.',
+    '# Only for clients that send no pieces, such as plain NATS clients.',
     `max_payload: ${Math.max(4 * MiB, whole_request_bytes + MiB)}`,
   ];
 }

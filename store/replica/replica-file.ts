@@ -28,7 +28,7 @@ interface StoredCopy {
   readonly directory: string;
   /** In hex, and in order. */
   readonly prefixes: readonly string[];
-  /** A revision that the copy has flushed. A state below it has lost writes. Versions up to 0.6.0 record none. */
+  /** A revision that the copy has flushed. A state below it has lost writes. Files of 0.6.0 and earlier lack it. */
   readonly revision?: number;
 }
 
@@ -39,7 +39,7 @@ export interface FileContent {
   readonly copy: StoredCopy | null;
   /** When the copy was last known to be current, by the wall clock; 0 for never. */
   readonly contact_ms: number;
-  /** Version 0.2.0 serves no read while its copy is below this revision. Later versions only keep the field. */
+  /** Unused, but part of the file's format. */
   readonly floor: number;
   /** Why the replica no longer follows its cluster. */
   readonly halted?: string;

@@ -140,7 +140,7 @@ export const positionWrite = (position: Position): EngineWrite => ({
   value: encodeJson(position),
 });
 
-/** [safety] Valid only at the row's revision. An older replica ignores the row, and may outrun the timeline. */
+/** [safety] Valid only at the row's revision. An old replica's copy may have outrun the row. */
 export function timelineIn(row: Uint8Array | undefined, revision: number): number {
   const position = row && (decodeJson(row) as Position);
   return position?.revision === revision ? position.timeline : 0;

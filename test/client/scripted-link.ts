@@ -163,7 +163,7 @@ export function scriptedLink(): ScriptedLink {
     onSent: undefined,
     closed: () => closed,
     request: async (subject, sent, headers) => {
-      if (headers.has(headerNames.requestBytes)) return refuseAnnouncement(sent);
+      if (headers.has(headerNames.requestBytes)) return refuseAnnouncement();
       if (headers.has(headerNames.probe)) return { body: new Uint8Array(), headers: new Map(), subject };
       if (headers.has(headerNames.timeoutMs)) return answerProbe(link, subject, sent);
       if (!link.leaderless) throw new LinkError('noResponders', `nobody serves ${subject}`);
@@ -222,15 +222,11 @@ function answerProbe({ probed, probesGet }: ScriptedLink, subject: string, sent:
   return { body: (item && batch) ?? encodeAnswer(answer, 'msgpack').body, headers: new Map(), subject };
 }
 
-/** As a member of a version without pieces does: it reads the announcement as a batch. */
-function refuseAnnouncement(body: Uint8Array): LinkMessage {
-  try {
-    decodeBatch(body);
-  } catch (error) {
-    return { ...encodeError(error as QuorateError, 'json'), subject: '_INBOX' };
-  }
-  throw new Error('an announcement was taken for a batch');
-}
+/** As another cluster of the same name does. A large request then arrives whole, which is easier to script. */
+const refuseAnnouncement = (): LinkMessage => ({
+  ...encodeError(errorOf('ClusterIDMismatch'), 'json'),
+  subject: '_INBOX',
+});
 
 function open(
   subject: string,

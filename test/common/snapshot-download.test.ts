@@ -1,7 +1,6 @@
-/** The reader's side of a snapshot download: the choice of a member, earlier versions, and short reads. */
+/** The reader's side of a snapshot download: the choice of a member, and short reads. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorOf } from '../../common/api/errors.js';
 import { openDownload, type SendRequest } from '../../common/operations/snapshot-download.js';
 import { manualClock } from '../client/manual-clock.js';
 
@@ -37,15 +36,6 @@ test('a short read fails and ends the download', async () => {
   const { send, open } = members('n2');
   await assert.rejects((await openDownload(send, anyMember)).chunks().next(), { code: 'DataLoss' });
   assert.equal(open.size, 0);
-});
-
-test('only a member that serves its status and no snapshot operation counts as an earlier version', async () => {
-  const serving = (...ops: readonly string[]) =>
-    (async (op: string): Promise<unknown> =>
-      ops.includes(op) ? { name: 'n1' } : Promise.reject(errorOf('NoLeader'))) as SendRequest;
-  await assert.rejects(openDownload(serving('maintenance.status'), anyMember), /n1 runs a version that cannot save/);
-  await assert.rejects(openDownload(serving('maintenance.status', 'snapshot.end'), anyMember), /no leader/);
-  await assert.rejects(openDownload(serving(), anyMember), /no leader/);
 });
 
 /** Downloads what the link carries in 4 s. Returns the time that this took, and the longest queue on the link. */

@@ -149,8 +149,7 @@ export function clientApiWatchSuite(name: string, begin: () => Promise<ClientApi
       const heartbeat = { ...message(1), heartbeat: { leader: true, behind: [] } };
       for (const [encoding, headers, acknowledged, expected] of [
         ['json', promising, [1], 30],
-        ['msgpack', PIECES, [1, 1], 30],
-        ['msgpack', PIECES, [1], 100],
+        ['msgpack', PIECES, [1, 1], 100],
         ['json', PIECES, [1, 1], 100],
       ] as const) {
         const opened_by = open(memberSubject(cluster, 'n1', 'watch.create'), encodeOpening(opening, encoding), headers);

@@ -22,7 +22,7 @@ class Member {
   skew_ms = 0;
   takes_ms = 10_000;
   fails = false;
-  /** The member is dead, runs an earlier version, or lacks the flag. The others cannot tell these apart. */
+  /** The member is dead, or lacks the flag. The others cannot tell these apart. */
   isSilent = false;
   readonly self;
 

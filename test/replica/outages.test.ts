@@ -1,12 +1,9 @@
 /** A replica and its router during outages, long copies and rejected requests, in simulated time. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { defaultRange, isHeaderProbe } from '../../common/api/default-requests.js';
-import type { RangeRequest } from '../../common/api/store-types.js';
-import { fromText, NUL } from '../../common/base/bytes.js';
+import { defaultRange } from '../../common/api/default-requests.js';
+import { fromText } from '../../common/base/bytes.js';
 import type { ClusterId } from '../../common/raft-types.js';
-import { Upstream } from '../../replica/core/upstream.js';
-import { resultOf } from '../../transport/etcd-api/service-context.js';
 import { edge, prefixes, watch } from './memory-replica.js';
 
 const LOCAL = { serializable: true };
@@ -247,18 +244,6 @@ test('a replica keeps following after elections that it missed, even across a re
   const { store } = await start();
   await until(() => store.revision === later);
   assert.deepEqual([store.eventsFrom, log.filter((line) => line.includes('halted'))], [2, []]);
-});
-
-test('a replica does not halt when a header probe returns an old revision, as from a 0.1.0 member', async (t) => {
-  t.mock.method(Upstream.prototype, 'range', async function (this: Upstream, fields: Partial<RangeRequest>) {
-    const body = { ...defaultRange(NUL), ...fields };
-    const answered = await this.read({ op: 'kv.range', body });
-    return { ...resultOf(answered, 'kv.range'), header: answered.header, ...(isHeaderProbe(body) && { revision: 1 }) };
-  });
-  const { start, put } = await edge(t);
-  await put('/a/k');
-  const { get, replica } = await start();
-  assert.deepEqual([await get('/a/k'), replica.status().state], ['v', 'following']);
 });
 
 test('a replica resumes after an outage, even if its last value has used up a rate limit', async (t) => {

@@ -82,23 +82,19 @@ script('five voters do not wait for one that is down', { voters: 5 }, async (sta
   assert.ok(took_ms < BEFORE_TIMEOUT_MS, `${took_ms} ms`);
 });
 
-/** Like a released member, n2 takes no hint. */
+/** n2 takes no hint, as if its probes had a foreign receiver. */
 const deaf = raftChart.provide({ guards: { isLeaderGone: () => false } });
-const n2Released: ClusterTwist = (name) => (name === 'n2' ? { machine: deaf } : {});
+const n2Deaf: ClusterTwist = (name) => (name === 'n2' ? { machine: deaf } : {});
 
-script('five voters do not wait for one that takes no hints', { voters: 5, twist: n2Released }, async (stage, old) => {
+script('five voters do not wait for one that takes no hints', { voters: 5, twist: n2Deaf }, async (stage, old) => {
   const { took_ms } = await failover(stage, old);
   assert.ok(took_ms < BEFORE_TIMEOUT_MS, `${took_ms} ms`);
 });
 
-script(
-  'a quorum that needs a member without hints waits for the timeout',
-  { twist: n2Released },
-  async (stage, old) => {
-    const { took_ms } = await failover(stage, old);
-    assert.equal(took_ms < BEFORE_TIMEOUT_MS, old.name === 'n2', `${took_ms} ms`);
-  },
-);
+script('a quorum that needs a member without hints waits for the timeout', { twist: n2Deaf }, async (stage, old) => {
+  const { took_ms } = await failover(stage, old);
+  assert.equal(took_ms < BEFORE_TIMEOUT_MS, old.name === 'n2', `${took_ms} ms`);
+});
 
 script('a frozen leader is not replaced before the timeout', {}, async (stage, leader) => {
   await write(stage, 10);

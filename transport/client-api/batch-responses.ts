@@ -99,8 +99,7 @@ export class BatchResponses {
     if (this.in_flight === 0 && !(isSlow && isWorthWaiting)) return;
     const answered = new Set(this.answered);
     const open = [...this.operations.keys()].filter((number) => !answered.has(number));
-    // Clients up to 0.4.0 know only `held`, which stops their probes. So it is set only while large answers are being
-    // sent.
+    // `held` stops a client's probes. So it is set only while large answers are being sent.
     const notice = isSlow && this.in_flight > 0 ? { open, held: open } : { open };
     this.message.reply(encodeNotice(notice, this.encoding), NO_HEADERS);
   }

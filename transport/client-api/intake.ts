@@ -16,7 +16,7 @@ import { type Endpoint, isOperation } from '../subjects.js';
 import { type Encoding, encodingOf, headerNames, operationIn } from '../wire/codec.js';
 import { clientOf, timeLimitOf } from './headers.js';
 import type { OpenRequests } from './open-requests.js';
-import type { Senders } from './senders.js';
+import { senderIn } from './senders.js';
 import type { RequestMessage } from './types.js';
 import type { Origin } from '../../common/api/origin.js';
 import type { RejectedRequest } from './failure.js';
@@ -40,7 +40,6 @@ interface IntakeParts {
   readonly clock: Clock;
   readonly queue: RequestQueue;
   readonly open: OpenRequests;
-  readonly senders: Senders;
   readonly handlers: Pick<ClientApiHandlers, 'receivedUndecoded'>;
   /** Never throws. */
   readonly decode: (arrival: Arrival, stage?: Stage) => void;
@@ -74,12 +73,12 @@ export class Intake {
   }
 
   #receiveWrite(arrival: Arrival): void {
-    const { queue, handlers, senders, decode } = this.parts;
+    const { queue, handlers, decode } = this.parts;
     if (queue.size === 0 && queue.mayStart(URGENT_WRITES)) return decode(arrival);
     const { message, deadline_ms } = arrival;
     const { endpoint, body } = message;
     const client = clientOf(message);
-    const caller = { client, sender: senders.of(message, client), deadline_ms, isPublisher: message.isPublished };
+    const caller = { client, sender: senderIn(message, client), deadline_ms, isPublisher: message.isPublished };
     if (queue.mayHaveJobsOf(URGENT_WRITES, caller)) return this.#enqueue(URGENT_WRITES, arrival, caller);
     if (endpoint === 'batch') return decode(arrival);
     if (isUrgent(message)) {

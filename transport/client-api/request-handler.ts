@@ -55,7 +55,7 @@ import { createClientApiCounter, type EndpointTally, newTally } from './metrics.
 import { OpenRequests } from './open-requests.js';
 import { ProgressNotices } from './progress-notices.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
-import { Senders } from './senders.js';
+import { senderIn, sendersInBatch } from './senders.js';
 import type { Sessions } from './sessions.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 import { releasingUnclaimed } from './unclaimed-locks.js';
@@ -67,7 +67,6 @@ export class RequestHandler {
   readonly counter = createClientApiCounter();
   readonly leaderWaiters: LeaderWaiters;
   readonly #totals = new Map<Endpoint, EndpointTally>();
-  readonly #senders = new Senders();
   readonly #open: OpenRequests;
   readonly #intake: Intake;
   readonly #memory: RequestMemory;
@@ -85,7 +84,6 @@ export class RequestHandler {
       clock,
       queue,
       open: this.#open,
-      senders: this.#senders,
       handlers,
       decode: (arrival, stage) => this.#decode(arrival, stage),
       reject: (...rejection) => this.#reject(...rejection),
@@ -210,7 +208,7 @@ export class RequestHandler {
     const id = requestId(message);
     const principal = principalIn(message);
     const origin = originsIn(message)(0);
-    const sender = this.#senders.of(message, origin);
+    const sender = senderIn(message, origin);
     // [safety] Reading a header may throw, so all are read before anything is held.
     const release = this.#memory.hold(message.body.length, [request]);
     const answer = this.#answerOnce(message, kindOf(request), arrived_ms, release, (result) => {
@@ -228,7 +226,7 @@ export class RequestHandler {
     const { handlers, request_bytes_max, clock } = this.options;
     const { client, items, encoding } = decodeBatch(message.body, !mayBeOurClient(message));
     const originAt = originsIn(message);
-    const senders = this.#senders.ofBatch(message, items.length, originAt);
+    const senders = sendersInBatch(message, items.length, originAt);
     const rounds = readRounds(message.header(headerNames.rounds), items.length);
     const orderedBy = message.header(headerNames.unordered) === '' ? client : null;
     const shared = principalIn(message);

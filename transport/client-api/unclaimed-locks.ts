@@ -4,12 +4,8 @@
  */
 import { limits } from '../../common/limits.js';
 import type { Answer, PendingRequest } from '../ports/client-api.js';
-import { acknowledges, mayBeOurClient } from './headers.js';
 import { openSession, provesGone, type Sessions } from './sessions.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
-
-/** How long to wait for the client's acknowledgement after an empty message, which may be from a foreign subscriber. */
-const ACKNOWLEDGEMENT_MS = 250;
 
 type Caller = Pick<PendingRequest, 'request' | 'principal' | 'origin'>;
 
@@ -52,11 +48,8 @@ export function releasingUnclaimed(
   };
   const gone = (notice?: SessionMessage): void => {
     if (notice !== undefined && provesGone(notice)) return release();
-    // [safety] Any other caller may hold the lock, unless it is certainly gone. So its lease is left to expire.
-    if (!mayBeOurClient(message) || !acknowledges(message)) return end();
-    // Up to 0.8.0, our client declines with a bare empty message. A foreign subscriber of its inbox may send the same,
-    // so the client gets time to acknowledge.
-    clock.setTimeout(() => clock.soon(release), ACKNOWLEDGEMENT_MS);
+    // [safety] The caller may hold the lock, unless it is certainly gone. So its lease is left to expire.
+    end();
   };
   // [safety] A client that acknowledges the answer has the lock, even if it later declines a duplicate.
   session.begin({ receive: end, gone });

@@ -163,7 +163,7 @@ export abstract class PeerProtocol implements PeerTransport {
     this.sendValue(to, 'addresses', 'addresses', addressesBody(known, wall_ms));
   }
 
-  /** Travels as gossip without URLs: that needs no further NATS permission, and earlier versions accept it. */
+  /** Travels as gossip without URLs: that needs no further NATS permission. */
   sendProgress(to: readonly MemberId[], progress: ProgressReport): void {
     this.sendValue(to, 'addresses', 'addresses', { known: [], progress });
   }

@@ -153,8 +153,6 @@ export interface UndecodedWrite extends Job {
 
 /** One client's stream of watches, as a node sees it. */
 export interface WatchStream {
-  /** The opening request looks like that of our client: MessagePack, and it takes pieces. */
-  readonly mayBeOurClient?: boolean;
   /** The heartbeats since the client's last message. Set only if nothing else would show that the client has left. */
   readonly unconfirmed_heartbeats?: number | undefined;
   readonly isOpen: boolean;

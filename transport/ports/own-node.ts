@@ -24,8 +24,8 @@ export interface OwnNode {
   /** Only while there is a status. */
   readonly watch: ClientApiHandlers['watching'];
   /**
-   * A token for a user whose certificate or token has been verified. Null while the cluster has no users, because
-   * members of earlier versions refuse tokens, and while the node's actors are not running.
+   * A token for a user whose certificate or token has been verified. Null while the cluster has no users, and
+   * while the node's actors are not running.
    */
   vouchFor(user: UserPrincipal): string | null;
   /** Replaces a valid token by its user. Any other principal stays as it is. */

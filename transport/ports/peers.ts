@@ -81,7 +81,7 @@ export interface PeerHandlers {
   membership?(from: Member, message: MembershipMessage): void;
   /** A membership request or answer had a bad signature. `from` is the name that it claims. */
   wrongKey?(of: 'request' | 'answer', from?: string): void;
-  /** `wall_ms` is the sender's wall clock. Earlier versions do not send it. */
+  /** `wall_ms` is the sender's wall clock. */
   addresses(from: MemberId, known: readonly ClientAddresses[], wall_ms?: number): void;
   progress?(from: MemberId, report: ProgressReport): void;
   resignation?(from: MemberId, resignation: Resignation): void;
@@ -181,20 +181,19 @@ export interface PeerTransport {
   /** Sends a frame without messages, which members of every version accept without responding. See `noResponders`. */
   probeMember(to: MemberId, number: number): void;
   sendBootstrap(toName: string, message: BootstrapMessage): void;
-  /** Sends to every other node of this cluster name. Nodes of earlier versions do not receive it. */
+  /** Sends to every other node of this cluster name. */
   sendMembership(message: MembershipMessage): void;
   /** Counts the pieces of large frames that have arrived. It rises while such a frame crosses a slow link. */
   piecesReceived(): number;
   /** The highest epoch seen in that member's frames; 0 if there were none. */
   epochOf(member: MemberId): Epoch;
-  /** Sends all client URLs that this member knows. Members of earlier versions neither receive nor send them. */
+  /** Sends all client URLs that this member knows. */
   sendClientUrls(to: readonly MemberId[], known: readonly ClientAddresses[], wall_ms?: number): void;
-  /** Members of 0.5.0 and earlier ignore it, and send none. */
   sendProgress(to: readonly MemberId[], report: ProgressReport): void;
   sendResignation(to: readonly MemberId[], resignation: Resignation): void;
-  /** Sends the hash of this member's state. Members of earlier versions do not receive it. */
+  /** Sends the hash of this member's state. */
   sendHash(to: readonly MemberId[], report: StateHash): void;
-  /** Sends the state of this member's backup schedule. Members of earlier versions do not receive it. */
+  /** Sends the state of this member's backup schedule. */
   sendBackupReport(to: readonly MemberId[], report: BackupReport): void;
   /**
    * Fetches one chunk of an offered snapshot. Resolves with null after the last, or if the sender does not know the

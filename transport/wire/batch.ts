@@ -116,7 +116,7 @@ function readItem(value: Value, since: number, hasClient: boolean, strict: boole
   }
 }
 
-/** [safety] The id of a write goes into the log, where members of earlier versions stop at a negative number. */
+/** The id of a write goes into the log, and a negative number cannot be recorded to detect a retry. */
 function checkRequestId(id: Pick<BatchRequest, 'number' | 'since'>): void {
   const name = id.number < 0 ? 'number' : 'since';
   if (id[name] < 0) throw badRequest(`batch: field "${name}": ${id[name]} given; for a write it must be 0 or more`);

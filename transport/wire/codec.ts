@@ -38,7 +38,7 @@ export const headerNames = {
   mark: 'Quorate-Mark',
   /** `yes`, with a mark: a heartbeat is queued at the member, behind other messages. */
   delayed: 'Quorate-Delayed',
-  /** `yes`, with a watcher's cancel: its program is not reading. Old members would reject a new field for this. */
+  /** `yes`, with a watcher's cancel: its program is not reading. */
   paused: 'Quorate-Paused',
   /** The `max_payload` of the client's server, where that is below 1 MiB. */
   maxPayload: 'Quorate-Max-Payload',

@@ -14,7 +14,7 @@ const JSON_FIELDS = /"(header|said)":/;
 /** A larger reply counts as a member's response without a search for `JSON_FIELDS`. */
 const CONFIRMATION_BYTES_MAX = 1024;
 const OPENING_BRACE = 0x7b;
-/** Since version 0.9.0, a member's response to a probe always has one of these headers. */
+/** A member's response to a probe always has one of these headers. */
 const PROBE_HEADERS = [headerNames.probe, headerNames.repeat, headerNames.nextLeader];
 
 export function expectedOf(subject: string, body: Uint8Array, headers: ReadonlyMap<string, string>): Expected {
@@ -41,7 +41,7 @@ export function isExpected(expected: Expected, request_body: Uint8Array, message
     case 'piece':
       return encodingOf(body) === 'msgpack' || (body.length === 2 && toText(body) === '{}') || isJsonResponse(message);
     case 'probe':
-      // A member that does not know probes rejects them.
+      // Only a rejection has a body.
       return headers.has(headerNames.error);
     case 'json':
     case 'verdict':
@@ -61,22 +61,8 @@ function isJsonResponse({ body, headers, reply }: LinkMessage): boolean {
   return Boolean(reply) || body.length > CONFIRMATION_BYTES_MAX || JSON_FIELDS.test(toText(body) ?? '');
 }
 
-/** For this long after a foreign empty reply, an empty reply without a probe header counts as foreign too. */
-const DISTRUST_MS = 60_000;
-
-/**
- * Judges replies without a body. A member sends one only for a probe, and a member of 0.8.0 or earlier sends it without
- * a header. That counts as its response unless another request has recently had such a reply.
- */
-export class EmptyReplies {
-  #foreign_ms = -Infinity;
-
-  isExpected(expected: Expected, { headers }: LinkMessage, now_ms: number): boolean {
-    if (expected === 'any') return true;
-    if (expected !== 'probe' && expected !== 'verdict') {
-      this.#foreign_ms = now_ms;
-      return false;
-    }
-    return PROBE_HEADERS.some((name) => headers.has(name)) || now_ms - this.#foreign_ms >= DISTRUST_MS;
-  }
+/** Whether a reply without a body comes from a member, which sends one only for a probe. */
+export function isExpectedEmpty(expected: Expected, { headers }: LinkMessage): boolean {
+  if (expected === 'any') return true;
+  return expected === 'probe' && PROBE_HEADERS.some((name) => headers.has(name));
 }

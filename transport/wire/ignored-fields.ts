@@ -1,6 +1,6 @@
 /**
  * Finds the fields of a request that would be ignored, and so make it mean something other than its sender wrote. A
- * field that is only redundant passes: released programs send such fields. Requests of our own client are not checked:
+ * field that is only redundant passes, because it does no harm. Requests of our own client are not checked:
  * it also forwards those of etcd's clients, which keep etcd's behaviour.
  */
 import { badRequest } from '../../common/api/errors.js';

@@ -45,7 +45,7 @@ function withReference(schema: JsonSchema): JsonSchema {
   return { ...schema, items };
 }
 
-/** Members read null as a missing field, and the schemas of released versions allow it inside a transaction. */
+/** Members read null as a missing field, and the published schemas allow it inside a transaction. */
 const withNull = (schema: JsonSchema): object =>
   schema.enum === undefined ? { ...schema, type: [schema.type, 'null'].flat() } : { enum: [...schema.enum, null] };
 

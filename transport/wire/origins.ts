@@ -1,7 +1,6 @@
 /**
  * The header `Quorate-For`, in which an etcd API server names the clients whose requests it passes on. It is
- * `ORDER,ORIGIN,ORIGIN…`, where ORDER has a character for each request, or one for all. It is a header, because members
- * of earlier versions refuse unknown fields.
+ * `ORDER,ORIGIN,ORIGIN…`, where ORDER has a character for each request, or one for all.
  */
 import { namedSenderIn, type Origin, ORIGIN_MAX, SENDER_MAX } from '../../common/api/origin.js';
 

@@ -41,7 +41,7 @@ export function pieceNumbering(newSender: () => string): (headers: Headers) => H
 
 /**
  * [safety] A piece that another subscriber repeats may arrive amid a later message, and would be mistaken for a part of
- * it. Members of 0.5.0 and earlier send no serial numbers.
+ * it.
  */
 export function isRepeat(serial: string, latest: string): boolean {
   const [sender, count] = serial.split('-');

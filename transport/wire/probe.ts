@@ -6,7 +6,7 @@ import { type ClientLink, LinkError, type LinkMessage } from '../ports/link.js';
 import { memberSubject } from '../subjects.js';
 import { headerNames, NO_HEADERS } from './codec.js';
 
-/** [safety] A member that does not know the header rejects the unknown field, and does nothing. */
+/** [safety] Without the header, a member rejects the unknown field, and does nothing. */
 export const PROBE_BODY = fromText('{"probe":true}');
 export const PROBE_HEADERS: ReadonlyMap<string, string> = new Map([[headerNames.probe, 'yes']]);
 
@@ -25,9 +25,8 @@ export async function probeService(
   timeout_ms = ANSWER_WITHIN_MS,
 ): Promise<'served' | 'unserved' | 'silent' | 'denied' | 'failed'> {
   try {
-    const { headers } = await link.request(subject, PROBE_BODY, PROBE_HEADERS, timeout_ms);
-    // Without the header, the reply may be from a member of 0.8.0 or earlier, or from any other subscriber.
-    return headers.has(headerNames.probe) || (await isServedBy(link, subject, '')) ? 'served' : 'silent';
+    await link.request(subject, PROBE_BODY, PROBE_HEADERS, timeout_ms);
+    return 'served';
   } catch (error) {
     const reason = error instanceof LinkError ? error.reason : undefined;
     if (reason === 'timeout') return 'silent';
@@ -65,7 +64,7 @@ const isTimeout = (error: unknown): boolean => error instanceof LinkError && err
 /** [safety] A member checks the cluster's id, then rejects this body, and does nothing. */
 const UNDECODABLE = fromText('?');
 
-/** Whether the cluster with that id serves the subject, or any cluster if the id is empty. Never rejects. */
+/** Whether the cluster with that id serves the subject. Never rejects. */
 export const isServedBy = (link: Pick<ClientLink, 'request'>, subject: string, cluster_id: string): Promise<boolean> =>
   link.request(subject, UNDECODABLE, new Map([[headerNames.clusterId, cluster_id]]), ANSWER_WITHIN_MS).then(
     ({ headers }) => headers.get(headerNames.error) !== errors.ClusterIDMismatch.message,
@@ -85,7 +84,6 @@ export async function isLimitedToOneResponse(link: Pick<ClientLink, 'requestMany
   for (let count = 0; count < REPEATED_PROBES && !isRefuted; count++) {
     await new Promise<void>((resolve) => {
       const onAnswer = ({ headers }: LinkMessage): 'more' | 'done' => {
-        // A member of an earlier version answers without a number.
         isRefuted ||= headers.get(headerNames.repeat) !== '1';
         resolve();
         return isRefuted ? 'done' : 'more';

@@ -52,7 +52,7 @@ const checks: Record<keyof ReplicaStatus, (value: unknown) => boolean> = {
   keys: Number.isFinite,
   db_size: Number.isFinite,
   watchers: Number.isFinite,
-  new_copy: (value) => value === undefined || value === null || isProgress(value),
+  new_copy: (value) => value === null || isProgress(value ?? {}),
 };
 
 /** Null if it is malformed. */

@@ -1,7 +1,6 @@
 /**
  * The header `Quorate-Rounds`, which names the *round* of each request of a batch. A write must not pass a rejected
- * write of its round. The header lists runs of requests as `COUNT:ROUND`, or as `COUNT:` if they are in no round. It is
- * a header, because members of earlier versions refuse unknown fields.
+ * write of its round. The header lists runs of requests as `COUNT:ROUND`, or as `COUNT:` if they are in no round.
  */
 
 /** The message has room for this much, however large its body is. */

@@ -18,7 +18,7 @@ import type { Rates } from '../../shared/services/rates.js';
 import { reserve, settle } from '../../shared/services/charges.js';
 import { newTally } from '../../../common/api/cost.js';
 
-/** The longest wait. Clients of version 0.1.0 send a request again after one second. */
+/** The longest wait. */
 const WAIT_MS = 900;
 /** A request waits for at most this share of its timeout, which leaves time for the response. */
 const SHARE_OF_TIMEOUT = 0.75;

@@ -1,7 +1,7 @@
 /**
  * Recognizes the *wide* transactions of the client's recipes, which name several keys to take at once. If a limit
  * rejects one, the client repeats it with fewer keys (client/recipes/contention.ts). So only the rejection of a single
- * key shows that the limit is reached. Released clients do not mark such a request, so its keys must tell.
+ * key shows that the limit is reached. A client does not mark such a request, so its keys must tell.
  */
 import { readLockKey } from '../../../common/api/lock-keys.js';
 import { toName } from '../../../common/api/ranges.js';

@@ -120,7 +120,7 @@ export class Proposer {
 /** A rejected write of more bytes than this is replaced in the log by STAND_IN. */
 const SMALL_BYTES = 1024;
 
-/** An empty transaction, which every released version applies like any other refused command. */
+/** An empty transaction, which every member applies like any other refused command. */
 const STAND_IN: CommandBody = { type: 'txn', txn: { compare: [], success: [], failure: [] } };
 
 /** A write that admission has decided to log. */
@@ -128,7 +128,7 @@ export interface AdmittedWrite {
   /** The command without any refusal, and its encoding. */
   readonly command: Command;
   readonly data: Uint8Array;
-  /** The error to log as its outcome, or null. [safety] Only names that every released version knows are used. */
+  /** The error to log as its outcome, or null. [safety] A new name needs a new log format. */
   readonly refused: ErrorName | null;
   /** That error with details, for the client. */
   readonly detailed: QuorateError | undefined;

@@ -4,7 +4,6 @@
  * used again (common/operations/timeline.ts).
  */
 import { limits } from '../../../common/limits.js';
-import { fillsMemory } from '../../../common/operations/status.js';
 import { TIMELINE_FORMAT } from '../../../common/operations/timeline.js';
 import type { Term } from '../../../common/raft-types.js';
 import type { ProposalResult } from '../../shared/messages/proposals.js';
@@ -35,15 +34,11 @@ export class Timeline {
    * has other writes under the same revisions if the history went back.
    */
   proposeIfDue(): void {
-    const { kv, random, clock } = this.context.ports;
+    const { random, clock } = this.context.ports;
     const term = this.context.status.serving;
     if (term === null || this.isProposed) return;
     const allKnowFormat = this.logFormat.membersLacking(TIMELINE_FORMAT)?.length === 0;
     if (!allKnowFormat) return;
-    // The first timeline rules out a downgrade to 0.3.0, which has no limit on memory. So it is put off while memory is
-    // full, when an operator may need that way back.
-    const isFirst = kv.timelineOf(0) === undefined;
-    if (isFirst && fillsMemory(kv.memory)) return;
     this.#term = term;
     const data = this.logFormat.encodeInternal({ type: 'timeline.begin', id: random.below(1, IDS) });
     const done = ({ ok }: ProposalResult): void => {

@@ -103,7 +103,7 @@ async function loginOf(cluster: ExistingCluster, owner: string): Promise<Login> 
 
 const readLogins = createReader('maintenance.report', (_header, { logins }) => logins);
 
-/** Asks each member to try its installed password. Members that are down, or run 0.7.0, are in neither list. */
+/** Asks each member to try its installed password. Members that are down are in neither list. */
 async function tryInstalledLogins({ members }: ExistingCluster, connection: Connection) {
   const request = { op: 'maintenance.report', body: { try_logins: true } } as const;
   const trials = await Promise.all(
@@ -115,7 +115,7 @@ async function tryInstalledLogins({ members }: ExistingCluster, connection: Conn
   };
 }
 
-/** Whether NATS may not have the owner's login yet. Version 0.7.0 did not keep the nodes' earlier password. */
+/** Whether NATS may not have the owner's login yet. A folder of 0.7.0 lacks the nodes' earlier password. */
 function isPending({ draft }: ExistingCluster, owner: string): boolean {
   const { toAdd, toTry, isNodePasswordNew, earlierNodePasswords } = readState(draft);
   if (owner === NODE) return isNodePasswordNew && earlierNodePasswords.length === 0;

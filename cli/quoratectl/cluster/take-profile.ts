@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { Connection } from '../../../client/connection/connection.js';
 import { pause } from '../../../client/connection/wait.js';
 import { call } from '../../../client/operation-call.js';
-import { detailedError, isError, type QuorateError, silentMember } from '../../../common/api/errors.js';
+import { isError } from '../../../common/api/errors.js';
 
 const POLL_MS = 250;
 
@@ -22,12 +22,7 @@ export async function takeProfile(connection: Connection, options: ProfileOption
   const request = (duration_ms: number) =>
     call(connection, 'maintenance.profile', { id, duration_ms, force }, { member, signal });
 
-  // Every version serves the status, so it distinguishes an old member from a member that is down.
-  await call(connection, 'maintenance.status', {}, { member, signal });
-  await request(options.duration_ms).catch((error: QuorateError) => {
-    const isOld = error.code === 'Unimplemented' || error.message === silentMember(member).message;
-    throw isOld ? detailedError('NotCapable', `${member} runs a version that takes no profiles: upgrade it`) : error;
-  });
+  await request(options.duration_ms);
   options.onStarted();
 
   const end_ms = clock.now_ms() + options.duration_ms;

@@ -46,7 +46,7 @@ function mayBeStored(word: string, { command, words }: CommandLine): boolean {
   return !READS.includes(command.name());
 }
 
-/** A login stores nothing, and its password may have been set from the same terminal by an earlier version. */
+/** A login stores nothing, and its password may have been set from the same terminal. */
 function isLogin(words: readonly string[], at: number): boolean {
   if (words.includes('context') || words.slice(0, at).includes('--')) return false;
   return LOGIN_FLAG.test(words[at] ?? '') || ['--user', '--password'].includes(words[at - 1] ?? '');

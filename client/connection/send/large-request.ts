@@ -11,7 +11,7 @@
  */
 import { isAnyError } from '../../../common/base/realms.js';
 import { fromText } from '../../../common/base/bytes.js';
-import { detailedError, errors, QuorateError } from '../../../common/api/errors.js';
+import { errors } from '../../../common/api/errors.js';
 import {
   type ClientLink,
   LinkError,
@@ -24,9 +24,8 @@ import { PIECE_BYTES_MIN, partsOf, pieceHeaders } from '../../../transport/wire/
 import { bounds } from '../call.js';
 import { type Uplink, Upload } from './uplink.js';
 
-/** [safety] The announcement's only field. A member too old for chunks rejects it as unknown, and does nothing. */
-const UNKNOWN_FIELD = 'in_pieces';
-const ANNOUNCEMENT = fromText(`{"${UNKNOWN_FIELD}":true}`);
+/** [safety] The announcement's only field. Without its header, a member rejects it, and does nothing. */
+const ANNOUNCEMENT = fromText('{"in_pieces":true}');
 
 /** The size of the first chunk, until one has been acknowledged on this connection. */
 const TRIAL_CHUNK_BYTES = 1024;
@@ -69,8 +68,8 @@ export function announce(
 }
 
 /**
- * Sends the request in chunks. If the member is too old for that, is of another cluster, or NATS denies its upload
- * subject, a request that fits goes whole. Rejects with a LinkError, as `sender.send` does.
+ * Sends the request in chunks. If the member is of another cluster, or NATS denies its upload subject, a request that
+ * fits goes whole. Rejects with a LinkError, as `sender.send` does.
  */
 export async function sendLarge(
   link: ClientLink,
@@ -85,13 +84,9 @@ export async function sendLarge(
   const uploadSubject = response.reply;
   if (!uploadSubject) {
     const rejection = response.headers.get(headerNames.error) ?? '';
-    const isOldMember = rejection.includes(UNKNOWN_FIELD);
     // Another cluster of the same name may always respond first. A whole request also waits for our cluster.
     const isOtherCluster = rejection === errors.ClusterIDMismatch.message;
-    if ((isOldMember || isOtherCluster) && fitsWhole()) return sender.send(request);
-    if (!isOldMember) return sender.rejected(response);
-    const cause = aboveMaxPayload(link, body.length);
-    throw new LinkError('tooLarge', cause.message, { cause });
+    return isOtherCluster && fitsWhole() ? sender.send(request) : sender.rejected(response);
   }
   sender.progressed?.();
   try {
@@ -201,14 +196,3 @@ export function openStream(
     },
   };
 }
-
-/** The caller's error, if `sendLarge` has found no way to send the request. */
-export const rejectionIn = (error: unknown): QuorateError | undefined =>
-  error instanceof LinkError && error.cause instanceof QuorateError ? error.cause : undefined;
-
-const aboveMaxPayload = (link: ClientLink, bytes: number): QuorateError =>
-  detailedError(
-    'RequestTooLarge',
-    `it has ${bytes} bytes, the NATS server's max_payload is ${link.max_payload}, and the member is too old ` +
-      'to accept a request in pieces',
-  );

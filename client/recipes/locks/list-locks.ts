@@ -1,11 +1,9 @@
 /** Asks the leader for the locks and elections, for `quoratectl` and the inspector. It knows no namespaces. */
 import type { LockList } from '../../../common/fields/lock-fields.js';
 import type { Connection } from '../../connection/connection.js';
-import { explainOldLeader, createReader, send } from '../../operation-call.js';
+import { createReader, send } from '../../operation-call.js';
 
 const readList = createReader('lock.list', (_, list) => list);
 
 export const listLocks = (connection: Connection, prefix: Uint8Array): Promise<LockList> =>
-  send(connection, { op: 'lock.list', body: { prefix } }, undefined, readList).catch(
-    explainOldLeader('cannot list locks'),
-  );
+  send(connection, { op: 'lock.list', body: { prefix } }, undefined, readList);

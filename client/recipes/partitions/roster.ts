@@ -3,7 +3,7 @@
  * their worker, whose id is that lease in hex:
  *
  * - `NAME/partition-worker-ID` announces a worker, with the partitions that it can run. Its field
- *   `answers` says that it answers a roll call (roll-call.ts), which workers of 0.10.0 do not.
+ *   `answers` is always true: a worker of 0.11.0 leaves the others out of its roll call (roll-call.ts).
  * - `NAME/partition/PARTITION/ID` is a *claim*. It is the key of a mutex, so `quoratectl locks` lists it.
  */
 import { decodeJson, isInvalid } from '../../values/codec.js';
@@ -45,7 +45,7 @@ function isList(list: unknown): list is PartitionList {
   return Array.isArray(list) && list.every((name) => typeof name === 'string');
 }
 
-function fieldsOf(record: Uint8Array): { readonly partitions?: unknown; readonly answers?: unknown } {
+function fieldsOf(record: Uint8Array): { readonly partitions?: unknown } {
   const json = decodeJson(record);
   return ('value' in json ? json.value : undefined) ?? {};
 }
@@ -55,7 +55,6 @@ interface Joined extends Candidate {
   /** Its list as JSON, by which equal lists are found. */
   readonly text: string;
   readonly lease: bigint;
-  readonly answers: boolean;
 }
 
 export class Roster {
@@ -89,10 +88,10 @@ export class Roster {
     return (this.#workers.get(this.#id)?.partitions.length ?? 0) > 0;
   }
 
-  /** The leases of the other workers that list partitions and answer a roll call, the newest first. */
+  /** The leases of the other workers that list partitions, the newest first. */
   get callable(): readonly bigint[] {
     return [...this.#workers.values()]
-      .filter(({ id, answers, partitions }) => answers && partitions.length > 0 && id !== this.#id)
+      .filter(({ id, partitions }) => partitions.length > 0 && id !== this.#id)
       .sort((a, b) => b.revision - a.revision)
       .map(({ lease }) => lease);
   }
@@ -146,12 +145,12 @@ export class Roster {
     this.#workers.delete(id);
     // A copy of a record, as after an import, has no worker that would claim its share.
     if (entry?.lease.toString(16) !== id) return;
-    const { partitions: list, answers } = fieldsOf(entry.value);
+    const { partitions: list } = fieldsOf(entry.value);
     if (!isList(list)) return;
     const text = JSON.stringify(list);
     const partitions = this.#workers.values().find((other) => other.text === text)?.partitions ?? namesIn(list);
     const { lease, createRevision: revision } = entry;
-    this.#workers.set(id, { id, lease, partitions, text, answers: answers === true, revision });
+    this.#workers.set(id, { id, lease, partitions, text, revision });
     if (partitions.length === 0 && id !== this.#id) this.#lastCallRevision = this.#revision;
   }
 

@@ -48,7 +48,7 @@ export interface Task<Work = unknown> {
   readonly result: unknown;
   /** Whether `cancel` has ended the task. Its state is then `Failed`. */
   readonly canceled?: boolean | undefined;
-  /** When it was scheduled, in milliseconds since 1970. Clients up to version 0.10.0 write none of the three times. */
+  /** When it was scheduled, in milliseconds since 1970. Records from before 0.11.0 have none of the three times. */
   readonly scheduledAtMs?: number | undefined;
   /** When its next attempt is due, or its last attempt was. */
   readonly dueAtMs?: number | undefined;
@@ -93,13 +93,13 @@ export const encodeTask = (task: Task): string => toJson(task);
 /** [safety] A program gets only copies, so that its changes never reach the stored record. */
 export const copyOf = (task: Task): Task => JSON.parse(encodeTask(task)) as Task;
 
-/** Released workers and followers skip a record in any other state, so none can be added. */
+/** Workers and followers skip a record in any other state, so none can be added. */
 export const STATES: readonly TaskState[] = ['Scheduled', 'Starting', 'Running', 'Finished', 'Failed'];
 
 export const taskDecoder = (prefix: string): Decode<Task> =>
   recordDecoder<Task>((fields, key) => {
     const { state, attempt, attemptsMax, retryDelayMs = 0, worker = null, result = null } = fields;
-    // Producers up to version 0.10.0 store a number as it is.
+    // A record from before 0.11.0 may have a number here.
     const name = typeof fields['name'] === 'number' ? String(fields['name']) : fields['name'];
     const failures = fields['failures'] ?? [];
     // A copied record is invalid. A worker would claim it under the original's name, fail, and never reach later tasks.

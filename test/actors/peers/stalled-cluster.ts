@@ -47,15 +47,11 @@ class Stalls {
   }
 }
 
-/** `isReleased`: like 0.5.0, the member neither sends progress reports nor learns anything of the others' progress. */
-function stallablePorts({ kv, peers }: NodePorts, stalls: Stalls, isReleased: () => boolean): Partial<NodePorts> {
+function stallablePorts({ kv, peers }: NodePorts, stalls: Stalls): Partial<NodePorts> {
   const filtered = (handlers: PeerHandlers): PeerHandlers => ({
     ...handlers,
     message: (message) => {
       if (message.type !== 'appendEntries' || !stalls.has('entries')) handlers.message(message);
-    },
-    progress: (from, report) => {
-      if (!isReleased()) handlers.progress?.(from, report);
     },
   });
   return {
@@ -67,9 +63,6 @@ function stallablePorts({ kv, peers }: NodePorts, stalls: Stalls, isReleased: ()
     peers: replace(peers, {
       open: (self, handlers) => peers.open(self, filtered(handlers)),
       pull: (...chunk) => stalls.after('download', () => peers.pull(...chunk)),
-      sendProgress: (to, report) => {
-        if (!isReleased()) peers.sendProgress(to, report);
-      },
     }),
   };
 }
@@ -80,7 +73,6 @@ export async function stalledCluster(t: TestContext, { members = 3, hasSmallLimi
   if (hasSmallLimits) Object.assign(limits, { unflushed_entries_max: 10 });
   t.after(() => Object.assign(limits, { unflushed_entries_max }));
   const stalls = new Map<string, Stalls>();
-  const released = new Set<string>();
   const lines: string[] = [];
   const started = await start(
     t,
@@ -91,7 +83,7 @@ export async function stalledCluster(t: TestContext, { members = 3, hasSmallLimi
       morePorts: (ports, name) => {
         const own = stalls.get(name) ?? new Stalls();
         stalls.set(name, own);
-        return stallablePorts(ports, own, () => released.has(name));
+        return stallablePorts(ports, own);
       },
       logger: (name) => {
         const write = (text: string): void => {
@@ -118,7 +110,6 @@ export async function stalledCluster(t: TestContext, { members = 3, hasSmallLimi
     write,
     /** Writes without waiting for the result. */
     writeBlindly: () => void client.text.put(KEY, 'blind').catch(ignore),
-    released,
     /** What the members have logged about sending watchers away and accepting them again. */
     lines,
     stallsOf: ({ name }: Member) => stalls.get(name) ?? assert.fail(name),

@@ -57,27 +57,21 @@ const stuckSnapshot =
     return () => stallsOf(member).end(stall);
   };
 
-type Versions = 'current' | 'released';
-
-const cases: readonly (readonly [string, 'leader' | 'follower', Staller, others: Versions, members?: number])[] = [
-  ['a hung log', 'follower', hungLog, 'current'],
-  ['a hung log', 'leader', hungLog, 'current'],
-  ['a hung flush', 'follower', hungFlush, 'current'],
-  ['a hung flush', 'leader', hungFlush, 'current'],
-  ['a snapshot that does not arrive', 'follower', stuckSnapshot('download'), 'current'],
-  ['a snapshot that cannot be opened', 'follower', stuckSnapshot('switch'), 'current'],
-  ['heartbeats but no entries', 'follower', noEntries, 'current'],
-  ['heartbeats but no entries', 'follower', noEntries, 'released', 5],
-  ['a hung log', 'follower', hungLog, 'released'],
-  ['a hung flush', 'leader', hungFlush, 'released'],
+const cases: readonly (readonly [string, 'leader' | 'follower', Staller])[] = [
+  ['a hung log', 'follower', hungLog],
+  ['a hung log', 'leader', hungLog],
+  ['a hung flush', 'follower', hungFlush],
+  ['a hung flush', 'leader', hungFlush],
+  ['a snapshot that does not arrive', 'follower', stuckSnapshot('download')],
+  ['a snapshot that cannot be opened', 'follower', stuckSnapshot('switch')],
+  ['heartbeats but no entries', 'follower', noEntries],
 ];
 
-for (const [what, role, stall, others, members = 3] of cases) {
-  test(`a ${role} with ${what} sends every kind of watcher to ${others} members, and comes back`, async (t) => {
-    const scene = await stalledCluster(t, { members });
+for (const [what, role, stall] of cases) {
+  test(`a ${role} with ${what} sends every kind of watcher to other members, and comes back`, async (t) => {
+    const scene = await stalledCluster(t);
     const { cluster, lines, write, behind, until } = scene;
     const member = cluster.member(role);
-    if (others === 'released') for (const each of cluster.members) if (each !== member) scene.released.add(each.name);
     const followers = await followersAt(scene, member);
     await cluster.advance(3_000);
     const expectAllAt = async (last: string): Promise<void> => {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { createActor, fromCallback, setup } from 'xstate';
 import { post, type System } from '../../../actors/shared/messages/dispatch.js';
 import type { MessagesByActor } from '../../../actors/shared/messages/addresses.js';
-import { OfferedChunks, offerId, pullAhead } from '../../../actors/snapshot/chunks.js';
+import { OfferedChunks, pullAhead } from '../../../actors/snapshot/chunks.js';
 import { snapshotActor } from '../../../actors/snapshot/snapshot.js';
 import type { ClusterId, Index, MemberId, Term } from '../../../common/raft-types.js';
 import { DiskError } from '../../../store/errors.js';
@@ -104,7 +104,7 @@ function offerOf(count: number): OfferedChunks {
 test('pieces are requested ahead, and the oldest can still be requested again', async () => {
   const offered = offerOf(100);
   let highest = 0;
-  const next = pullAhead({ ...snapshot, id: offerId(Uint8Array.of(1)) }, (number) => {
+  const next = pullAhead((number) => {
     highest = number;
     return offered.get(number);
   });
@@ -115,12 +115,6 @@ test('pieces are requested ahead, and the oldest can still be requested again', 
   }
   assert.equal(await next(), null);
   assert.equal(await offered.get(0), null, 'old pieces are not kept');
-});
-
-test('a leader of an earlier version gets one request at a time', async () => {
-  const requested: number[] = [];
-  await pullAhead(snapshot, async (number) => Uint8Array.of(requested.push(number)))();
-  assert.deepEqual(requested, [0]);
 });
 
 test('requests may arrive in any order, and a closed snapshot is not read', async () => {

@@ -59,12 +59,11 @@ export async function openHub(commit = 0, logger = silentLogger) {
   };
   const run = async (...operations: CommandBody[]): Promise<void> => (await write(...operations)).told();
 
-  const open = (first: WatchCreate, window_bytes = 0, bytes = 10, mayBeOurClient = true) => {
+  const open = (first: WatchCreate, window_bytes = 0, bytes = 10) => {
     const received: WatchMessage[] = [];
     let closed = false;
     let refused: string | null = null;
     const stream: WatchStream = {
-      mayBeOurClient,
       isOpen: true,
       isCongested: false,
       send: (message) => {

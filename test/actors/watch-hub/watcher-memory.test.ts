@@ -47,18 +47,11 @@ test('growing data ends no watcher, and leaves room for resuming watchers and fo
   assert.equal(fill({ origin: 'third' }).accepted, 1);
 });
 
-test('when memory is full, watchers are rejected in the forms that released clients survive', async (t) => {
+test('when memory is full, new and resumed watchers are rejected alike', async (t) => {
   const { fill } = await hubWithMemoryFor(0, t);
   const { refusal: ofNew } = fill({ watch_id: 7, fragment: true });
   assert.equal(ofNew?.created, true);
   assert.ok(isLimitedForNow(new QuorateError('ResourceExhausted', ofNew.cancel_reason)));
   const { refusal: ofResumed } = fill({ watch_id: 7, fragment: true, start_revision: 2 });
-  assert.deepEqual([ofResumed?.created, ofResumed?.watch_ids], [false, [7]]);
-});
-
-test('a plain NATS program gets the usual rejection for a watcher that resumes', async (t) => {
-  const { hub } = await hubWithMemoryFor(0, t);
-  const { said } = hub.open(create({ watch_id: 7, fragment: true, start_revision: 2 }), 0, 10, false);
-  const refusal = said[0]?.responses[0];
-  assert.deepEqual([refusal?.created, refusal?.canceled, refusal?.watch_ids], [true, true, [-1]]);
+  assert.deepEqual([ofResumed?.created, ofResumed?.watch_ids], [true, [-1]]);
 });

@@ -127,19 +127,7 @@ test('a batch holds at most limits.batch_requests_max requests', async () => {
   await Promise.all(calls);
 });
 
-test('a request above max_payload to a member that takes no chunks is rejected, and was not applied', async () => {
-  const { client, link, sent } = await benchOf();
-  link.max_payload = 10_000;
-  const good = follow(client.kv.put('good', 'v'));
-  const error = await errorOfCall(client.kv.put('big', new Uint8Array(20_000)));
-  assert.match(error.message, /^etcdserver: request is too large; .* max_payload is 10000/);
-  assert.equal(error.maybe_applied, false);
-  for (const message of await sent()) message.answerAll();
-  await turn();
-  assert.equal(good.state, 'ok');
-});
-
-test('a member that takes no chunks gets a large request whole where the server allows, and in order', async () => {
+test('a large request goes whole and in order if another cluster rejects its announcement', async () => {
   const { client, link, sent } = await benchOf();
   link.max_payload = 4 * 1024 * 1024;
   const calls = [client.kv.put('1', new Uint8Array(1_400_000)), client.kv.put('2', 'small')];

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createClient, openConnection } from '../../../client/client.js';
 import { rangeRequest } from '../../../client/convert/requests.js';
-import { badRequest, type ErrorName, errors } from '../../../common/api/errors.js';
+import { type ErrorName, errors } from '../../../common/api/errors.js';
 import { principalOf } from '../../../common/api/principal.js';
 import { NO_WATCH_ID, watchResponse } from '../../../common/api/watch-types.js';
 import type { Answer } from '../../../transport/ports/client-api.js';
@@ -144,13 +144,6 @@ test('a watcher whose tokens are all rejected is created again with each, and en
   }
   assert.equal((await created).code, 'Unauthenticated');
   assert.deepEqual(tokens, [2, 3, 4].map(tokenNumber));
-});
-
-test('an auth call to a leader of a version without users fails with that reason', async () => {
-  const { client, sent } = await benchOf();
-  const status = errorOfCall(client.auth.status());
-  for (const each of await sent()) each.answerAll(() => noAnswer(badRequest('batch: unknown op "auth.status"')));
-  assert.match((await status).message, /has no users and roles: upgrade every member/);
 });
 
 test('options that do not go together are rejected before anything is sent', async () => {

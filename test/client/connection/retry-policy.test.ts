@@ -108,10 +108,6 @@ const overRate: Failure = {
 const READ = { request: { op: 'kv.range', body: {} } as Facts['call']['request'], write: false };
 const TIMELINE = { request: { op: 'kv.timeline', body: {} } as Facts['call']['request'], write: false };
 const add = (op: string, name: string) => ({ request: { op, body: { name } } as Facts['call']['request'] });
-const tooLarge: Failure = {
-  type: 'ended',
-  error: new LinkError('tooLarge', '', { cause: errorOf('RequestTooLarge') }),
-};
 const AT_N2 = { type: 'member', member: 'n2', endpoint: 'batch' } as const;
 const NEAR = { destination: { type: 'near', member: 'n2' } } as const;
 
@@ -144,7 +140,6 @@ const decisions: readonly (readonly [string, Failure, Facts, string])[] = [
     factsOf({ mayLogIn: true }, add('auth.roleadd', '')),
     'leader after login',
   ],
-  ['a request that cannot be split', tooLarge, factsOf(), 'fail'],
   ['a message that must be split', ended('tooLarge'), factsOf(), 'leader after backoff'],
   ['no responders to an optional call', ended('noResponders'), factsOf({ role: 'optional' }), 'fail'],
   ['no responders to a read', ended('noResponders'), factsOf({}, READ), 'leader after backoff'],

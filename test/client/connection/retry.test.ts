@@ -561,20 +561,6 @@ test('the error for an unreachable member names it', async () => {
   assert.equal((await call).message, 'quorate: no member named "n9" answers');
 });
 
-test('[safety] a retry too large for a smaller server may have been applied when it was sent before', async () => {
-  const { client, sent, clock, link } = await benchOf();
-  const call = errorOfCall(client.kv.put('k', 'v'.repeat(20_000)));
-  assert.equal((await sent()).length, 1);
-  link.max_payload = 10_000;
-  await clock.pass(1_100);
-  const error = await call;
-  assert.match(error.message, /^etcdserver: request is too large; /);
-  assert.equal(error.maybe_applied, true);
-  const never = errorOfCall(client.kv.put('k', 'v'.repeat(20_000)));
-  for (const message of await sent()) message.answerAll();
-  assert.equal((await never).maybe_applied, false);
-});
-
 test('[safety] a retry rejected for its size may have been applied by a member with higher limits', async () => {
   const { client, sent, clock } = await benchOf();
   const retried = errorOfCall(client.kv.put('k', 'v'));

@@ -48,7 +48,7 @@ for (const [options, expected] of [
   });
 }
 
-test('a task between attempts is claimed, as earlier workers expect, and holds up no other', async (t) => {
+test('a task between attempts is claimed, and holds up no other', async (t) => {
   const { cluster, client, tasks } = await stage(t);
   follow(tasks.work({ name: 'w', run: ({ work }) => (work === 'bad' ? fail() : work.toUpperCase()) }));
   await tasks.schedule('a', 'bad');
@@ -72,7 +72,7 @@ test('a short delay causes no warning about a TTL', async (t) => {
   assert.equal(warn.mock.callCount(), 0);
 });
 
-test('a delayed task waits behind a claim, as earlier workers expect, and holds up no other', async (t) => {
+test('a delayed task waits behind a claim, and holds up no other', async (t) => {
   const { cluster, client, tasks } = await stage(t);
   const run = t.mock.fn(({ name }: quorate.Task) => name);
   follow(tasks.work({ name: 'w', run }));

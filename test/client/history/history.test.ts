@@ -1,14 +1,11 @@
 /** A key's history, diff and undo, from the client through the wire to a real store. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import type { Connection } from '../../../client/connection/connection.js';
 import { WRITE_OVERHEAD_BYTES } from '../../../client/history/undo-capacity.js';
 import { planUndo, undo } from '../../../client/history/undo.js';
 import { PUT_RECORD_BYTES } from '../../../store/state/prefix-sizes.js';
 import type { Client, KeyValue, Kv } from '../../../client/index.js';
-import { createKvApi } from '../../../client/kv.js';
 import { toText } from '../../../common/base/bytes.js';
-import { badRequest, errorOf } from '../../../common/api/errors.js';
 import { openStoreNode } from '../../conformance/store-node.js';
 import { chanceFrom } from '../../common/codec-values.js';
 import { bySize } from '../../size.js';
@@ -181,12 +178,4 @@ test('wrong arguments are rejected with their value', async (t) => {
   await assert.rejects(kv.diff('k', { from: 1.5 }), /from is 1.5/);
   await assert.rejects(kv.undo('k', undefined as never), /to is undefined/);
   await assert.rejects(kv.undo('k', { to: 1, seen: 0 }), /seen is 0/);
-});
-
-test('a node without kv.history is named as too old, but a compacted revision stays that error', async () => {
-  const request: Connection['request'] = ({ op }) =>
-    Promise.reject(op === 'kv.range' ? errorOf('Compacted') : badRequest(`batch: unknown op "${op}"; known: kv.range`));
-  const kv = createKvApi({ request } as Connection);
-  await assert.rejects(kv.history('k'), { code: 'Unimplemented', message: /too old/ });
-  await assert.rejects(kv.diff('k', { from: 2 }), /has been compacted$/);
 });

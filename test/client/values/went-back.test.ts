@@ -188,25 +188,16 @@ test('where only reads reach the cluster, as through a leaf node, the check is s
   assert.deepEqual(seen, ['later', MISMATCH]);
 });
 
-test('a watcher goes on if only its probes arrive, and the members answer them without a verdict', async (t) => {
-  const { link, watch, resumeAfter, heartbeat } = await clusterAfter(t, SEEN);
-  const seen = await watch();
-  link.onSent = undefined;
-  await resumeAfter(ELECTED);
-  for (let beats = 0; beats < 5; beats++) await heartbeat();
-  assert.deepEqual(seen, ['later']);
-});
-
-test('at a replica of 0.4.0 that is cut off, a watcher goes on, and ends when the check is answered', async (t) => {
+test('[safety] at a replica that is cut off and lists no positions, events wait for the check', async (t) => {
   const { cluster, watch, resumeAfter, heartbeat } = await clusterAfter(t, SEEN, { replica: 'shop' });
   const seen = await watch();
   cluster.refusal = 'NoLeader';
   await resumeAfter(PUT_BACK);
   await heartbeat(false);
-  assert.deepEqual(seen, ['other']);
+  assert.deepEqual(seen, []);
   cluster.refusal = null;
   await heartbeat();
-  assert.deepEqual(seen, ['other', MISMATCH]);
+  assert.deepEqual(seen, [MISMATCH]);
 });
 
 test('where the check is refused for good, the revision is compared instead', async (t) => {

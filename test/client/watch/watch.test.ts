@@ -336,14 +336,13 @@ test('a stream that was left without a connection is ended before the next one o
   await client.close();
 });
 
-test('watchers that a full member of 0.4.0 rejects wait, and only one retries at each heartbeat', async () => {
+test('watchers that a full member rejects wait, and only one retries at each heartbeat', async () => {
   const { client, link, clock } = await benchOf({ replica: 'edge' });
   const ids = [1, 2, 3, 4, 5];
   ids.forEach(() => client.watch('k').on('error', (error) => assert.fail(error)));
   await turn();
   const created = (id: number) => watchResponse([id], 9, { created: true });
-  const cancel_reason =
-    "quorate: this member's memory for watchers is full; cancel watchers, or give the member more memory";
+  const cancel_reason = NO_MEMORY_FOR_WATCHER;
   const rejected = (asked_id: number) => ({ ...created(-1), canceled: true, cancel_reason, asked_id });
   link.opened[0]?.send({ number: 1, heartbeat: null, responses: ids.map(created) });
   link.opened[0]?.send({ number: 9, heartbeat: null, responses: [] });

@@ -34,7 +34,6 @@ export async function watchAtReplica(site: Site, source: WatchSource): Promise<v
   const stream = only<WatchStream>({
     isOpen: true,
     isCongested: false,
-    mayBeOurClient: false,
     send,
     close: () => undefined,
   });

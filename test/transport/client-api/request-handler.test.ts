@@ -245,16 +245,15 @@ test('[safety] a lock whose answer our client turns down is released, unless it 
     return pending.some(({ request }) => request.op === 'lease.revoke');
   };
   const neverAcknowledges = { [headerNames.pieces]: 'yes' };
-  const old = { ...neverAcknowledges, [headerNames.acknowledges]: 'yes' };
-  const current = { ...old, [headerNames.marksDeclines]: 'yes' };
+  const unmarked = { ...neverAcknowledges, [headerNames.acknowledges]: 'yes' };
+  const current = { ...unmarked, [headerNames.marksDeclines]: 'yes' };
   assert.equal(await isReleased(current, DECLINED, EMPTY), true);
   assert.equal(await isReleased(current, DECLINED, pack({}), EMPTY), false);
-  // Without the header, it is another subscriber's confirmation, or comes from a client of 0.8.0.
+  // Without the header, it may be another subscriber's confirmation.
   assert.equal(await isReleased(current, NO_HEADERS, EMPTY), false);
   assert.equal(await isReleased({}, NO_HEADERS, EMPTY), false);
   assert.equal(await isReleased(neverAcknowledges, NO_HEADERS, EMPTY), false);
-  assert.equal(await isReleased(old, NO_HEADERS, EMPTY), true);
-  assert.equal(await isReleased(old, NO_HEADERS, EMPTY, pack({})), false);
+  assert.equal(await isReleased(unmarked, NO_HEADERS, EMPTY), false);
 });
 
 test('an answer that cannot be encoded fails its request alone, whether small, batched or large', async () => {

@@ -151,7 +151,7 @@ test('a stream waits while acknowledgements are lost, and then goes on', async (
   assert.equal(client.events, 3);
 });
 
-test('a client that does not ask for marks, as 0.4.0, gets none and is not held back', async () => {
+test('a client that does not ask for marks gets none and is not held back', async () => {
   const { clock, client } = streamOver(10_000, 3, { takesMarks: false });
   await clock.pass(500);
   assert.deepEqual([client.events, client.marks], [3, 0]);

@@ -37,7 +37,7 @@ export function openWatch(
         const isMark = stream.receiveMark(later);
         if (isMark) return listener.received(RESUME, principal);
         const { request, sender } = decodeLater(body, later, message);
-        stream.noteRequest(request);
+        stream.noteRequest();
         listener.received(request, sender);
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;

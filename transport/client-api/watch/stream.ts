@@ -5,7 +5,7 @@
  * - A revision that is too large for one delivery is a *long response*. It leaves at a fixed rate, for every client.
  */
 import type { QuorateError } from '../../../common/api/errors.js';
-import type { WatchMessage, WatchRequest } from '../../../common/api/watch-types.js';
+import type { WatchMessage } from '../../../common/api/watch-types.js';
 import { concatBytes } from '../../../common/base/bytes.js';
 import { sleep } from '../../../common/base/clock.js';
 import { limits } from '../../../common/limits.js';
@@ -106,8 +106,8 @@ export class NatsWatchStream implements WatchStream {
     return true;
   }
 
-  noteRequest(request: WatchRequest): void {
-    this.#liveness.received(request);
+  noteRequest(): void {
+    this.#liveness.noteAlive();
   }
 
   #encodeAndSend(message: WatchMessage): number {
@@ -154,16 +154,12 @@ export class NatsWatchStream implements WatchStream {
  */
 class Liveness {
   /** Only a client that is known to answer every heartbeat can time out. Others may stay silent indefinitely. */
-  private answers: boolean;
-  /** Earlier versions of our client answer heartbeats without the header. A repeated acknowledgement reveals them. */
-  private readonly mayBeOurs: boolean;
-  private acknowledged = -1;
+  private readonly answers: boolean;
   private unanswered = 0;
   private hasSpoken = false;
 
   constructor(opening: RequestMessage) {
     this.answers = opening.header(headerNames.answersHeartbeats) === 'yes';
-    this.mayBeOurs = mayBeOurClient(opening);
   }
 
   /** The heartbeats since the last message of a client that cannot time out, unless that message is recent. */
@@ -175,13 +171,6 @@ class Liveness {
   noteAlive(): void {
     this.unanswered = 0;
     this.hasSpoken = true;
-  }
-
-  received(request: WatchRequest): void {
-    this.noteAlive();
-    if (request.type !== 'acknowledge') return;
-    this.answers ||= this.mayBeOurs && request.number === this.acknowledged;
-    this.acknowledged = request.number;
   }
 
   /** Counts a heartbeat that is due. Returns why the stream ends instead, or null. */

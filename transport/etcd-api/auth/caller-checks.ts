@@ -1,6 +1,6 @@
 /**
- * Checks the permissions that etcd's API requires where Quorate's operation requires none (B-86). Nodes of earlier
- * versions know no `auth.*` operation, so a check sends one only once auth is known to have been enabled.
+ * Checks the permissions that etcd's API requires where Quorate's operation requires none (B-86). A check sends an
+ * `auth.*` request only once auth is known to have been enabled.
  */
 import { isError, isRefusal } from '../../../common/api/errors.js';
 import { ANONYMOUS, type Principal } from '../../../common/api/principal.js';

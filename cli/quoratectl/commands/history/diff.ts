@@ -53,7 +53,7 @@ const diff: Run<DiffFlags> = async (context, words, flags) => {
   await context.print(diffOutput, { ...response, difference, ...ends, changes });
 };
 
-/** A member that is too old to list changes can still compare values. */
+/** The values can be compared even if their changes cannot be listed. */
 const changeAt = (client: Client, key: Uint8Array, revision: number): Promise<KeyChange | undefined> =>
   client.kv.history(key, { revision, limit: 1 }).then(
     ({ events }) => events[0],

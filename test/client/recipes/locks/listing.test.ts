@@ -175,7 +175,7 @@ test('a semaphore is listed with its holders and waiters, and its queue is no fi
   await done(first.release());
   await cluster.advance(120_000);
   assert.deepEqual(await rows(), [`limits/exports|semaphore of 2|${ME} and 1 other holder|at least 2 min|2 (2 min)`]);
-  assert.equal((await list()).locks[0]?.kind, 'lock', 'a word that released clients know');
+  assert.equal((await list()).locks[0]?.kind, 'lock', 'the only word that clients know');
   assert.deepEqual(await findings(), []);
 });
 
