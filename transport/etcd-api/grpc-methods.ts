@@ -144,7 +144,7 @@ function hasValidVersion(call: Call): boolean {
 export function decodeMessage(type: protobuf.Type, bytes: Buffer): Message {
   const most = limits.request_values_max;
   try {
-    if (bytes.length <= most || countValues(type, bytes) <= most) return type.decode(bytes) as unknown as Message;
+    if (bytes.length <= most || countValues(type, bytes) <= most) return type.decode(bytes);
   } catch (error) {
     throw new StatusError(Status.Internal, `grpc: error unmarshalling request: ${(error as Error).message}`);
   }

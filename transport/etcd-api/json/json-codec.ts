@@ -35,7 +35,7 @@ function readMessage(type: protobuf.Type, json: unknown, path: string, depth: nu
       fields[field.name] = value.map((item, n) => readValue(field, item, `${at}[${n}]`, depth));
     else throw wrong(at, value, 'a list');
   }
-  return type.create(fields) as unknown as Message;
+  return type.create(fields);
 }
 
 const pathTo = (path: string, name: string): string => (path === '' ? name : `${path}.${name}`);
@@ -146,7 +146,7 @@ export class LargeBytes {
 
 export function toJson(name: string, message: Message | Uint8Array): Record<string, unknown> {
   const type = messageType(name);
-  return writeMessage(type, message instanceof Uint8Array ? (type.decode(message) as unknown as Message) : message);
+  return writeMessage(type, message instanceof Uint8Array ? type.decode(message) : message);
 }
 
 function writeMessage(type: protobuf.Type, message: Message): Record<string, unknown> {
