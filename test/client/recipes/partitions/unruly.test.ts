@@ -102,10 +102,10 @@ test('each failure of onError rejects the call or is logged, with the error that
   assert.deepEqual(messages, ['work 1', 'second', 'work 2', 'late']);
 });
 
-test('the records of each version are read, and only shares that promise an answer are deleted', async (t) => {
+test('records with a count or a list are read, and only the absent with shares are deleted', async (t) => {
   const { cluster, fleet, admin } = await start(t);
   const samples = [
-    '{"host":"a","pid":1,"partitions":6}',
+    '{"host":"a","pid":1,"partitions":6,"answers":true}',
     '{"host":"a","pid":2,"partitions":["0","1","2","3","4","5"],"answers":true}',
     '{"host":"a","pid":3,"partitions":[],"answers":true}',
   ];
@@ -121,7 +121,7 @@ test('the records of each version are read, and only shares that promise an answ
   const { entries } = await admin.text.list('jobs/partition-worker-');
   assert.deepEqual(
     entries.map(({ value }) => value).filter((value) => samples.includes(value)),
-    [samples[0], samples[2]],
+    [samples[2]],
   );
 });
 
