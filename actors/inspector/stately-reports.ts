@@ -6,7 +6,7 @@ import type { ActorReport, EventReport, SnapshotOf, SnapshotReport } from '../..
 import { feedNameOf, type InspectedActor, isMachine } from './inspected-actor.js';
 
 /** The version of the package whose format this is. */
-const VERSION = '0.7.2';
+const VERSION = '0.7.3';
 
 export const actorReport = (actor: InspectedActor, snapshot: SnapshotOf, createdAt: string): ActorReport => ({
   type: '@xstate.actor',
