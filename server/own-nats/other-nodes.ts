@@ -3,7 +3,6 @@ import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
 import { START_ALL } from '../../actors/node/bootstrap.js';
 import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
-import { ConfigError } from '../config/config.js';
 import { pause, realClock } from '../system/clock.js';
 import { listenAddressOf } from '../listening/listen.js';
 import type { Greeting } from './greetings.js';
@@ -98,11 +97,19 @@ export class OtherNodes {
   }
 
   /** [safety] A server that takes routes without a password would pass this node's requests to its own cluster. */
-  #keepApart({ urls, callers }: Greeting): void {
-    const { secrets, fail } = this.options;
-    if (secrets.key === null) this.#strangers.add(urls.join());
-    else if (callers === undefined)
-      fail(new ConfigError(`${urls.join()} runs another cluster of Quorate 0.1.0: stop it`));
+  #keepApart({ name, urls, callers }: Greeting): void {
+    const { secrets, routes, logger, dropRoutes } = this.options;
+    if (secrets.key === null) {
+      this.#strangers.add(urls.join());
+      return;
+    }
+    const asksForPassword = callers !== undefined;
+    if (asksForPassword) return;
+    const isNews = routes.avoid(urls);
+    if (!isNews) return;
+    const advice = 'upgrade that cluster, and remove its address from this one with `member update` or `member remove`';
+    logger.warn('a peer belongs to another cluster', { code: 'peer-refused', peer: name, urls, do: advice });
+    dropRoutes();
   }
 
   /**

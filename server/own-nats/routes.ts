@@ -31,6 +31,8 @@ export class Routes {
   readonly #greeted_ms = new Map<string, number>();
   /** The nodes without a peer key that have dialled this node, by their URLs. */
   readonly #callers = new Map<string, Caller>();
+  /** Addresses at which another cluster would accept a route. */
+  readonly #avoided = new Set<string>();
   /** The text that was last written to the file. */
   #saved = '';
   #saving: Promise<void> | null = null;
@@ -60,6 +62,7 @@ export class Routes {
     for (const url of urls) {
       this.#greeted_ms.set(url, now_ms);
       this.#callers.delete(url);
+      this.#avoided.delete(addressIn(url));
     }
     const kept = (this.#known.get(name) ?? []).filter((url) => this.#greeted_ms.has(url));
     this.#known.set(name, [...new Set([...kept, ...urls])]);
@@ -74,10 +77,18 @@ export class Routes {
   called(caller: Caller): void {
     if (this.#callers.size >= CALLERS_MAX) this.#callers.clear();
     this.#callers.set(caller.url, caller);
+    this.#avoided.delete(addressIn(caller.url));
   }
 
   get callerIds(): readonly string[] {
     return [...this.#callers.values()].map(({ id }) => id);
+  }
+
+  /** Stops dialling these URLs until a node there calls, or greets with the peer key. Returns whether that is news. */
+  avoid(urls: readonly string[]): boolean {
+    const { size } = this.#avoided;
+    for (const url of urls) this.#avoided.add(addressIn(url));
+    return this.#avoided.size > size;
   }
 
   /** Whether this node knows no address of any other node. */
@@ -119,7 +130,8 @@ export class Routes {
   urls(except: readonly string[] = []): readonly string[] {
     const listed = [...this.#byName()].flatMap(([name, urls]) => (except.includes(name) ? [] : urls));
     const callers = [...this.#callers.values()].filter(({ name, url }) => this.admits(name, [url]));
-    return [...new Set([...listed, ...callers.map(({ url }) => url)])];
+    const urls = new Set([...listed, ...callers.map(({ url }) => url)]);
+    return [...urls].filter((url) => !this.#avoided.has(addressIn(url)));
   }
 
   #listed(): readonly string[] {

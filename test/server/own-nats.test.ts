@@ -142,13 +142,16 @@ test('the initial members are admitted only until the real membership is known',
   assert.deepEqual(admitted(), ['n3', 'd']);
 });
 
-test('a node dials a peer that called only once it is a member', () => {
+test('a node dials a peer that called only once it is a member, and skips another cluster’s address', () => {
   const routes = routesIn(file());
   const members = [self, member(2, 'n2', 'http://b:1')];
   routes.membersChanged(members, self.id);
   routes.called({ id: '1', name: 'n2', url: 'https://next:1' });
   assert.deepEqual(routes.urls(), ['http://b:1']);
   routes.membersChanged([...members, { ...member(3, 'n2'), unstarted: true }], self.id);
+  assert.deepEqual([routes.avoid(['https://b:1']), routes.avoid(['https://b:1'])], [true, false]);
+  assert.deepEqual(routes.urls(), ['https://next:1']);
+  routes.heard('n2', ['http://b:1'], 0);
   assert.deepEqual(routes.urls(), ['http://b:1', 'https://next:1']);
 });
 
@@ -169,27 +172,6 @@ test('a node waits for the greeting of a peer whose port is open', async (t) => 
   });
   await otherNodes.untilRoutesSettle(urls);
   assert.equal(asked, 3);
-});
-
-test('[safety] a node ends if another cluster has taken its route without a password', async () => {
-  const secrets = new Secrets(null, file(), 'quorate');
-  await secrets.draw();
-  const failures: string[] = [];
-  const otherNodes = new OtherNodes({
-    settings: { name: 'n1', peer_urls: [], initial_members: [] } as unknown as NodeSettings,
-    logger: silentLogger,
-    routes: routesIn(file()),
-    secrets,
-    send: () => assert.fail('a stranger gets no greeting'),
-    routeUp: () => undefined,
-    dropRoutes: () => undefined,
-    fail: ({ message }) => void failures.push(message),
-  });
-  const stranger = { name: 'n2', urls: ['https://b:1'], wants_key: false, key_id: 'other', wants_reply: true };
-  otherNodes.receive({ ...stranger, callers: [] });
-  assert.deepEqual(failures, []);
-  otherNodes.receive(stranger);
-  assert.deepEqual(failures, ['https://b:1 runs another cluster of Quorate 0.1.0: stop it']);
 });
 
 test('only a repeatedly rejected certificate gets advice on keys, and passwords are never logged', () => {
