@@ -8,6 +8,7 @@ import { message } from '../../common/fields/message.js';
 import { loggedEvent } from '../../common/fields/report.js';
 import { PATH } from '../../store/identity-format.js';
 import { readJson } from '../own-nats/files.js';
+import { withTopic } from './earlier-events.js';
 
 const FORMAT = 1;
 /** Far more than a member remembers. */
@@ -40,7 +41,8 @@ export function readKeptEvents(directory: string, ended_ms: number): KeptEvents 
   try {
     const text = gunzipSync(readFileSync(fileIn(directory)), { maxOutputLength: UNPACKED_BYTES_MAX }).toString();
     const kept = keptEvents.readResponse(JSON.parse(text) as Value, 0);
-    return kept.format === FORMAT && kept.owner === ownerOf(directory) && kept.ended_ms === ended_ms ? kept : undefined;
+    const isOfLastRun = kept.format === FORMAT && kept.owner === ownerOf(directory) && kept.ended_ms === ended_ms;
+    return isOfLastRun ? { ...kept, events: kept.events.map(withTopic) } : undefined;
   } catch {
     return undefined;
   }

@@ -35,6 +35,8 @@ test('a run has the events of the last one, but not its warnings', async () => {
     record.events().map(({ level, code }) => `${level} ${code}`),
     ['warn previous-run', 'warn nats-unreachable'],
   );
+  // The sample has no subcode, so the text must supply it.
+  assert.deepEqual(record.events()[0]?.fields.at(-1), { name: 'subcode', value: 'run-killed' });
   assert.deepEqual(record.events()[1]?.fields, [{ name: 'server', value: 'east' }]);
   assert.deepEqual([record.eventsSince(), record.warnings()], [1_790_000_001_000, []]);
 });
