@@ -20,6 +20,7 @@ const DAEMONS = ['serve', 'pod', 'replica', 'gateway'];
 async function runProgram(given: readonly string[]): Promise<void> {
   let words = given;
   const quorate = new Command('quorate').version(version).configureHelp({ formatHelp: overview }).exitOverride();
+  quorate.configureOutput({ outputError: (text, write) => write(withoutStrayWords(text)) });
   for (const [name, subcommand] of Object.entries(commands)) {
     const command = quorate.command(name).showHelpAfterError(`(quorate ${name} --help lists the flags)`);
     if (!words.includes(name)) continue;
@@ -37,6 +38,10 @@ async function runProgram(given: readonly string[]): Promise<void> {
   if (meant !== undefined) quorate.error(`error: unknown command '${words[0]}'\n(Did you mean ${meant}?)`);
   await quorate.parseAsync(words, { from: 'user' });
 }
+
+/** [safety] They may be the rest of a password that lacks its quotes. */
+const withoutStrayWords = (error: string): string =>
+  error.replace(/^(error: too many arguments.*? but got \d+): .*/s, '$1.\n');
 
 const overview = (): string =>
   helpPage(

@@ -69,6 +69,7 @@ describe('a command line that is not usable', () => {
     ],
     [['up', '--nodes', '0'], /--nodes: invalid value "0"/],
     [['up', 'now'], /too many arguments/],
+    [['serve', '--nats-password', 'correct', 'horse'], /but got 1\.\n\(quorate serve --help/],
     [['destroy'], /unknown command 'destroy'/],
   ];
   for (const [args, output] of cases) {
