@@ -181,6 +181,14 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
     throw badRequest('client: a view is read-only; write with the client');
   }
 
+  override getOrInsert(): never {
+    return this.set();
+  }
+
+  override getOrInsertComputed(): never {
+    return this.set();
+  }
+
   override delete(): never {
     return this.set();
   }

@@ -30,7 +30,9 @@ test('a program reads its own writes, also of other keys, without time passing',
   assert.equal(view.invalid.size, 0);
   await assert.rejects(view.reached(1e9, { timeoutMs: 50 }), { code: 'DeadlineExceeded' });
   await assert.rejects(view.reached(Promise.resolve() as never), /an awaited response/);
-  assert.throws(() => (view as unknown as Map<string, number>).set('f/c', 3), /read-only/);
+  for (const method of ['set', 'getOrInsert', 'getOrInsertComputed', 'delete', 'clear']) {
+    assert.throws(() => Reflect.get(view, method).call(view, 'f/c', () => 3), /read-only/, method);
+  }
   const waiting = view.reached(1e9);
   view.close();
   await assert.rejects(waiting, /the view is closed/);
