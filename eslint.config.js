@@ -165,4 +165,5 @@ export default defineConfig(
     files: ['**/*.mjs', '**/*.cjs', '**/*.js'],
     languageOptions: { globals: { process: 'readonly', console: 'readonly' } },
   },
+  { files: ['deploy/bin/*.js'], languageOptions: { sourceType: 'commonjs' } },
 );

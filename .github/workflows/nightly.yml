@@ -33,11 +33,17 @@ jobs:
         with:
           go-version-file: deploy/nats-package/go.mod
           cache-dependency-path: deploy/nats-package/go.sum
-      # The examples in Python run on it.
-      - uses: actions/setup-python@v7
+      # For the examples in Python. The builds of actions/setup-python need a newer glibc than Debian 12 has.
+      - uses: astral-sh/setup-uv@v10.4.2
         if: matrix.part == 'rest' || matrix.part == 'oldest'
         with:
           python-version: '3.15'
+          activate-environment: true
+          venv-path: /tmp/python
+          enable-cache: false
+        env:
+          # Adds pip.
+          UV_VENV_SEED: 1
       - run: TEST_SIZE=full .ci/run ${{ matrix.part }}
 
   disk-faults:
