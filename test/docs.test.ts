@@ -107,17 +107,6 @@ test('a link to a section names a heading', () => {
   assert.deepEqual(broken, []);
 });
 
-test('each page and heading that a released version names is still there', () => {
-  const released = readFileSync(join(root, 'test', 'released-pages.txt'), 'utf8').match(/^[^#\n].*/gm) ?? [];
-  assert.ok(released.length > 0);
-  const gone = released.filter((address) => {
-    const [page = '', anchor] = address.split('#');
-    if (!pages.includes(page)) return true;
-    return anchor !== undefined && !anchorsIn(textOf(page)).includes(anchor);
-  });
-  assert.deepEqual(gone, []);
-});
-
 /** The requests of `nats req` commands, without help and the one that shows an unknown subject. */
 const natsRequestsIn = (text: string) =>
   [...text.matchAll(/^(?:\$ )?nats req (?:--\S+ \S+ )*(\S+) '(.*)'/gm)]

@@ -17,7 +17,7 @@ import type {
   PeerMessageReport,
   SnapshotOf,
 } from '../../common/api/inspection.js';
-import { inReleasedWords, withReleasedType } from '../../common/compat/feed-names.js';
+import { inFeedWords, asFeedMessage } from '../../common/compat/feed-names.js';
 import type { MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { Outgoing } from '../../transport/ports/peers.js';
@@ -94,12 +94,12 @@ export class Inspection {
     const actor = event.actorRef as InspectedActor;
     if (!isLasting(actor)) return;
     if (event.type === '@xstate.event') {
-      const message = withReleasedType(actor.systemId, event.event);
+      const message = asFeedMessage(actor.systemId, event.event);
       this.#observeMessage(actor, event.sourceRef as InspectedActor | undefined, message);
     } else if (event.type === '@xstate.microstep') {
       this.#observeStep(actor, event);
     } else if (event.type === '@xstate.snapshot') {
-      this.#observeSnapshot(actor, withReleasedType(actor.systemId, event.event));
+      this.#observeSnapshot(actor, asFeedMessage(actor.systemId, event.event));
     } else if (event.type === '@xstate.actor') {
       // An actor has no snapshot while it is being created.
       queueMicrotask(() => this.#announce(actor));
@@ -172,7 +172,7 @@ export class Inspection {
       createdAt: this.#now(),
       way,
       peer: this.input.nameOf(peer),
-      message: inReleasedWords({ ...(redact(message) as object), type: message.type }),
+      message: inFeedWords({ ...(redact(message) as object), type: message.type }),
     });
   }
 

@@ -1,6 +1,6 @@
 /** A member's summary for the inspection feed, read from its Raft chart and its store. */
 import { hex16 } from '../../common/base/bytes.js';
-import { releasedProgressStates } from '../../common/compat/feed-names.js';
+import { feedProgressStates } from '../../common/compat/feed-names.js';
 import type { MemberSummaryReport, ReportedMembership } from '../../common/api/inspection.js';
 import { findMember, membersOf } from '../../common/api/members.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';
@@ -44,7 +44,7 @@ export function memberSummaryOf(
     requests,
     peers: [...progress].map(([id, peer]) => ({
       name: memberName(system, id),
-      state: releasedProgressStates[peer.state],
+      state: feedProgressStates[peer.state],
       match: peer.matchIndex,
       next: peer.nextIndex,
       voter: isVoter(context, id),

@@ -139,7 +139,7 @@ class Bootstrap {
     this.#query(name);
   }
 
-  /** The types are released wire names: a query, its response, and the announcement that the cluster is created. */
+  /** The types are names on the wire: a query, its response, and the announcement that the cluster is created. */
   #receive(from: Member, message: BootstrapMessage): void {
     const { ports, self } = this.input;
     // [safety] A node that may only join takes no part in founding a cluster.

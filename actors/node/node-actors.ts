@@ -75,7 +75,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
     beat: beatActor,
   } satisfies EveryActor<ReturnType<typeof inputOf>>;
   return setup({ types: { context: {} as NodeActorsInput, input: {} as NodeActorsInput }, actors }).createMachine({
-    // The inspection feed shows this id, so it keeps its released spelling.
+    // The inspection feed shows this id.
     id: 'rooms',
     context: ({ input }) => input,
     invoke: Object.keys(actors).map((name) => ({

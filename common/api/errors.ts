@@ -218,7 +218,7 @@ export const NO_MEMORY_FOR_WATCHER = `${errors.RequestTooManyRequests.message}; 
 
 export const noMemoryForWatcher = (): QuorateError => new QuorateError('ResourceExhausted', NO_MEMORY_FOR_WATCHER);
 
-export const isNoMemoryForWatcher = (reason: string): boolean => reason.endsWith(WATCHERS_FULL);
+export const isNoMemoryForWatcher = (reason: string): boolean => reason === NO_MEMORY_FOR_WATCHER;
 
 const REFUSALS = ['PermissionDenied', 'UserEmpty', 'InvalidAuthToken'] as const;
 

@@ -8,7 +8,7 @@ interface Message {
 type Names = Readonly<Record<string, string>> & { readonly type: string };
 
 /** By a message's type: its type in the feed, and the names of its fields there. */
-const releasedMessages = {
+const feedMessages = {
   preVote: { type: 'preVote.asked', lastLog: 'last' },
   preVoteResponse: { type: 'preVote.answered', voteGranted: 'granted' },
   requestVote: { type: 'vote.asked', lastLog: 'last', leaderTransfer: 'transfer' },
@@ -26,11 +26,11 @@ const releasedMessages = {
 } as const satisfies Partial<Record<RaftEventType, Names>>;
 
 /** The values of a peer's `state` in `quorate.standing`. */
-export const releasedProgressStates = { probe: 'probing', replicate: 'streaming', snapshot: 'snapshotting' } as const;
+export const feedProgressStates = { probe: 'probing', replicate: 'streaming', snapshot: 'snapshotting' } as const;
 
-const toReleased = new Map<string, Names>(Object.entries(releasedMessages));
+const toFeed = new Map<string, Names>(Object.entries(feedMessages));
 const toRaft = new Map<string, Names>(
-  [...toReleased].map(([type, { type: released, ...fields }]) => [
+  [...toFeed].map(([type, { type: released, ...fields }]) => [
     released,
     { ...Object.fromEntries(Object.entries(fields).map(([name, old]) => [old, name])), type },
   ]),
@@ -44,7 +44,7 @@ function renamed(message: Message, names: Names | undefined): Message {
 }
 
 /** A peer message as `quorate.letter` shows it. */
-export const inReleasedWords = (message: Message): Message => renamed(message, toReleased.get(message.type));
+export const inFeedWords = (message: Message): Message => renamed(message, toFeed.get(message.type));
 
 /** A message of `quorate.letter`, as the running chart names it. */
 export const inRaftWords = (message: Message): Message => renamed(message, toRaft.get(message.type));
@@ -53,7 +53,7 @@ export const inRaftWords = (message: Message): Message => renamed(message, toRaf
 const jobTypes = new Set(['persist', 'trimLog', 'install', 'apply', 'switch']);
 
 /** A message to the actor with this system id, as the feed shows it. */
-export function withReleasedType(actor: string | undefined, message: { readonly type: string }): Message {
+export function asFeedMessage(actor: string | undefined, message: { readonly type: string }): Message {
   const isJob = (actor === 'log' || actor === 'apply') && jobTypes.has(message.type);
   return isJob ? { type: 'add', items: [message] } : message;
 }

@@ -58,7 +58,7 @@ export const watchersIn = (hub: WatchHubSummary | undefined): number =>
 export const hasSentEvents = ({ watched }: Activity, revision: number): boolean =>
   watched.some(({ first, last }) => first <= revision && revision <= last);
 
-const eventsOf = ({ actors }: MemberSummaryReport): number => actors?.watchHub?.events_sent ?? 0;
+const eventsOf = ({ actors }: MemberSummaryReport): number => actors.watchHub?.events_sent ?? 0;
 
 export function activityAfter(
   activity: Activity,
@@ -71,7 +71,7 @@ export function activityAfter(
     count(now) > count(before) ? added(rate, count(now) - count(before), at_ms) : rate;
   const types = Object.keys(now.sent);
   const open = activity.unanswered + Math.max(0, now.client_requests - before.client_requests);
-  const unanswered = Math.min(open, now.actors?.requests?.queued ?? 0);
+  const unanswered = Math.min(open, now.actors.requests?.queued ?? 0);
   // Events may leave one report after their revision was applied.
   const revisions = { first: Math.min(before.revision + 1, now.revision), last: now.revision };
   return {
@@ -103,15 +103,15 @@ function rankOf(journey: Journey): number {
 }
 
 function journeysBetween(before: MemberSummaryReport, now: MemberSummaryReport): readonly Journey[] {
-  const renewalsOf = ({ actors }: MemberSummaryReport): number => actors?.leaseTicker?.renewed ?? 0;
+  const renewalsOf = ({ actors }: MemberSummaryReport): number => actors.leaseTicker?.renewed ?? 0;
   const journeys: Journey[] = now.applied > before.applied ? writesBetween(before, now) : [];
   if (renewalsOf(now) > renewalsOf(before)) journeys.push({ type: 'renewal' });
-  if (watchersIn(now.actors?.watchHub) > watchersIn(before.actors?.watchHub)) journeys.push({ type: 'watch' });
+  if (watchersIn(now.actors.watchHub) > watchersIn(before.actors.watchHub)) journeys.push({ type: 'watch' });
   return journeys;
 }
 
 function writesBetween(before: MemberSummaryReport, now: MemberSummaryReport): Write[] {
-  const entries = now.actors?.apply?.commands.filter(({ index }) => index > before.applied) ?? [];
+  const entries = now.actors.apply?.commands.filter(({ index }) => index > before.applied) ?? [];
   return (entries.length === 0 ? [undefined] : entries).map((entry) => ({
     type: 'write',
     index: entry?.index ?? now.applied,

@@ -7,7 +7,7 @@ import type { InspectedActor } from '../../../actors/inspector/inspected-actor.j
 import { Inspection } from '../../../actors/inspector/inspection.js';
 import { summaryCollector } from '../../../actors/inspector/summaries.js';
 import { fromClass } from '../../../actors/shared/actor.js';
-import { withReleasedType } from '../../../common/compat/feed-names.js';
+import { asFeedMessage } from '../../../common/compat/feed-names.js';
 import {
   INSPECTION_KINDS,
   type Inspected,
@@ -267,7 +267,7 @@ test('the lease ticker and the watch hub report their charts, and frequent messa
 test('the jobs of log and apply appear in the feed inside the released message `add`', () => {
   const jobs = { persist: 'log', trimLog: 'log', install: 'log', apply: 'apply', switch: 'apply' };
   for (const [type, actor] of Object.entries(jobs)) {
-    assert.deepEqual(withReleasedType(actor, { type }), { type: 'add', items: [{ type }] });
+    assert.deepEqual(asFeedMessage(actor, { type }), { type: 'add', items: [{ type }] });
   }
 });
 
