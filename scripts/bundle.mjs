@@ -19,6 +19,12 @@ const plainRequire = {
   transform: (code) => replaceInLines(code, 'createRequire(import.meta.url)(', 'require('),
 };
 
+/** An import of this module opens the standard streams, which makes a shared pipe non-blocking. commander has one. */
+const globalProcess = {
+  name: 'global-process',
+  transform: (code) => replaceInLines(code, "import process from 'node:process';", ''),
+};
+
 const sharedPackages = ['@jest/diff-sequences', '@msgpack/msgpack', 'commander', ...natsPackages, 'xstate', 'yaml'];
 
 await bundle(staging, {
@@ -26,7 +32,7 @@ await bundle(staging, {
   // The package has these maps too, for the stacks in the log.
   sourcemap: true,
   packages: [...sharedPackages, 'reflect-metadata', 'sorted-btree', 'tslib', 'tsyringe'],
-  plugins: [plainRequire],
+  plugins: [plainRequire, globalProcess],
   output: { comments: false, chunkFileNames: '[name].js' },
 });
 
@@ -35,7 +41,7 @@ await bundle(join(staging, 'ctl'), {
   input: { main: join(dist, 'cli', 'quoratectl', 'main.js') },
   sourcemap: true,
   packages: sharedPackages,
-  plugins: [plainRequire],
+  plugins: [plainRequire, globalProcess],
   output: {
     format: 'cjs',
     strict: true,
