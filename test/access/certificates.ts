@@ -2,7 +2,7 @@
  * Certificates for tests, made in this process: an authority, and what it signs. X.509 needs little DER, and a fresh
  * machine has neither openssl nor fixtures that will not expire.
  */
-import { generateKeyPairSync, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto';
+import { generateKeyPairSync, hash, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
@@ -31,7 +31,7 @@ export function newAuthority(name: string, parent?: Issuer, years?: number): Aut
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const issuer = { name, key: privateKey };
   return {
-    certificate: certificate(name, publicKey, parent ?? issuer, [basicConstraints(true)], years),
+    certificate: certificate(name, publicKey, parent ?? issuer, [basicConstraints(true), MAY_SIGN], years),
     delegate: (subject, itsYears) => newAuthority(subject, issuer, itsYears),
     key: pemOf(privateKey),
     revoke: (...revoked) => revocationList(issuer, revoked),
@@ -94,6 +94,15 @@ const basicConstraints = (isAuthority: boolean): Uint8Array => {
   return sequence(BASIC_CONSTRAINTS, der(0x01, Uint8Array.of(0xff)), octets(content));
 };
 
+/** The key's usage: it signs certificates and revocation lists. */
+const MAY_SIGN = sequence(oid(0x55, 0x1d, 0x0f), octets(der(0x03, Uint8Array.of(1, 0x06))));
+
+/** Python requires both. They are made from the names, so that a look-alike authority has the same ones. */
+const keyIdentifiers = (subject: string, issuer: string): Uint8Array[] => [
+  sequence(oid(0x55, 0x1d, 0x0e), octets(octets(hash('sha1', subject, 'buffer')))),
+  sequence(oid(0x55, 0x1d, 0x23), octets(sequence(der(0x80, hash('sha1', issuer, 'buffer'))))),
+];
+
 const alternativeNames = (hosts: readonly string[]): Uint8Array => {
   const names = hosts.map((host) =>
     isIP(host) === 4 ? der(0x87, Uint8Array.from(host.split('.').map(Number))) : der(0x82, Buffer.from(host)),
@@ -123,7 +132,7 @@ function certificate(
     sequence(time(-1), time(years)),
     nameOf(subject),
     publicKey.export({ type: 'spki', format: 'der' }),
-    der(0xa3, sequence(...extensions)),
+    der(0xa3, sequence(...extensions, ...keyIdentifiers(subject, issuer.name))),
   );
   const signature = sign('sha256', content, issuer.key);
   const base64 = Buffer.from(sequence(content, ECDSA_WITH_SHA256, bits(signature))).toString('base64');
