@@ -203,7 +203,8 @@ test('every test file runs at full size: in TEST_SIZE=full .ci/run, and in npm t
   const nightly = read('.github/workflows/nightly.yml');
   assert.ok(nightly.includes('run: TEST_SIZE=full .ci/run ${{ matrix.part }}'));
   assert.match(read('.ci/run'), /^ {2}TEST_SIZE=full .*npm test$/m);
-  for (const parts of [defaultParts, ['test', ...(nightly.match(/(?<={ part: )\w+/g) ?? [])]]) {
+  const nightlyParts = /part: \[(.*)\]/.exec(nightly)?.[1]?.split(', ') ?? [];
+  for (const parts of [defaultParts, ['test', ...nightlyParts]]) {
     const ran = new Set(filesOfParts(parts));
     const missed = tests.filter((path) => !ran.has(path));
     assert.deepEqual(missed, [], `the parts ${parts.join(', ')} leave these files out`);
