@@ -1,7 +1,7 @@
 /** The client's lease API. */
 import { badRequest, errorOf } from '../common/api/errors.js';
 import { checkCallOptions } from './arguments/option-names.js';
-import { checkOptions, type OptionNames } from './arguments/options.js';
+import { checkOptions, type OptionKinds } from './arguments/options.js';
 import type { Connection } from './connection/connection.js';
 import { closedClient } from './connection/errors.js';
 import { timeoutError } from './connection/scheduler.js';
@@ -20,7 +20,7 @@ const readRenewals = createReader('lease.keepalive', toRenewed);
 const readTimeToLive = createReader('lease.timetolive', toTimeToLive);
 const readLeases = createReader('lease.list', toLeases);
 
-const KEEP_ALIVE_OPTIONS: OptionNames<KeepAliveOptions> = { ttlMs: true, signal: true };
+const KEEP_ALIVE_OPTIONS: OptionKinds<KeepAliveOptions> = { ttlMs: 'number', signal: 'signal' };
 
 /** Unlike in a put, 0 cannot mean "no lease" here. */
 function requireLeaseId(id: bigint): bigint {

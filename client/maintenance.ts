@@ -7,7 +7,7 @@ import { checkName } from '../transport/subjects.js';
 import { logRejection } from './arguments/callbacks.js';
 import { describe } from './arguments/kinds.js';
 import { CALL_OPTIONS } from './arguments/option-names.js';
-import { type OptionNames, optionsOf } from './arguments/options.js';
+import { type OptionKinds, optionsOf } from './arguments/options.js';
 import { copyOf, toHashKv, toStatus } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
 import { requestLeaderlessStatus } from './connection/checks/leaderless.js';
@@ -79,11 +79,11 @@ async function moveToName(connection: Connection, name: string, options?: CallOp
   return moveToId(connection, found.id, { ...options, timeoutMs: Math.max(1, deadline_ms - clock.now_ms()) });
 }
 
-const SNAPSHOT_OPTIONS: OptionNames<SnapshotOptions> = {
+const SNAPSHOT_OPTIONS: OptionKinds<SnapshotOptions> = {
   ...CALL_OPTIONS,
-  serializable: true,
-  avoid: true,
-  onProgress: true,
+  serializable: 'boolean',
+  avoid: 'list',
+  onProgress: 'function',
 };
 
 /** Downloads the cluster's state as an etcd snapshot file. */

@@ -3,34 +3,34 @@ import { isUrl } from '../../common/base/realms.js';
 import { badRequest } from '../../common/api/errors.js';
 import type { ConnectOptions, TlsOptions } from '../types.js';
 import { describe, hasMethods, isClient } from './kinds.js';
-import { checkOptions, type OptionNames, warnOnce } from './options.js';
+import { checkOptions, type OptionKinds, warnOnce } from './options.js';
 
-const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
-  servers: true,
-  nats: true,
-  clusterName: true,
-  timeoutMs: true,
-  watchBufferBytes: true,
-  name: true,
-  username: true,
-  userPassword: true,
-  replica: true,
-  natsUser: true,
-  user: true,
-  password: true,
-  token: true,
-  nkey: true,
-  creds: true,
-  tls: true,
-  inboxPrefix: true,
-  ignoreAnnouncedServers: true,
-  onCall: true,
-  link: true,
-  clock: true,
-  random: true,
+const CONNECT_OPTIONS: OptionKinds<ConnectOptions> = {
+  servers: 'any',
+  nats: 'any',
+  clusterName: 'string',
+  timeoutMs: 'number',
+  watchBufferBytes: 'number',
+  name: 'string',
+  username: 'string',
+  userPassword: 'string',
+  replica: 'string',
+  natsUser: 'string',
+  user: 'string',
+  password: 'string',
+  token: 'string',
+  nkey: 'string',
+  creds: 'string',
+  tls: 'any',
+  inboxPrefix: 'string',
+  ignoreAnnouncedServers: 'boolean',
+  onCall: 'function',
+  link: 'any',
+  clock: 'any',
+  random: 'any',
 };
 
-const TLS_OPTIONS: OptionNames<TlsOptions> = { ca: true, cert: true, key: true };
+const TLS_OPTIONS: OptionKinds<TlsOptions> = { ca: 'string', cert: 'string', key: 'string' };
 
 /** Turns `connect(options)` and `connect(address or connection, more)` into one checked object of options. */
 export function connectOptionsOf(target: unknown, more?: ConnectOptions): ConnectOptions {

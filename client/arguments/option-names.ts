@@ -6,52 +6,52 @@ import type { HistoryOptions } from '../history-types.js';
 import type { GrantOptions, Leases } from '../lease-types.js';
 import type { CompactOptions, DeleteOptions, GetOptions, MemberListOptions, PutOptions } from '../types.js';
 import type { WatchOptions } from '../watch-types.js';
-import { checkOptions, type OptionNames } from './options.js';
+import { checkOptions, type OptionKinds } from './options.js';
 
-export const CALL_OPTIONS: OptionNames<CallOptions> = { timeoutMs: true, signal: true, member: true };
+export const CALL_OPTIONS: OptionKinds<CallOptions> = { timeoutMs: 'number', signal: 'signal', member: 'string' };
 
-export const SIGNAL_OPTION: OptionNames<Pick<CallOptions, 'signal'>> = { signal: true };
+export const SIGNAL_OPTION: OptionKinds<Pick<CallOptions, 'signal'>> = { signal: 'signal' };
 
-export const RANGE_OPTIONS: OptionNames<RangeOptions> = { rangeEnd: true, prefix: true, fromKey: true };
+export const RANGE_OPTIONS: OptionKinds<RangeOptions> = { rangeEnd: 'bytes', prefix: 'boolean', fromKey: 'boolean' };
 
-export const GET_OPTIONS: OptionNames<GetOptions> = {
+export const GET_OPTIONS: OptionKinds<GetOptions> = {
   ...RANGE_OPTIONS,
-  limit: true,
-  revision: true,
-  sortOrder: true,
-  sortTarget: true,
-  serializable: true,
-  keysOnly: true,
-  countOnly: true,
-  minModRevision: true,
-  maxModRevision: true,
-  minCreateRevision: true,
-  maxCreateRevision: true,
+  limit: 'number',
+  revision: 'number',
+  sortOrder: ['none', 'ascend', 'descend'],
+  sortTarget: ['key', 'version', 'create', 'mod', 'value'],
+  serializable: 'boolean',
+  keysOnly: 'boolean',
+  countOnly: 'boolean',
+  minModRevision: 'number',
+  maxModRevision: 'number',
+  minCreateRevision: 'number',
+  maxCreateRevision: 'number',
 };
 
-export const PUT_OPTIONS: OptionNames<PutOptions> = {
-  lease: true,
-  ttlMs: true,
-  prevKv: true,
-  ignoreValue: true,
-  ignoreLease: true,
+export const PUT_OPTIONS: OptionKinds<PutOptions> = {
+  lease: 'bigint',
+  ttlMs: 'number',
+  prevKv: 'boolean',
+  ignoreValue: 'boolean',
+  ignoreLease: 'boolean',
 };
 
-export const DELETE_OPTIONS: OptionNames<DeleteOptions> = { ...RANGE_OPTIONS, prevKv: true };
+export const DELETE_OPTIONS: OptionKinds<DeleteOptions> = { ...RANGE_OPTIONS, prevKv: 'boolean' };
 
-export const WATCH_OPTIONS: OptionNames<WatchOptions> = {
+export const WATCH_OPTIONS: OptionKinds<WatchOptions> = {
   ...RANGE_OPTIONS,
-  ranges: true,
-  startRevision: true,
-  initialState: true,
-  prevKv: true,
-  filters: true,
-  progressNotify: true,
-  requireLeader: true,
-  signal: true,
+  ranges: 'list',
+  startRevision: 'number',
+  initialState: 'boolean',
+  prevKv: 'boolean',
+  filters: 'list',
+  progressNotify: 'boolean',
+  requireLeader: 'boolean',
+  signal: 'signal',
 };
 
-const method = <Options>(name: string, own: OptionNames<Omit<Options, keyof CallOptions>>) => ({
+const method = <Options>(name: string, own: OptionKinds<Omit<Options, keyof CallOptions>>) => ({
   name,
   known: { ...own, ...CALL_OPTIONS },
 });
@@ -61,12 +61,12 @@ const methods: Partial<Record<Operation, ReturnType<typeof method>>> = {
   'kv.range': method<GetOptions>('kv.get', GET_OPTIONS),
   'kv.put': method<PutOptions>('kv.put', PUT_OPTIONS),
   'kv.delete': method<DeleteOptions>('kv.delete', DELETE_OPTIONS),
-  'kv.compact': method<CompactOptions>('kv.compact', { physical: true }),
-  'kv.history': method<HistoryOptions>('kv.history', { revision: true, limit: true }),
-  'lease.grant': method<GrantOptions>('lease.grant', { id: true }),
-  'lease.timetolive': method<NonNullable<Parameters<Leases['timeToLive']>[1]>>('lease.timeToLive', { keys: true }),
-  'cluster.list': method<MemberListOptions>('cluster.memberList', { linearizable: true }),
-  'auth.useradd': method<UserAddOptions>('auth.userAdd', { noPassword: true }),
+  'kv.compact': method<CompactOptions>('kv.compact', { physical: 'boolean' }),
+  'kv.history': method<HistoryOptions>('kv.history', { revision: 'number', limit: 'number' }),
+  'lease.grant': method<GrantOptions>('lease.grant', { id: 'bigint' }),
+  'lease.timetolive': method<NonNullable<Parameters<Leases['timeToLive']>[1]>>('lease.timeToLive', { keys: 'boolean' }),
+  'cluster.list': method<MemberListOptions>('cluster.memberList', { linearizable: 'boolean' }),
+  'auth.useradd': method<UserAddOptions>('auth.userAdd', { noPassword: 'boolean' }),
   'auth.rolegrantpermission': method<RangeOptions>('auth.roleGrantPermission', RANGE_OPTIONS),
   'auth.rolerevokepermission': method<RangeOptions>('auth.roleRevokePermission', RANGE_OPTIONS),
 };

@@ -1,15 +1,49 @@
-/** Warns of options that a call does not know. Rejecting them would stop programs that run today. */
+/** Checks the options of every public call: an option is understood, or the call is refused before it does anything. */
 import { badRequest } from '../../common/api/errors.js';
-import { listed, nearest } from '../../common/base/suggestions.js';
-import { describe } from './kinds.js';
+import { isBytes, isDate } from '../../common/base/realms.js';
+import { didYouMean, listed, nearest } from '../../common/base/suggestions.js';
+import { describe, hasMethods } from './kinds.js';
 
-/** Every name of an options type. The type checker rejects a list that lacks a name. */
-export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
+const isSignal = (value: unknown): boolean => hasMethods(value, 'addEventListener');
 
-/** Data that is passed as options by mistake may have any number of names. */
-const WARNINGS_MAX = 100;
+const isNumber = (value: unknown): boolean => typeof value === 'number' && !Number.isNaN(value);
 
-const warned = new Set<string | object>();
+/** An object of names and values. The entries of a Map, a list or a promise would not be seen. */
+const isRecord = (value: unknown): boolean =>
+  typeof value === 'object' && !(Symbol.iterator in Object(value)) && !isDate(value) && !hasMethods(value, 'then');
+
+const kind = (words: string, fits: (value: unknown) => boolean) => ({ words, fits });
+
+const KINDS = {
+  boolean: kind('true or false', (value) => typeof value === 'boolean'),
+  number: kind('a number', isNumber),
+  string: kind('a string', (value) => typeof value === 'string'),
+  bigint: kind('a bigint, such as the id that lease.grant() gave', (value) => typeof value === 'bigint'),
+  bytes: kind('a string or a Uint8Array', (value) => typeof value === 'string' || isBytes(value)),
+  list: kind('an array', Array.isArray),
+  function: kind('a function', (value) => typeof value === 'function'),
+  signal: kind('an AbortSignal, such as controller.signal', isSignal),
+  // XState's inspectors are observers.
+  inspector: kind('a function', (value) => typeof value === 'function' || hasMethods(value, 'next')),
+  // The call checks such a value itself, or takes any.
+  any: kind('anything', () => true),
+};
+
+/** A list names the strings that the option takes. */
+type Kind = keyof typeof KINDS | readonly string[];
+
+type KindOf<Value> = [Value] extends [boolean]
+  ? 'boolean'
+  : [Value] extends [number]
+    ? 'number'
+    : [Value] extends [string]
+      ? 'string' | readonly Value[]
+      : Kind;
+
+/** Every option of a type, with the kind of its value. The type checker rejects a table that lacks an option. */
+export type OptionKinds<Options> = { readonly [Name in keyof Required<Options>]: KindOf<NonNullable<Options[Name]>> };
+
+type Known = Readonly<Record<string, Kind>>;
 
 /** Names that other clients use for an option, where the spelling does not lead to ours. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
@@ -29,52 +63,52 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['ttlseconds', 'ttlMs'],
 ]);
 
+const warned = new Set<string | object>();
+
 export function warnOnce(topic: string | object, text: string): void {
-  if (warned.has(topic) || warned.size >= WARNINGS_MAX) return;
+  if (warned.has(topic) || warned.size >= 100) return;
   warned.add(topic);
   const { process } = globalThis as { process?: { emitWarning?(text: string, type: string): void } };
   if (process?.emitWarning === undefined) console.warn(`quorate: ${text}`);
   else process.emitWarning(`quorate: ${text}`, 'QuorateWarning');
 }
 
-/** The checked options, for a call that reads them. Null counts as no options. */
-export function optionsOf<T extends object>(
-  callName: string,
-  given: T | undefined,
-  known: Readonly<Record<string, true>>,
-): T {
+/** The checked options, for a call that reads them. */
+export function optionsOf<T extends object>(callName: string, given: T | undefined, known: Known): T {
   checkOptions(callName, given, known);
   return given ?? ({} as T);
 }
 
-/** Throws only for a `signal` that is no AbortSignal. Values are never shown: they may be secret. */
-export function checkOptions(callName: string, options: unknown, known: Readonly<Record<string, true>>): void {
+/** Null counts as no options, and as no value. An error shows a value only if it is meant to be one of a list. */
+export function checkOptions(callName: string, options: unknown, known: Known): void {
   if (options === undefined || options === null) return;
-  if (typeof options !== 'object' || isSignal(options)) {
-    const given = typeof options === 'object' ? 'an AbortSignal' : `a ${typeof options}`;
-    return warnOnce(
-      `options of ${callName}`,
-      `${callName} ignores ${given} in place of its options; ${describeKnown(known)}`,
-    );
+  if (!isRecord(options) || isSignal(options)) {
+    const given = isSignal(options) ? 'an AbortSignal' : describe(options);
+    throw badRequest(`client: ${callName} was given ${given} in place of its options; ${describeKnown(known)}`);
   }
-  for (const name in options) if (known[name] !== true) warnOfUnknown(callName, name, known);
-  const { signal } = options as { readonly signal?: unknown };
-  if (signal !== undefined && signal !== null && known['signal'] === true && !isSignal(signal)) {
-    throw badRequest(
-      `client: the signal of ${callName} is ${describe(signal)}; it must be an AbortSignal, such as controller.signal`,
-    );
+  for (const name in options) {
+    if (!Object.hasOwn(known, name)) throw unknownError(callName, name, known);
+    checkValue(callName, name, (options as Record<string, unknown>)[name], known[name] as Kind);
   }
 }
 
-const isSignal = (value: unknown): boolean => typeof (value as AbortSignal | null)?.addEventListener === 'function';
+function checkValue(callName: string, name: string, value: unknown, wanted: Kind): void {
+  if (value === undefined || value === null) return;
+  if (typeof wanted === 'string' ? KINDS[wanted].fits(value) : wanted.includes(value as string)) return;
+  const subject = `client: the option ${name} of ${callName}`;
+  if (typeof wanted === 'string')
+    throw badRequest(`${subject} is ${describe(value)}; it must be ${KINDS[wanted].words}`);
+  const given = typeof value === 'string' ? JSON.stringify(value) : describe(value);
+  const meant = typeof value === 'string' ? didYouMean(value, wanted) : '';
+  throw badRequest(`${subject} is ${given}; it must be ${listed(wanted)}${meant}`);
+}
 
-const describeKnown = (known: object): string => `it takes an object with ${listed(Object.keys(known))}`;
+const describeKnown = (known: Known): string => `it takes an object with ${listed(Object.keys(known))}`;
 
-function warnOfUnknown(callName: string, name: string, known: Readonly<Record<string, true>>): void {
-  if (warned.has(name)) return;
+function unknownError(callName: string, name: string, known: Known): Error {
   const word = name.toLowerCase().replace(/[_-]/g, '');
   const synonym = SYNONYMS.get(word) ?? '';
-  const meant = known[synonym] === true ? [synonym] : nearest(word, Object.keys(known));
+  const meant = Object.hasOwn(known, synonym) ? [synonym] : nearest(word, Object.keys(known));
   const advice = meant.length === 0 ? describeKnown(known) : `did you mean ${listed(meant)}?`;
-  warnOnce(name, `${callName} ignores the unknown option "${name}"; ${advice}`);
+  return badRequest(`client: ${callName} has no option ${JSON.stringify(name)}; ${advice}`);
 }

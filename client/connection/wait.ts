@@ -5,7 +5,7 @@
 import type { Clock } from '../../common/base/clock.js';
 import { errorOf, isOverload, isOverRate, QuorateError } from '../../common/api/errors.js';
 import { isOneResponseError } from '../../common/api/one-response.js';
-import type { OptionNames } from '../arguments/options.js';
+import type { OptionKinds } from '../arguments/options.js';
 import { rejectAtCaller } from './caller-stack.js';
 import { clockOf, setAwaitedTimeout } from '../clock.js';
 import { causedBy, isForeign, isWithdrawn } from './errors.js';
@@ -58,7 +58,7 @@ export interface WaitOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-export const WAIT_OPTIONS: OptionNames<WaitOptions> = { timeoutMs: true, signal: true };
+export const WAIT_OPTIONS: OptionKinds<WaitOptions> = { timeoutMs: 'number', signal: 'signal' };
 
 /** The pause between two tries in the retry loops below. */
 const PAUSE_MS = 100;

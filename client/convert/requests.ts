@@ -3,7 +3,7 @@ import { isBytes } from '../../common/base/realms.js';
 import { EMPTY, fromText, NUL, prefixEnd } from '../../common/base/bytes.js';
 import type { DeleteRequest, PutRequest, RangeRequest } from '../../common/api/store-types.js';
 import { badRequest } from '../../common/api/errors.js';
-import { checkOptions, type OptionNames, warnOnce } from '../arguments/options.js';
+import { checkOptions, type OptionKinds, warnOnce } from '../arguments/options.js';
 import type { RangeOptions } from '../base-types.js';
 import type { Bytes, DeleteOptions, GetOptions, PutOptions } from '../types.js';
 import { limits } from '../../common/limits.js';
@@ -112,7 +112,7 @@ export function deleteRequest(key: Bytes, given?: DeleteOptions): DeleteRequest 
   return { key: range.key, range_end: range.range_end, prev_kv: options.prevKv === true };
 }
 
-const WATCH_RANGE: OptionNames<WatchRange> = { key: true, ...RANGE_OPTIONS };
+const WATCH_RANGE: OptionKinds<WatchRange> = { key: 'bytes', ...RANGE_OPTIONS };
 
 export function toCreate(key: Bytes, options: WatchOptions): WatchCreate {
   checkOptions('watch', objectOf('the options argument of watch', options), WATCH_OPTIONS);

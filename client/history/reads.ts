@@ -2,7 +2,7 @@
 import { detailedError, futureRevision, isError } from '../../common/api/errors.js';
 import { atLeast } from '../arguments/numbers.js';
 import { CALL_OPTIONS } from '../arguments/option-names.js';
-import { checkOptions, type OptionNames } from '../arguments/options.js';
+import { checkOptions, type OptionKinds } from '../arguments/options.js';
 import type { Connection } from '../connection/connection.js';
 import { toBytes } from '../convert/requests.js';
 import type { Bytes, CallOptions, KeyValue, Kv, ResponseHeader } from '../types.js';
@@ -54,7 +54,7 @@ export async function pairAt(
   }
 }
 
-const DIFF_OPTIONS: OptionNames<DiffOptions & CallOptions> = { from: true, to: true, ...CALL_OPTIONS };
+const DIFF_OPTIONS: OptionKinds<DiffOptions & CallOptions> = { from: 'any', to: 'any', ...CALL_OPTIONS };
 
 export async function readDiff(kv: Kv, key: Bytes, given: DiffOptions & CallOptions): Promise<DiffResponse> {
   checkOptions('kv.diff', given, DIFF_OPTIONS);

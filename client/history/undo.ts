@@ -13,7 +13,7 @@ import { counted, grouped } from '../../common/text/amounts.js';
 import { logRejection } from '../arguments/callbacks.js';
 import { checkClient } from '../arguments/kinds.js';
 import { CALL_OPTIONS } from '../arguments/option-names.js';
-import { checkOptions, type OptionNames } from '../arguments/options.js';
+import { checkOptions, type OptionKinds } from '../arguments/options.js';
 import { canceledError } from '../connection/wait.js';
 import { toBytes } from '../convert/requests.js';
 import { withJson } from '../convert/to-json.js';
@@ -26,12 +26,12 @@ import { BatchLimits, halvesOf } from './txn-batches.js';
 import { findShortage, noSpaceError } from './undo-capacity.js';
 import { isAlive, isWrite, paced, planSteps, type Scope, type Step, type UndoClient } from './undo-plan.js';
 
-const OPTIONS: OptionNames<UndoOptions & CallOptions> = { to: true, seen: true, lease: true, ...CALL_OPTIONS };
-const PLAN_OPTIONS: OptionNames<UndoPlanOptions & CallOptions> = {
+const OPTIONS: OptionKinds<UndoOptions & CallOptions> = { to: 'any', seen: 'number', lease: 'bigint', ...CALL_OPTIONS };
+const PLAN_OPTIONS: OptionKinds<UndoPlanOptions & CallOptions> = {
   ...OPTIONS,
-  prefix: true,
-  onProgress: true,
-  readCompacted: true,
+  prefix: 'boolean',
+  onProgress: 'function',
+  readCompacted: 'function',
 };
 
 /** Compares a key or a prefix with an earlier revision. Nothing is written until you call `write` on the plan. */

@@ -3,7 +3,7 @@ import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';
 import { logFailure, logRejection, notify, warnIfSlow } from '../arguments/callbacks.js';
 import { checkClient, hasMethods } from '../arguments/kinds.js';
-import { type OptionNames, optionsOf } from '../arguments/options.js';
+import { type OptionKinds, optionsOf } from '../arguments/options.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { CallOptions, Client, ResponseHeader } from '../types.js';
 import { type Codec, isInvalid, jsonCodec } from '../values/codec.js';
@@ -34,12 +34,12 @@ export interface ConfigOptions<T> {
   readonly signal?: AbortSignal | undefined;
 }
 
-const OPTIONS: OptionNames<ConfigOptions<unknown>> = {
-  initial: true,
-  onChange: true,
-  onRejected: true,
-  onInvalid: true,
-  signal: true,
+const OPTIONS: OptionKinds<ConfigOptions<unknown>> = {
+  initial: 'any',
+  onChange: 'function',
+  onRejected: 'function',
+  onInvalid: 'function',
+  signal: 'signal',
 };
 
 /** `await using` closes it. */

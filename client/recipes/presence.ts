@@ -1,6 +1,6 @@
 /** A key that exists as long as its process runs: it is on a lease, and is put again if that or the key is lost. */
 import { isAboutRights, isError, QuorateError } from '../../common/api/errors.js';
-import { type OptionNames, optionsOf } from '../arguments/options.js';
+import { type OptionKinds, optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { type Closing, disposable } from '../disposable.js';
 import { keyMissing, op } from '../txn.js';
@@ -30,7 +30,7 @@ export interface Presence extends Closing {
   leave(): Promise<void>;
 }
 
-const OPTIONS: OptionNames<PresenceOptions> = { ttlMs: true, inspect: true };
+const OPTIONS: OptionKinds<PresenceOptions> = { ttlMs: 'number', inspect: 'inspector' };
 const DEFAULT_TTL_MS = 10_000;
 /** The pause between two tries to put the key again. */
 const PAUSE_MS = 500;

@@ -2,7 +2,7 @@
 import { isAnyError } from '../../common/base/realms.js';
 import { logRejection } from '../arguments/callbacks.js';
 import { ArgumentTypeError } from '../arguments/kinds.js';
-import { type OptionNames } from '../arguments/options.js';
+import { type OptionKinds } from '../arguments/options.js';
 import { type Decode, type Decoded, decodeJson, isInvalid } from '../values/codec.js';
 import type { InvalidValueError } from '../values/errors.js';
 import { stringify } from '../values/json.js';
@@ -14,7 +14,7 @@ export interface RecordOptions {
   readonly onInvalid?: ((error: InvalidValueError) => void) | undefined;
 }
 
-export const RECORD_OPTIONS: OptionNames<RecordOptions> = { onInvalid: true };
+export const RECORD_OPTIONS: OptionKinds<RecordOptions> = { onInvalid: 'function' };
 
 /** `place` names a record that holds a program's value, for the warning about what JSON drops or changes. */
 export function toJson(record: unknown, place?: string): string {

@@ -5,7 +5,7 @@ import { type SessionEvent, type SessionLease, sessionMachine } from '../../mach
 import { errorOf, errors, QuorateError } from '../../common/api/errors.js';
 import { deepCopy, notify } from '../arguments/callbacks.js';
 import { checkClient } from '../arguments/kinds.js';
-import { type OptionNames, optionsOf } from '../arguments/options.js';
+import { type OptionKinds, optionsOf } from '../arguments/options.js';
 import { rejectAtCaller } from '../connection/caller-stack.js';
 import { clockOf } from '../clock.js';
 import { closedClient } from '../connection/errors.js';
@@ -38,7 +38,12 @@ export interface SessionOptions {
   readonly inspect?: Inspect | undefined;
 }
 
-const OPTIONS: OptionNames<SessionOptions> = { ttlMs: true, lease: true, signal: true, inspect: true };
+const OPTIONS: OptionKinds<SessionOptions> = {
+  ttlMs: 'number',
+  lease: 'bigint',
+  signal: 'signal',
+  inspect: 'inspector',
+};
 
 /** `await using` closes it. If the cluster cannot be reached then, the lease is left to expire. */
 export interface Session extends Closing {

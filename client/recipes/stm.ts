@@ -6,7 +6,7 @@
 import { isAnyError } from '../../common/base/realms.js';
 import { errors } from '../../common/api/errors.js';
 import { checkClient, checkFunction } from '../arguments/kinds.js';
-import { type OptionNames, optionsOf, warnOnce } from '../arguments/options.js';
+import { type OptionKinds, optionsOf, warnOnce } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { ownCopy, toBytes } from '../convert/requests.js';
 import { withJson } from '../convert/to-json.js';
@@ -35,7 +35,11 @@ export interface StmOptions extends WaitOptions {
   readonly prefetch?: readonly Bytes[] | undefined;
 }
 
-const OPTIONS: OptionNames<StmOptions> = { ...WAIT_OPTIONS, isolation: true, prefetch: true };
+const OPTIONS: OptionKinds<StmOptions> = {
+  ...WAIT_OPTIONS,
+  isolation: ['serializableSnapshot', 'serializable', 'repeatableReads', 'readCommitted'],
+  prefetch: 'list',
+};
 
 /** The reads and writes of one run of `transact`. */
 export interface Stm {

@@ -3,7 +3,7 @@ import { asQuorateError, badRequest, QuorateError } from '../../common/api/error
 import { NUL } from '../../common/base/bytes.js';
 import { notify } from '../arguments/callbacks.js';
 import { checkClient } from '../arguments/kinds.js';
-import { type OptionNames, optionsOf } from '../arguments/options.js';
+import { type OptionKinds, optionsOf } from '../arguments/options.js';
 import { rejectAtCaller } from '../connection/caller-stack.js';
 import { clockOf } from '../clock.js';
 import { canceledError, onAbort, WAIT_OPTIONS, type WaitOptions } from '../connection/wait.js';
@@ -26,15 +26,15 @@ export type ViewForm = 'text' | 'json' | 'bytes';
 
 type AllOptions = ViewOptions & { readonly schema?: Schema; readonly as?: ViewForm | undefined };
 
-const OPTIONS: OptionNames<AllOptions> = {
-  schema: true,
-  as: true,
-  maxKeys: true,
-  maxBytes: true,
-  signal: true,
-  keepLastValid: true,
-  onInvalid: true,
-  onListenerError: true,
+const OPTIONS: OptionKinds<AllOptions> = {
+  schema: 'any',
+  as: ['text', 'json', 'bytes'],
+  maxKeys: 'number',
+  maxBytes: 'number',
+  signal: 'signal',
+  keepLastValid: 'boolean',
+  onInvalid: 'function',
+  onListenerError: 'function',
 };
 
 /**

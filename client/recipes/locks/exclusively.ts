@@ -2,7 +2,7 @@
 import { badRequest, isError, QuorateError } from '../../../common/api/errors.js';
 import { logFailure } from '../../arguments/callbacks.js';
 import { checkClient } from '../../arguments/kinds.js';
-import { type OptionNames, optionsOf } from '../../arguments/options.js';
+import { type OptionKinds, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import { pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../../connection/wait.js';
 import { isForeign, isWithdrawn } from '../../connection/errors.js';
@@ -57,7 +57,12 @@ export interface ExclusivelyOptions {
   readonly repeat?: boolean | undefined;
 }
 
-const OPTIONS: OptionNames<ExclusivelyOptions> = { ttlMs: true, timeoutMs: true, signal: true, repeat: true };
+const OPTIONS: OptionKinds<ExclusivelyOptions> = {
+  ttlMs: 'number',
+  timeoutMs: 'number',
+  signal: 'signal',
+  repeat: 'boolean',
+};
 
 type Work<T> = (exclusive: Exclusive) => T | PromiseLike<T>;
 

@@ -9,7 +9,7 @@ import type { QueuePosition } from '../../../machines/client/contender.machine.j
 import { errorOf } from '../../../common/api/errors.js';
 import { isAnyError } from '../../../common/base/realms.js';
 import { checkSession } from '../../arguments/kinds.js';
-import { type OptionNames, optionsOf } from '../../arguments/options.js';
+import { type OptionKinds, optionsOf } from '../../arguments/options.js';
 import { canceledError, onAbort, type WaitOptions } from '../../connection/wait.js';
 import { type Closing, disposable } from '../../disposable.js';
 import type { Comparison } from '../../types.js';
@@ -25,7 +25,7 @@ export interface RecipeOptions {
   readonly inspect?: Inspect | undefined;
 }
 
-export const RECIPE_OPTIONS: OptionNames<RecipeOptions> = { inspect: true };
+export const RECIPE_OPTIONS: OptionKinds<RecipeOptions> = { inspect: 'inspector' };
 
 /** One hold of a lock. `await using` releases it. */
 export interface HeldLock extends Closing {

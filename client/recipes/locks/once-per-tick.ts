@@ -1,7 +1,7 @@
 /** A periodic job that runs in one process of many, and at most once for each tick of the wall clock. */
 import { logFailure, warnIfSlow } from '../../arguments/callbacks.js';
 import { checkClient, checkFunction } from '../../arguments/kinds.js';
-import { type OptionNames, optionsOf } from '../../arguments/options.js';
+import { type OptionKinds, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import { compare, op } from '../../txn.js';
 import type { Client } from '../../types.js';
@@ -29,7 +29,7 @@ export interface TickOptions {
   readonly onError?: ((error: unknown) => unknown) | undefined;
 }
 
-const OPTIONS: OptionNames<TickOptions> = { everyMs: true, ttlMs: true, signal: true, onError: true };
+const OPTIONS: OptionKinds<TickOptions> = { everyMs: 'number', ttlMs: 'number', signal: 'signal', onError: 'function' };
 
 /** The wall clock may be set during a long pause. */
 const PAUSE_MAX_MS = 60_000;

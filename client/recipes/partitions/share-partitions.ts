@@ -2,7 +2,7 @@
 import { badRequest } from '../../../common/api/errors.js';
 import { logFailure, notify } from '../../arguments/callbacks.js';
 import { checkClient, checkFunction, describe } from '../../arguments/kinds.js';
-import { type OptionNames, optionsOf } from '../../arguments/options.js';
+import { type OptionKinds, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import type { Client } from '../../types.js';
 import { type LastingWork, workAcrossSessions } from '../lasting-sessions.js';
@@ -37,7 +37,12 @@ export interface PartitionOptions<P extends number | string = number | string> {
   readonly inspect?: Inspect | undefined;
 }
 
-const OPTIONS: OptionNames<PartitionOptions> = { ttlMs: true, signal: true, onError: true, inspect: true };
+const OPTIONS: OptionKinds<PartitionOptions> = {
+  ttlMs: 'number',
+  signal: 'signal',
+  onError: 'function',
+  inspect: 'inspector',
+};
 
 /**
  * Shares the partitions from 0 to `partitions - 1` evenly among all processes that call this with the same `name`, and

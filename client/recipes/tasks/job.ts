@@ -2,7 +2,7 @@
 import { type QuorateError } from '../../../common/api/errors.js';
 import { logFailure, notify } from '../../arguments/callbacks.js';
 import { checkFunction } from '../../arguments/kinds.js';
-import type { OptionNames } from '../../arguments/options.js';
+import type { OptionKinds } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import type { Client } from '../../types.js';
 import type { RecordOptions } from '../records.js';
@@ -48,15 +48,15 @@ export interface WorkerOptions<Work = unknown> {
   readonly inspect?: Inspect | undefined;
 }
 
-export const WORKER_OPTIONS: OptionNames<WorkerOptions> = {
-  name: true,
-  run: true,
-  concurrency: true,
-  attemptTimeoutMs: true,
-  onError: true,
-  onFull: true,
-  signal: true,
-  inspect: true,
+export const WORKER_OPTIONS: OptionKinds<WorkerOptions> = {
+  name: 'string',
+  run: 'function',
+  concurrency: 'number',
+  attemptTimeoutMs: 'number',
+  onError: 'function',
+  onFull: 'function',
+  signal: 'signal',
+  inspect: 'inspector',
 };
 
 export interface Job extends Pick<WorkerOptions, 'name' | 'run' | 'attemptTimeoutMs' | 'inspect'> {

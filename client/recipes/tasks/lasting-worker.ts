@@ -7,7 +7,7 @@
  * During an outage, neither waits for the revocation beyond a grace period. The lease then expires.
  */
 import { isError } from '../../../common/api/errors.js';
-import { type OptionNames, optionsOf } from '../../arguments/options.js';
+import { type OptionKinds, optionsOf } from '../../arguments/options.js';
 import type { Client } from '../../types.js';
 import { workAcrossSessions } from '../lasting-sessions.js';
 import type { RecordOptions } from '../records.js';
@@ -22,7 +22,7 @@ export interface LastingWorkerOptions<Work = unknown> extends WorkerOptions<Work
   readonly ttlMs?: number | undefined;
 }
 
-const OPTIONS: OptionNames<LastingWorkerOptions> = { ...WORKER_OPTIONS, ttlMs: true };
+const OPTIONS: OptionKinds<LastingWorkerOptions> = { ...WORKER_OPTIONS, ttlMs: 'number' };
 const DEFAULT_TTL_MS = 15_000;
 
 /** Resolves only when `signal` has aborted. Rejects if the client closes first. */

@@ -2,7 +2,7 @@
 import type { TaskState } from '../../../machines/client/task.machine.js';
 import { badRequest, isError, QuorateError } from '../../../common/api/errors.js';
 import { CALL_OPTIONS, SIGNAL_OPTION } from '../../arguments/option-names.js';
-import { checkOptions, type OptionNames, optionsOf } from '../../arguments/options.js';
+import { checkOptions, type OptionKinds, optionsOf } from '../../arguments/options.js';
 import { checkClient, checkSession, describe, isSession } from '../../arguments/kinds.js';
 import { inOrder } from '../../connection/send/ordered-writes.js';
 import { keyExists, keyMissing, op } from '../../txn.js';
@@ -97,16 +97,16 @@ export interface ManagedTaskScheduler<Work = unknown> extends TaskScheduler<Work
   cancel(name: string, options?: CallOptions): Promise<boolean>;
 }
 
-const SCHEDULE_OPTIONS: OptionNames<ScheduleOptions> = {
-  attemptsMax: true,
-  retryDelayMs: true,
-  delayMs: true,
-  removeAfterMs: true,
-  attemptTimeoutMs: true,
+const SCHEDULE_OPTIONS: OptionKinds<ScheduleOptions> = {
+  attemptsMax: 'number',
+  retryDelayMs: 'number',
+  delayMs: 'number',
+  removeAfterMs: 'number',
+  attemptTimeoutMs: 'number',
   ...CALL_OPTIONS,
 };
 
-const LIST_OPTIONS: OptionNames<TaskListOptions> = { state: true, ...WAIT_OPTIONS };
+const LIST_OPTIONS: OptionKinds<TaskListOptions> = { state: STATES, ...WAIT_OPTIONS };
 
 const DEFAULT_ATTEMPTS = 3;
 
