@@ -25,7 +25,8 @@ export {
   type Registration,
   type ServiceRegistry,
 } from './recipes/service-registry.js';
-export { type Isolation, type Stm, type StmOptions, transact, type Transacted } from './recipes/stm.js';
+export { type StmOptions, transact, type Transacted } from './recipes/stm.js';
+export type { Isolation, Stm } from './recipes/stm-run.js';
 export type { FailedAttempt, Task } from './recipes/tasks/task-records.js';
 export { UnrecoverableError } from './recipes/tasks/failures.js';
 export {

@@ -1,7 +1,8 @@
 /** Software transactional memory on the model of the store: what each level promises, and what it does not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Isolation, type Stm, transact } from '../../../client/recipes/stm.js';
+import { transact } from '../../../client/recipes/stm.js';
+import type { Isolation, Stm } from '../../../client/recipes/stm-run.js';
 import type { Client } from '../../../client/types.js';
 import { toText } from '../../../common/base/bytes.js';
 import { errorOfCall } from '../client-of.js';
@@ -210,18 +211,14 @@ test('reads that the function leaves behind when one fails are no unhandled reje
   await new Promise(setImmediate);
 });
 
-test('a write that comes after the function has returned is reported', async (t) => {
+test('a write that comes after the commit throws', async () => {
   const { client } = modelCluster();
-  const warning = t.mock.method(process, 'emitWarning', () => undefined);
   const { result } = await transact(client, (stm) => ({ stm }));
-  assert.equal(warning.mock.callCount(), 0);
-  result.stm.put('a', '1');
-  assert.match(String(warning.mock.calls[0]?.arguments[0]), /after the function of transact had returned/);
+  assert.throws(() => result.stm.put('a', '1'), /after transact had sent its commit, and is not stored/);
 });
 
-test("the function's own reads of a compacted revision are reported, but those of stm are not", async (t) => {
-  const { client, clock } = modelCluster();
-  const warning = t.mock.method(process, 'emitWarning', () => undefined);
+test("the function's own reads of a compacted revision end the call, but those of stm do not", async () => {
+  const { client } = modelCluster();
   const compact = async () => client.kv.compact((await client.kv.put('c', '1')).header.revision);
   let runs = 0;
   await transact(client, async (stm) => {
@@ -229,11 +226,29 @@ test("the function's own reads of a compacted revision are reported, but those o
     if (runs++ < 30) await compact();
     await stm.get('b');
   });
-  assert.deepEqual([runs, warning.mock.callCount()], [31, 0]);
-  runs = 0;
-  const reading = transact(client, () => client.kv.get('a', { revision: runs++ < 25 ? 1 : 0 }));
-  await new Promise(setImmediate);
-  await clock.pass(100);
-  await reading;
-  assert.match(String(warning.mock.calls[0]?.arguments[0]), /keeps reading a compacted revision/);
+  assert.equal(runs, 31);
+  await transact(client, () => client.kv.get('a', { revision: runs++ < 33 ? 1 : 0 }));
+  await assert.rejects(
+    transact(client, () => client.kv.get('a', { revision: 1 })),
+    /compacted/,
+  );
 });
+
+for (const isolation of ['serializableSnapshot', 'serializable', 'repeatableReads'] as const) {
+  test(`${isolation}: reads that begin together agree, although a write comes between them`, async () => {
+    const { client } = modelCluster();
+    await client.kv.put('a', '1');
+    let gets = 0;
+    const get: Client['kv']['get'] = async (key, options) => {
+      if (++gets === 2) await client.kv.put('a', '2');
+      return client.kv.get(key, options);
+    };
+    const apply = async (stm: Stm) => {
+      const [first, second] = await Promise.all([numberAt(stm, 'a'), numberAt(stm, 'a')]);
+      assert.equal(first, second);
+      stm.put('a', String(first + 10));
+    };
+    await transact({ ...client, kv: { ...client.kv, get } }, apply, { isolation });
+    assert.equal(await valueOf(client, 'a'), '12');
+  });
+}

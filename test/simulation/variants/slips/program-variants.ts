@@ -166,7 +166,7 @@ const slips: readonly Omit<ProgramVariant, 'level' | 'seeds'>[] = [
     name: 'snapshot overwrites newer values',
     breaks: 'the strongest isolation checks only the keys that were read',
     uses: ['transact'],
-    within: 'client/recipes/stm',
+    within: 'client/recipes/stm-run',
     right: '[...unchanged, ...notOverwritten]',
     wrong: 'unchanged',
     check: 'a snapshot transaction overwrites nothing newer than its reads',
