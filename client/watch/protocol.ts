@@ -52,7 +52,7 @@ import { handleFullMember, retryWaiting } from './full-member.js';
 import type { HistoryGate } from './history-gate.js';
 import type { StreamState } from './stream-state.js';
 import type { StreamWatchers } from './stream-watchers.js';
-import { SharedResponse, type Subscription } from './subscription.js';
+import type { SharedResponse, Subscription } from './subscription.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { CompactedWatchError } from './watcher.js';
@@ -204,7 +204,7 @@ function handleOpened(stream: StreamState, session: WatchSession, header: Header
 function receiveResponse(stream: StreamState, { header }: WatchMessage, response: WatchResponse): void {
   if (response.created || response.asked_id !== 0) return receiveCreated(stream, header, response);
   const { accepted } = stream.watchers;
-  const shared = new SharedResponse(header, response);
+  const shared: SharedResponse = { header, wire: response };
   for (const id of response.watch_ids) {
     // A negative id means all watchers, in the response to a progress request.
     if (id < 0) return markAll(accepted, header, response.revision, [], true);

@@ -9,8 +9,6 @@ import type { Principal } from '../../common/api/principal.js';
 import type { WatchCreate, WatchResponse as WireResponse } from '../../common/api/watch-types.js';
 import { closedClient } from '../connection/errors.js';
 import type { ConnectionState } from '../connection/state.js';
-import { toWatchResponse } from '../convert/responses.js';
-import type { WatchResponse } from '../watch-types.js';
 import { afterCreated, afterMark, afterResponse, firstPosition, resume, type ResumePosition } from './position.js';
 
 export const REPLICA_CUT_OFF = 'the replica is cut off from the cluster';
@@ -43,25 +41,10 @@ export interface StreamSource {
   noteFreeMemory(): void;
 }
 
-/** The first this many watchers each get a copy of a response. The rest share one copy, to save memory. */
-const COPIES_MAX = 32;
-
-/** A response for several watchers. */
-export class SharedResponse {
-  private copies = 0;
-  private converted: WatchResponse | null = null;
-
-  constructor(
-    readonly header: Header,
-    readonly wire: WireResponse,
-  ) {}
-
-  toPublic(): WatchResponse {
-    this.copies++;
-    if (this.copies <= COPIES_MAX) return toWatchResponse(this.header, this.wire);
-    this.converted ??= toWatchResponse(this.header, this.wire);
-    return this.converted;
-  }
+/** A response for several watchers. Its bytes are shared, so a program gets a copy. */
+export interface SharedResponse {
+  readonly header: Header;
+  readonly wire: WireResponse;
 }
 
 /** Receives a subscription's events. Nothing is called after `ended`. */

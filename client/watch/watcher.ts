@@ -11,10 +11,12 @@ import { errorOf, QuorateError } from '../../common/api/errors.js';
 import type { WatchCreate } from '../../common/api/watch-types.js';
 import type { Principal } from '../../common/api/principal.js';
 import { brandClass } from '../../common/base/copies.js';
+import { checkFunction } from '../arguments/kinds.js';
+import { checkChoice } from '../arguments/options.js';
 import { onAbort } from '../connection/wait.js';
 import { closedClient } from '../connection/errors.js';
 import type { ConnectionState } from '../connection/state.js';
-import { toHeader } from '../convert/responses.js';
+import { toHeader, toWatchResponse } from '../convert/responses.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { ResponseHeader } from '../types.js';
 import type { CompactedError, Watcher, WatcherEvents, WatchOptions, WatchResponse } from '../watch-types.js';
@@ -55,6 +57,7 @@ interface WatcherParts {
 }
 
 const DATA_EVENTS = ['response', 'put', 'delete'] as const;
+const EVENTS: readonly (keyof WatcherEvents)[] = [...DATA_EVENTS, 'connected', 'disconnected', 'error', 'end'];
 
 /** Passes a subscription's responses to the listeners, or buffers them for the iterator. */
 class WatcherState implements Subscriber, BufferOwner {
@@ -90,18 +93,18 @@ class WatcherState implements Subscriber, BufferOwner {
     this.acceptance.resolve(toHeader({ ...header, revision }));
   }
 
-  fragment(response: SharedResponse): void {
+  fragment({ header, wire }: SharedResponse): void {
     this.fragments ??= [];
-    this.fragments.push(response.toPublic());
+    this.fragments.push(toWatchResponse(header, wire));
   }
 
   dropFragments(): void {
     this.fragments = null;
   }
 
-  received(response: SharedResponse): void {
+  received({ header, wire }: SharedResponse): void {
     const { fragments } = this;
-    const last = response.toPublic();
+    const last = toWatchResponse(header, wire);
     const whole = fragments === null ? last : { ...last, events: [...fragments, last].flatMap(({ events }) => events) };
     this.fragments = null;
     this.deliver(whole);
@@ -198,6 +201,8 @@ function createPublicWatcher(state: WatcherState): Watcher {
       return hasReadAll ? Math.max(buffer.delivered, upTo ?? 0) : buffer.delivered;
     },
     on: (event, listener) => {
+      checkChoice('the event of a watcher', event, EVENTS);
+      checkFunction('the listener of a watcher', listener);
       emitter.on(event, listener);
       state.listenersChanged();
       return watcher;
