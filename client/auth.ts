@@ -1,17 +1,28 @@
 /** The client's methods for users and roles. */
 import type { RequestBody } from '../common/operations/registry.js';
 import type { Operation, Request } from '../transport/ports/client-api.js';
-import type { Auth } from './auth-types.js';
+import { stringOf } from './arguments/kinds.js';
+import { checkChoice } from './arguments/options.js';
+import type { Auth, PermissionType } from './auth-types.js';
 import type { Connection } from './connection/connection.js';
 import { rangeOf } from './convert/requests.js';
 import { call, readHeader, rejectOnThrow, send } from './operation-call.js';
 import type { CallOptions } from './types.js';
 
+const TEXTS = ['name', 'user', 'role', 'password'];
+
+const PERMISSION_TYPES: readonly PermissionType[] = ['read', 'write', 'readwrite'];
+
+function checked<Body extends object>(body: Body): Body {
+  for (const [field, value] of Object.entries(body)) if (TEXTS.includes(field)) stringOf(`the ${field}`, value);
+  return body;
+}
+
 export function createAuthApi(connection: Connection): Auth {
   const read = <Op extends Operation>(op: Op, body: RequestBody<Op>, options?: CallOptions) =>
-    call(connection, op, body, options);
+    rejectOnThrow(() => call(connection, op, checked(body), options));
   const change = <Op extends Operation>(op: Op, body: RequestBody<Op>, options?: CallOptions) =>
-    rejectOnThrow(() => send(connection, { op, body } as Request, options, readHeader));
+    rejectOnThrow(() => send(connection, { op, body: checked(body) } as Request, options, readHeader));
   return {
     enable: (options) => change('auth.enable', {}, options),
     disable: (options) => change('auth.disable', {}, options),
@@ -33,8 +44,10 @@ export function createAuthApi(connection: Connection): Auth {
     roleGet: (role, options) => read('auth.roleget', { role }, options),
     roleList: (options) => read('auth.rolelist', {}, options),
     roleDelete: (role, options) => change('auth.roledelete', { role }, options),
-    roleGrantPermission: async (name, key, type, options) =>
-      change('auth.rolegrantpermission', { name, perm: { type, ...rangeOf(key, options ?? {}) } }, options),
+    roleGrantPermission: async (name, key, type, options) => {
+      checkChoice('the type of the permission', type, PERMISSION_TYPES);
+      return change('auth.rolegrantpermission', { name, perm: { type, ...rangeOf(key, options ?? {}) } }, options);
+    },
     roleRevokePermission: async (role, key, options) =>
       change('auth.rolerevokepermission', { role, ...rangeOf(key, options ?? {}) }, options),
   };

@@ -23,7 +23,7 @@ export function connect(
  * Connects to the NATS servers. Rejects with a {@link ConnectError} when none accepts the client, and with the
  * cluster's error when it refuses the login. There may be no leader yet.
  *
- * Here and in every call, an unknown option is ignored, and gets one `QuorateWarning` per name.
+ * Here and in every call, an unknown option, or one of the wrong type, is refused with `InvalidArgument`.
  */
 export function connect(options?: ConnectOptions): Promise<Client>;
 export async function connect(target?: unknown, more?: ConnectOptions): Promise<Client> {

@@ -2,7 +2,7 @@
 import type { TxnRequest } from '../common/api/store-types.js';
 import { toBareGet, toDelete, toGet, toPut, toTxn } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
-import { deleteRequest, ownCopy, putRequest, rangeRequest } from './convert/requests.js';
+import { deleteRequest, putRequest, rangeRequest } from './convert/requests.js';
 import { BARE_PAIRS } from './convert/to-json.js';
 import { readDiff, readHistory } from './history/reads.js';
 import { undo } from './history/undo.js';
@@ -31,7 +31,7 @@ export function createKvApi(connection: Connection): Kv {
       }),
     put: (key, value, options) =>
       rejectOnThrow(() => {
-        const body = putRequest(ownCopy(key), ownCopy(value), options);
+        const body = putRequest(key, value, options);
         // Other puts need only the header, which a node has even when it no longer keeps a resent write's result.
         const read = body.prev_kv || body.ttl_ms > 0 ? readPut : readHeader;
         return send(connection, { op: 'kv.put', body }, options, read);

@@ -3,10 +3,11 @@ import type { Clock } from '../common/base/clock.js';
 import { errorOf, isError, QuorateError } from '../common/api/errors.js';
 import { limits } from '../common/limits.js';
 import { notify } from './arguments/callbacks.js';
+import { checkFunction } from './arguments/kinds.js';
+import { positiveMs } from './arguments/numbers.js';
 import { causedBy, isWithdrawn } from './connection/errors.js';
 import { type Stalls, withStall } from './connection/stalls.js';
 import { onAbort } from './connection/wait.js';
-import { ttlMs } from './convert/requests.js';
 import { withJson } from './convert/to-json.js';
 import type { KeepAlive, KeepAliveOptions, KeepAliveResponse } from './lease-types.js';
 import type { ResponseHeader } from './types.js';
@@ -119,7 +120,7 @@ export function openKeeper(parts: KeeperParts): Keeper {
 function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepAlive {
   const { clock, kept } = state;
   const now_ms = clock.now_ms();
-  const ttl_ms = options.ttlMs === undefined ? 0 : ttlMs(options.ttlMs);
+  const ttl_ms = options.ttlMs === undefined ? 0 : positiveMs('the TTL', options.ttlMs);
   const { promise: lost, resolve: resolveLost } = Promise.withResolvers<Error>();
   const listeners: KeptLease['listeners'] = new Set();
   const lease: KeptLease = {
@@ -151,6 +152,7 @@ function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepA
     findStall: () => stallOf(state, lease),
     lost,
     onRenewed(listener) {
+      checkFunction('the listener of onRenewed', listener);
       listeners.add(listener);
       return () => void listeners.delete(listener);
     },

@@ -1,11 +1,11 @@
 /** The client's lease API. */
 import { badRequest, errorOf } from '../common/api/errors.js';
 import { checkCallOptions } from './arguments/option-names.js';
-import { checkOptions, type OptionKinds } from './arguments/options.js';
+import { type OptionKinds, optionsOf } from './arguments/options.js';
 import type { Connection } from './connection/connection.js';
 import { closedClient } from './connection/errors.js';
 import { timeoutError } from './connection/scheduler.js';
-import { leaseId, ttlMs } from './convert/requests.js';
+import { leaseId, ttlOfGrant } from './convert/requests.js';
 import { toGrant, toRenewed, toLeases, toTimeToLive } from './convert/responses.js';
 import { withJson } from './convert/to-json.js';
 import { openKeeper } from './lease-keepalive.js';
@@ -63,7 +63,7 @@ export function createLeaseApi(
   const leases: Leases = {
     grant: (ttl, options) =>
       rejectOnThrow(() => {
-        const body = { id: leaseId(options?.id), ttl_ms: ttlMs(ttl) };
+        const body = { id: leaseId(options?.id ?? 0n), ttl_ms: ttlOfGrant(ttl) };
         return send(connection, { op: 'lease.grant', body }, options, readGrant);
       }),
     revoke: (id, options) =>
@@ -78,10 +78,8 @@ export function createLeaseApi(
         if (lease === undefined || lease.ttlMs === 0) throw errorOf('LeaseNotFound');
         return withJson({ header, ...lease });
       }),
-    keepAlive: (id, options) => {
-      checkOptions('lease.keepAlive', options, KEEP_ALIVE_OPTIONS);
-      return keeper.keep(requireLeaseId(id), options);
-    },
+    keepAlive: (id, options) =>
+      keeper.keep(requireLeaseId(id), optionsOf('lease.keepAlive', options, KEEP_ALIVE_OPTIONS)),
     timeToLive: createTimeToLive(connection),
     list: (options) =>
       rejectOnThrow(() => {

@@ -6,7 +6,7 @@ import type { Request } from '../transport/ports/client-api.js';
 import { checkName } from '../transport/subjects.js';
 import { logRejection } from './arguments/callbacks.js';
 import { describe } from './arguments/kinds.js';
-import { CALL_OPTIONS } from './arguments/option-names.js';
+import { CALL_OPTIONS, callOptionsOf } from './arguments/option-names.js';
 import { type OptionKinds, optionsOf } from './arguments/options.js';
 import { copyOf, toHashKv, toStatus } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
@@ -22,26 +22,36 @@ const readStatus = createReader('maintenance.status', toStatus);
 const readTraffic = createReader('maintenance.traffic', (_header, body) => body);
 const readHash = createReader('maintenance.hashkv', toHashKv);
 
-const withMember = (member: string | undefined, options: CallOptions | undefined): CallOptions => ({
-  ...options,
-  member: member ?? options?.member,
-});
+function withMember(callName: string, member: string | undefined, given: CallOptions | undefined): CallOptions {
+  const options = callOptionsOf(callName, given);
+  return { ...options, member: member ?? options.member };
+}
 
 export const createMaintenanceApi = (connection: Connection): Maintenance => ({
   status: (member, options) =>
     rejectOnThrow(() =>
-      send(connection, { op: 'maintenance.status', body: {} }, withMember(member, options), readStatus),
+      send(
+        connection,
+        { op: 'maintenance.status', body: {} },
+        withMember('maintenance.status', member, options),
+        readStatus,
+      ),
     ),
   hashKv: (member, revision = 0, options) =>
     rejectOnThrow(() => {
       wholeNumber('revision', revision);
-      return send(connection, { op: 'maintenance.hashkv', body: { revision } }, withMember(member, options), readHash);
+      const at = withMember('maintenance.hashKv', member, options);
+      return send(connection, { op: 'maintenance.hashkv', body: { revision } }, at, readHash);
     }),
-  defragment: (member, options) => call(connection, 'maintenance.defragment', {}, withMember(member, options)),
-  usage: (member, options) => call(connection, 'maintenance.usage', {}, withMember(member, options)),
+  defragment: async (member, options) =>
+    call(connection, 'maintenance.defragment', {}, withMember('maintenance.defragment', member, options)),
+  usage: async (member, options) =>
+    call(connection, 'maintenance.usage', {}, withMember('maintenance.usage', member, options)),
   snapshot: (options) => openSnapshot(connection, options),
-  moveLeader: (member, options) =>
-    typeof member === 'bigint' ? moveToId(connection, member, options) : moveToName(connection, member, options),
+  moveLeader: async (member, given) => {
+    const options = callOptionsOf('maintenance.moveLeader', given);
+    return typeof member === 'bigint' ? moveToId(connection, member, options) : moveToName(connection, member, options);
+  },
 });
 
 /** Merges the traffic of these members. A silent member is listed as missing. Rejects if the user lacks permission. */

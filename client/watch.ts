@@ -3,6 +3,8 @@ import type { QuorateError } from '../common/api/errors.js';
 import { rangeBytes } from '../common/api/sizes.js';
 import type { WatchCreate } from '../common/api/watch-types.js';
 import type { ClientLink } from '../transport/ports/link.js';
+import { WATCH_OPTIONS } from './arguments/option-names.js';
+import { optionsOf } from './arguments/options.js';
 import type { Connection } from './connection/connection.js';
 import { wholeBytes } from './connection/send/large-request.js';
 import { toCreate } from './convert/requests.js';
@@ -76,7 +78,7 @@ export function createWatchApi(
 ): WatchApi {
   return {
     watch: (key, given, namespace) => {
-      const options = given ?? {};
+      const options = optionsOf('watch', given, WATCH_OPTIONS);
       const create = toCreate(key, options);
       const prefixed = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
       const takeStream = () => streams.take(prefixed, options.requireLeader === true);

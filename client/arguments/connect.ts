@@ -3,7 +3,7 @@ import { isUrl } from '../../common/base/realms.js';
 import { badRequest } from '../../common/api/errors.js';
 import type { ConnectOptions, TlsOptions } from '../types.js';
 import { describe, hasMethods, isClient } from './kinds.js';
-import { checkOptions, type OptionKinds, warnOnce } from './options.js';
+import { checkOptions, type OptionKinds, optionsOf } from './options.js';
 
 const CONNECT_OPTIONS: OptionKinds<ConnectOptions> = {
   servers: 'any',
@@ -21,7 +21,7 @@ const CONNECT_OPTIONS: OptionKinds<ConnectOptions> = {
   token: 'string',
   nkey: 'string',
   creds: 'string',
-  tls: 'any',
+  tls: 'object',
   inboxPrefix: 'string',
   ignoreAnnouncedServers: 'boolean',
   onCall: 'function',
@@ -36,9 +36,11 @@ const TLS_OPTIONS: OptionKinds<TlsOptions> = { ca: 'string', cert: 'string', key
 export function connectOptionsOf(target: unknown, more?: ConnectOptions): ConnectOptions {
   const fromTarget = target === undefined ? {} : targetOf(target);
   const isTargetOptions = fromTarget === undefined;
-  const options = isTargetOptions ? (target as ConnectOptions) : { ...more, ...fromTarget };
-  checkOptions('connect', isTargetOptions ? options : more, CONNECT_OPTIONS);
-  if (typeof options.tls === 'object') checkOptions("connect's tls", options.tls, TLS_OPTIONS);
+  if (isTargetOptions && more !== undefined && more !== null)
+    throw badRequest('client: connect was given two objects of options; pass all options in one');
+  const given = optionsOf('connect', isTargetOptions ? (target as ConnectOptions) : more, CONNECT_OPTIONS);
+  const options = isTargetOptions ? given : { ...given, ...fromTarget };
+  checkOptions("connect's tls", options.tls, TLS_OPTIONS);
   checkParts(options);
   const { servers } = options;
   if (servers === undefined || typeof servers === 'string') return options;
@@ -48,9 +50,7 @@ export function connectOptionsOf(target: unknown, more?: ConnectOptions): Connec
 }
 
 /** Checks the parts that a caller may replace. A wrong part would otherwise fail only at the first call. */
-function checkParts({ link, clock, random, onCall }: ConnectOptions): void {
-  if (onCall && typeof onCall !== 'function')
-    warnOnce('onCall', `connect ignores onCall, which is ${describe(onCall)}; it must be a function`);
+function checkParts({ link, clock, random }: ConnectOptions): void {
   if (link !== undefined && (!hasMethods(link, 'requestMany') || !('connected' in link)))
     throw badRequest(
       "client: link takes Quorate's own transport; pass a NATS connection as nats, or addresses as servers",

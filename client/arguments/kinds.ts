@@ -8,7 +8,7 @@ import { brandClass } from '../../common/base/copies.js';
 
 /**
  * An error that is both a `TypeError` and a `QuorateError`. It is thrown if a recipe gets a value that JSON cannot
- * carry, such as a bigint, or if a test cluster gets a bad argument.
+ * carry, such as a Set, or if a test cluster gets a bad argument.
  */
 export class ArgumentTypeError extends TypeError implements Omit<QuorateError, 'name'> {
   static {
@@ -33,6 +33,8 @@ export const isSession = (given: unknown): boolean => isClient(fieldOf(given, 'c
 /** Names the kind of a value, for an error text. It never shows the value, which may be secret. */
 export function describe(given: unknown): string {
   if (given === undefined || given === null) return String(given);
+  if (Number.isNaN(given)) return 'NaN';
+  if (isBytes(given)) return 'binary data';
   if (Array.isArray(given)) return given.length === 0 ? 'an empty list' : 'a list';
   if (hasMethods(given, 'then')) return 'a promise that was not awaited';
   if (isSession(given)) return 'a session';
@@ -46,7 +48,7 @@ export function checkClient(callName: string, client: unknown, ...name: [unknown
     const source = isSession(client) ? 'session.client' : 'await connect()';
     throw badRequest(`client: ${callName} was given ${describe(client)}; it takes a client, from ${source}`);
   }
-  if (name.length > 0) checkName(callName, name[0]);
+  if (name.length > 0) nameOf(`the name given to ${callName}`, name[0]);
 }
 
 export function checkSession(callName: string, session: unknown, ...name: [unknown?]): void {
@@ -55,7 +57,7 @@ export function checkSession(callName: string, session: unknown, ...name: [unkno
       `client: ${callName} was given ${describe(session)}; it takes a session, from await openSession(client)`,
     );
   }
-  if (name.length > 0) checkName(callName, name[0]);
+  if (name.length > 0) nameOf(`the name given to ${callName}`, name[0]);
 }
 
 export function checkFunction(what: string, given: unknown): void {
@@ -72,10 +74,15 @@ export function objectOf<T extends object>(what: string, given: T): T {
   throw badRequest(`client: ${what} is ${describe(given)}; it must be an object`);
 }
 
-/**
- * Rejects a name that would make keys begin with `undefined` or `[object Object]`, which unrelated callers would share.
- */
-function checkName(callName: string, name: unknown): void {
-  const isUsable = ['string', 'number', 'bigint'].includes(typeof name) || isBytes(name);
-  if (!isUsable) throw badRequest(`client: the name given to ${callName} is ${describe(name)}; it must be a string`);
+/** UTF-8 would turn every lone surrogate into U+FFFD, and so make one text of different ones. */
+export function stringOf(what: string, given: unknown): string {
+  if (typeof given !== 'string') throw badRequest(`client: ${what} is ${describe(given)}; it must be a string`);
+  if (given.isWellFormed()) return given;
+  throw badRequest(`client: ${what} has a lone surrogate, which UTF-8 cannot encode; it must be valid Unicode`);
+}
+
+/** A part of a key. Other values would become `undefined` or `[object Object]`, which unrelated callers would share. */
+export function nameOf(what: string, given: unknown): string {
+  const isNumber = Number.isFinite(given) || typeof given === 'bigint';
+  return isNumber ? String(given) : stringOf(what, given);
 }

@@ -21,6 +21,7 @@ const KINDS = {
   bigint: kind('a bigint, such as the id that lease.grant() gave', (value) => typeof value === 'bigint'),
   bytes: kind('a string or a Uint8Array', (value) => typeof value === 'string' || isBytes(value)),
   list: kind('an array', Array.isArray),
+  object: kind('an object', isRecord),
   function: kind('a function', (value) => typeof value === 'function'),
   signal: kind('an AbortSignal, such as controller.signal', isSignal),
   // XState's inspectors are observers.
@@ -61,22 +62,29 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['revision', 'startRevision'],
   ['fromrevision', 'startRevision'],
   ['ttlseconds', 'ttlMs'],
+  ['learner', 'isLearner'],
 ]);
+
+/** Topics can hold a program's texts, so their number is limited. */
+const WARNINGS_MAX = 100;
 
 const warned = new Set<string | object>();
 
 export function warnOnce(topic: string | object, text: string): void {
-  if (warned.has(topic) || warned.size >= 100) return;
+  if (warned.has(topic) || warned.size >= WARNINGS_MAX) return;
   warned.add(topic);
   const { process } = globalThis as { process?: { emitWarning?(text: string, type: string): void } };
   if (process?.emitWarning === undefined) console.warn(`quorate: ${text}`);
   else process.emitWarning(`quorate: ${text}`, 'QuorateWarning');
 }
 
-/** The checked options, for a call that reads them. */
+/** The checked options, for a call that reads them. A null becomes undefined, so that the option's default applies. */
 export function optionsOf<T extends object>(callName: string, given: T | undefined, known: Known): T {
   checkOptions(callName, given, known);
-  return given ?? ({} as T);
+  const options = given ?? ({} as T);
+  const nulls = Object.entries(options).filter(([name, value]) => value === null && known[name] !== 'any');
+  if (nulls.length === 0) return options;
+  return { ...options, ...Object.fromEntries(nulls.map(([name]) => [name, undefined])) };
 }
 
 /** Null counts as no options, and as no value. An error shows a value only if it is meant to be one of a list. */
@@ -94,13 +102,17 @@ export function checkOptions(callName: string, options: unknown, known: Known): 
 
 function checkValue(callName: string, name: string, value: unknown, wanted: Kind): void {
   if (value === undefined || value === null) return;
-  if (typeof wanted === 'string' ? KINDS[wanted].fits(value) : wanted.includes(value as string)) return;
-  const subject = `client: the option ${name} of ${callName}`;
-  if (typeof wanted === 'string')
-    throw badRequest(`${subject} is ${describe(value)}; it must be ${KINDS[wanted].words}`);
-  const given = typeof value === 'string' ? JSON.stringify(value) : describe(value);
-  const meant = typeof value === 'string' ? didYouMean(value, wanted) : '';
-  throw badRequest(`${subject} is ${given}; it must be ${listed(wanted)}${meant}`);
+  if (typeof wanted !== 'string') return checkChoice(`the option ${name} of ${callName}`, value, wanted);
+  const { fits, words } = KINDS[wanted];
+  if (!fits(value))
+    throw badRequest(`client: the option ${name} of ${callName} is ${describe(value)}; it must be ${words}`);
+}
+
+export function checkChoice(what: string, given: unknown, choices: readonly string[]): void {
+  if (choices.includes(given as string)) return;
+  const shown = typeof given === 'string' ? JSON.stringify(given) : describe(given);
+  const meant = typeof given === 'string' ? didYouMean(given, choices) : '';
+  throw badRequest(`client: ${what} is ${shown}; it must be ${listed(choices)}${meant}`);
 }
 
 const describeKnown = (known: Known): string => `it takes an object with ${listed(Object.keys(known))}`;

@@ -3,6 +3,7 @@ import { badRequest } from '../../common/api/errors.js';
 import { isMemberName, MEMBER_NAME_RULE } from '../../common/api/members.js';
 import type { ConnectionOptions } from '../../transport/nats/link.js';
 import { checkName, isNatsUserName, userInbox, userRoot } from '../../transport/subjects.js';
+import { stringOf } from '../arguments/kinds.js';
 import type { ConnectOptions } from '../types.js';
 
 export const DEFAULT_CLUSTER = 'quorate';
@@ -52,5 +53,5 @@ export function credentialsOf({ username, userPassword, natsUser }: ConnectOptio
     throw badRequest('client: natsUser cannot be used with username and userPassword; pass one or the other');
   if (typeof username !== 'string' || username === '' || typeof userPassword !== 'string')
     throw badRequest('client: a login needs both username and userPassword, as strings');
-  return { name: username, password: userPassword };
+  return { name: stringOf('username', username), password: stringOf('userPassword', userPassword) };
 }

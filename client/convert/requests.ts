@@ -3,15 +3,15 @@ import { isBytes } from '../../common/base/realms.js';
 import { EMPTY, fromText, NUL, prefixEnd } from '../../common/base/bytes.js';
 import type { DeleteRequest, PutRequest, RangeRequest } from '../../common/api/store-types.js';
 import { badRequest } from '../../common/api/errors.js';
-import { checkOptions, type OptionKinds, warnOnce } from '../arguments/options.js';
+import { checkChoice, checkOptions, type OptionKinds, warnOnce } from '../arguments/options.js';
 import type { RangeOptions } from '../base-types.js';
 import type { Bytes, DeleteOptions, GetOptions, PutOptions } from '../types.js';
 import { limits } from '../../common/limits.js';
 import { defaultWatch } from '../../common/api/default-requests.js';
 import { WATCH_FILTERS, type WatchCreate } from '../../common/api/watch-types.js';
-import { hasMethods, listOf, objectOf } from '../arguments/kinds.js';
+import { hasMethods, listOf, objectOf, stringOf } from '../arguments/kinds.js';
 import { positiveMs, wholeNumber } from '../arguments/numbers.js';
-import { RANGE_OPTIONS, WATCH_OPTIONS } from '../arguments/option-names.js';
+import { RANGE_OPTIONS } from '../arguments/option-names.js';
 import type { WatchOptions, WatchRange } from '../watch-types.js';
 
 /** Copies a buffer: a write is sent later, and perhaps again, while the caller may reuse its own. */
@@ -22,9 +22,10 @@ export function ownCopy<T>(given: T): T | Uint8Array {
   return typeof Buffer !== 'undefined' && Buffer.isBuffer(given) ? Buffer.from(copy.buffer) : copy;
 }
 
+/** Every key and value passes here. A buffer is copied: a request is sent later, while the caller may reuse its own. */
 export function toBytes(what: string, value: Bytes): Uint8Array {
-  if (typeof value === 'string') return fromText(value);
-  if (isBytes(value)) return value;
+  if (typeof value === 'string') return fromText(stringOf(what, value));
+  if (isBytes(value)) return new Uint8Array(value);
   const given: unknown = value;
   const wrong = `client: ${what} is ${given === null ? 'null' : typeof given}; it must be a string or a Uint8Array`;
   if (hasMethods(given, 'then')) throw badRequest(`${wrong}; await the promise first`);
@@ -80,27 +81,33 @@ export function putRequest(key: Bytes, value: Bytes, given?: PutOptions): PutReq
   return {
     key: toBytes('the key', key),
     value: toBytes('the value', value),
-    lease: leaseId(options.lease),
+    lease: options.lease === undefined ? 0n : leaseId(options.lease),
     prev_kv: options.prevKv === true,
     ignore_value: options.ignoreValue === true,
     ignore_lease: options.ignoreLease === true,
-    ttl_ms: options.ttlMs === undefined ? 0 : ttlMs(options.ttlMs),
+    ttl_ms: options.ttlMs === undefined ? 0 : ttlOfPut(options.ttlMs),
   };
 }
 
 /** A shorter lease could hardly be renewed in time, so its TTL was probably meant in seconds. */
 export const PLAUSIBLE_TTL_MS = 100;
 
-export function ttlMs(given: number): number {
-  positiveMs('the TTL', given);
-  if (given < PLAUSIBLE_TTL_MS) {
-    warnOnce('a TTL in seconds', `a TTL of ${given} is in milliseconds; for ${given} seconds, pass ${given * 1000}`);
-  }
+const inSeconds = (given: number): string =>
+  `a TTL of ${given} is in milliseconds; for ${given} seconds, pass ${given * 1000}`;
+
+/** The option's name has the unit, and a computed TTL may really be that short. */
+function ttlOfPut(given: number): number {
+  if (positiveMs('the TTL', given) < PLAUSIBLE_TTL_MS) warnOnce('a TTL in seconds', inSeconds(given));
   return given;
 }
 
-export function leaseId(lease: bigint | undefined): bigint {
-  if (lease === undefined) return 0n;
+/** etcd's clients take seconds here. */
+export function ttlOfGrant(given: number): number {
+  if (positiveMs('the TTL', given) >= PLAUSIBLE_TTL_MS) return given;
+  throw badRequest(`client: ${inSeconds(given)}. A lease needs at least ${PLAUSIBLE_TTL_MS} ms`);
+}
+
+export function leaseId(lease: bigint): bigint {
   if (typeof lease === 'bigint' && BigInt.asIntN(64, lease) === lease) return lease;
   const wrong = `client: lease is ${String(lease)} (${typeof lease}); it must be a bigint of signed 64 bits`;
   throw badRequest(typeof lease === 'bigint' ? wrong : `${wrong}: the id that lease.grant() gave, or session.lease`);
@@ -115,27 +122,22 @@ export function deleteRequest(key: Bytes, given?: DeleteOptions): DeleteRequest 
 const WATCH_RANGE: OptionKinds<WatchRange> = { key: 'bytes', ...RANGE_OPTIONS };
 
 export function toCreate(key: Bytes, options: WatchOptions): WatchCreate {
-  checkOptions('watch', objectOf('the options argument of watch', options), WATCH_OPTIONS);
   const filters = listOf('filters', options.filters ?? []);
-  for (const filter of filters) {
-    if (!WATCH_FILTERS.includes(filter)) {
-      throw badRequest(`client: filter ${JSON.stringify(filter)} given; it must be one of ${WATCH_FILTERS.join(', ')}`);
-    }
-  }
+  for (const filter of filters) checkChoice('a filter of watch', filter, WATCH_FILTERS);
   const others = listOf('ranges', options.ranges ?? []);
   if (others.length >= limits.watch_ranges_max) {
     throw badRequest(
       `client: ${others.length} ranges besides the key; a watcher takes at most ${limits.watch_ranges_max} in all`,
     );
   }
-  for (const range of others) checkOptions('a range of watch', range, WATCH_RANGE);
+  for (const range of others) checkOptions('a range of watch', objectOf('a range of watch', range), WATCH_RANGE);
   const first = rangeOf(key, options);
   return {
     ...defaultWatch(first),
     ranges: [first, ...others.map((range) => rangeOf(range.key, range))],
     start_revision: numberOrZero('startRevision', options.startRevision),
     prev_kv: options.prevKv === true,
-    filters,
+    filters: [...filters],
     progress_notify: options.progressNotify === true,
     initial_state: options.initialState === true,
   };

@@ -1,7 +1,7 @@
 /** Reads a key's past: a page of its changes, its pair at a revision, and the difference between two revisions. */
 import { detailedError, futureRevision, isError } from '../../common/api/errors.js';
 import { atLeast } from '../arguments/numbers.js';
-import { CALL_OPTIONS } from '../arguments/option-names.js';
+import { CALL_OPTIONS, checkCallOptions } from '../arguments/option-names.js';
 import { checkOptions, type OptionKinds } from '../arguments/options.js';
 import type { Connection } from '../connection/connection.js';
 import { toBytes } from '../convert/requests.js';
@@ -15,14 +15,16 @@ export async function readHistory(
   key: Bytes,
   options?: HistoryOptions & CallOptions,
 ): Promise<HistoryResponse> {
+  checkCallOptions('kv.history', options);
+  const bytes = toBytes('the key', key);
   const { revision, limit, ...callOptions } = { ...options };
   const upTo = isMoment(revision) ? (await revisionAt(connection, revision, callOptions)).revision : revision;
   const body = {
-    key: toBytes('the key', key),
+    key: bytes,
     revision: atLeast(0, 'revision', upTo ?? 0),
     limit: atLeast(0, 'limit', limit ?? 0),
   };
-  const page = await readPage(connection, body, options);
+  const page = await readPage(connection, body, callOptions);
   const events = await completeStamps(connection, body.key, page, callOptions);
   const { header, more, nextRevision, compactRevision } = page;
   return { header, events, more, nextRevision, compactRevision };
@@ -56,8 +58,9 @@ export async function pairAt(
 
 const DIFF_OPTIONS: OptionKinds<DiffOptions & CallOptions> = { from: 'any', to: 'any', ...CALL_OPTIONS };
 
-export async function readDiff(kv: Kv, key: Bytes, given: DiffOptions & CallOptions): Promise<DiffResponse> {
+export async function readDiff(kv: Kv, givenKey: Bytes, given: DiffOptions & CallOptions): Promise<DiffResponse> {
   checkOptions('kv.diff', given, DIFF_OPTIONS);
+  const key = toBytes('the key', givenKey);
   const { from, to = 0, ...options } = { ...given };
   const first = atLeast(1, 'from', await toRevision(kv, from, options));
   const last = atLeast(0, 'to', await toRevision(kv, to, options));

@@ -12,8 +12,8 @@ import { prefixEnd } from '../../common/base/bytes.js';
 import { counted, grouped } from '../../common/text/amounts.js';
 import { logRejection } from '../arguments/callbacks.js';
 import { checkClient } from '../arguments/kinds.js';
-import { CALL_OPTIONS } from '../arguments/option-names.js';
-import { checkOptions, type OptionKinds } from '../arguments/options.js';
+import { CALL_OPTIONS, SIGNAL_OPTION } from '../arguments/option-names.js';
+import { checkOptions, type OptionKinds, optionsOf } from '../arguments/options.js';
 import { canceledError } from '../connection/wait.js';
 import { toBytes } from '../convert/requests.js';
 import { withJson } from '../convert/to-json.js';
@@ -40,7 +40,7 @@ export async function planUndo(
   key: Bytes,
   options: UndoPlanOptions & CallOptions,
 ): Promise<UndoPlan> {
-  checkClient('planUndo', client, key);
+  checkClient('planUndo', client);
   checkOptions('planUndo', options, PLAN_OPTIONS);
   const { scope, to, header, steps } = await plan(client, key, options);
   // A single key needs no such check: its one write cannot stop halfway.
@@ -60,7 +60,8 @@ export async function planUndo(
     get written() {
       return writer.written;
     },
-    async write({ signal } = {}) {
+    async write(given) {
+      const { signal } = optionsOf('write', given, SIGNAL_OPTION);
       if (shortage !== undefined) throw shortage;
       if (writing !== undefined)
         throw badRequest('client: write() was already called on this plan; call planUndo again');
@@ -73,8 +74,7 @@ export async function planUndo(
 /** `kv.undo`, for a single key. Throws where a plan would skip the key. */
 export async function undo(client: UndoClient, key: Bytes, options: UndoOptions & CallOptions): Promise<UndoResponse> {
   checkOptions('kv.undo', options, OPTIONS);
-  // [safety] An unknown option causes only a warning, and must not widen the undo.
-  const { scope, to, header, steps } = await plan(client, key, { ...options, prefix: false });
+  const { scope, to, header, steps } = await plan(client, key, options);
   const [step] = steps;
   if (step === undefined) return withJson({ header, action: 'none', lease: 0n });
   const writer = new UndoWriter(scope);

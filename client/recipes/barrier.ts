@@ -1,6 +1,7 @@
 /** A barrier in etcd's key scheme: waiters are blocked while its key exists. */
 import { QuorateError } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
+import { callOptionsOf } from '../arguments/option-names.js';
 import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
@@ -23,7 +24,8 @@ export interface Barrier {
 export function createBarrier(client: Client, key: string): Barrier {
   checkClient('createBarrier', client, key);
   return {
-    hold: async (options) => {
+    hold: async (given) => {
+      const options = callOptionsOf('barrier.hold', given);
       const free = compare.createRevision(key).equals(0);
       const { succeeded } = await withinLimits(
         client,
@@ -32,7 +34,8 @@ export function createBarrier(client: Client, key: string): Barrier {
       );
       if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: the barrier ${key} is already held`);
     },
-    release: async (options) => {
+    release: async (given) => {
+      const options = callOptionsOf('barrier.release', given);
       await shutdownOf(client).waitFor(withinLimits(client, () => client.kv.delete(key, options), options));
     },
     wait: async (given) => {

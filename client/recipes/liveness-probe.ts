@@ -1,10 +1,10 @@
 /** Tracks which processes are alive, by a leased key for each. */
-import { SIGNAL_OPTION } from '../arguments/option-names.js';
+import { callOptionsOf, SIGNAL_OPTION } from '../arguments/option-names.js';
 import { optionsOf } from '../arguments/options.js';
-import { checkClient } from '../arguments/kinds.js';
+import { checkClient, nameOf } from '../arguments/kinds.js';
 import type { Closing } from '../disposable.js';
 import type { CallOptions, Client } from '../types.js';
-import { keyText } from '../values/codec.js';
+import { all, type Decoded, decodeEntry, isInvalid, textCodec } from '../values/codec.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type Presence, type PresenceOptions } from './presence.js';
 import { withinLimits } from '../connection/wait.js';
@@ -20,7 +20,7 @@ export interface LivenessChange {
 export interface LivenessProbe {
   /** Marks `name` as alive, until it leaves or this process dies. Closing the client without leaving is a death. */
   join(name: string, options?: PresenceOptions): Promise<Pick<Presence, 'here' | 'leave'> & Closing>;
-  /** The names that are alive now. Every key below the prefix counts, whatever its value. */
+  /** The names that are alive now. Other keys below the prefix are left out, here and in `watch`. */
   alive(options?: CallOptions): Promise<readonly string[]>;
   /** Yields `appeared` for each live name, then the changes. */
   watch(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<LivenessChange>;
@@ -31,17 +31,26 @@ export function createLivenessProbe(client: Client, prefix: string): LivenessPro
   checkClient('createLivenessProbe', client, prefix);
   const keys = `${prefix}/`;
   return {
-    join: (name, options) => openPresence(client, `${keys}${name}`, '', options, 'expires'),
-    alive: async (options) => {
-      const { kvs } = await withinLimits(
-        client,
-        () => client.kv.get(keys, { prefix: true, keysOnly: true, ...options }),
-        options,
-      );
-      return kvs.map((kv) => keyText(kv.key).slice(keys.length));
+    join: async (given, options) => {
+      const name = nameOf('the name to join with', given);
+      return openPresence(client, `${keys}${name}`, markOf(name), options, 'expires');
+    },
+    alive: async (given) => {
+      const call = callOptionsOf('alive', given);
+      const { kvs } = await withinLimits(client, () => client.kv.get(keys, { prefix: true, ...call }), call);
+      const entries = await all(kvs.map((kv) => decodeEntry(textCodec.decode, kv)));
+      return entries.filter((entry) => isMember(keys, entry)).map(({ key }) => key.slice(keys.length));
     },
     watch: (options) => changesOf(client, keys, optionsOf('watch', options, SIGNAL_OPTION).signal),
   };
+}
+
+/** The value of a member's key. A name with a slash is repeated, because its key alone looks like a nested probe's. */
+const markOf = (name: string): string => (name.includes('/') ? name : '');
+
+function isMember(keys: string, entry: Decoded<string> | undefined): boolean {
+  if (entry === undefined || isInvalid(entry)) return false;
+  return entry.lease !== 0n && entry.value === markOf(entry.key.slice(keys.length));
 }
 
 async function* changesOf(
@@ -49,14 +58,15 @@ async function* changesOf(
   keys: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<LivenessChange> {
-  const steps = mirror(client, { key: keys, prefix: true, decode: () => ({ value: null }), signal });
-  for await (const { changes } of steps) {
+  for await (const { changes } of mirror(client, { key: keys, prefix: true, decode: textCodec.decode, signal })) {
     for (const { key, before, now, cause } of changes) {
       const name = key.slice(keys.length);
+      const wasMember = isMember(keys, before);
+      if (wasMember === isMember(keys, now)) continue;
       // After a compaction the cause is unknown, and a missing name counts as dead.
       const hasLeft = cause === 'user' || cause === 'lease revoked';
-      if (before === undefined) yield { name, what: 'appeared' };
-      else if (now === undefined) yield { name, what: hasLeft ? 'left' : 'died' };
+      if (wasMember) yield { name, what: hasLeft ? 'left' : 'died' };
+      else yield { name, what: 'appeared' };
     }
   }
 }

@@ -1,13 +1,16 @@
 /** A priority queue in etcd's key scheme. Producers number the items, and consumers take them as in queue.ts. */
 import { badRequest } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
+import { shownNumber } from '../arguments/numbers.js';
+import { callOptionsOf } from '../arguments/option-names.js';
 import { clockOf } from '../clock.js';
 import { pause, withinLimits } from '../connection/wait.js';
-import { ownCopy, toBytes } from '../convert/requests.js';
+import { toBytes } from '../convert/requests.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, KeyValue } from '../types.js';
 import { Backoff, type Choice, firstOf, takenIn, widthFor, WidthLimit } from './contention.js';
 import { dequeue, type Dequeuing, type ReadFirst } from './queue.js';
+import { QueueItems } from './queue-items.js';
 import { firstMatch, textOf } from './reads.js';
 import { inTurn } from './turns.js';
 
@@ -17,6 +20,9 @@ export interface PriorityQueue extends Dequeuing {
   enqueue(value: Bytes, priority: number, options?: CallOptions): Promise<void>;
 }
 
+/** The priority, and the item's number. */
+const ITEM_NAME = /^\d{5}\/\d{16}$/;
+
 const PRIORITY_MAX = 65_535;
 /** No queue counts this far, so a key with a higher number is another program's. */
 const NUMBER_MAX = 1e15;
@@ -24,16 +30,20 @@ const NUMBER_MAX = 1e15;
 /** A priority queue under `prefix`. */
 export function createPriorityQueue(client: Client, prefix: string): PriorityQueue {
   checkClient('createPriorityQueue', client, prefix);
-  const readFirst: ReadFirst = (limit, signal) => client.kv.get(`${prefix}/`, { prefix: true, limit, signal });
+  const items = new QueueItems(client, prefix, ITEM_NAME);
+  const readFirst: ReadFirst = (limit, signal) => items.first(limit, { signal });
   return {
-    enqueue: async (value, priority, options) => {
+    enqueue: async (value, priority, given) => {
+      const options = callOptionsOf('enqueue', given);
       if (!Number.isInteger(priority) || priority < 0 || priority > PRIORITY_MAX) {
-        throw badRequest(`client: the priority is ${priority}; it must be a whole number from 0 to ${PRIORITY_MAX}`);
+        throw badRequest(
+          `client: the priority is ${shownNumber(priority)}; it must be a whole number from 0 to ${PRIORITY_MAX}`,
+        );
       }
       const keys = `${prefix}/${String(priority).padStart(5, '0')}`;
-      const bytes = toBytes('the value', ownCopy(value));
+      const bytes = toBytes('the value', value);
       const put = () => withinLimits(client, () => putNext(client, keys, bytes, options), options);
-      const turn = { signal: options?.signal, limit_ms: options?.timeoutMs };
+      const turn = { signal: options.signal, limit_ms: options.timeoutMs };
       await inTurn(client, `enqueue ${keys}`, turn, put);
     },
     dequeue: (options = {}) => dequeue(client, prefix, readFirst, options),

@@ -1,8 +1,9 @@
 /** The progress of a piece of work, 0 to 100 %, for everyone to follow. */
 import { badRequest, QuorateError } from '../../common/api/errors.js';
+import { shownNumber } from '../arguments/numbers.js';
 import { SIGNAL_OPTION } from '../arguments/option-names.js';
-import { checkOptions, optionsOf, warnOnce } from '../arguments/options.js';
-import { checkClient, describe } from '../arguments/kinds.js';
+import { checkOptions, optionsOf } from '../arguments/options.js';
+import { checkClient, stringOf } from '../arguments/kinds.js';
 import type { Client } from '../types.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type PresenceOptions } from './presence.js';
@@ -29,14 +30,16 @@ export interface WorkReporter {
 export async function startWork(client: Client, key: string, options: PresenceOptions = {}): Promise<WorkReporter> {
   checkClient('startWork', client, key);
   let last = 0;
-  const presence = await openPresence(client, key, encode({ percent: 0, note: '' }), options);
+  const presence = await openPresence(client, key, toJson({ percent: 0, note: '' }), options);
   return {
-    report: async (percent, note = '') => {
+    report: async (percent, note) => {
       if (!Number.isInteger(percent) || percent < last || percent > 100) {
-        throw badRequest(`client: the progress is ${percent} %; it must be a whole number from ${last} to 100`);
+        throw badRequest(
+          `client: the progress is ${shownNumber(percent)}; it must be a whole number from ${last} to 100`,
+        );
       }
+      const record = toJson({ percent, note: stringOf('the note', note ?? '') });
       last = percent;
-      const record = encode({ percent, note });
       if (percent < 100) return presence.update(record);
       const putForGood = () => withinLimits(client, () => client.kv.put(key, record));
       const { header } = await putForGood();
@@ -82,10 +85,3 @@ const decode = recordDecoder<Progress>((fields) => {
     ? { ...fields, percent, note: note ?? '' }
     : '"note" must be a string';
 });
-
-function encode(progress: Progress): string {
-  if (typeof (progress.note ?? '') !== 'string') {
-    warnOnce('a note', `followWork skips a progress report whose note is ${describe(progress.note)}; pass a string`);
-  }
-  return toJson(progress);
-}

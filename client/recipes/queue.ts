@@ -6,6 +6,7 @@
  * pauses before it tries. contention.ts explains why.
  */
 import { checkClient } from '../arguments/kinds.js';
+import { callOptionsOf } from '../arguments/option-names.js';
 import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
@@ -21,6 +22,7 @@ import {
   widthFor,
   WidthLimit,
 } from './contention.js';
+import { QueueItems } from './queue-items.js';
 import { shutdownOf } from './shutdown.js';
 import { inTurn } from './turns.js';
 import { putUnique } from './unique-key.js';
@@ -38,7 +40,7 @@ import { compareBytes, concatBytes, NUL } from '../../common/base/bytes.js';
 /** The consumer's side of a queue. */
 export interface Dequeuing {
   /**
-   * Removes and returns the first item, and waits if there is none. Every key below `prefix/` is an item.
+   * Removes and returns the first item, and waits if there is none. Other keys below `prefix/` are left alone.
    * After an error with `maybe_applied`, an item may have been removed: work that must not be lost needs a key of its
    * own beside the queue.
    */
@@ -51,6 +53,9 @@ export interface Queue extends Dequeuing {
   enqueue(value: Bytes, options?: CallOptions): Promise<void>;
 }
 
+/** Nanoseconds since 1970, as etcd's clients name an item too. */
+const ITEM_NAME = /^\d{19}$/;
+
 /** How many of a long queue's oldest items `OldestItemReader` finds with one sorted read. */
 const FRONT_ITEMS = 128;
 /** The next items may be far larger than those seen so far, so a loss multiplies the candidates only by this. */
@@ -59,11 +64,11 @@ const WIDTH_GROWTH = 8;
 /** A queue under `prefix`. */
 export function createQueue(client: Client, prefix: string): Queue {
   checkClient('createQueue', client, prefix);
-  const reader = new OldestItemReader(client, `${prefix}/`);
+  const reader = new OldestItemReader(new QueueItems(client, prefix, ITEM_NAME));
   const readFirst: ReadFirst = (limit, signal) => reader.read(limit, signal);
   return {
     enqueue: async (value, options) => {
-      await putUnique(client, prefix, value, options);
+      await putUnique(client, prefix, value, callOptionsOf('enqueue', options));
     },
     dequeue: (options = {}) => dequeue(client, prefix, readFirst, options),
   };
@@ -81,7 +86,7 @@ interface Front {
 
 const OLDEST_FIRST: GetOptions = { sortTarget: 'mod', sortOrder: 'ascend' };
 
-const isLong = ({ count }: GetResponse): boolean => count > 2 * FRONT_ITEMS;
+const isLong = ({ kvs, count }: GetResponse): boolean => kvs.length > 0 && count > 2 * FRONT_ITEMS;
 
 /**
  * Reads a queue's oldest items. To find them, a member sorts every key of the range, which is slow for a long queue. So
@@ -89,14 +94,12 @@ const isLong = ({ count }: GetResponse): boolean => count > 2 * FRONT_ITEMS;
  * read.
  */
 class OldestItemReader {
-  readonly #client: Client;
-  readonly #prefix: string;
+  readonly #items: QueueItems;
   #isLong = false;
   #front: Front | undefined;
 
-  constructor(client: Client, prefix: string) {
-    this.#client = client;
-    this.#prefix = prefix;
+  constructor(items: QueueItems) {
+    this.#items = items;
   }
 
   async read(limit: number, signal: AbortSignal): Promise<GetResponse> {
@@ -107,7 +110,7 @@ class OldestItemReader {
       } else if (this.#isLong) {
         await this.#findFront(signal);
       } else {
-        const first = await this.#client.kv.get(this.#prefix, { ...OLDEST_FIRST, prefix: true, limit, signal });
+        const first = await this.#items.first(limit, { ...OLDEST_FIRST, signal });
         this.#isLong = isLong(first);
         return first;
       }
@@ -116,7 +119,7 @@ class OldestItemReader {
 
   /** Undefined if the front is used up, or belongs to a cluster that was replaced. */
   async #readFromFront(front: Front, limit: number, signal: AbortSignal): Promise<GetResponse | undefined> {
-    const first = await this.#client.kv.get(front.key, { ...OLDEST_FIRST, ...front.range, limit, signal });
+    const first = await this.#items.first(limit, { ...OLDEST_FIRST, ...front.range, signal }, front.key);
     if (first.kvs.length > 0 && first.header.clusterId === front.clusterId) return first;
     // A concurrent read may have found the next front already.
     if (this.#front === front) this.#front = undefined;
@@ -124,8 +127,7 @@ class OldestItemReader {
   }
 
   async #findFront(signal: AbortSignal): Promise<void> {
-    const options = { ...OLDEST_FIRST, prefix: true, keysOnly: true, limit: FRONT_ITEMS, signal };
-    const items = await this.#client.kv.get(this.#prefix, options);
+    const items = await this.#items.first(FRONT_ITEMS, { ...OLDEST_FIRST, keysOnly: true, signal });
     this.#isLong = isLong(items);
     this.#front = frontOf(items);
   }

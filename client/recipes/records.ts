@@ -16,12 +16,13 @@ export interface RecordOptions {
 
 export const RECORD_OPTIONS: OptionKinds<RecordOptions> = { onInvalid: 'function' };
 
-/** `place` names a record that holds a program's value, for the warning about what JSON drops or changes. */
-export function toJson(record: unknown, place?: string): string {
+/** `place` names the program's value in the record, for the error. */
+export function toJson(record: unknown, place = 'the value'): string {
   try {
-    return place === undefined ? JSON.stringify(record) : stringify(record, place);
+    return stringify(record);
   } catch (cause) {
-    throw isAnyError(cause) && cause.name === 'TypeError' ? new ArgumentTypeError(cause.message, { cause }) : cause;
+    if (!isAnyError(cause) || cause.name !== 'TypeError') throw cause;
+    throw new ArgumentTypeError(`client: ${place} cannot be stored: ${cause.message}`, { cause });
   }
 }
 

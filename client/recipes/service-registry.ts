@@ -1,8 +1,8 @@
 /** Service discovery: endpoints register on a lease, clients see the live list. Keys and records as in etcd. */
 import { badRequest } from '../../common/api/errors.js';
-import { SIGNAL_OPTION } from '../arguments/option-names.js';
-import { optionsOf } from '../arguments/options.js';
-import { checkClient, objectOf } from '../arguments/kinds.js';
+import { callOptionsOf, SIGNAL_OPTION } from '../arguments/option-names.js';
+import { checkOptions, type OptionKinds, optionsOf } from '../arguments/options.js';
+import { checkClient, nameOf, objectOf, stringOf } from '../arguments/kinds.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { CallOptions, Client } from '../types.js';
 import { all, decodeEntry } from '../values/codec.js';
@@ -46,24 +46,29 @@ export function createServiceRegistry(client: Client, service: string, options: 
   checkClient('createServiceRegistry', client, service);
   options = optionsOf('createServiceRegistry', options, RECORD_OPTIONS);
   const prefix = `${service}/`;
-  const decode = recordDecoder<Endpoint>(({ Addr: address, Metadata: metadata }, key) => {
+  const decode = recordDecoder<Endpoint>(({ Addr: address, Metadata: metadata, Id: ownId }, key) => {
     if (typeof address !== 'string') return 'it has no address; "Addr" must be a string';
-    return { id: key.slice(prefix.length), address, ...(metadata != null && { metadata }) };
+    const id = key.slice(prefix.length);
+    // etcd's users often take the address as the id.
+    const isNested = id.includes('/') && id !== ownId && id !== address;
+    if (isNested) return 'it belongs to a nested service; an id with a slash must also be in "Id"';
+    return { id, address, ...(metadata != null && { metadata }) };
   });
   return {
     register: async (endpoint, presenceOptions) => {
-      objectOf('the endpoint', endpoint);
-      const presence = await openPresence(client, `${prefix}${endpoint.id}`, encode(endpoint), presenceOptions);
+      const id = nameOf('the id of the endpoint', objectOf('the endpoint', endpoint).id);
+      const presence = await openPresence(client, `${prefix}${id}`, encode(id, endpoint), presenceOptions);
       const registration: Omit<Registration, keyof Closing> = {
         get here() {
           return presence.here;
         },
-        update: async (change) => presence.update(encode(change)),
+        update: async (change) => presence.update(encode(id, change)),
         deregister: () => presence.leave(),
       };
       return disposable(registration, () => presence[Symbol.asyncDispose]());
     },
-    list: async (call) => {
+    list: async (given) => {
+      const call = callOptionsOf('list', given);
       const { kvs } = await withinLimits(client, () => client.kv.get(prefix, { prefix: true, ...call }), call);
       const records = await all(kvs.map((kv) => decodeEntry(decode, kv)));
       return records.flatMap((record) => validOnly(record, options)?.value ?? []);
@@ -87,7 +92,12 @@ export function createServiceRegistry(client: Client, service: string, options: 
   };
 }
 
-function encode({ address, metadata }: Omit<Endpoint, 'id'>): string {
-  if (typeof address !== 'string') throw badRequest(`client: the address is ${typeof address}; it must be a string`);
-  return toJson({ Op: 0, Addr: address, Metadata: metadata ?? null }, 'the metadata of an endpoint');
+const ENDPOINT: OptionKinds<Record<keyof Endpoint, unknown>> = { id: 'any', address: 'any', metadata: 'any' };
+
+/** An id with a slash is repeated in the record, because its key alone looks like that of a nested service. */
+function encode(id: string, endpoint: Partial<Endpoint>): string {
+  checkOptions('an endpoint', objectOf('the endpoint', endpoint), ENDPOINT);
+  if (String(endpoint.id ?? id) !== id) throw badRequest('client: update cannot change the id; register the new one');
+  const record = { Op: 0, Addr: stringOf('the address', endpoint.address), Metadata: endpoint.metadata ?? null };
+  return toJson(id.includes('/') ? { ...record, Id: id } : record, 'the metadata of an endpoint');
 }

@@ -1,12 +1,11 @@
 /** Creates unique keys with a timestamp in their name, as etcd's recipes do. */
 import { clockOf, nextTimestamp } from '../clock.js';
-import { ownCopy, toBytes } from '../convert/requests.js';
+import { toBytes } from '../convert/requests.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client } from '../types.js';
 import { kvsOf } from './reads.js';
 import type { Session } from './session.js';
 import { UNTIL_OUTCOME } from '../connection/call.js';
-import { checkCallOptions } from '../arguments/option-names.js';
 import { inOrder } from '../connection/send/ordered-writes.js';
 import { retryUntilDone } from '../connection/wait.js';
 
@@ -16,17 +15,19 @@ export interface UniqueKey {
   readonly revision: number;
 }
 
-/** Puts `value` under `prefix/<timestamp>`. If the response is lost it rejects, and the key may exist. */
+/**
+ * Puts `value` under `prefix/<timestamp>`, with 19 digits whatever the clock says. If the response is lost it rejects,
+ * and the key may exist.
+ */
 export async function putUnique(
   client: Client,
   prefix: string,
   value: Bytes,
   options?: CallOptions,
 ): Promise<UniqueKey> {
-  checkCallOptions('kv.txn', options);
-  const bytes = toBytes('the value', ownCopy(value));
+  const bytes = toBytes('the value', value);
   for (;;) {
-    const key = `${prefix}/${nextTimestamp(client)}`;
+    const key = `${prefix}/${String(nextTimestamp(client)).padStart(19, '0')}`;
     const put = op.put(key, bytes);
     const create = (call: CallOptions) =>
       client.kv.txn().if(compare.createRevision(key).equals(0)).then(put).commit(call);

@@ -5,7 +5,7 @@ import { messageOf } from '../../common/base/realms.js';
 import { warnIfSlow } from '../arguments/callbacks.js';
 import type { KeyValue } from '../base-types.js';
 import { InvalidValueError, type Problem } from './errors.js';
-import { stringify } from './json.js';
+import { parse, stringify } from './json.js';
 import { checkSchema, describeIssues, type Schema, type SchemaResult } from './schema.js';
 import type { Entry } from './types.js';
 
@@ -49,7 +49,7 @@ export function jsonCodec<T>(schema?: Schema<unknown, T>): Codec<T> {
       const text = stringifyJson(value);
       if (schema === undefined || !('value' in text)) return text;
       // The schema checks what readers will get. That differs from `value` if `value` has a `toJSON`.
-      return after(validate(schema, JSON.parse(text.value)), (outcome) => ('value' in outcome ? text : outcome));
+      return after(validate(schema, parse(text.value)), (outcome) => ('value' in outcome ? text : outcome));
     },
   };
 }
@@ -103,7 +103,7 @@ export const all = <T>(each: readonly Eventually<T>[]): Eventually<readonly T[]>
 function parseJson(text: string): { readonly value: unknown } | Problem {
   const bare = text.startsWith('\uFEFF') ? text.slice(1) : text;
   try {
-    return { value: JSON.parse(bare) };
+    return { value: parse(bare) };
   } catch (error) {
     if (bare.trim() === '') return { reason: 'it is empty; it must be JSON' };
     if (bare[0] === '\0' || bare[1] === '\0') return { reason: 'it looks like UTF-16; it must be UTF-8' };
@@ -113,15 +113,11 @@ function parseJson(text: string): { readonly value: unknown } | Problem {
   }
 }
 
-/** Rejects what JSON would drop or change. */
 function stringifyJson(value: unknown): { readonly value: string } | Problem {
-  let reason: string | undefined;
   try {
-    const text = stringify(value, 'a value of json() or openConfig', (found) => (reason ??= found)) as
-      string | undefined;
-    if (reason !== undefined) return { reason };
+    const text = stringify(value) as string | undefined;
     return text === undefined ? { reason: 'it is undefined, which JSON cannot represent' } : { value: text };
   } catch (cause) {
-    return reason === undefined ? { reason: `it cannot be written as JSON: ${messageOf(cause)}`, cause } : { reason };
+    return thrown(cause);
   }
 }

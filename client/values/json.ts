@@ -1,25 +1,34 @@
-/** Writes a program's values as JSON, and notices what JSON would drop or change. */
+/** Converts a program's values to JSON and back. What JSON would drop or change is refused, and integers stay exact. */
 import { isDate } from '../../common/base/realms.js';
-import { warnOnce } from '../arguments/options.js';
 
 const REMEDY = 'store plain objects, arrays, strings and finite numbers, or give the value a toJSON method';
 
+/** Finds every integer that a number may round, and little else. Only such a text pays for a reviver. */
+const LONG_INTEGER = /(?<![\w."])\d{16}/;
+
+/** Like `JSON.parse`, but an integer that a number would write back with other digits becomes a bigint. */
+export function parse(text: string): unknown {
+  return LONG_INTEGER.test(text) ? JSON.parse(text, keepDigits) : JSON.parse(text);
+}
+
+function keepDigits(_name: string, value: unknown, { source = '' }: { source?: string } = {}): unknown {
+  const isRounded = typeof value === 'number' && /^-?\d{16,}$/.test(source) && String(value) !== source;
+  return isRounded ? BigInt(source) : value;
+}
+
 /**
- * Like `JSON.stringify`, but warns once for each `place` and kind of loss. With `onUnfit`, what JSON certainly cannot
- * represent goes there instead. Properties that are undefined are left out, and `toJSON` is honoured, so a Date becomes
- * a string.
+ * Like `JSON.stringify`, but it writes a bigint's digits, and throws a `TypeError` for what JSON cannot represent.
+ * Properties that are undefined are left out, and `toJSON` is honoured, so a Date becomes a string.
  */
-export function stringify(value: unknown, place: string, onUnfit?: (reason: string) => void): string {
+export function stringify(value: unknown): string {
   let isTop = true;
   // A replacer: `JSON.stringify` calls it for the value itself, and then for each field. `this` holds that field.
   function check(this: Record<string, unknown>, name: string, converted: unknown): unknown {
+    if (typeof converted === 'bigint') return JSON.rawJSON(String(converted));
     const isOmitted = converted === undefined && !Array.isArray(this);
-    const unfit = isOmitted ? undefined : unfitKind(this[name], converted);
-    const kind = unfit ?? opaqueKind(converted);
+    const kind = isOmitted ? undefined : (unfitKind(this[name], converted) ?? opaqueKind(converted));
     if (kind !== undefined) {
-      const reason = `${isTop ? 'it' : JSON.stringify(name)} is ${kind}, which JSON cannot represent`;
-      if (unfit !== undefined && onUnfit !== undefined) onUnfit(reason);
-      else warnOnce(`${kind} in ${place}`, `${place} is not stored as it was given: ${reason}; ${REMEDY}`);
+      throw new TypeError(`${isTop ? 'it' : JSON.stringify(name)} is ${kind}, which JSON cannot represent; ${REMEDY}`);
     }
     isTop = false;
     return converted;
@@ -40,11 +49,26 @@ function unfitKind(given: unknown, converted: unknown): string | undefined {
   return `of type ${tag.slice('[object '.length, -1)}`;
 }
 
-/** Names an instance of a class that comes out as `{}`, as one does whose fields are all private. */
+/** Names an instance of a class that keeps data where JSON does not look. */
 function opaqueKind(value: unknown): string | undefined {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined;
+  const prototype = Object.getPrototypeOf(value) as object | null;
   // By name, because under Jest a program has another `Object` than Node's own modules have.
-  const name: unknown = (Object.getPrototypeOf(value) as object | null)?.constructor?.name;
-  if (typeof name !== 'string' || name === 'Object' || Object.keys(value).length > 0) return undefined;
-  return `an instance of ${name || 'a class'} without public fields`;
+  const name: unknown = prototype?.constructor?.name;
+  if (typeof name !== 'string' || name === 'Object') return undefined;
+  const instance = `an instance of ${name || 'a class'}`;
+  if (Object.keys(value).length === 0) return `${instance} without public fields`;
+  return showsPrivateField(prototype) ? `${instance} with private fields` : undefined;
+}
+
+const verdicts = new WeakMap<object, boolean>();
+
+/** Whether a getter of the class reads a private field. Other getters only compute what JSON has anyway. */
+function showsPrivateField(prototype: object | null): boolean {
+  if (prototype === null) return false;
+  return verdicts.getOrInsertComputed(prototype, () => {
+    const members = Object.values(Object.getOwnPropertyDescriptors(prototype));
+    const hasSuchGetter = members.some((member) => member.get?.toString().includes('this.#'));
+    return hasSuchGetter || showsPrivateField(Object.getPrototypeOf(prototype) as object | null);
+  });
 }

@@ -31,7 +31,10 @@ export interface CompareAndSetResponse extends PutResponse {
 /** Options of `list`. */
 export interface ListOptions
   extends Omit<GetOptions, 'rangeEnd' | 'prefix' | 'fromKey' | 'keysOnly' | 'countOnly'>, CallOptions {
-  /** Only keys after this one. For the next page, pass the last page's `next`, and the first page's revision. */
+  /**
+   * Only keys that follow this one, in the list's order. For the next page, pass the last page's `next`, and the first
+   * page's revision. It is refused with a `sortTarget` other than `key`.
+   */
   readonly after?: Bytes | undefined;
 }
 

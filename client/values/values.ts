@@ -1,8 +1,12 @@
 /** Reads, writes and watches with typed values, over a client's calls with bytes. */
 import { badRequest } from '../../common/api/errors.js';
-import { compareBytes, concatBytes, NUL, prefixEnd } from '../../common/base/bytes.js';
-import { describe } from '../arguments/kinds.js';
-import { ownCopy, toBytes } from '../convert/requests.js';
+import { compareBytes, concatBytes, isNul, NUL } from '../../common/base/bytes.js';
+import type { KeyRange } from '../../common/api/watch-types.js';
+import { shownNumber } from '../arguments/numbers.js';
+import { CALL_OPTIONS, SELECTION_OPTIONS, WRITE_OPTIONS } from '../arguments/option-names.js';
+import { checkOptions, type OptionKinds, optionsOf } from '../arguments/options.js';
+import { rangeOf, toBytes } from '../convert/requests.js';
+import { copyOf } from '../convert/responses.js';
 import { BARE_PAIRS, withJson } from '../convert/to-json.js';
 import { disposable } from '../disposable.js';
 import { compare, op } from '../txn.js';
@@ -11,7 +15,7 @@ import type { Watcher, WatchEvent } from '../watch-types.js';
 import { all, type Codec, type Decode, decodeEntry, isInvalid, jsonCodec, keyText, textCodec } from './codec.js';
 import { InvalidValueError } from './errors.js';
 import type { Schema } from './schema.js';
-import type { Entry, ValueEvent, ValueGetOptions, ValuePutOptions, Values } from './types.js';
+import type { Entry, ListOptions, ValueEvent, ValueGetOptions, ValuePutOptions, Values } from './types.js';
 
 type Untyped = Pick<Client, 'kv' | 'watch'>;
 
@@ -22,32 +26,35 @@ export const withValues = (untyped: Untyped): Pick<Client, 'kv' | 'watch' | 'tex
   json: <T>(schema?: Schema<unknown, T>) => createValues(untyped, jsonCodec(schema)),
 });
 
-/** The options of `kv.get` that `list` and `get` do not take. */
-const NOT_FOR_LIST = ['rangeEnd', 'fromKey', 'keysOnly', 'countOnly'];
-const NOT_FOR_GET = ['prefix', ...NOT_FOR_LIST];
+const GET: OptionKinds<ValueGetOptions> = { revision: 'number', serializable: 'boolean', ...CALL_OPTIONS };
+const LIST: OptionKinds<ListOptions> = { after: 'bytes', ...SELECTION_OPTIONS, ...CALL_OPTIONS };
+const PUT: OptionKinds<ValuePutOptions> = { ...WRITE_OPTIONS, ...CALL_OPTIONS };
+
+type Send<Result> = (key: Bytes, text: string, options: ValuePutOptions | undefined) => Promise<Result>;
 
 function createValues<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): Values<T, unknown> {
   const entry = async (key: Bytes, options?: ValueGetOptions): Promise<Entry<T> | undefined> => {
-    rejectOptions(options, NOT_FOR_GET, 'get reads one value: use list(prefix) or kv.get');
+    checkOptions('get', options, GET);
     const [found] = (await kv.get(key, options)).kvs;
     const decoded = found && (await decodeEntry(decode, found));
     if (decoded !== undefined && isInvalid(decoded)) throw decoded;
     return decoded && withJson(decoded);
   };
-  const write = async <Result>(key: Bytes, value: unknown, send: (key: Bytes, text: string) => Promise<Result>) => {
-    const keyBytes = toBytes('the key', ownCopy(key));
+  const write = async <Result>(key: Bytes, value: unknown, given: ValuePutOptions | undefined, send: Send<Result>) => {
+    const keyBytes = toBytes('the key', key);
+    checkOptions('put', given, PUT);
     const encoding = encode(value);
+    const options = encoding instanceof Promise ? { ...given } : given;
     // Without an await, the write keeps its place among the calls of this turn.
     const encoded = encoding instanceof Promise ? await encoding : encoding;
-    if ('value' in encoded) return send(keyBytes, encoded.value);
+    if ('value' in encoded) return send(keyBytes, encoded.value, options);
     throw new InvalidValueError(keyText(keyBytes), 0, encoded);
   };
   return {
     entry,
     get: async (key, options) => (await entry(key, options))?.value,
     list: async (prefix, given) => {
-      const { after, ...options } = given ?? {};
-      rejectOptions(options, NOT_FOR_LIST, 'list reads the values below a prefix: use kv.get');
+      const { after, ...options } = optionsOf('list', given, LIST);
       const { header, kvs, more, count } = await getAfter(kv, prefix, after, options);
       const entries: Entry<T>[] = [];
       const invalid: InvalidValueError[] = [];
@@ -56,11 +63,11 @@ function createValues<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): 
         else entries.push(withJson(decoded));
       }
       const next = more ? kvs.at(-1)?.key : undefined;
-      return withJson({ header, entries, invalid, more, count, ...(next && { next }) });
+      return withJson({ header, entries, invalid, more, count, ...(next && { next: copyOf(next) }) });
     },
-    put: (key, value, options) => write(key, value, (bytes, text) => kv.put(bytes, text, options)),
+    put: (key, value, options) => write(key, value, options, (bytes, text, copied) => kv.put(bytes, text, copied)),
     compareAndSet: (key, modRevision, value, options) =>
-      write(key, value, (bytes, text) => putIf(kv, bytes, modRevision, text, options)),
+      write(key, value, options, (bytes, text, copied) => putIf(kv, bytes, modRevision, text, copied)),
     delete: (key, options) => kv.delete(key, options),
     watch: (key, options) => {
       const watcher = watch(key, options);
@@ -73,7 +80,7 @@ function createValues<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): 
 
 async function putIf(kv: Kv, key: Bytes, modRevision: number, text: string, options: ValuePutOptions | undefined) {
   if (!Number.isSafeInteger(modRevision) || modRevision < 0) {
-    const given = typeof modRevision === 'number' ? modRevision : describe(modRevision);
+    const given = shownNumber(modRevision);
     throw badRequest(`client: modRevision is ${given}; it must be that of the key's entry, or 0 for a missing key`);
   }
   const { timeoutMs, signal, member, ...put } = options ?? {};
@@ -86,24 +93,41 @@ async function putIf(kv: Kv, key: Bytes, modRevision: number, text: string, opti
   return withJson({ header, succeeded, ...(lease !== undefined && { lease }), ...(prevKv && { prevKv }) });
 }
 
-/** The types exclude these options. Passed on from JavaScript, they would give a wrong result without an error. */
-function rejectOptions(options: object | undefined, names: readonly string[], advice: string): void {
-  const name = names.find((each) => (options as Record<string, unknown> | undefined)?.[each]);
-  if (name !== undefined) throw badRequest(`client: ${name} is given, but ${advice}`);
-}
-
-/** Reads the keys that begin with `prefix`, and that follow `after` if it is given. The pairs have no `toJSON`. */
+/**
+ * Reads the keys that begin with `prefix`, and that follow `after` in the order of the options if it is given. The
+ * pairs have no `toJSON`.
+ */
 export function getAfter(
   kv: Kv,
   prefix: Bytes,
   after: Bytes | undefined,
   options: GetOptions & ValueGetOptions,
 ): ReturnType<Kv['get']> {
-  const first = toBytes('the prefix', prefix);
-  const from = after === undefined ? first : concatBytes([toBytes('after', after), NUL]);
   const bare = { ...options, [BARE_PAIRS]: true };
-  if (compareBytes(from, first) <= 0) return kv.get(first, { ...bare, prefix: true });
-  return kv.get(from, { ...bare, prefix: false, rangeEnd: prefixEnd(first) });
+  if (after === undefined) return kv.get(prefix, { ...bare, prefix: true });
+  const { sortTarget = 'key', sortOrder } = options;
+  if (sortTarget !== 'key') {
+    const remedy = 'page in the order of the keys, or read the sorted list without after';
+    throw badRequest(`client: after names a key, so it cannot continue a list sorted by "${sortTarget}"; ${remedy}`);
+  }
+  const rest = sortOrder === 'descend' ? keysBelow : keysAbove;
+  const { key, range_end } = rest(rangeOf(prefix, { prefix: true }), toBytes('after', after));
+  return kv.get(key, { ...bare, rangeEnd: range_end });
+}
+
+function keysAbove(range: KeyRange, after: Uint8Array): KeyRange {
+  const next = concatBytes([after, NUL]);
+  return compareBytes(next, range.key) > 0 ? { ...range, key: next } : range;
+}
+
+function keysBelow(range: KeyRange, after: Uint8Array): KeyRange {
+  if (compareBytes(after, range.key) <= 0) {
+    // An empty range. As its end, the range's own key could mean "to the last key".
+    const second = concatBytes([range.key, NUL]);
+    return { key: second, range_end: second };
+  }
+  const endsEarlier = isNul(range.range_end) || compareBytes(after, range.range_end) < 0;
+  return endsEarlier ? { ...range, range_end: after } : range;
 }
 
 async function* eventsOf<T>(watcher: Watcher, decode: Decode<T>): AsyncGenerator<ValueEvent<T>> {

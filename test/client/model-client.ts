@@ -49,6 +49,8 @@ export function modelCluster(): ModelCluster {
   const watchers = new Set<() => void>();
   /** Of the deletes of a revision, where it was not a user's. */
   const causes = new Map<number, EventCause>();
+  /** The lease of each put, by its revision and its key. */
+  const leaseOfPut = new Map<string, bigint>();
 
   const run = (operation: CommandBody): Result => {
     const { model: next, decision } = step(model, withoutLeases(operation));
@@ -58,6 +60,7 @@ export function modelCluster(): ModelCluster {
     if (puts.some((put) => put.lease !== 0n && !leases.has(put.lease))) throw errorOf('LeaseNotFound');
     model = next;
     for (const put of puts) leaseOfKey.set(put.key.toHex(), put.lease);
+    for (const put of puts) leaseOfPut.set(`${model.revision} ${put.key.toHex()}`, put.lease);
     for (const wake of [...watchers]) wake();
     switch (decision.type) {
       case 'put':
@@ -161,7 +164,8 @@ export function modelCluster(): ModelCluster {
         return Promise.resolve({ header: header(), id, ttlMs: ttl, grantedTtlMs: ttl, keys: [] });
       },
     }),
-    watch: (key, options = {}) => watcherOn({ modelNow: () => model, header, watchers, causes }, key, options),
+    watch: (key, options = {}) =>
+      watcherOn({ modelNow: () => model, header, watchers, causes, leaseOfPut }, key, options),
     close: () => Promise.resolve(),
   });
   attachClock(client, clock);
@@ -229,6 +233,7 @@ interface WatchParts {
   readonly header: () => ResponseHeader;
   readonly watchers: Set<() => void>;
   readonly causes: ReadonlyMap<number, EventCause>;
+  readonly leaseOfPut: ReadonlyMap<string, bigint>;
 }
 
 /** A watcher that compares the contents of each revision with those of the one before. */
@@ -259,7 +264,7 @@ function watcherOn(parts: WatchParts, key: string | Uint8Array, options: WatchOp
           throw Object.assign(errorOf('Compacted'), { compactRevision: model.compact_revision });
         }
         delivered += 1;
-        const events = eventsOf(model, delivered, parts.causes.get(delivered) ?? 'user').filter(
+        const events = eventsOf(model, delivered, parts).filter(
           ({ type, kv }) => isWatched(kv.key.toHex()) && options.filters?.includes(`no${type}`) !== true,
         );
         if (events.length > 0) yield { header: header(), events, initial: false };
@@ -281,14 +286,16 @@ function watcherOn(parts: WatchParts, key: string | Uint8Array, options: WatchOp
   return watcher;
 }
 
-function eventsOf(model: KvModel, revision: number, cause: EventCause): readonly WatchEvent[] {
+function eventsOf(model: KvModel, revision: number, { causes, leaseOfPut }: WatchParts): readonly WatchEvent[] {
+  const cause = causes.get(revision) ?? 'user';
   const [before, now] = [model.contents[revision - 1], model.contents[revision]];
   if (before === undefined || now === undefined) return [];
   const events: WatchEvent[] = [];
   for (const [key, kv] of now) {
     if (before.get(key)?.mod_revision !== kv.mod_revision) {
       const { create_revision: createRevision, mod_revision: modRevision, ...rest } = kv;
-      events.push({ type: 'put', kv: { ...rest, createRevision, modRevision }, cause: 'user' });
+      const lease = leaseOfPut.get(`${revision} ${kv.key.toHex()}`) ?? 0n;
+      events.push({ type: 'put', kv: { ...rest, createRevision, modRevision, lease }, cause: 'user' });
     }
   }
   for (const [key, { key: bytes }] of before) {

@@ -8,6 +8,7 @@ import type {
   RevokeResponse,
   TimeToLiveResponse,
 } from '../../../client/lease-types.js';
+import { PLAUSIBLE_TTL_MS } from '../../../client/convert/requests.js';
 import { isError } from '../../../common/api/errors.js';
 import { readDurationMs } from '../../../server/config/spellings.js';
 import { parseInt64, toCount } from '../go-format/numbers.js';
@@ -56,7 +57,8 @@ export const leaseCommand = (): Command =>
     );
 
 const grant: Run<{ readonly ttlMs: number }> = async (context, words, flags) => {
-  const ttl_ms = grantedTtlMs(words, flags.ttlMs);
+  // The client would take a shorter TTL for seconds. The cluster raises either to its minimum.
+  const ttl_ms = Math.max(grantedTtlMs(words, flags.ttlMs), PLAUSIBLE_TTL_MS);
   const { lease } = await context.client();
   await context.print(grantOutput, await failingAs(exitCodes.error, 'failed to grant lease', lease.grant(ttl_ms)));
 };
@@ -73,10 +75,10 @@ function grantedTtlMs(words: readonly string[], flag_ms: number): number {
     throw usageWithExample('lease grant command needs TTL argument', 'a TTL in seconds', 'lease grant 60');
   }
   try {
-    return Math.max(1, toCount(parseInt64(word, 10) * 1_000n));
+    return toCount(parseInt64(word, 10) * 1_000n);
   } catch (error) {
     const ttl_ms = readDurationMs(word);
-    if (ttl_ms !== undefined) return Math.max(1, Math.ceil(ttl_ms));
+    if (ttl_ms !== undefined) return Math.ceil(ttl_ms);
     throw badArguments(`bad TTL (${(error as Error).message}); it takes seconds, or a duration such as 1m30s`);
   }
 }

@@ -2,8 +2,8 @@
 import { QuorateError } from '../../../common/api/errors.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { clockOf } from '../../clock.js';
+import { parse, stringify } from '../../values/json.js';
 import { isAbortOf } from '../locks/guard.js';
-import { toJson } from '../records.js';
 import type { Session } from '../session.js';
 import { checkOnRead, whenAborted } from '../signals.js';
 import type { Claimed } from './claims.js';
@@ -72,9 +72,10 @@ export class Call {
   /** Copies the result, which the program may go on changing. */
   #outcomeOf(result: unknown): Outcome {
     try {
-      return { result: JSON.parse(toJson(result, 'the result of a task') ?? 'null') };
+      return { result: parse(stringify(result) ?? 'null') };
     } catch (error) {
-      const outcome = unstoredResult(error);
+      // Another attempt would repeat the task's effects, and return the same kind of result.
+      const outcome = { ...unstoredResult(error), isFinal: true };
       this.job.report(error, this.claimed.task);
       return outcome;
     }

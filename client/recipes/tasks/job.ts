@@ -115,8 +115,6 @@ export async function withJob(
 
 function checkWorkerOptions(options: Partial<WorkerOptions> | undefined): void {
   checkFunction('the option run of work', options?.run);
-  if (options?.onError != null) checkFunction('the option onError of work', options.onError);
-  if (options?.onFull != null) checkFunction('the option onFull of work', options.onFull);
   if (options?.concurrency != null) atLeast(1, 'concurrency', options.concurrency);
   if (options?.attemptTimeoutMs != null) atLeast(1, 'attemptTimeoutMs', options.attemptTimeoutMs);
 }

@@ -6,6 +6,7 @@ import { PLAUSIBLE_TTL_MS } from '../../convert/requests.js';
 import { op } from '../../txn.js';
 import type { Op } from '../../types.js';
 import type { Decode } from '../../values/codec.js';
+import { parse } from '../../values/json.js';
 import { toJson, recordDecoder } from '../records.js';
 
 /** An attempt at a task that threw, or whose worker died. */
@@ -91,7 +92,7 @@ export function retryDelayOf({ state, attempt, retryDelayMs = DEFAULT_RETRY_DELA
 export const encodeTask = (task: Task): string => toJson(task);
 
 /** [safety] A program gets only copies, so that its changes never reach the stored record. */
-export const copyOf = (task: Task): Task => JSON.parse(encodeTask(task)) as Task;
+export const copyOf = (task: Task): Task => parse(encodeTask(task)) as Task;
 
 /** Workers and followers skip a record in any other state, so none can be added. */
 export const STATES: readonly TaskState[] = ['Scheduled', 'Starting', 'Running', 'Finished', 'Failed'];

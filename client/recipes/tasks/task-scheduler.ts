@@ -1,9 +1,9 @@
 /** A task scheduler: each task is run by one of many workers, is retried after a failure, and can be followed. */
 import type { TaskState } from '../../../machines/client/task.machine.js';
 import { badRequest, isError, QuorateError } from '../../../common/api/errors.js';
-import { CALL_OPTIONS, SIGNAL_OPTION } from '../../arguments/option-names.js';
+import { CALL_OPTIONS, callOptionsOf, SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkOptions, type OptionKinds, optionsOf } from '../../arguments/options.js';
-import { checkClient, checkSession, describe, isSession } from '../../arguments/kinds.js';
+import { checkClient, checkSession, isSession, nameOf } from '../../arguments/kinds.js';
 import { inOrder } from '../../connection/send/ordered-writes.js';
 import { keyExists, keyMissing, op } from '../../txn.js';
 import type { CallOptions, Client, Op } from '../../types.js';
@@ -110,6 +110,8 @@ const LIST_OPTIONS: OptionKinds<TaskListOptions> = { state: STATES, ...WAIT_OPTI
 
 const DEFAULT_ATTEMPTS = 3;
 
+const taskName = (given: string): string => nameOf('the name of the task', given);
+
 /**
  * The tasks below `<prefix>/`. Workers and `follow` skip values that are no task records. `Work` is the type of
  * `task.work`; it is not checked at run time.
@@ -124,12 +126,13 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
   records = optionsOf('createTaskScheduler', records, RECORD_OPTIONS);
   return {
     schedule: createSchedule(client, prefix),
-    task: async (name, call) => (await readTask(client, prefix, name, call))?.value,
+    task: async (name, call) => (await readTask(client, prefix, taskName(name), callOptionsOf('task', call)))?.value,
     list: (options) => list(client, prefix, records, options),
-    retry: (name, call) => retryTask(client, prefix, name, call),
-    cancel: (name, call) => cancelTask(client, prefix, name, call),
-    delete: async (name, call) => {
-      const key = recordKey(prefix, name);
+    retry: async (name, call) => retryTask(client, prefix, taskName(name), callOptionsOf('retry', call)),
+    cancel: async (name, call) => cancelTask(client, prefix, taskName(name), callOptionsOf('cancel', call)),
+    delete: async (name, given) => {
+      const call = callOptionsOf('delete', given);
+      const key = recordKey(prefix, taskName(name));
       // [safety] Without its claim, a worker cannot write the record again.
       const deletes = [op.delete(key), op.delete(claimKey(prefix, name))];
       const commit = () =>
@@ -142,7 +145,7 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
     },
     async *follow(name, options) {
       const { signal } = optionsOf('follow', options, SIGNAL_OPTION);
-      const key = recordKey(prefix, name);
+      const key = recordKey(prefix, taskName(name));
       const steps = mirror(client, { key, prefix: false, decode: taskDecoder(prefix), signal });
       for await (const { changes, isNewHistory } of steps) {
         for (const { before, now } of changes) {
@@ -171,12 +174,7 @@ async function workOn(session: Session, prefix: string, options: WorkerOptions, 
 }
 
 async function list(client: Client, prefix: string, records: RecordOptions, options?: TaskListOptions) {
-  // If it were ignored, the caller would take all tasks for those in one state.
-  if (typeof options === 'string') throw badRequest("client: list was given a string; it takes { state: 'Failed' }");
   const { state, ...call } = optionsOf('list', options, LIST_OPTIONS);
-  if (state !== undefined && !STATES.includes(state)) {
-    throw badRequest(`client: state is ${JSON.stringify(state)}; it must be one of ${STATES.join(', ')}`);
-  }
   const keeps = (task: Task): boolean => state === undefined || task.state === state;
   const found = await readTasks(client, prefix, { decode: taskDecoder(prefix), keeps }, call);
   const entries = found.flatMap((record) => validOnly(record, records) ?? []);
@@ -191,20 +189,20 @@ async function list(client: Client, prefix: string, records: RecordOptions, opti
 function createSchedule(client: Client, prefix: string): TaskScheduler['schedule'] {
   let mayWriteClaims = true;
   return async (givenName, work, options) => {
-    const name = checkedName(prefix, givenName);
+    const name = taskName(givenName);
     const given = optionsOf('schedule', options, SCHEDULE_OPTIONS);
     const { attemptsMax = DEFAULT_ATTEMPTS, retryDelayMs, delayMs, removeAfterMs, attemptTimeoutMs, ...call } = given;
     if (!Number.isInteger(attemptsMax) || attemptsMax < 1) {
       throw badRequest(`client: attemptsMax is ${attemptsMax}; it must be a whole number, 1 or more`);
     }
-    if (attemptTimeoutMs != null) atLeast(1, 'attemptTimeoutMs', attemptTimeoutMs);
+    if (attemptTimeoutMs !== undefined) atLeast(1, 'attemptTimeoutMs', attemptTimeoutMs);
     const delay_ms = durationOf('delayMs', delayMs) ?? 0;
     const now_ms = wallTimeOf(client);
     const settings = {
       attemptsMax,
       retryDelayMs: durationOf('retryDelayMs', retryDelayMs),
       removeAfterMs: durationOf('removeAfterMs', removeAfterMs),
-      attemptTimeoutMs: attemptTimeoutMs ?? undefined,
+      attemptTimeoutMs,
       scheduledAtMs: now_ms,
       dueAtMs: now_ms + delay_ms,
     };
@@ -232,20 +230,7 @@ function createSchedule(client: Client, prefix: string): TaskScheduler['schedule
   };
 }
 
-/** A worker runs only a record whose name matches its key. A number, or an id object with one text, is that text. */
-function checkedName(prefix: string, given: unknown): string {
-  const isNumber = Number.isFinite(given) || typeof given === 'bigint';
-  const isId = typeof given === 'object' && given !== null && 'toString' in given;
-  const name = isNumber || isId || typeof given === 'string' ? String(given) : undefined;
-  if (name === undefined || (isId && toJson(given) !== toJson(name))) {
-    throw badRequest(`client: the name of the task is ${describe(given)}; it must be a string`);
-  }
-  const key = recordKey(prefix, name);
-  if (key.isWellFormed()) return name;
-  throw badRequest(`client: the task's key ${JSON.stringify(key)} has a lone surrogate; it must be valid Unicode`);
-}
-
 function durationOf(option: string, given: number | undefined): number | undefined {
-  if (isDelay(given ?? 0)) return given ?? undefined;
+  if (isDelay(given ?? 0)) return given;
   throw badRequest(`client: ${option} is ${given}; it must be a whole number of milliseconds, 0 or more`);
 }

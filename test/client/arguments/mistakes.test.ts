@@ -26,8 +26,7 @@ async function warningsOf(work: () => unknown): Promise<readonly string[]> {
   return warnings;
 }
 
-// A name warns only once, so this test comes before those that use known names in the wrong place.
-test('known options give no warning, also where the client passes them on', async () => {
+test('known options are taken without a warning, also where the client passes them on', async () => {
   const call = { timeoutMs: 1_000, signal };
   const warnings = await warningsOf(async () => {
     const from = (await kv.put('k', '1', { ttlMs: 5_000, prevKv: true, ...call })).header.revision;
@@ -61,7 +60,7 @@ const unknown: readonly (readonly [name: string, meant: string, call: (options: 
   ['leaseId', 'lease', (options) => quorate.op.put('k', 'v', options)],
   ['revision', 'startRevision', (options) => client.watch('k', options).cancel()],
   ['TTL', 'ttlMs', (options) => lease.keepAlive(session.lease, options).stop()],
-  ['server', 'servers', (options) => quorate.connect({ ...(options as object), user: 'alone' }).catch(() => 0)],
+  ['server', 'servers', (options) => quorate.connect({ ...(options as object), user: 'alone' })],
   ['ttl_ms', 'ttlMs', (options) => quorate.openSession(client, options)],
   ['attempts', 'attemptsMax', (options) => quorate.createTaskScheduler(client, 'u').schedule(`${++tasks}`, 0, options)],
   ['oninvalid', 'onInvalid', (options) => quorate.createServiceRegistry(client, 's', options)],
@@ -71,21 +70,14 @@ const unknown: readonly (readonly [name: string, meant: string, call: (options: 
 ];
 
 for (const [name, meant, call] of unknown) {
-  test(`the unknown option ${name} is not refused, and one warning names ${meant}`, async () => {
-    const options = untyped({ [name]: 'SECRET' });
-    const warnings = await warningsOf(async () => [await call(options), await call(options)]);
-    assert.equal(warnings.length, 1);
-    assert.match(warnings.join(), new RegExp(`unknown option "${name}"; did you mean ${meant}\\?$`));
-    assert.doesNotMatch(warnings.join(), /SECRET/);
+  test(`the unknown option ${name} is refused, and the error names ${meant}`, async () => {
+    const message = new RegExp(`has no option "${name}"; did you mean ${meant}\\?$`);
+    await assert.rejects(async () => call(untyped({ [name]: 'SECRET' })), { code: 'InvalidArgument', message });
   });
 }
 
-test('options that are no object, and a TTL in seconds, are warned of', async () => {
-  const warned = async (work: () => unknown) => (await warningsOf(work)).join();
-  assert.match(await warned(() => kv.put('k', 'v', untyped(session.lease))), /ignores a bigint in place .* lease,/);
-  assert.match(await warned(() => kv.get('k', untyped(signal))), /ignores an AbortSignal in place/);
-  assert.match(await warned(() => lease.grant(30)), /for 30 seconds, pass 30000/);
-  assert.equal(await warned(() => kv.get('k', untyped(null))), '');
+test('a put warns of a TTL that looks like seconds', async () => {
+  assert.match((await warningsOf(() => kv.put('k', 'v', { ttlMs: 30 }))).join(), /for 30 seconds, pass 30000/);
 });
 
 test('null stands for no options in every call', async () => {
@@ -177,9 +169,24 @@ const refused: readonly (readonly [RegExp, () => unknown])[] = [
   [/the value to compare is number/, () => quorate.compare.value('k').equals(untyped(1))],
   [/lease is 7 \(number\).*session\.lease/, () => kv.put('refused', 'v', { lease: untyped(7) })],
   [/must be an AbortSignal/, () => kv.put('refused', 'v', { signal: untyped(new AbortController()) })],
+  [/prefix of kv.delete is a string; it must be true or false/, () => kv.delete('k', { prefix: untyped('false') })],
+  [/timeoutMs of kv.put is NaN/, () => kv.put('refused', 'v', { timeoutMs: NaN })],
+  [/sortOrder of kv.get is "desc".*did you mean descend/, () => kv.get('k', { sortOrder: untyped('desc') })],
+  [/given a bigint in place of its options.* lease,/, () => kv.put('refused', 'v', untyped(session.lease))],
+  [/for 30 seconds, pass 30000/, () => lease.grant(30)],
+  [/lease is undefined/, () => lease.revoke(untyped(undefined))],
+  [/lease is undefined/, () => quorate.compare.lease('k').equals(untyped(undefined))],
+  [
+    /no option "learner"; did you mean isLearner/,
+    () => client.cluster.memberAdd(untyped({ name: 'n9', learner: true })),
+  ],
+  [/the id of the endpoint is undefined/, () => quorate.createServiceRegistry(client, 's').register(untyped({}))],
+  [/event of a watcher is "data"/, () => client.watch('k').on(untyped('data'), untyped(String))],
+  [/tls of connect is a boolean/, () => quorate.connect({ user: 'alone', tls: untyped(false) })],
+  [/two objects of options/, () => quorate.connect(untyped({ user: 'alone' }), { timeoutMs: 1 })],
   [/await its commit/, () => kv.txn().if(quorate.keyMissing('refused')).then(quorate.op.put('refused', 'v'))],
   [/list of operations is an object/, () => quorate.op.txn([], untyped(quorate.op.get('k')))],
-  [/ranges is an object/, () => client.watch('k', { ranges: untyped({ key: 'l' }) })],
+  [/ranges of watch is an object/, () => client.watch('k', { ranges: untyped({ key: 'l' }) })],
   [/peerUrls is a string/, () => client.cluster.memberUpdate('n1', untyped('http://n1:2380'))],
   [/the member is a number/, () => client.maintenance.moveLeader(untyped(1))],
   [/the endpoint is undefined/, () => quorate.createServiceRegistry(client, 's').register(untyped(undefined))],

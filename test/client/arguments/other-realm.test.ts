@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { runInNewContext } from 'node:vm';
-import { createMutex, createTaskScheduler, exclusively, openSession } from '../../../client/index.js';
+import { createTaskScheduler, exclusively, openSession } from '../../../client/index.js';
 import { testCluster } from '../../../test-kit/testing/index.js';
 
 const foreign = <T>(source: string): T => runInNewContext(source) as T;
@@ -13,13 +13,12 @@ async function clientOf(t: TestContext) {
   return cluster.client();
 }
 
-test('its bytes serve as keys, values and names, and other typed arrays do not', async (t) => {
+test('its bytes serve as keys and values, and other typed arrays do not', async (t) => {
   const client = await clientOf(t);
   const key = foreign<Uint8Array>('new Uint8Array([0, 107, 0]).subarray(1, 2)');
   await client.kv.put(key, foreign('new Uint8Array([104, 105])'));
   assert.equal(await client.text.get('k'), 'hi');
   assert.equal((await client.kv.get(key, { prefix: true })).count, 1);
-  await createMutex(await openSession(client), foreign('new Uint8Array([109])')).lock();
   await assert.rejects(client.kv.put('k', foreign('new Uint16Array(1)')), /must be a string or a Uint8Array/);
   await assert.rejects(client.kv.put('k', foreign('Promise.resolve("v")')), /await the promise first/);
 });

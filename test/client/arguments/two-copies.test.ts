@@ -71,7 +71,7 @@ test('every error class knows its instances in both copies, and no others', asyn
     ['LockHeldError', await failureOf(second.createMutex(session, 'held').tryLock())],
     ['ViewTooLargeError', await failureOf(second.openView(client, 'k', { maxBytes: 1 }))],
     ['UnrecoverableError', new second.UnrecoverableError()],
-    ['ArgumentTypeError', await failureOf(second.createTaskScheduler(client, 't').schedule('a', 1n))],
+    ['ArgumentTypeError', await failureOf(second.createTaskScheduler(client, 't').schedule('a', new Set()))],
     ['ConnectError', await failureOf(first.connect({ user: 'without a password' }))],
     ['ConnectError', await failureOf(second.connect({ user: 'without a password' }))],
   ];

@@ -7,13 +7,13 @@ import { test, type TestContext } from 'node:test';
 import { format, inspect } from 'node:util';
 import { connect } from '../../../client/index.js';
 import { start } from '../../actors/requests/limits/limited-cluster.js';
-import { findCallbacks } from './find-callbacks.js';
+import { findFunctions } from './find-callbacks.js';
 import { NO_CALLBACKS, type Row, ROWS, type Stage } from './rows.js';
 
 type Conduct = 'behaves' | 'throws' | 'rejects' | 'hangs' | 'changes its arguments';
 
 test('every function in the public types has a row, or a reason why it is no callback', () => {
-  const found = findCallbacks(['client/index.ts', 'test-kit/testing/index.ts']);
+  const found = findFunctions(['client/index.ts', 'test-kit/testing/index.ts']).callbacks;
   const isExcused = (name: string): boolean => Object.keys(NO_CALLBACKS).some((owner) => name.startsWith(owner));
   const listed = [...new Set(ROWS.map(({ name }) => name))].sort();
   assert.deepEqual(

@@ -1,4 +1,4 @@
-/** Finds the functions that a program can hand to the client, by following the public types. */
+/** Finds the client's calls, and the functions that a program can hand to them, by following the public types. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isInterfaceDeclaration, isParameterDeclaration, type Node } from 'typescript/ast';
@@ -10,8 +10,14 @@ const root = fileURLToPath(new URL('../../../../', import.meta.url));
 /** Who makes a value of a type. The parameters of a function are made by the other side. */
 type Maker = 'client' | 'program';
 
-/** The names of the callbacks, such as `ViewOptions.onInvalid` and `transact(apply)`. */
-export function findCallbacks(entryFiles: readonly string[]): readonly string[] {
+interface Functions {
+  /** The names of the callbacks, such as `ViewOptions.onInvalid` and `transact(apply)`. */
+  readonly callbacks: readonly string[];
+  /** The calls that take arguments, such as `Kv.put`, each with the names of its options. */
+  readonly calls: ReadonlyMap<string, ReadonlySet<string>>;
+}
+
+export function findFunctions(entryFiles: readonly string[]): Functions {
   const paths = entryFiles.map((file) => join(root, file));
   using program = compiler.createProgram(paths, {
     lib: ['lib.esnext.d.ts'],
@@ -36,14 +42,15 @@ const isOurs = (symbol: ts.Symbol): boolean =>
 class Finder {
   readonly #seen = { client: new Set<Node>(), program: new Set<Node>() };
   readonly #found = new Set<string>();
+  readonly #calls = new Map<string, Set<string>>();
   readonly #parameters: (() => void)[] = [];
 
   constructor(private readonly checker: ts.Checker) {}
 
   /** Visits the parameters last, to know which of them are the client's own objects, such as a session. */
-  finish(): readonly string[] {
+  finish(): Functions {
     for (const visit of this.#parameters) visit();
-    return [...this.#found].sort();
+    return { callbacks: [...this.#found].sort(), calls: this.#calls };
   }
 
   visit(type: ts.Type, name: string, maker: Maker): void {
@@ -63,9 +70,17 @@ class Finder {
     if (maker === 'program') this.#found.add(name);
     for (const parameter of signature.getParameters()) {
       if (maker === 'program') this.#visitMember(parameter, name, 'client');
-      else this.#parameters.push(() => this.#visitMember(parameter, name, 'program'));
+      else this.#noteParameter(parameter, name);
     }
     this.visit(signature.getReturnType(), `${name}()`, maker);
+  }
+
+  #noteParameter(parameter: ts.Symbol, call: string): void {
+    this.#parameters.push(() => this.#visitMember(parameter, call, 'program'));
+    const options = this.#calls.getOrInsert(call, new Set());
+    if (!['options', 'records'].includes(parameter.name)) return;
+    const type = this.checker.getNonNullableType(this.checker.getTypeOfSymbol(parameter));
+    for (const { name } of type.getProperties()) options.add(name);
   }
 
   #visitMember(member: ts.Symbol, owner: string, maker: Maker): void {

@@ -163,7 +163,7 @@ test('a program plans the undo of a prefix in a namespace, and writes the plan o
   );
   await assert.rejects(plan.write(), /already called on this plan/);
   await assert.rejects(planUndo(client, '', { to: 2, prefix: true }), /key is not provided/);
-  assert.equal((await client.kv.undo('a/', { to: 1, prefix: true } as never)).action, 'none');
+  await assert.rejects(client.kv.undo('a/', { to: 1, prefix: true } as never), /has no option "prefix"/);
 });
 
 test("an undo counts a write's bytes as the store does", () => assert.equal(WRITE_OVERHEAD_BYTES, PUT_RECORD_BYTES));

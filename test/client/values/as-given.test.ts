@@ -15,6 +15,11 @@ type Write = (bytes: Buffer, object: Settings) => Promise<unknown>;
 /** Each prepares a write, which stores `bytes` or `object` without a wait of its own. */
 const WRITES: Readonly<Record<string, (client: quorate.Client) => Write | Promise<Write>>> = {
   'kv.put': (client) => (bytes) => client.kv.put(bytes, bytes),
+  'op.put': (client) => async (bytes) => {
+    const put = quorate.op.put(bytes, bytes);
+    await Promise.resolve();
+    return client.kv.txn().then(put).commit();
+  },
   'json().put': (client) => (bytes, object) => client.json(slowSchema).put(bytes, object),
   compareAndSet: (client) => (bytes, object) => client.json(slowSchema).compareAndSet(bytes, 0, object),
   enqueue: (client) => (bytes) => quorate.createQueue(client, 'queue').enqueue(bytes),
@@ -49,27 +54,55 @@ for (const [name, prepare] of Object.entries(WRITES)) {
   });
 }
 
-test('an operation that is committed again reads its buffer again', async () => {
-  await using cluster = await testCluster({ members: 1, seed: 1 });
-  const client = await cluster.client();
-  const bytes = Buffer.from('first');
-  const put = quorate.op.put('key', bytes);
-  await cluster.until(client.kv.txn().then(put).commit());
-  bytes.write('later');
-  await cluster.until(client.kv.txn().then(put).commit());
-  assert.equal(await client.text.get('key'), 'later');
-});
+/** Each is given `bytes`, which name the key `given`. It is true if the call has still meant that key. */
+const USES: Readonly<Record<string, (client: quorate.Client, bytes: Buffer) => Promise<unknown>>> = {
+  'kv.get': async ({ kv }, bytes) => (await kv.get(bytes)).count,
+  'a range end': async ({ kv }, bytes) => (await kv.get('a', { rangeEnd: bytes })).count === 0,
+  'kv.delete': async ({ kv }, bytes) => (await kv.delete(bytes)).deleted,
+  'kv.history': async ({ kv }, bytes) => (await kv.history(bytes)).events.length,
+  'kv.diff': async ({ kv }, bytes) => (await kv.diff(bytes, { from: 1 })).after,
+  'kv.undo': async ({ kv }, bytes) => (await kv.undo(bytes, { to: 1 })).action === 'delete',
+  list: async ({ text }, bytes) => (await text.list(bytes)).count,
+  watch: async (client, bytes) =>
+    (await client.watch(bytes, { initialState: true })[Symbol.asyncIterator]().next()).value?.events.length,
+  openView: async (client, bytes) => (await quorate.openView(client, bytes)).size,
+  namespace: async (client, bytes) => {
+    const inner = client.namespace(bytes.subarray(0, 2));
+    return (await Promise.resolve(inner)).text.get('ven');
+  },
+  'op.delete and the comparisons': async ({ kv }, bytes) => {
+    const isGiven = quorate.compare.value(bytes).equals(bytes);
+    const isAloneBefore = quorate.keyMissing('a').withRange(bytes);
+    const txn = kv.txn().if(isGiven, isAloneBefore).then(quorate.op.delete(bytes));
+    await Promise.resolve();
+    return (await txn.commit()).succeeded && (await kv.get('given')).count === 0;
+  },
+  prefetch: async (client, bytes) =>
+    (await quorate.transact(client, (stm) => stm.revision('given'), { prefetch: [bytes] })).result,
+};
 
-test('a transaction reads back the kind of buffer that it has put, in memory of its own', async () => {
+for (const [name, use] of Object.entries(USES)) {
+  test(name, async () => {
+    await using cluster = await testCluster({ members: 1, seed: 1 });
+    const client = await cluster.client();
+    await client.kv.put('given', 'given');
+    const bytes = Buffer.from('given');
+    const using = use(client, bytes);
+    bytes.write('later');
+    assert.ok(await cluster.until(using));
+  });
+}
+
+test('a transaction reads back what it has put, in memory of its own', async () => {
   await using cluster = await testCluster({ members: 1, seed: 1 });
-  const { result } = await quorate.transact(await cluster.client(), (tx) => {
+  const { result } = await quorate.transact(await cluster.client(), async (tx) => {
     const bytes = Buffer.from('given');
     tx.put('key', bytes);
     bytes.write('later');
+    (await tx.get('key'))?.fill(0);
     return tx.get('key');
   });
-  assert.deepEqual(result, Buffer.from('given'));
-  assert.equal(result?.buffer.byteLength, 'given'.length);
+  assert.deepEqual(result, new TextEncoder().encode('given'));
 });
 
 test('a subclass of Uint8Array is stored as it is', async () => {
@@ -90,25 +123,24 @@ test('a recipe obeys a signal that its options inherit', async () => {
   const config = await quorate.openConfig<unknown>(client, 'config', (value) => value, { initial: 0 });
   const election = quorate.createElection(await quorate.openSession(client), 'election');
   await election.campaign('first');
-  const options = new AbortController();
-  options.abort();
+  const options = Object.create({ signal: AbortSignal.abort() }) as quorate.CallOptions;
   await assert.rejects(quorate.createQueue(client, 'queue').enqueue('item', options), { code: 'Canceled' });
   await assert.rejects(config.save(1, options), { code: 'Canceled' });
   await assert.rejects(election.proclaim('second', options), { code: 'Canceled' });
+  await assert.rejects(client.text.put('k', 'v', options), { code: 'Canceled' });
 });
 
-test('each place that stores JSON warns of what it loses, and stores the rest', async (t) => {
-  const warn = t.mock.method(process, 'emitWarning', () => undefined);
+test('no two watchers share bytes', async () => {
   await using cluster = await testCluster({ members: 1, seed: 1 });
   const client = await cluster.client();
-  const lossy = { ids: new Set([1]) };
-  await client.json().put('json', new (class Hidden {})());
-  await (await quorate.openConfig<unknown>(client, 'config', (value) => value, { initial: 0 })).save(lossy);
-  await quorate.createServiceRegistry(client, 'service').register({ id: 'a', address: 'a:1', metadata: lossy });
-  await (await quorate.startWork(client, 'work')).report(1, 7 as never);
-  assert.deepEqual(
-    warn.mock.calls.map((call) => /^quorate: (.*?) (is not stored|skips)/.exec(String(call.arguments[0]))?.[1]),
-    ['a value of json() or openConfig', 'a configuration', 'the metadata of an endpoint', 'followWork'],
-  );
-  assert.equal((await client.text.list('')).count, 4);
+  const seen: string[] = [];
+  const spoil = ({ kv }: quorate.WatchEvent): void => {
+    seen.push(Buffer.concat([kv.key, kv.value]).toString());
+    kv.key.fill(0);
+    kv.value.fill(0);
+  };
+  await Promise.all(Array.from({ length: 100 }, () => client.watch('k').on('put', spoil).created));
+  await client.kv.put('k', 'v');
+  await cluster.until(() => seen.length === 100);
+  assert.deepEqual(new Set(seen), new Set(['kv']));
 });

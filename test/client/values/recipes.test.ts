@@ -23,7 +23,7 @@ function collect<T>(iterable: AsyncIterable<T>): T[] {
   return seen;
 }
 
-test('stray values are skipped and reported by a registry, and are names to a liveness probe', async () => {
+test('stray values are skipped and reported by a registry, and are no names to a liveness probe', async () => {
   const { cluster, client, invalid, options } = await stage();
   const registry = quorate.createServiceRegistry(client, 's', options);
   const [lists, changes] = [collect(registry.watch()), collect(quorate.createLivenessProbe(client, 's').watch())];
@@ -36,10 +36,7 @@ test('stray values are skipped and reported by a registry, and are names to a li
   await client.kv.put('s/a', 'spoilt');
   await cluster.settle();
   assert.deepEqual(lists, [[], [{ id: 'a', address: 'a:80' }], []]);
-  assert.deepEqual(
-    changes.map(({ name }) => name),
-    ['stray', 'a'],
-  );
+  assert.deepEqual(changes, []);
 });
 
 test('stray values and copied records hold up neither workers nor followers', async () => {
@@ -125,7 +122,7 @@ test('an attempt whose outcome cannot be stored fails, and the worker goes on', 
   const scheduler = quorate.createTaskScheduler(client, 't');
   const huge = 'x'.repeat(4 * 2 ** 20);
   const cases: readonly (readonly [() => unknown, RegExp])[] = [
-    [() => ({ rows: 1n }), /result cannot be stored: .*BigInt/],
+    [() => ({ rows: new Set() }), /result cannot be stored: "rows" is of type Set/],
     [() => huge, /result cannot be stored: .*too large/],
     [() => Promise.reject(new Error(huge)), /^x{8191}…$/],
     [() => Promise.reject(Object.create(null) as Error), /has no text/],

@@ -31,7 +31,7 @@ test('text is stored exactly, with put options, inside its namespace', async () 
   assert.equal(await text.get('é', { revision: modRevision }), entry.value);
   await assert.rejects(text.put('k', 5 as never), /"k" was not stored: it is number; it must be a string/);
   await assert.rejects(text.put('k', '😀'.slice(0, 1)), /lone surrogate/);
-  await assert.rejects(text.get('', { prefix: true } as never), /prefix is given, but get reads one value/);
+  await assert.rejects(text.get('', { prefix: true } as never), /get has no option "prefix"/);
 });
 
 test('Zod and Valibot: the input is stored, and the output is read', async () => {
@@ -67,7 +67,7 @@ test('a value that would not read back is not stored', async () => {
   const client = fresh();
   const circle: unknown[] = [];
   circle.push(circle);
-  const unfit = [undefined, 1n, Promise.resolve(), new Map(), new Set(), NaN, Infinity, () => 1, new Date(NaN)];
+  const unfit = [undefined, Promise.resolve(), new Map(), new Set(), NaN, Infinity, () => 1, new Date(NaN)];
   for (const value of [...unfit, Buffer.from('a'), new Error('e'), circle]) {
     await assert.rejects(client.json().put('k', value), InvalidValueError);
     await assert.rejects(client.json().put('k', { deep: [value] }), InvalidValueError);

@@ -138,5 +138,8 @@ test('an attempt fails at its time limit, whatever it does then, and frees its p
   assert.match(reports.join('\n'), /^(hangs: .*2000 ms\nhangs: .*goes on without it\n){2}returns: .* 500 ms$/);
   assert.equal(working.state, 'ok');
   await assert.rejects(tasks.schedule('c', null, { attemptTimeoutMs: 0 }), /attemptTimeoutMs is 0; it must be/);
-  await assert.rejects(tasks.work({ name: 'w', run, attemptTimeoutMs: NaN }), /attemptTimeoutMs is NaN; it must be/);
+  await assert.rejects(
+    tasks.work({ name: 'w', run, attemptTimeoutMs: NaN }),
+    /attemptTimeoutMs of work is NaN; it must be/,
+  );
 });

@@ -1,0 +1,98 @@
+/** An argument of any public call is understood, or it is refused before anything is written. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { inspect } from 'node:util';
+import { type Client, openSession, QuorateError } from '../../../client/index.js';
+import { testCluster } from '../../../test-kit/testing/index.js';
+import { findFunctions } from '../callbacks/find-callbacks.js';
+import { CALLS, NO_ROW, Options, type Prepared } from './calls.js';
+
+const { calls } = findFunctions(['client/index.ts']);
+
+test('every public call has a row, or a reason why it needs none', () => {
+  const needsRow = (name: string): boolean => !Object.keys(NO_ROW).some((excused) => name.startsWith(excused));
+  assert.deepEqual(Object.keys(CALLS).sort(), [...calls.keys()].filter(needsRow).sort());
+});
+
+/** No call can make sense of this. */
+const NONSENSE = Symbol('SECRET');
+/** Options of other calls, which would widen or change a call that passed them on. */
+const BORROWED = { prefix: true, keysOnly: true, limit: 1, ignoreValue: true };
+
+/** `stm.put` takes all options of `op.put`. */
+const TAKES_MORE: Readonly<Record<string, string>> = { 'Stm.put': 'ignoreValue' };
+
+type Mistake = readonly [given: readonly unknown[], message: RegExp];
+
+function mistakesIn(name: string, right: readonly unknown[]): Mistake[] {
+  const plain = right.map((each) => (each instanceof Options ? each.required : each));
+  return right.flatMap((argument, at): Mistake[] => {
+    const instead = (wrong: unknown, message = /./): Mistake => [plain.with(at, wrong), message];
+    if (typeof argument === 'string') return [instead(NONSENSE), instead({}), instead('half of 😀'.slice(0, -1))];
+    if (!(argument instanceof Options)) return [instead(NONSENSE)];
+    const known = calls.get(name) ?? new Set();
+    const adding = (options: object, message?: RegExp) => instead({ ...argument.required, ...options }, message);
+    const borrowed = Object.entries(BORROWED).filter(([option]) => !known.has(option) && TAKES_MORE[name] !== option);
+    return [
+      ...[60_000, true, new AbortController().signal, new Map()].map((wrong) => instead(wrong)),
+      ...[...known].map((option) =>
+        adding({ [option.toUpperCase()]: 1 }, new RegExp(`did you mean .*\\b${option}\\b`)),
+      ),
+      ...[...known].filter((option) => option !== 'initial').map((option) => adding({ [option]: NONSENSE })),
+      ...borrowed.map(([option, value]) => adding({ [option]: value }, new RegExp(`no option "${option}"`))),
+    ];
+  });
+}
+
+/** What the call has thrown so far. A generator throws when it is read. */
+function start([call]: Prepared, given: readonly unknown[]): { error?: unknown } {
+  const outcome: { error?: unknown } = {};
+  const run = async (): Promise<void> => {
+    const result = (await call(...(given as never[]))) as Partial<AsyncIterator<unknown>> | undefined;
+    if (typeof result?.next === 'function') await result.next();
+  };
+  run().catch((error: unknown) => (outcome.error = error));
+  return outcome;
+}
+
+const isRefused = (error: unknown): boolean => error instanceof QuorateError && error.code === 'InvalidArgument';
+
+async function contentsOf({ kv, lease, auth }: Client): Promise<unknown> {
+  return [(await kv.get('k')).header.revision, (await lease.list()).leases.length, (await auth.status()).authRevision];
+}
+
+for (const [name, prepare] of Object.entries(CALLS)) {
+  test(name, async () => {
+    await using cluster = await testCluster({ members: 1, seed: 1 });
+    const client = await cluster.client();
+    await client.kv.put('k', '1');
+    const prepared = await prepare({ client, session: await openSession(client) });
+    const [, ...right] = prepared;
+    const before = await contentsOf(client);
+
+    const mistakes = mistakesIn(name, right).map(([given, message]) => ({
+      given,
+      message,
+      outcome: start(prepared, given),
+    }));
+    await cluster.advance(100);
+    const isNamed = ({ outcome: { error }, message }: (typeof mistakes)[number]): boolean =>
+      isRefused(error) && message.test(String(error));
+    const missed = mistakes.filter((mistake) => !isNamed(mistake));
+    const shown = missed.map(
+      ({ given, outcome }) =>
+        `${inspect(given.slice(-2), { depth: 1, breakLength: Infinity })}: ${String(outcome.error)}`,
+    );
+    assert.deepEqual(shown, []);
+    assert.deepEqual(await contentsOf(client), before);
+
+    if (name === 'connect') return;
+    const optional = ['signal', 'timeoutMs'].filter((each) => calls.get(name)?.has(each)).map((each) => [each, null]);
+    const understood = start(
+      prepared,
+      right.map((each) => (each instanceof Options ? { ...Object.fromEntries(optional), ...each.required } : each)),
+    );
+    await cluster.advance(100);
+    assert.doesNotMatch(String(understood.error), /client: |TypeError|within null/);
+  });
+}
