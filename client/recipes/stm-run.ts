@@ -1,5 +1,6 @@
 /** One run of the function of `transact`: it records the reads, collects the writes, and commits all of them or none. */
 import { badRequest } from '../../common/api/errors.js';
+import { checkOptions, type OptionKinds } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { withinLimits } from '../connection/wait.js';
 import { toBytes } from '../convert/requests.js';
@@ -24,10 +25,16 @@ export interface Stm {
   /** The key's mod revision; 0 if it does not exist. */
   revision(key: Bytes): Promise<number>;
   /** Writes the key when the transaction commits. */
-  put(key: Bytes, value: Bytes, options?: Pick<PutOptions, 'lease'>): void;
+  put(key: Bytes, value: Bytes, options?: Pick<PutOptions, 'lease' | 'ttlMs' | 'ignoreLease'>): void;
   /** Deletes the key when the transaction commits. */
   delete(key: Bytes): void;
 }
+
+const PUT: OptionKinds<NonNullable<Parameters<Stm['put']>[2]>> = {
+  lease: 'bigint',
+  ttlMs: 'number',
+  ignoreLease: 'boolean',
+};
 
 /** One key as it was read. */
 interface Read {
@@ -113,7 +120,10 @@ export class Run {
     const result = await apply({
       get: (key) => this.#track(this.#get(key)),
       revision: (key) => this.#track(this.#modRevision(key)),
-      put: (key, value, options) => this.#write(key, toBytes('the value', value), op.put(key, value, options)),
+      put: (key, value, options) => {
+        checkOptions('stm.put', options, PUT);
+        this.#write(key, toBytes('the value', value), op.put(key, value, options));
+      },
       delete: (key) => this.#write(key, undefined, op.delete(key)),
     });
     this.#requireNoWaiters();

@@ -19,9 +19,6 @@ const NONSENSE = Symbol('SECRET');
 /** Options of other calls, which would widen or change a call that passed them on. */
 const BORROWED = { prefix: true, keysOnly: true, limit: 1, ignoreValue: true };
 
-/** `stm.put` takes all options of `op.put`. */
-const TAKES_MORE: Readonly<Record<string, string>> = { 'Stm.put': 'ignoreValue' };
-
 type Mistake = readonly [given: readonly unknown[], message: RegExp];
 
 function mistakesIn(name: string, right: readonly unknown[]): Mistake[] {
@@ -32,7 +29,7 @@ function mistakesIn(name: string, right: readonly unknown[]): Mistake[] {
     if (!(argument instanceof Options)) return [instead(NONSENSE)];
     const known = calls.get(name) ?? new Set();
     const adding = (options: object, message?: RegExp) => instead({ ...argument.required, ...options }, message);
-    const borrowed = Object.entries(BORROWED).filter(([option]) => !known.has(option) && TAKES_MORE[name] !== option);
+    const borrowed = Object.entries(BORROWED).filter(([option]) => !known.has(option));
     return [
       ...[60_000, true, new AbortController().signal, new Map()].map((wrong) => instead(wrong)),
       ...[...known].map((option) =>
