@@ -1,4 +1,4 @@
-/** One run of the function of `transact`: it records the reads, collects the writes, and commits all of them or none. */
+/** One run of the function of `transact`: it records the reads, collects the writes, and commits all or none. */
 import { badRequest } from '../../common/api/errors.js';
 import { checkOptions, type OptionKinds } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
@@ -83,7 +83,9 @@ class Reading<T> extends Promise<T> {
     onFailure?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
     this.waiters++;
-    const served = (): void => void this.waiters--;
+    const served = (): void => {
+      this.waiters--;
+    };
     super.then(served, served);
     return super.then(onRead, onFailure);
   }
@@ -163,9 +165,9 @@ export class Run {
   }
 
   #track<T>(read: Promise<T>): Promise<T> {
-    const reading = new Reading<T>((resolve, reject) => read.then(resolve, reject));
+    const reading = new Reading<T>((resolve, reject) => void read.then(resolve, reject));
     // A function that fails at one read never awaits its other reads, which must not become unhandled rejections.
-    Promise.prototype.then.call(reading, undefined, () => (this.#hasFailedRead = true));
+    void Promise.prototype.then.call(reading, undefined, () => (this.#hasFailedRead = true));
     this.#readings.push(reading);
     return reading;
   }

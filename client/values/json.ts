@@ -1,5 +1,9 @@
 /** Converts a program's values to JSON and back. What JSON would drop or change is refused, and integers stay exact. */
 import { isDate } from '../../common/base/realms.js';
+import { ArgumentTypeError } from '../arguments/kinds.js';
+
+/** The linter's TypeScript does not know `rawJSON`. */
+const json = JSON as { rawJSON(text: string): unknown };
 
 const REMEDY = 'store plain objects, arrays, strings and finite numbers, or give the value a toJSON method';
 
@@ -17,18 +21,20 @@ function keepDigits(_name: string, value: unknown, { source = '' }: { source?: s
 }
 
 /**
- * Like `JSON.stringify`, but it writes a bigint's digits, and throws a `TypeError` for what JSON cannot represent.
+ * Like `JSON.stringify`, but it writes a bigint's digits, and throws for what JSON cannot represent.
  * Properties that are undefined are left out, and `toJSON` is honoured, so a Date becomes a string.
  */
 export function stringify(value: unknown): string {
   let isTop = true;
   // A replacer: `JSON.stringify` calls it for the value itself, and then for each field. `this` holds that field.
   function check(this: Record<string, unknown>, name: string, converted: unknown): unknown {
-    if (typeof converted === 'bigint') return JSON.rawJSON(String(converted));
+    if (typeof converted === 'bigint') return json.rawJSON(String(converted));
     const isOmitted = converted === undefined && !Array.isArray(this);
     const kind = isOmitted ? undefined : (unfitKind(this[name], converted) ?? opaqueKind(converted));
     if (kind !== undefined) {
-      throw new TypeError(`${isTop ? 'it' : JSON.stringify(name)} is ${kind}, which JSON cannot represent; ${REMEDY}`);
+      throw new ArgumentTypeError(
+        `${isTop ? 'it' : JSON.stringify(name)} is ${kind}, which JSON cannot represent; ${REMEDY}`,
+      );
     }
     isTop = false;
     return converted;

@@ -76,7 +76,7 @@ test('at the limit of watchers, recipes read again instead', async (t) => {
   assert.equal(view.stale, true);
   await cluster.advance(2_000);
   await run(client.kv.put('/a/election/1', 'second', { lease: id }));
-  await run(client.kv.put('/a/queue/1', 'item'));
+  await run(createQueue(client, '/a/queue').enqueue('item'));
   assert.equal(toText(await run(item)), 'item');
   const leader = await run(nextLeader);
   assert.equal(leader.done !== true && toText(leader.value.value), 'second');
@@ -88,7 +88,9 @@ test('at the limit of watchers, recipes read again instead', async (t) => {
 test('the workers of a long queue take its items in order, and seldom read all of it', async (t) => {
   const { client, run } = await start(t, {});
   // The order of the keys is not that of the items.
-  await run(Promise.all(numbers(600).map((n) => client.kv.put(`/q/${(n * 7) % 600}`, String(n)))));
+  await run(
+    Promise.all(numbers(600).map((n) => client.kv.put(`/q/${String((n * 7) % 600).padStart(19, '0')}`, String(n)))),
+  );
   const gets = t.mock.method(client.kv, 'get');
   const queues = [createQueue(client, '/q'), createQueue(client, '/q')];
   const takeSome = async () => {
@@ -99,7 +101,7 @@ test('the workers of a long queue take its items in order, and seldom read all o
     return taken;
   };
   assert.deepEqual(await run(takeSome()), numbers(200));
-  assert.equal(gets.mock.calls.filter((call) => call.arguments[1]?.prefix).length, 6);
+  assert.equal(gets.mock.calls.filter((call) => call.arguments[1]?.rangeEnd === '/q/:').length, 6);
 });
 
 test("the bytes that a member reads to pass on a permit do not grow with the semaphore's queue", async (t) => {
