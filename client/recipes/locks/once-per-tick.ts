@@ -1,14 +1,20 @@
-/** A periodic job that runs in one process of many, and at most once for each tick of the wall clock. */
+/**
+ * A periodic job that runs in one process of many, and at most once for each tick of the wall clock.
+ *
+ * Where two clocks differ, nothing tells a process which is wrong. So the holder of the lock runs any tick of its own
+ * clock that has not run yet (tick-record.ts), but gives way to a waiting process if its clock disagrees with the
+ * record. A process whose clock agrees keeps the lock.
+ */
 import { logFailure, warnIfSlow } from '../../arguments/callbacks.js';
 import { checkClient, checkFunction } from '../../arguments/kinds.js';
 import { type OptionKinds, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
-import { compare, op } from '../../txn.js';
 import type { Client } from '../../types.js';
-import { getWithRetry, textOf } from '../reads.js';
-import { pause, retryUntilDone } from '../../connection/wait.js';
+import { getWithRetry } from '../reads.js';
+import { pause } from '../../connection/wait.js';
 import { type Exclusive, exclusively } from './exclusively.js';
 import { isAbortOf } from './guard.js';
+import { claimTick, readRecord } from './tick-record.js';
 import { positiveMs } from '../../arguments/numbers.js';
 
 /** What the work of `oncePerTick` is given. */
@@ -33,6 +39,10 @@ const OPTIONS: OptionKinds<TickOptions> = { everyMs: 'number', ttlMs: 'number', 
 
 /** The wall clock may be set during a long pause. */
 const PAUSE_MAX_MS = 60_000;
+/** How often a holder whose clock is behind the record looks for a process that waits. */
+const BEHIND_PAUSE_MS = 5_000;
+/** A clock that is further than this from the record is suspect: more than a change of the holder would explain. */
+const TOLERANCE_MS = 60_000;
 
 /**
  * Runs `work` once per tick among all processes that call this with the same `name`, beginning with the current tick,
@@ -48,40 +58,57 @@ export async function oncePerTick(
   checkClient('oncePerTick', client, name);
   checkFunction('the callback of oncePerTick', work);
   const logError = (error: unknown): void => logFailure(`a tick of ${name}`, error);
-  const { everyMs, ttlMs, signal, onError = logError } = optionsOf('oncePerTick', options, OPTIONS);
-  checkFunction('the option onError of oncePerTick', onError);
+  options = optionsOf('oncePerTick', options, OPTIONS);
+  const { everyMs, ttlMs, signal } = options;
+  const onError = options.onError ?? logError;
   positiveMs('everyMs', everyMs);
   const clock = clockOf(client);
-  let due_ms = 0;
+  const currentTick = (): number => Math.floor(clock.wall_ms() / everyMs) * everyMs;
+  const run = async (lock: Exclusive, startMs: number): Promise<void> => {
+    try {
+      await work({ ...lock, startMs });
+    } catch (error) {
+      if (!lock.signal.aborted) await warnIfSlow(`the onError of ${name}`, onError, onError(error));
+      else if (!isAbortOf(lock.signal, error)) logError(error);
+    }
+  };
+  /** The latest recorded tick when this process last gave way. If that has not moved, no other process did better. */
+  let gaveWayAt_ms: number | undefined;
+  let hasLogged = false;
   const lead = async (lock: Exclusive): Promise<void> => {
+    const isAwaited = async (): Promise<boolean> =>
+      (await getWithRetry(client, `${name}/lock/`, { prefix: true, countOnly: true }, lock.signal)).count > 1;
     while (!lock.signal.aborted) {
-      while (clock.wall_ms() < due_ms)
-        await pause(clock, Math.min(PAUSE_MAX_MS, Math.ceil(due_ms - clock.wall_ms())), lock.signal, 'background');
-      const startMs = Math.floor(clock.wall_ms() / everyMs) * everyMs;
-      const outcome = await claimTick(client, `${name}/last`, startMs, lock);
-      if (outcome === 'deposed') return;
-      due_ms = startMs + everyMs;
-      try {
-        if (outcome === 'claimed') await work({ ...lock, startMs });
-      } catch (error) {
-        if (!lock.signal.aborted) await warnIfSlow(`the onError of ${name}`, onError, onError(error));
-        else if (!isAbortOf(lock.signal, error)) logError(error);
+      const record = await readRecord(client, name, everyMs, lock.signal);
+      const startMs = currentTick();
+      const { last_ms = startMs } = record;
+      const isBehind = startMs < last_ms;
+      const isFarBehind = last_ms - clock.wall_ms() > TOLERANCE_MS;
+      if (isFarBehind && !hasLogged) logFutureRecord(name, last_ms - clock.wall_ms());
+      hasLogged = isFarBehind;
+      const isSuspect = isBehind || startMs > last_ms + everyMs + TOLERANCE_MS;
+      if (isSuspect && gaveWayAt_ms !== last_ms && (await isAwaited())) {
+        gaveWayAt_ms = last_ms;
+        return;
       }
+      const outcome = await claimTick(client, record, startMs, lock);
+      if (outcome === 'deposed') return;
+      if (outcome === 'claimed') await run(lock, startMs);
+      // A process with a better clock may come at any time.
+      const mayGiveWay = isBehind || (outcome === 'taken' && startMs !== last_ms);
+      const pause_max_ms = mayGiveWay ? BEHIND_PAUSE_MS : PAUSE_MAX_MS;
+      do {
+        const left_ms = currentTick() === startMs ? Math.ceil(startMs + everyMs - clock.wall_ms()) : 0;
+        if (left_ms > 0) await pause(clock, Math.min(pause_max_ms, left_ms), lock.signal, 'background');
+        if (mayGiveWay && (await isAwaited())) return;
+      } while (currentTick() === startMs);
     }
   };
   await exclusively(client, `${name}/lock`, lead, { ttlMs, signal, repeat: true });
 }
 
-/**
- * Records the tick as begun. Returns `claimed`, `taken` if it was recorded before, or `deposed` if the lock is lost.
- * [safety] The lock guards the record, because a process that was paused may still believe that it leads.
- */
-async function claimTick(client: Client, key: string, start_ms: number, { signal, isOwner }: Exclusive) {
-  const [last] = (await getWithRetry(client, key, {}, signal)).kvs;
-  if (last !== undefined && Number(textOf(last.value)) >= start_ms) return 'taken';
-  // An attempt that timed out must not overwrite the record of a later tick.
-  const record = op.txn([compare.modRevision(key).equals(last?.modRevision ?? 0)], [op.put(key, String(start_ms))]);
-  const commit = () => client.kv.txn().if(isOwner()).then(record).commit({ signal });
-  const { succeeded } = await retryUntilDone(clockOf(client), signal, commit);
-  return succeeded ? 'claimed' : 'deposed';
+function logFutureRecord(name: string, ahead_ms: number): void {
+  const problem = `the job ${name} has recorded a tick that is ${Math.round(ahead_ms / 1_000)} s ahead of this clock`;
+  const advice = `if this clock is right, correct the one that recorded it, and delete the key ${name}/last`;
+  console.error('quorate: %s; %s', problem, advice);
 }

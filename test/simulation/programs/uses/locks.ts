@@ -232,7 +232,10 @@ export function useTicks(scene: Scene): Use {
     const work = program.judging(async ({ startMs, signal, fencingToken, isOwner }: Tick) => {
       must(!ticks.has(startMs), 'a tick runs once', { program: program.name, startMs });
       ticks.add(startMs);
-      const record = scene.keys.changesBelow('tick/last').find(({ after }) => after?.value === String(startMs));
+      const hasTick = ([first, last]: [number, number]): boolean => first <= startMs && startMs <= last;
+      const record = scene.keys
+        .changesBelow('tick/begun')
+        .find(({ after }) => (JSON.parse(after?.value ?? '[]') as [number, number][]).some(hasTick));
       const isOwn = scene.keys.below('tick/lock/', record?.revision ?? 0).some(({ create }) => create === fencingToken);
       must(isOwn, 'a tick is recorded under the lock before it runs', { program: program.name, startMs });
       hasTickedInPeace ||= scene.phase !== 'faults';
