@@ -16,6 +16,7 @@ import { createKvApi } from './kv.js';
 import { createLeaseApi, createTimeToLive } from './lease.js';
 import { createMaintenanceApi } from './maintenance.js';
 import { confineConnection, attachNamespacePrefix, createNamespace } from './namespace.js';
+import { attachClosedSignal } from './connection/lifecycle.js';
 import { attachShutdown, Shutdown } from './recipes/shutdown.js';
 import type { Client, ConnectOptions } from './types.js';
 import { withValues } from './values/values.js';
@@ -100,6 +101,7 @@ export function createClient(
   // Recipes get only the client, and find these parts on it under symbols.
   attachClock(client, state.clock, state.random);
   attachHistory(client, state.history);
+  attachClosedSignal(client, state.lifecycle);
   attachShutdown(client, shutdown);
   return client;
 }

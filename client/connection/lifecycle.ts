@@ -5,6 +5,7 @@
  */
 import type { QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
+import { closedClient } from './errors.js';
 
 interface LifecycleActions {
   /** Sends the queued requests. */
@@ -20,6 +21,7 @@ export class Lifecycle {
   readonly #actions: LifecycleActions;
   readonly #timers = new Set<unknown>();
   readonly #cutOffListeners = new Set<(error: QuorateError) => void>();
+  readonly #closed = new AbortController();
   #isPublishing = false;
   #isClosed = false;
   #closedBy: QuorateError | undefined;
@@ -35,6 +37,11 @@ export class Lifecycle {
 
   get isClosed(): boolean {
     return this.#isClosed;
+  }
+
+  /** Aborts when the connection closes, with the error that its calls get. */
+  get closedSignal(): AbortSignal {
+    return this.#closed.signal;
   }
 
   /** Set if the connection was closed because its link has ended, and not by the program. */
@@ -64,6 +71,7 @@ export class Lifecycle {
     this.#isPublishing = false;
     this.#clearTimers();
     this.#actions.endCalls();
+    this.#closed.abort(cause ?? closedClient());
   }
 
   /** `listener` is called when watchers and leases cannot go on: their history is lost, or the link has ended. */
@@ -91,3 +99,13 @@ export class Lifecycle {
     this.#timers.clear();
   }
 }
+
+const CLOSED = Symbol.for('quorate.closed');
+
+export function attachClosedSignal(client: object, { closedSignal }: Lifecycle): void {
+  Object.assign(client, { [CLOSED]: closedSignal });
+}
+
+/** Ends the timers of work in the background, which would keep the program running. A stand-in never closes. */
+export const closedSignalOf = (client: object): AbortSignal =>
+  (client as { [CLOSED]?: AbortSignal })[CLOSED] ?? new AbortController().signal;

@@ -1,12 +1,14 @@
 /** Configuration as JSON under one key: validated at the start, then watched. An invalid value never takes effect. */
 import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';
-import { logFailure, logRejection, notify, warnIfSlow } from '../arguments/callbacks.js';
+import { logRejection, notify, warnIfSlow } from '../arguments/callbacks.js';
 import { checkClient, hasMethods } from '../arguments/kinds.js';
 import { type OptionKinds, optionsOf } from '../arguments/options.js';
+import { clockOf } from '../clock.js';
+import { canceledError, retryUntilDone, unlessAborted, withTimeout } from '../connection/wait.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { CallOptions, Client, ResponseHeader } from '../types.js';
-import { type Codec, isInvalid, jsonCodec } from '../values/codec.js';
+import { type Codec, type Decode, decodeEntry, isInvalid, jsonCodec } from '../values/codec.js';
 import { InvalidValueError } from '../values/errors.js';
 import { mirror } from '../values/mirror.js';
 import { isSchema, type Schema } from '../values/schema.js';
@@ -19,13 +21,13 @@ export type Validate<T> = (value: unknown) => T;
 
 /** Options of `openConfig`. */
 export interface ConfigOptions<T> {
-  /** Used until a valid configuration is written. Without it, a valid configuration must exist at the start. */
+  /** Used if the key is missing at the start, until a valid configuration is written. Never for an invalid value. */
   readonly initial?: T | undefined;
   /** Called with each new valid configuration, and with the configuration of a restored cluster. */
   readonly onChange?: ((config: T) => void) | undefined;
   /**
-   * Called when an invalid configuration is written, the key is deleted, or the watch fails. The last valid
-   * configuration stays in effect. It also gets what `onChange` or `onInvalid` throws.
+   * Called when an invalid configuration is written, the key is deleted, or the watch fails and is tried again. The
+   * last valid configuration stays in effect. It also gets what `onChange` or `onInvalid` throws. Default: the log.
    */
   readonly onRejected?: ((error: Error) => void) | undefined;
   /** Called for each invalid value that is passed over, as in `openView`, and before `onRejected`. */
@@ -50,14 +52,18 @@ export interface Config<T, Input = T> extends Closing {
   readonly revision: number;
   /**
    * Validates the configuration and writes it; `current` is then this version or a later one. With a validating
-   * function, its result is stored. With a schema, its input is stored.
+   * function, its result is stored. With a schema, its input is stored. Concurrent saves are written in the order of
+   * their calls.
    */
   save(config: Input, options?: CallOptions): Promise<ResponseHeader>;
   /** Stops watching. */
   close(): void;
 }
 
-/** Reads the configuration under `key` and watches it. Rejects if there is no valid one at the start. */
+/**
+ * Reads the configuration under `key` and watches it. If the stored value is invalid, it begins with the last valid
+ * value in the key's history. Rejects if there is none, or if the key is missing and there is no `initial`.
+ */
 export function openConfig<Input, T>(
   client: Client,
   key: string,
@@ -79,20 +85,26 @@ export async function openConfig<T>(
 ): Promise<Config<T, unknown>> {
   checkClient('openConfig', client, key);
   options = optionsOf('openConfig', options, OPTIONS);
-  const { decode, encode } = isSchema(validator) ? jsonCodec(validator) : codecOf(validator);
+  const codec = isSchema(validator) ? jsonCodec(validator) : codecOf(validator);
+  const { decode } = codec;
   const ended = new AbortController();
   const signal = options.signal === undefined ? ended.signal : AbortSignal.any([options.signal, ended.signal]);
-  const { notifyChange, reportUnusable, reportEnd } = createReporters(key, options);
+  const what = `the configuration ${JSON.stringify(String(key))}`;
+  const { notifyChange, reportUnusable, reportFailure } = createReporters(key, options);
 
-  const steps = mirror(client, { key, prefix: false, decode, signal });
+  const steps = mirror(client, { what, key, prefix: false, decode, signal, onFailure: reportFailure });
   const { value: start } = await steps.next();
-  const stored = start?.changes[0]?.now;
-  let current: Version<T> = { value: options.initial as T, modRevision: 0 };
+  if (start === undefined) throw canceledError(signal.reason);
+  const stored = start.changes[0]?.now;
+  const initial = options.initial === undefined ? undefined : { value: options.initial, modRevision: 0 };
+  const invalid = stored !== undefined && isInvalid(stored) ? stored : undefined;
+  let first: Version<T> | undefined = initial;
+  if (stored !== undefined) first = isInvalid(stored) ? await lastValidBefore(client, stored, decode, signal) : stored;
+  if (first === undefined) throw unusableError(key, invalid);
+  if (invalid !== undefined) reportUnusable(invalid);
+  let current = first;
   /** The cluster whose revision `current` has. Undefined after its history went back. */
-  let currentCluster = start?.clusterId;
-  if (stored !== undefined && !isInvalid(stored)) current = stored;
-  else if (options.initial === undefined) throw unusableError(key, stored);
-  else if (stored !== undefined) reportUnusable(stored);
+  let currentCluster: bigint | undefined = start.clusterId;
 
   /** Only a newer version counts: a saved version arrives twice, from `save` and from the watch, in either order. */
   const accept = (next: Version<T>, clusterId: bigint): void => {
@@ -103,7 +115,7 @@ export async function openConfig<T>(
   };
 
   const follow = async (): Promise<void> => {
-    let watchedCluster = start?.clusterId;
+    let watchedCluster = start.clusterId;
     for await (const { changes, clusterId, isNewHistory } of steps) {
       if (signal.aborted) return;
       // The same cluster was restored to older data, so a lower revision may now be the newer version.
@@ -117,11 +129,10 @@ export async function openConfig<T>(
       }
     }
   };
-  follow().catch((error: unknown) => {
-    // Closing the client is not an error to report.
-    if (!(error instanceof QuorateError) || error.code !== 'Canceled') reportEnd(error as Error);
-  });
+  // Only the end of the client ends the steps, and that is not an error to report.
+  follow().catch(() => undefined);
 
+  const write = createWriter(client, key, codec);
   const config: Omit<Config<T, unknown>, keyof Closing> = {
     get current() {
       return current.value;
@@ -131,13 +142,8 @@ export async function openConfig<T>(
     },
     save: async (given, call) => {
       checkCallOptions('kv.put', call);
-      const text = await encode(given);
-      if (!('value' in text)) throw new InvalidValueError(key, 0, text);
-      // `current` gets what readers will decode, which a schema may have transformed.
-      const read = await decode(fromText(text.value), key);
-      if (!('value' in read)) throw new InvalidValueError(key, 0, read);
-      const { header } = await inOrder(client, { name: key, call }, (next) => client.kv.put(key, text.value, next));
-      accept({ value: read.value, modRevision: header.revision }, header.clusterId);
+      const { value, header } = await write(given, call);
+      accept({ value, modRevision: header.revision }, header.clusterId);
       return header;
     },
     close: () => ended.abort(),
@@ -151,6 +157,70 @@ interface Version<T> {
   readonly modRevision: number;
 }
 
+/** Bounds the search for a valid value. */
+const EARLIER_VALUES_MAX = 100;
+
+/**
+ * The value that running processes have kept. The search ends at a compaction, and at a deletion, which has withdrawn
+ * the values before it.
+ */
+async function lastValidBefore<T>(
+  client: Client,
+  invalid: InvalidValueError,
+  decode: Decode<T>,
+  signal: AbortSignal,
+): Promise<Version<T> | undefined> {
+  let revision = invalid.revision - 1;
+  for (let left = EARLIER_VALUES_MAX; left > 0 && revision > 0;) {
+    const read = () => client.kv.history(invalid.key, { revision, limit: left, signal });
+    const page = await retryUntilDone(clockOf(client), signal, read).catch(() => undefined);
+    if (signal.aborted) throw canceledError(signal.reason);
+    if (page === undefined) return undefined;
+    for (const { type, kv } of page.events) {
+      if (type === 'delete') return undefined;
+      const decoded = await decodeEntry(decode, kv);
+      if (!isInvalid(decoded)) return decoded;
+    }
+    left -= page.events.length;
+    revision = page.more ? page.nextRevision : 0;
+  }
+  return undefined;
+}
+
+/** Returns a function that validates a configuration and writes it, after those of the earlier calls. */
+function createWriter<T>(client: Client, key: string, { encode, decode }: Codec<T>) {
+  const prepare = async (given: unknown) => {
+    const text = await encode(given);
+    if (!('value' in text)) throw new InvalidValueError(key, 0, text);
+    // `current` gets what readers will decode, which a schema may have transformed.
+    const read = await decode(fromText(text.value), key);
+    if (!('value' in read)) throw new InvalidValueError(key, 0, read);
+    return { text: text.value, value: read.value };
+  };
+  /** Resolves when all earlier writes are sent or given up. Their validators may finish in any order. */
+  let earlierSent: Promise<unknown> = Promise.resolve();
+  return async (given: unknown, call: CallOptions | undefined) => {
+    const turn = earlierSent;
+    const sent = Promise.withResolvers<void>();
+    earlierSent = turn.then(() => sent.promise);
+    try {
+      const ready = Promise.all([prepare(given), turn]);
+      const limits = { timeoutMs: call?.timeoutMs || undefined, signal: call?.signal ?? undefined };
+      const [{ text, value }] = await withTimeout(
+        clockOf(client),
+        'the configuration was not validated',
+        limits,
+        (until) => unlessAborted(ready, until),
+      );
+      const writing = inOrder(client, { name: key, call }, (next) => client.kv.put(key, text, next));
+      sent.resolve();
+      return { value, header: (await writing).header };
+    } finally {
+      sent.resolve();
+    }
+  };
+}
+
 const ON_REJECTED = 'the onRejected of openConfig';
 
 function createReporters<T>(key: string, options: ConfigOptions<T>) {
@@ -158,13 +228,14 @@ function createReporters<T>(key: string, options: ConfigOptions<T>) {
   const onFailure = onRejected ? (error: unknown) => onRejected(error as Error) : undefined;
   return {
     notifyChange: (config: T) => notify(`the onChange of ${key}`, () => options.onChange?.(config), onFailure),
-    reportEnd: (error: Error) => notify(ON_REJECTED, () => onRejected?.(error)),
+    reportFailure: (error: Error) => notify(ON_REJECTED, () => onRejected?.(error)),
     /** `invalid` is undefined if the key was deleted. It throws what `onRejected` throws, which ends the opening. */
     reportUnusable: (invalid: InvalidValueError | undefined): void => {
       if (invalid !== undefined) notify(`the onInvalid of ${key}`, () => onInvalid?.(invalid), onFailure);
-      if (invalid?.cause !== undefined && !onInvalid && !onRejected)
-        logFailure(`the validator of ${key}`, invalid.cause);
-      logRejection(ON_REJECTED, onRejected?.(unusableError(key, invalid)));
+      const error = unusableError(key, invalid);
+      if (onRejected) logRejection(ON_REJECTED, onRejected(error));
+      else if (invalid === undefined || !onInvalid)
+        console.error('%s; the last valid value stays in effect', error.message);
     },
   };
 }
@@ -180,9 +251,13 @@ function codecOf<T>(validate: Validate<T | Promise<T>>): Codec<T> {
   return {
     decode: jsonCodec(schema).decode,
     encode: async (config) => {
-      const verdict = validate(config);
-      // An await would give the caller time to change the value.
-      const valid = hasMethods(verdict, 'then') ? await warnIfSlow('a validator', validate, verdict) : verdict;
+      let valid = validate(config);
+      if (hasMethods(valid, 'then')) {
+        // The caller may change `config` during an await, so only the verdict on a copy counts.
+        Promise.resolve(valid).catch(() => undefined);
+        const copy: unknown = config === undefined ? config : JSON.parse(toJson(config, 'a configuration'));
+        valid = await warnIfSlow('a validator', validate, validate(copy));
+      }
       const value = toJson(valid, 'a configuration') as string | undefined;
       return value === undefined ? { reason: 'the validator returned nothing; it must return the value' } : { value };
     },

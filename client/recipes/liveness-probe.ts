@@ -58,7 +58,9 @@ async function* changesOf(
   keys: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<LivenessChange> {
-  for await (const { changes } of mirror(client, { key: keys, prefix: true, decode: textCodec.decode, signal })) {
+  const what = `the watch of the liveness probe ${JSON.stringify(keys)}`;
+  const steps = mirror(client, { what, key: keys, prefix: true, decode: textCodec.decode, signal });
+  for await (const { changes } of steps) {
     for (const { key, before, now, cause } of changes) {
       const name = key.slice(keys.length);
       const wasMember = isMember(keys, before);

@@ -5,10 +5,11 @@ import { clockOf } from '../clock.js';
 import { type Closing, disposable } from '../disposable.js';
 import { keyMissing, op } from '../txn.js';
 import type { Bytes, Client } from '../types.js';
+import { Lapse } from '../values/lapse.js';
 import { type Inspect, openSession, type Session } from './session.js';
 import { shutdownOf } from './shutdown.js';
 import { awaitDeletion } from './wait-for-event.js';
-import { onAbort, pause, withinLimits } from '../connection/wait.js';
+import { isFinal, onAbort, pause, withinLimits } from '../connection/wait.js';
 
 /** Options of a key that exists as long as this process runs. */
 export interface PresenceOptions {
@@ -21,10 +22,10 @@ export interface PresenceOptions {
 export interface Presence extends Closing {
   /**
    * Whether the key exists, as far as this process knows; its value may be that of another process with the same key.
-   * A deletion is seen, and repaired, only by a user who may read the key.
+   * A deletion is seen at once, and repaired, only by a user who may read the key.
    */
   readonly here: boolean;
-  /** Puts another value. */
+  /** Puts another value. If this rejects, the value is not put later either, unless the error has `maybe_applied`. */
   update(value: Bytes): Promise<void>;
   /** Revokes the lease, which deletes the key. The event's `cause` distinguishes this from an expiry. */
   leave(): Promise<void>;
@@ -34,10 +35,12 @@ const OPTIONS: OptionKinds<PresenceOptions> = { ttlMs: 'number', inspect: 'inspe
 const DEFAULT_TTL_MS = 10_000;
 /** The pause between two tries to put the key again. */
 const PAUSE_MS = 500;
+/** The pause after a refused watch of the key doubles up to this, since the user may never get to read it. */
+const REFUSED_PAUSE_MAX_MS = 60_000;
 
 /**
- * Resolves when the key is put, and rejects if that fails. Later losses are repaired silently. `atClose` says what
- * becomes of the key when the client closes.
+ * Resolves when the key is put, and rejects if that fails. Later losses are repaired, and logged if that fails or takes
+ * long. `atClose` says what becomes of the key when the client closes.
  */
 export async function openPresence(
   client: Client,
@@ -72,7 +75,9 @@ export async function openPresence(
 
 /** Keeps a key on the lease of one session after another, until the sessions' signal aborts. */
 class KeptKey {
-  #value: Bytes;
+  /** The value that was put last, and then those of the updates that are under way. The newest is what is put. */
+  #values: { readonly value: Bytes }[];
+  readonly #lapse: Lapse;
   /** Set by the first `register`, which comes before any other use. */
   #current!: Registration;
   /** The puts that are open, or have failed with an unknown outcome. */
@@ -85,7 +90,12 @@ class KeptKey {
     value: Bytes,
     private readonly sessionOptions: PresenceOptions & { readonly signal: AbortSignal },
   ) {
-    this.#value = value;
+    this.#values = [{ value }];
+    this.#lapse = new Lapse(client, `the key ${JSON.stringify(String(key))} of this process`);
+  }
+
+  get #value(): Bytes {
+    return this.#values.at(-1)?.value ?? '';
   }
 
   get exists(): boolean {
@@ -102,7 +112,8 @@ class KeptKey {
     this.#current = { session, exists: false };
     try {
       const revision = await shutdownOf(this.client).waitFor(this.#put());
-      void keepKey(this.#current, this.key, () => this.#value, revision);
+      this.#lapse.end();
+      void keepKey(this.#current, this.key, () => this.#value, revision, this.#lapse);
     } catch (error) {
       // The put may have been applied.
       session.close().catch(() => undefined);
@@ -112,8 +123,17 @@ class KeptKey {
   }
 
   async update(value: Bytes): Promise<void> {
-    this.#value = value;
-    await this.#put();
+    const update = { value };
+    this.#values.push(update);
+    try {
+      await this.#put();
+    } catch (error) {
+      const mayBeApplied = error instanceof QuorateError && error.maybe_applied;
+      if (!mayBeApplied) this.#values = this.#values.filter((each) => each !== update);
+      throw error;
+    } finally {
+      this.#values = this.#values.slice(Math.max(0, this.#values.indexOf(update)));
+    }
   }
 
   revoke(): Promise<void> {
@@ -135,14 +155,17 @@ class KeptKey {
 
   async #replaceSession(): Promise<void> {
     const { signal } = this.sessionOptions;
+    this.#lapse.begin();
     while (!signal.aborted) {
       try {
         return await this.register();
       } catch (error) {
-        if (isCanceled(error)) return;
+        if (isCanceled(error)) break;
+        noteFailure(this.#lapse, error);
         await pause(clockOf(this.client), PAUSE_MS, signal).catch(() => undefined);
       }
     }
+    this.#lapse.stopTimer();
   }
 }
 
@@ -156,21 +179,46 @@ interface Registration {
 /** The client is closed, or the session has ended. */
 const isCanceled = (error: unknown): boolean => error instanceof QuorateError && error.code === 'Canceled';
 
+/** A lease without keys shows that even to a user who may not read them. */
+const mayHaveKeys = ({ client, lease, signal }: Session): Promise<boolean> =>
+  client.lease.timeToLive(lease, { keys: true, signal }).then(
+    ({ keys }) => keys.length > 0,
+    () => true,
+  );
+
+/** A lease that has just ended is replaced by the next try. */
+function noteFailure(lapse: Lapse, error: unknown): void {
+  if (isFinal(error) && !isError(error, 'LeaseNotFound')) lapse.report(error);
+  else lapse.begin(error);
+}
+
 /**
  * Puts the key again whenever it is deleted after `revision`, until the session ends. It never replaces a value, so two
  * processes with one key do not take turns. Attempts are PAUSE_MS apart, in case another program keeps deleting it.
  */
-async function keepKey(registration: Registration, key: string, value: () => Bytes, revision: number): Promise<void> {
+async function keepKey(
+  registration: Registration,
+  key: string,
+  value: () => Bytes,
+  revision: number,
+  lapse: Lapse,
+): Promise<void> {
   const { client, lease, signal } = registration.session;
   const clock = clockOf(client);
   let due_ms = 0;
+  let refused_ms = PAUSE_MS;
+  onAbort(signal, () => lapse.stopTimer());
   registration.exists = true;
   while (!signal.aborted) {
     try {
       if (registration.exists) await awaitDeletion(client, key, revision + 1, signal);
     } catch (error) {
       // A user who may not read the key cannot watch it. After any other error, the key is put if it is missing.
-      if (isAboutRights(error)) return;
+      if (isAboutRights(error)) {
+        refused_ms = Math.min(2 * refused_ms, REFUSED_PAUSE_MAX_MS);
+        await pause(clock, refused_ms, signal, 'background').catch(() => undefined);
+        if (await mayHaveKeys(registration.session)) continue;
+      }
     }
     registration.exists = false;
     try {
@@ -181,9 +229,11 @@ async function keepKey(registration: Registration, key: string, value: () => Byt
       const { header } = await client.kv.txn().if(keyMissing(key)).then(put).commit({ signal });
       revision = header.revision;
       registration.exists = true;
+      lapse.end();
     } catch (error) {
       // Without the lease, the session reports its loss at the next renewal.
       if (isCanceled(error) || isError(error, 'LeaseNotFound')) return;
+      noteFailure(lapse, error);
     }
   }
 }

@@ -62,7 +62,8 @@ export async function* followWork(
   checkOptions('followWork', { signal }, SIGNAL_OPTION);
   options = optionsOf('followWork', options, RECORD_OPTIONS);
   let begun = false;
-  for await (const { changes } of mirror(client, { key, prefix: false, decode, signal })) {
+  const what = `the progress of ${JSON.stringify(String(key))}`;
+  for await (const { changes } of mirror(client, { what, key, prefix: false, decode, signal })) {
     for (const { now } of changes) {
       if (now === undefined && begun) {
         // A client that closes withdraws its own reports.

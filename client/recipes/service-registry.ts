@@ -78,7 +78,8 @@ export function createServiceRegistry(client: Client, service: string, options: 
       const endpoints = new Map<string, Endpoint>();
       // The first list is yielded even if it is empty.
       let hasChanged = true;
-      for await (const { changes } of mirror(client, { key: prefix, prefix: true, decode, signal })) {
+      const what = `the watch of the service ${JSON.stringify(String(service))}`;
+      for await (const { changes } of mirror(client, { what, key: prefix, prefix: true, decode, signal })) {
         for (const { key, now } of changes) {
           const endpoint = validOnly(now, options)?.value;
           const wasListed = endpoints.delete(key);

@@ -4,301 +4,255 @@
  * It reads all keys, and then watches from that revision. When the watch cannot go on, after a compaction, a restore or
  * at a limit on watchers, it reads again, and yields the differences between the two copies as one step.
  *
+ * It is never out of date in silence. An outage that lasts goes to the log (lapse.ts). Any other failure is thrown to
+ * the consumer, or else is logged and retried until its cause has passed.
+ *
  * A *history* is the sequence of revisions of one cluster. A restore or a replacement of the cluster begins a new
  * history, in which the earlier revisions mean nothing (connection/timelines.ts).
  */
-import { errorOf } from '../../common/api/errors.js';
-import { pairBytes } from '../../common/api/sizes.js';
-import { compareBytes, EMPTY, fromText } from '../../common/base/bytes.js';
+import { asQuorateError, QuorateError } from '../../common/api/errors.js';
+import type { Eventually } from '../../common/base/eventually.js';
 import { clockOf } from '../clock.js';
-import { isForeign } from '../connection/errors.js';
+import { closedClient, isForeign } from '../connection/errors.js';
+import { closedSignalOf } from '../connection/lifecycle.js';
 import { historyOf } from '../connection/timelines.js';
-import { isCompacted, orPolling } from '../watch/watcher.js';
-import { canceledError, needsPolling, pause, POLL_MS, retryUntilDone, withinLimits } from '../connection/wait.js';
-import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
-import type { EventCause, Watcher, WatchResponse } from '../watch-types.js';
-import { all, type Decode, type Decoded, decodeEntry, isInvalid, keyText } from './codec.js';
-import { type Changes, type CopyEnds, type Page, PagedCopy, type PageRequest } from './paged-copy.js';
-import { getAfter } from './values.js';
+import { needsPolling, onAbort, pause, POLL_MS, retryUntilDone, withinLimits } from '../connection/wait.js';
+import type { Client, GetResponse, ResponseHeader } from '../types.js';
+import { isCompacted } from '../watch/watcher.js';
+import type { Watcher } from '../watch-types.js';
+import {
+  applyResponse,
+  type AwaitValues,
+  CopyBuilder,
+  type CopyOptions,
+  differences,
+  emptyCopy,
+  isSameHistory,
+  NO_CLUSTER,
+  type Step,
+  watchAfter,
+} from './copy.js';
+import { ViewTooLargeError } from './errors.js';
+import { Lapse } from './lapse.js';
+import { PagedCopy } from './paged-copy.js';
 
-export interface MirrorOptions<T> {
-  readonly key: Bytes;
-  /** Include all keys that begin with `key`. */
-  readonly prefix: boolean;
-  /** With `prefix`: also include the keys that begin with this. They must sort after all the others. */
-  readonly secondPrefix?: string;
-  readonly decode: Decode<T>;
-  /** Whether the copy keeps a value. A value that it does not keep counts as missing. */
-  readonly keeps?: (value: T) => boolean;
+export type { Change, Step } from './copy.js';
+
+export interface MirrorOptions<T> extends CopyOptions<T> {
+  /** Names the copy in the log, as in `the view of "flags/"`. Only a copy that reports its end itself has no name. */
+  readonly what?: string;
   /** Ends the iteration, without an error. */
   readonly signal?: AbortSignal | undefined;
-  /** Throws if a copy with this many keys, or bytes of keys and values, is too large. */
-  readonly checkSize?: (keys: number, bytes: number) => void;
   /** Fail if the first read fails. Otherwise it is retried while the cluster is unavailable, like later reads. */
   readonly failsFast?: boolean;
   /** Called with each new watcher, and with undefined when that has ended. */
   readonly onWatcher?: (watcher: Watcher | undefined) => void;
+  /**
+   * For a copy that has no consumer to throw to. A failure after the first read then goes here, once in a lapse, and
+   * the copy keeps trying. Only a closed client ends it.
+   */
+  readonly onFailure?: (error: QuorateError) => void;
 }
 
-export interface Change<T> {
-  readonly key: string;
-  /** For a deletion that a read has found, the revision of that read. */
-  readonly revision: number;
-  readonly before: Decoded<T> | undefined;
-  /** Undefined if the key was deleted. */
-  readonly now: Decoded<T> | undefined;
-  /** Unknown for a change that a read has found. */
-  readonly cause?: EventCause;
-}
-
-/** The changes of whole revisions, in order, that lead to the state at `revision`. */
-export interface Step<T> {
-  readonly revision: number;
-  /** Revisions of different clusters cannot be compared. */
-  readonly clusterId: bigint;
-  /** The cluster was replaced or its history went back: earlier steps' revisions mean nothing from here on. */
-  readonly isNewHistory: boolean;
-  /** May be empty. The first step of each history has a change for each key. */
-  readonly changes: readonly Change<T>[];
-}
-
-interface CopiedValue<T> {
-  readonly decoded: Decoded<T>;
-  /** The size of the key and the value, as stored. */
-  readonly bytes: number;
-}
-
-interface Copy<T> {
-  readonly values: Map<string, CopiedValue<T>>;
-  bytes: number;
-  /** The cluster that the copy was read from. NO_CLUSTER once that cluster has lost the copy's history. */
-  clusterId: bigint;
-  /** The generation of the client's history (`historyOf`) when the first page had been read. */
-  history: number;
-}
-
-/** The pause before a member that is behind is asked for its progress again. */
-const BEHIND_MS = 5;
-
-/** No cluster has this id, so the next copy begins a new history. */
-const NO_CLUSTER = 0n;
-
-const emptyCopy = <T>(): Copy<T> => ({ values: new Map(), bytes: 0, clusterId: NO_CLUSTER, history: 0 });
-
-const isSameHistory = <T>(a: Copy<T>, b: Copy<T>): boolean => a.clusterId === b.clusterId && a.history === b.history;
+/** The pause after a failure doubles, up to a limit. That is higher where a try may read all the data in vain. */
+const RETRY_FIRST_MS = 500;
+const RETRY_MAX_MS = 5_000;
+const RETRY_OUTGROWN_MAX_MS = 15_000;
+/** After this long without a failure, the pauses begin anew. */
+const CALM_MS = 60_000;
+/** How long a validator is awaited before the keys are read again. It doubles, so a slow one gets its time. */
+const PATIENCE_MS = 10_000;
 
 /** Yields the first read as one step, and then the changes. A slow consumer fills only the watcher's buffer. */
-export async function* mirror<T>(client: Client, options: MirrorOptions<T>): AsyncGenerator<Step<T>, void> {
-  const { signal = new AbortController().signal, onWatcher } = options;
-  let copy = emptyCopy<T>();
-  try {
-    for (let isFirst = true; !signal.aborted; isFirst = false) {
-      const failsFast = isFirst && options.failsFast === true;
-      const { found, revision } = await readAll(client, options, copy, signal, failsFast);
-      const changes = differences(copy, found, revision);
-      const isNewHistory = !isSameHistory(found, copy);
-      copy = found;
-      yield { revision, clusterId: copy.clusterId, isNewHistory, changes };
-      // [safety] The history may have been lost since the read. A watcher that starts after that would not notice.
-      if (historyOf(client) !== copy.history) continue;
-      const watcher = watchAfter(client, options, revision, signal);
-      onWatcher?.(watcher);
-      try {
-        // The cluster may have been replaced since the read. A failure comes from the iterator.
-        const created = await watcher.created.catch(() => undefined);
-        if (created !== undefined && created.clusterId !== copy.clusterId) continue;
-        for await (const response of watcher) yield await applyResponse(copy, response, options);
-      } catch (error) {
-        // The loop reads again after a lost history, at a limit on watchers, and after a compaction.
-        if (isForeign(error)) copy.clusterId = NO_CLUSTER;
-        else if (needsPolling(error)) await pause(clockOf(client), POLL_MS, signal);
-        else if (!isCompacted(error)) throw error;
-      } finally {
-        onWatcher?.(undefined);
-        void watcher.cancel();
-      }
-    }
-  } catch (error) {
-    if (!signal.aborted) throw error;
+export function mirror<T>(client: Client, options: MirrorOptions<T>): AsyncGenerator<Step<T>, void> {
+  return new Mirror(client, options).steps();
+}
+
+class SlowValidatorError extends QuorateError {
+  constructor(waited_ms: number) {
+    super('DeadlineExceeded', `quorate: its validator has not returned for ${waited_ms} ms`);
   }
 }
 
-function watchAfter<T>(client: Client, options: MirrorOptions<T>, revision: number, signal: AbortSignal): Watcher {
-  const { key, prefix, secondPrefix } = options;
-  const ranges = secondPrefix === undefined ? undefined : [{ key: secondPrefix, prefix }];
-  return client.watch(key, orPolling({ prefix, ranges, startRevision: revision + 1, signal }));
-}
-
-const revisionOf = <T>(decoded: Decoded<T>): number => (isInvalid(decoded) ? decoded.revision : decoded.modRevision);
-
-/** Reads a new copy in pages, and returns it with its revision. */
-async function readAll<T>(
-  client: Client,
-  options: MirrorOptions<T>,
-  known: Copy<T>,
-  signal: AbortSignal,
-  failsFast: boolean,
-): Promise<{ readonly found: Copy<T>; readonly revision: number }> {
-  const builder = new CopyBuilder(client, options, known, signal, failsFast);
-  const reader = new PagedCopy(clockOf(client), builder);
-  const run = (): Promise<number> => reader.run(signal);
-  const running = failsFast ? withinLimits(client, run, { signal }) : retryUntilDone(clockOf(client), signal, run);
-  const revision = await running.finally(() => reader.close());
-  return { found: builder.copy, revision };
-}
-
-/** Reads and stores the pages of a new copy, as paged-copy.ts asks for them. */
-class CopyBuilder<T> implements CopyEnds<GetResponse & Page> {
+class Mirror<T> {
+  readonly #signal: AbortSignal;
+  readonly #lapse: Lapse;
+  /** Always what the consumer has, since the next read yields only the differences from it. */
   #copy = emptyCopy<T>();
-  /** The number of keys in the pages so far. */
-  #pagedKeys = 0;
+  /** The latest state of the cluster that was looked at. Undefined until the first read has succeeded. */
+  #seen: (Pick<ResponseHeader, 'revision' | 'clusterId'> & { readonly history: number }) | undefined;
+  #failures = 0;
+  #failed_ms = -Infinity;
+  #patience_ms = PATIENCE_MS;
 
   constructor(
     private readonly client: Client,
     private readonly options: MirrorOptions<T>,
-    /** The previous copy. Its values are not decoded again. */
-    private readonly known: Copy<T>,
-    private readonly signal: AbortSignal,
-    private readonly failsFast: boolean,
-  ) {}
-
-  get copy(): Copy<T> {
-    return this.#copy;
+  ) {
+    this.#signal = options.signal ?? new AbortController().signal;
+    this.#lapse = new Lapse(client, options.what);
   }
 
-  /** The page that ends the first prefix goes on with the second. */
-  async readPage(request: PageRequest): Promise<GetResponse & Page> {
-    const { key, secondPrefix } = this.options;
-    if (secondPrefix === undefined) return this.#readBelow(key, request);
-    const isPastFirst = compareBytes(request.after ?? EMPTY, fromText(secondPrefix)) >= 0;
-    if (isPastFirst) return this.#readBelow(secondPrefix, request);
-    const first = await this.#readBelow(key, request);
-    if (first.more) return first;
-    const revision = request.revision || first.revision;
-    const { kvs, more } = await this.#readBelow(secondPrefix, { ...request, revision, after: EMPTY });
-    return { ...first, kvs: [...first.kvs, ...kvs], more };
+  async *steps(): AsyncGenerator<Step<T>, void> {
+    let isOutgrown = false;
+    try {
+      while (!this.#signal.aborted) {
+        try {
+          if (isOutgrown) await this.#checkCount();
+          isOutgrown = false;
+          const first = await this.#read();
+          yield first;
+          // [safety] The history may have been lost since the read. A watcher that starts after that would not notice.
+          if (historyOf(this.client) === this.#copy.history) yield* this.#watch(first.revision);
+        } catch (error) {
+          isOutgrown = error instanceof ViewTooLargeError;
+          await this.#recoverFrom(error);
+        }
+      }
+    } catch (error) {
+      if (!this.#signal.aborted) throw error;
+    } finally {
+      this.#lapse.stopTimer();
+    }
   }
 
-  async #readBelow(key: Bytes, { after, ...request }: PageRequest): Promise<GetResponse & Page> {
-    const { client, signal } = this;
-    const { prefix } = this.options;
-    const page = await this.#send(() =>
-      prefix ? getAfter(client.kv, key, after, { ...request, signal }) : client.kv.get(key, { signal }),
+  async #read(): Promise<Step<T>> {
+    const { client, options } = this;
+    const isFirst = this.#seen === undefined;
+    const failsFast = isFirst && options.failsFast === true;
+    if (!failsFast) this.#lapse.begin();
+    const send = (get: () => Promise<GetResponse>) => (failsFast ? get() : this.#retry(get));
+    // The first read has a caller that waits for it, and nothing to be out of date.
+    const awaitValues: AwaitValues = (values) => (isFirst ? values : this.#awaitValues(values));
+    const builder = new CopyBuilder(client, options, this.#copy, { signal: this.#signal, send, awaitValues });
+    const reader = new PagedCopy(clockOf(client), builder);
+    const run = (): Promise<number> => reader.run(this.#signal);
+    const running = failsFast ? withinLimits(client, run, { signal: this.#signal }) : this.#retry(run);
+    const revision = await running.finally(() => reader.close());
+    this.#lapse.stopTimer();
+    const changes = differences(this.#copy, builder.copy, revision);
+    const isNewHistory = !isSameHistory(builder.copy, this.#copy);
+    this.#copy = builder.copy;
+    const { clusterId, history } = this.#copy;
+    this.#seen = { revision, clusterId, history };
+    return { revision, clusterId, isNewHistory, changes };
+  }
+
+  /** Returns if the keys must be read again: after a lost history, at a limit on watchers, and after a compaction. */
+  async *#watch(after: number): AsyncGenerator<Step<T>, void> {
+    const { client, options } = this;
+    const copy = this.#copy;
+    const watcher = watchAfter(client, options, after, this.#signal);
+    options.onWatcher?.(watcher);
+    this.#lapse.follow(watcher, (signal) => this.#count(signal));
+    try {
+      // The cluster may have been replaced since the read. A failure comes from the iterator.
+      const created = await watcher.created.catch(() => undefined);
+      if (created !== undefined && created.clusterId !== copy.clusterId) return;
+      for await (const response of watcher) {
+        const step = await applyResponse(copy, response, options, (values) => this.#awaitValues(values));
+        this.#seen = { revision: step.revision, clusterId: copy.clusterId, history: copy.history };
+        if (step.changes.length > 0) this.#patience_ms = PATIENCE_MS;
+        yield step;
+      }
+    } catch (error) {
+      if (isForeign(error)) copy.clusterId = NO_CLUSTER;
+      else if (needsPolling(error)) await pause(clockOf(client), POLL_MS, this.#signal);
+      else if (!isCompacted(error)) throw error;
+    } finally {
+      options.onWatcher?.(undefined);
+      void watcher.cancel();
+    }
+  }
+
+  #retry<Result>(request: () => Promise<Result>): Promise<Result> {
+    return retryUntilDone(clockOf(this.client), this.#signal, () =>
+      request().catch((error: unknown) => {
+        this.#lapse.begin(error);
+        throw error;
+      }),
     );
-    // All pages must be of one history. The error makes the reader start over.
-    const isFirstPage = after === undefined;
-    if (isFirstPage) this.#copy.history = historyOf(client);
-    else if (this.#copy.history !== historyOf(client)) throw errorOf('ClusterIDMismatch');
-    return { ...page, clusterId: page.header.clusterId, revision: page.header.revision };
   }
 
-  async storePage({ kvs, count, clusterId }: GetResponse & Page): Promise<void> {
-    this.#copy.clusterId = clusterId;
-    const page_bytes = kvs.reduce((sum, kv) => sum + pairBytes(kv), 0);
-    // `count` is the number of keys from this page on, so too large a prefix fails at its first page.
-    const { checkSize } = this.options;
-    checkSize?.(this.#pagedKeys + count, this.#copy.bytes + page_bytes);
-    this.#pagedKeys += kvs.length;
-    const values = await all(kvs.map((kv) => this.#decodeIfChanged(kv)));
-    for (const [at, decoded] of values.entries()) store(this.#copy, kvs[at] as KeyValue, ifKept(decoded, this.options));
-  }
-
-  async latest(): Promise<number> {
+  #count(signal: AbortSignal): Promise<GetResponse> {
     const { key, prefix } = this.options;
-    const { header } = await this.#send(() =>
-      this.client.kv.get(key, { prefix, countOnly: true, signal: this.signal }),
-    );
-    return header.revision;
+    return this.client.kv.get(key, { prefix, countOnly: true, signal });
   }
 
-  watchAfter(revision: number): Changes {
-    return watchDuringRead(this.client, this.options, this.#copy, revision, this.signal);
+  /** Too many keys show without reading a value. */
+  async #checkCount(): Promise<void> {
+    const { header, count } = await this.#retry(() => this.#count(this.#signal));
+    this.#seen = { revision: header.revision, clusterId: header.clusterId, history: historyOf(this.client) };
+    this.options.checkSize?.(count, 0);
   }
 
-  startOver(): void {
-    this.#copy = emptyCopy();
-    this.#pagedKeys = 0;
+  /** A validator that hangs is given up, because the next read may find another value, or the next call return. */
+  #awaitValues<Values>(values: Eventually<Values>): Eventually<Values> {
+    if (!(values instanceof Promise)) return values;
+    const giveUp = async (signal: AbortSignal): Promise<never> => {
+      const waited_ms = this.#patience_ms;
+      await pause(clockOf(this.client), waited_ms, signal, 'background');
+      this.#patience_ms *= 2;
+      throw new SlowValidatorError(waited_ms);
+    };
+    return this.#whileOpen((signal) => Promise.race([values, giveUp(signal)]));
   }
 
-  #send(get: () => Promise<GetResponse>): Promise<GetResponse> {
-    return this.failsFast ? get() : retryUntilDone(clockOf(this.client), this.signal, get);
+  /** Returns when it is time for the next try. Throws if there is to be none. */
+  async #recoverFrom(error: unknown): Promise<void> {
+    const { client, options } = this;
+    if (options.onFailure === undefined || this.#seen === undefined || this.#signal.aborted) throw error;
+    closedSignalOf(client).throwIfAborted();
+    const failure = asQuorateError(error, 'Internal');
+    // A client of another version of the package may lack the signal.
+    if (failure.message === closedClient().message) throw failure;
+    if (failure instanceof SlowValidatorError) return this.#lapse.report(failure);
+    if (!this.#lapse.hasReported(failure)) options.onFailure(failure);
+    if (this.#signal.aborted) return;
+    this.#lapse.report(failure);
+
+    const clock = clockOf(client);
+    if (clock.now_ms() - this.#failed_ms > CALM_MS) this.#failures = 0;
+    this.#failed_ms = clock.now_ms();
+    const isOutgrown = failure instanceof ViewTooLargeError;
+    const pause_ms = Math.min(RETRY_FIRST_MS * 2 ** this.#failures, isOutgrown ? RETRY_OUTGROWN_MAX_MS : RETRY_MAX_MS);
+    this.#failures++;
+    await this.#whileOpen(async (signal) => {
+      await Promise.all([pause(clock, pause_ms, signal, 'background'), isOutgrown && this.#awaitShrinking(signal)]);
+    });
   }
 
-  #decodeIfChanged(kv: KeyValue): Decoded<T> | Promise<Decoded<T>> {
-    const { known } = this;
-    const earlier = isSameHistory(known, this.#copy) ? known.values.get(keyText(kv.key))?.decoded : undefined;
-    const isUnchanged = earlier !== undefined && revisionOf(earlier) === kv.modRevision;
-    return isUnchanged ? earlier : decodeEntry(this.options.decode, kv);
+  /** Waits until a key is deleted or overwritten, or that cannot be watched. New keys do not make the data fit. */
+  async #awaitShrinking(signal: AbortSignal): Promise<void> {
+    const seen = this.#seen;
+    if (seen?.history !== historyOf(this.client)) return;
+    const watcher = watchAfter(this.client, this.options, seen.revision, signal);
+    try {
+      if ((await watcher.created).clusterId !== seen.clusterId) return;
+      for await (const { events } of watcher) {
+        if (events.some(({ type, kv }) => type === 'delete' || kv.version > 1)) return;
+      }
+    } catch {
+      // The next read meets the cause, if it lasts.
+    } finally {
+      void watcher.cancel();
+    }
   }
-}
 
-/** Applies the changes to a copy whose pages are still being read, so that they can move on to a newer revision. */
-function watchDuringRead<T>(
-  client: Client,
-  options: MirrorOptions<T>,
-  copy: Copy<T>,
-  after: number,
-  signal: AbortSignal,
-): Changes {
-  const watcher = watchAfter(client, options, after, signal);
-  const responses = watcher[Symbol.asyncIterator]();
-  return {
-    storeNext: async (wanted) => {
-      // If the watcher has ended, the iterator gives the reason.
-      await watcher.requestProgress().catch(() => undefined);
-      const next = await responses.next();
-      if (next.done === true) throw canceledError(signal.reason);
-      if (next.value.header.clusterId !== copy.clusterId) throw errorOf('ClusterIDMismatch');
-      const { revision, changes } = await applyResponse(copy, next.value, options);
-      if (changes.length === 0 && revision < wanted) await pause(clockOf(client), BEHIND_MS, signal);
-      return revision;
-    },
-    close: () => void watcher.cancel(),
-  };
-}
-
-function ifKept<T>(decoded: Decoded<T> | undefined, { keeps }: MirrorOptions<T>): Decoded<T> | undefined {
-  return decoded === undefined || isInvalid(decoded) || keeps?.(decoded.value) !== false ? decoded : undefined;
-}
-
-/** Puts a value into the copy, or deletes the key if there is none. Returns what the copy had for that key. */
-function store<T>(copy: Copy<T>, kv: KeyValue, decoded: Decoded<T> | undefined): Decoded<T> | undefined {
-  const key = decoded?.key ?? keyText(kv.key);
-  const before = copy.values.get(key);
-  const bytes = decoded === undefined ? 0 : pairBytes(kv);
-  if (decoded === undefined) copy.values.delete(key);
-  else copy.values.set(key, { decoded, bytes });
-  copy.bytes += bytes - (before?.bytes ?? 0);
-  return before?.decoded;
-}
-
-/** The changes that lead from `old` to `found`. An unchanged value is the same object in both: see `CopyBuilder`. */
-function differences<T>(old: Copy<T>, found: Copy<T>, revision: number): readonly Change<T>[] {
-  const changes: Change<T>[] = [];
-  for (const [key, { decoded: before }] of old.values) {
-    if (!found.values.has(key)) changes.push({ key, revision, before, now: undefined });
+  /** Gives `wait` a signal that aborts when the wait, the copy or the client ends, so that no timer is left behind. */
+  async #whileOpen<Result>(wait: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+    const closed = closedSignalOf(this.client);
+    const ended = new AbortController();
+    const unhooks = [this.#signal, closed].map((signal) => onAbort(signal, () => ended.abort()));
+    if (this.#signal.aborted || closed.aborted) ended.abort();
+    try {
+      return await wait(ended.signal);
+    } catch (error) {
+      closed.throwIfAborted();
+      throw error;
+    } finally {
+      ended.abort();
+      for (const unhook of unhooks) unhook();
+    }
   }
-  for (const [key, { decoded: now }] of found.values) {
-    const before = old.values.get(key)?.decoded;
-    if (before !== now) changes.push({ key, revision: revisionOf(now), before, now });
-  }
-  return changes;
-}
-
-/** Stores a watch response's events in the copy, and returns them as a step. */
-async function applyResponse<T>(
-  copy: Copy<T>,
-  { header, events }: WatchResponse,
-  options: MirrorOptions<T>,
-): Promise<Step<T>> {
-  const values = await all(
-    events.map(({ type, kv }) => (type === 'put' ? decodeEntry(options.decode, kv) : undefined)),
-  );
-  const changes = events.map(({ kv, cause }, at): Change<T> => {
-    const now = ifKept(values[at], options);
-    const before = store(copy, kv, now);
-    return { key: now?.key ?? keyText(kv.key), revision: kv.modRevision, before, now, cause };
-  });
-  options.checkSize?.(copy.values.size, copy.bytes);
-  return { revision: header.revision, clusterId: copy.clusterId, isNewHistory: false, changes };
 }

@@ -46,6 +46,8 @@ export class ViewProgress {
   #tickTimer: unknown;
   #ticked_ms: number;
   #endedBy: QuorateError | undefined;
+  /** Why the view cannot follow for now. */
+  #failure: QuorateError | undefined;
 
   /** `readClusterRevision` must be a linearizable read. */
   constructor(clock: Clock, readClusterRevision: (signal: AbortSignal) => Promise<number>) {
@@ -87,6 +89,7 @@ export class ViewProgress {
 
   /** Records a step that the view has applied, and ends the waits that it satisfies. */
   advance(revision: number, clusterId: bigint, isNewHistory: boolean): void {
+    this.#failure = undefined;
     if (isNewHistory) {
       // The restore may have undone the writes that these calls wait for.
       for (const waiter of this.#waiters)
@@ -98,11 +101,17 @@ export class ViewProgress {
     for (const waiter of this.#waiters) if (waiter.revision <= revision) waiter.end();
   }
 
+  /** Until the next step, waits for a later revision reject with this error. */
+  fail(error: QuorateError): void {
+    this.#failure = error;
+    for (const waiter of this.#waiters) waiter.end(error);
+  }
+
   end(error: QuorateError): void {
     this.#endedBy ??= error;
     this.#clock.clearTimeout(this.#tickTimer);
     this.#markStale();
-    for (const waiter of this.#waiters) waiter.end(error);
+    this.fail(error);
     this.#opening.resolve();
   }
 
@@ -111,7 +120,8 @@ export class ViewProgress {
     // A stale view may still hold the state of a replaced cluster, whose revisions say nothing about the new cluster.
     const isOfNextCluster = !this.isCurrent && clusterId !== undefined && clusterId !== this.#clusterId;
     if (revision <= this.revision && !isOfNextCluster) return Promise.resolve();
-    if (this.#endedBy !== undefined) return Promise.reject(this.#endedBy);
+    const failure = this.#endedBy ?? this.#failure;
+    if (failure !== undefined) return Promise.reject(failure);
     return new Promise((resolve, reject) => {
       let unhook = (): void => undefined;
       const end = (error?: QuorateError): void => {
@@ -158,7 +168,7 @@ export class ViewProgress {
       this.#opening.resolve();
     } catch {
       if (signal.aborted) return;
-      // The retries need no limit: an error that lasts ends the watcher too, and with it the view.
+      // The retries need no limit: an error that lasts ends the watcher too, which aborts the signal.
       this.#clock.setTimeout(() => {
         if (!signal.aborted) void this.#confirm();
       }, CONFIRM_AGAIN_MS);

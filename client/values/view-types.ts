@@ -16,7 +16,7 @@ export interface ViewOptions {
   readonly signal?: AbortSignal | undefined;
   /** A key keeps its last valid value while an invalid value is stored, as in `openConfig`. Default: it is left out. */
   readonly keepLastValid?: boolean | undefined;
-  /** Called for each invalid value, including the values that exist at the start. */
+  /** Called for each invalid value, including those at the start. By default, the first of them is logged. */
   readonly onInvalid?: ((error: InvalidValueError) => void) | undefined;
   /** Gets what a listener throws or rejects with; default `console.error`. */
   readonly onListenerError?: ((error: unknown) => void) | undefined;
@@ -39,20 +39,22 @@ export interface View<T> extends ReadonlyMap<string, T>, Closing {
   /**
    * True while the view is not known to follow the cluster: from the loss of its connection, its member or that
    * member's leader until it has caught up, while it reads again after a compaction or a restore, after the process was
-   * frozen for over 1.5 s, and once it has closed or failed. A silent loss takes about 3 s to notice. When false, the
-   * view may still lag by the events on their way.
+   * frozen for over 1.5 s, from a failure until it follows again, and once it has closed. A silent loss takes about 3 s
+   * to notice, and a validator that hangs 10 s. When false, the view may still lag by the events on their way.
    */
   readonly stale: boolean;
   /** The keys whose values are not valid. They are not in the map, except with `keepLastValid`. */
   readonly invalid: ReadonlyMap<string, InvalidValueError>;
   /**
-   * Resolves with the reason when the view can no longer follow: `ViewTooLargeError`, a lost permission, or a closed
-   * client. It then keeps its last state, and is stale for good. Never rejects, and never resolves after `close`.
+   * Resolves with the reason for the first failure that is not an outage: `ViewTooLargeError`, a lost permission, or a
+   * closed client. The view keeps its last state, and follows again when the cause has passed, so close it if you open
+   * another in its place. Never rejects, and never resolves after `close`.
    */
   readonly failed: Promise<QuorateError>;
   /**
    * Resolves once the view includes that revision, whichever keys it changed. To read your own write, pass its
-   * response. Rejects if the view closes or fails first, or if the cluster that gave the response is replaced.
+   * response. Rejects if the view closes first, while a failure keeps it from following, or if the cluster that gave
+   * the response is replaced.
    */
   reached(
     revision: number | ResponseHeader | { readonly header: ResponseHeader },

@@ -2,7 +2,7 @@
 import { asQuorateError, badRequest, QuorateError } from '../../common/api/errors.js';
 import { NUL } from '../../common/base/bytes.js';
 import { notify } from '../arguments/callbacks.js';
-import { checkClient } from '../arguments/kinds.js';
+import { checkClient, checkFunction } from '../arguments/kinds.js';
 import { type OptionKinds, optionsOf } from '../arguments/options.js';
 import { rejectAtCaller } from '../connection/caller-stack.js';
 import { clockOf } from '../clock.js';
@@ -69,7 +69,8 @@ export async function openView(client: Client, prefix: Bytes, options: AllOption
   checkClient('openView', client);
   if (isSchema(options)) throw badRequest('client: a schema is given in place of the options; pass { schema }');
   options = optionsOf('openView', options, OPTIONS);
-  const { schema, as = schema === undefined ? 'text' : 'json', signal } = options;
+  const { schema, signal } = options;
+  const as = options.as ?? (schema === undefined ? 'text' : 'json');
   const key = toBytes('the prefix', prefix);
   const decode = decoderOf(as, schema);
   const checkSize = createSizeCheck(keyText(key), options);
@@ -85,10 +86,13 @@ export async function openView(client: Client, prefix: Bytes, options: AllOption
     onAbort(ended.signal, unhook);
   }
   const onWatcher = progress.follow.bind(progress);
-  void view.follow(
-    mirror(client, { key, prefix: true, decode, signal: ended.signal, checkSize, failsFast: true, onWatcher }),
-  );
+  let isOpen = false;
+  const onFailure = (error: QuorateError): void => (isOpen ? view.fail(error) : ended.abort(error));
+  const what = `the view of ${JSON.stringify(keyText(key))}`;
+  const source = { what, key, prefix: true, decode, checkSize };
+  void view.follow(what, mirror(client, { ...source, signal: ended.signal, failsFast: true, onWatcher, onFailure }));
   await progress.opened;
+  isOpen = true;
   if (ended.signal.aborted) return rejectAtCaller(ended.signal.reason);
   return disposable(view, async () => view.close());
 }
@@ -96,14 +100,12 @@ export async function openView(client: Client, prefix: Bytes, options: AllOption
 function decoderOf(as: ViewForm, schema: Schema | undefined): Decode<unknown> {
   checkSchema(schema);
   if (as === 'json') return jsonCodec(schema).decode;
-  if (as === 'text') return validating(textCodec.decode, schema);
-  if (as === 'bytes') return validating(decodeBytes, schema);
-  throw badRequest(`client: the option "as" is ${String(as)}; it must be text, json or bytes`);
+  return validating(as === 'text' ? textCodec.decode : decodeBytes, schema);
 }
 
 function createSizeCheck(prefix: string, { maxKeys = DEFAULT_MAX_KEYS, maxBytes = DEFAULT_MAX_BYTES }: ViewOptions) {
   for (const [name, bound] of Object.entries({ maxKeys, maxBytes })) {
-    if (!(bound > 0)) throw badRequest(`client: ${name} is ${String(bound)}; it must be above 0`);
+    if (bound <= 0) throw badRequest(`client: ${name} is ${bound}; it must be above 0`);
   }
   return (keys: number, bytes: number): void => {
     if (keys > maxKeys) throw new ViewTooLargeError(prefix, 'maxKeys', maxKeys, keys);
@@ -164,6 +166,7 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
   }
 
   onChange(listener: Listener<T>): () => void {
+    checkFunction('the listener of a view', listener);
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   }
@@ -197,22 +200,32 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
     return this.set();
   }
 
-  /** Applies the mirror's steps until the view is closed or fails. Never rejects. */
-  async follow(steps: AsyncIterable<Step<T>>): Promise<void> {
+  /** The view cannot follow until its next step. */
+  fail(error: QuorateError): void {
+    this.#progress.fail(error);
+    this.#failed.resolve(error);
+  }
+
+  /** Applies the mirror's steps until the view or the client is closed. Never rejects. */
+  async follow(what: string, steps: AsyncIterable<Step<T>>): Promise<void> {
     try {
       for await (const { revision, clusterId, isNewHistory, changes } of steps) {
         if (this.#ended.signal.aborted) return;
+        const wasValid = this.#invalid.size === 0;
         // No await from here to the listeners: readers see all of a step, or none of it.
         const applied = changes.map((change) => withJson(this.#apply(change)));
         this.#progress.advance(revision, clusterId, isNewHistory);
         for (const change of applied)
           if (change.type === 'invalid') this.#notify(this.#options.onInvalid, change.error);
+        // Only the first is logged, because there may be one for each key.
+        const [firstInvalid] = wasValid && !this.#options.onInvalid ? this.#invalid.values() : [];
+        if (firstInvalid !== undefined) console.error('%s; %s passes over it', firstInvalid.message, what);
         if (applied.length > 0) for (const listener of [...this.#listeners]) this.#notify(listener, [...applied]);
       }
     } catch (error) {
       const failure = asQuorateError(error, 'Internal');
       this.#ended.abort(failure);
-      this.#failed.resolve(failure);
+      this.fail(failure);
     }
   }
 

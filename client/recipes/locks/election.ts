@@ -14,6 +14,7 @@ import { claim, firstCreated, isStill, keyUnder } from './lock-queue.js';
 import { RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
 import { firstMatch, getWithRetry, textOf } from '../reads.js';
 import type { Session } from '../session.js';
+import { Lapse } from '../../values/lapse.js';
 import { awaitPut } from '../wait-for-event.js';
 import { isCompacted, orPolling } from '../../watch/watcher.js';
 import { needsPolling, pause, POLL_MS, type WaitOptions, withinLimits } from '../../connection/wait.js';
@@ -157,9 +158,14 @@ export async function* observeLeader(client: Client, prefix: string, signal?: Ab
   checkClient('observeLeader', client, prefix);
   checkOptions('observeLeader', { signal }, SIGNAL_OPTION);
   const until = signal ?? new AbortController().signal;
+  const lapse = new Lapse(client, `the observer of the election ${JSON.stringify(String(prefix))}`);
+  client = lapse.following(client, (signal) => client.kv.get(`${prefix}/`, { prefix: true, countOnly: true, signal }));
   let last: KeyValue | undefined;
   while (!until.aborted) {
-    const read = (range: GetOptions) => getWithRetry(client, `${prefix}/`, range, until);
+    const read = (range: GetOptions) => {
+      lapse.begin();
+      return getWithRetry(client, `${prefix}/`, range, until).finally(() => lapse.stopTimer());
+    };
     try {
       const { kv: leader, revision } = await firstMatch(read, firstCreated, isCandidate);
       if (leader === undefined) {

@@ -146,7 +146,8 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
     async *follow(name, options) {
       const { signal } = optionsOf('follow', options, SIGNAL_OPTION);
       const key = recordKey(prefix, taskName(name));
-      const steps = mirror(client, { key, prefix: false, decode: taskDecoder(prefix), signal });
+      const what = `the state of the task ${JSON.stringify(key)}`;
+      const steps = mirror(client, { what, key, prefix: false, decode: taskDecoder(prefix), signal });
       for await (const { changes, isNewHistory } of steps) {
         for (const { before, now } of changes) {
           const isDeleted = now === undefined && !isNewHistory && before !== undefined && !isInvalid(before);

@@ -116,6 +116,7 @@ test('without a good configuration at the start there is none, unless one is giv
   assert.equal((await errorOfCall(openConfig(client, '/c', settings))).code, 'NotFound');
   await client.kv.put('/c', '{}');
   assert.match((await errorOfCall(openConfig(client, '/c', settings))).message, /size is undefined/);
+  await client.kv.delete('/c');
   const config = await openConfig(client, '/c', settings, { initial: { size: 7 } });
   assert.deepEqual([config.current.size, config.revision], [7, 0]);
   await client.kv.put('/c', '{"size":8}');

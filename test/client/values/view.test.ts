@@ -83,7 +83,8 @@ test('a first read keeps its pages, although the cluster compacts between them',
   assert.deepEqual(Object.fromEntries(view), Object.fromEntries(expected));
 });
 
-test('past a bound a view does not open, or fails and keeps its last whole state', async () => {
+test('past a bound a view does not open, or keeps its last whole state until the data fits', async (t) => {
+  t.mock.method(console, 'error', () => undefined);
   await using cluster = await testCluster({ members: 1 });
   const client = await cluster.client();
   await putAll(client, ['a', 'b'], '1234');
@@ -101,6 +102,48 @@ test('past a bound a view does not open, or fails and keeps its last whole state
     assert.equal((await view.failed).code, 'ResourceExhausted');
     assert.deepEqual([view.stale, Object.fromEntries(view)], [true, { a: '4321', b: '1234' }]);
   }
+  const fits = await client.kv.delete('d');
+  for (const view of views) {
+    await cluster.until(() => !view.stale);
+    await view.reached(fits);
+    assert.deepEqual(Object.fromEntries(view), { a: 'over', b: '1234', c: 'over' });
+  }
+});
+
+test('an outgrown view reads its values again only if they may fit, and then seldom', async (t) => {
+  t.mock.method(console, 'error', () => undefined);
+  await using cluster = await testCluster({ members: 1 });
+  const client = await cluster.client();
+  let reads = 0;
+  const get: Client['kv']['get'] = (key, options) => {
+    if (options?.countOnly !== true) reads++;
+    return client.kv.get(key, options);
+  };
+  const counting = { ...client, kv: { ...client.kv, get } };
+  await using byBytes = await openView(counting, '', { maxBytes: 9 });
+  await using byKeys = await openView(counting, '', { maxKeys: 1 });
+  const readsDuring = async (keyAt: (second: number) => string): Promise<number> => {
+    reads = 0;
+    for (let second = 0; second < 100; second++) {
+      await client.kv.put(keyAt(second), 'too large');
+      await cluster.advance('1s');
+    }
+    return reads;
+  };
+  assert.equal(await readsDuring(String), 0);
+  assert.ok((await readsDuring(() => '0')) <= 12);
+  assert.deepEqual([byBytes.stale, byKeys.stale], [true, true]);
+});
+
+test('a view logs the first of its invalid values, and refuses a listener that is no function', async (t) => {
+  const log = t.mock.method(console, 'error', () => undefined);
+  await using cluster = await testCluster({ members: 1 });
+  const client = await cluster.client();
+  await using view = await openView(client, '', { as: 'json', keepLastValid: true });
+  await view.reached(await putAll(client, ['a', 'b'], '{'));
+  await view.reached(await putAll(client, ['c'], '{'));
+  assert.equal(log.mock.callCount(), 1);
+  assert.throws(() => view.onChange(undefined as never), /the listener of a view is undefined; it must be a function/);
 });
 
 test('listeners that fail do not end the view, and a signal does', async () => {

@@ -93,7 +93,15 @@ export function useConfig(scene: Scene): Use {
     };
 
     const options = { initial: 0, signal, onChange: program.judging(onChange), onRejected: () => undefined };
-    configs.set(program, await quorate.openConfig(program.client, 'config', validate, options));
+    const config = await quorate.openConfig(program.client, 'config', validate, options).catch((error: unknown) => {
+      // The stored value is invalid, and the key's history has no valid one.
+      if ((error as Error).message.includes('is not usable')) return undefined;
+      throw error;
+    });
+    if (config === undefined) return program.sleep(500).then(() => follow(program, signal));
+    const isWritten = config.revision === 0 || writes.revisionOf(String(config.current)) === config.revision;
+    must(isWritten, 'a configuration begins with a value that was written', { program: program.name });
+    configs.set(program, config);
     await untilAborted(signal);
     configs.delete(program);
   };
