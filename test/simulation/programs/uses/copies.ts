@@ -98,7 +98,10 @@ export function useConfig(scene: Scene): Use {
       if ((error as Error).message.includes('is not usable')) return undefined;
       throw error;
     });
-    if (config === undefined) return program.sleep(500).then(() => follow(program, signal));
+    if (config === undefined) {
+      await program.tolerate('repair', program.client.kv.delete('config'));
+      return follow(program, signal);
+    }
     const isWritten = config.revision === 0 || writes.revisionOf(String(config.current)) === config.revision;
     must(isWritten, 'a configuration begins with a value that was written', { program: program.name });
     configs.set(program, config);
