@@ -10,10 +10,11 @@ import { type Closing, disposable } from '../disposable.js';
 import type { CallOptions, Client, ResponseHeader } from '../types.js';
 import { type Codec, type Decode, decodeEntry, isInvalid, jsonCodec } from '../values/codec.js';
 import { InvalidValueError } from '../values/errors.js';
+import { parse } from '../values/json.js';
 import { mirror } from '../values/mirror.js';
 import { isSchema, type Schema } from '../values/schema.js';
 import { toJson } from './records.js';
-import { checkCallOptions } from '../arguments/option-names.js';
+import { callOptionsOf } from '../arguments/option-names.js';
 import { inOrder } from '../connection/send/ordered-writes.js';
 
 /** Returns `value` as a configuration, or throws an error that says why it is invalid. */
@@ -141,8 +142,7 @@ export async function openConfig<T>(
       return current.modRevision;
     },
     save: async (given, call) => {
-      checkCallOptions('kv.put', call);
-      const { value, header } = await write(given, call);
+      const { value, header } = await write(given, callOptionsOf('save', call));
       accept({ value, modRevision: header.revision }, header.clusterId);
       return header;
     },
@@ -199,13 +199,13 @@ function createWriter<T>(client: Client, key: string, { encode, decode }: Codec<
   };
   /** Resolves when all earlier writes are sent or given up. Their validators may finish in any order. */
   let earlierSent: Promise<unknown> = Promise.resolve();
-  return async (given: unknown, call: CallOptions | undefined) => {
+  return async (given: unknown, call: CallOptions) => {
     const turn = earlierSent;
     const sent = Promise.withResolvers<void>();
     earlierSent = turn.then(() => sent.promise);
     try {
       const ready = Promise.all([prepare(given), turn]);
-      const limits = { timeoutMs: call?.timeoutMs || undefined, signal: call?.signal ?? undefined };
+      const limits = { timeoutMs: call.timeoutMs || undefined, signal: call.signal };
       const [{ text, value }] = await withTimeout(
         clockOf(client),
         'the configuration was not validated',
@@ -255,7 +255,7 @@ function codecOf<T>(validate: Validate<T | Promise<T>>): Codec<T> {
       if (hasMethods(valid, 'then')) {
         // The caller may change `config` during an await, so only the verdict on a copy counts.
         Promise.resolve(valid).catch(() => undefined);
-        const copy: unknown = config === undefined ? config : JSON.parse(toJson(config, 'a configuration'));
+        const copy: unknown = config === undefined ? config : parse(toJson(config, 'a configuration'));
         valid = await warnIfSlow('a validator', validate, validate(copy));
       }
       const value = toJson(valid, 'a configuration') as string | undefined;

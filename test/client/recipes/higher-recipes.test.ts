@@ -150,7 +150,7 @@ test('progress goes forward to 100 %, stays there, and ends those who follow it'
   await turn();
   await work.report(40, 'packing');
   await turn();
-  assert.match((await errorOfCall(work.report(30))).message, /30 %; it must be a whole number from 40 to 100/);
+  assert.match((await errorOfCall(work.report(30))).message, /is 30; it must be a whole number from 40 to 100/);
   await work.report(100);
   await ended;
   assert.deepEqual(
