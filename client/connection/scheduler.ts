@@ -10,6 +10,7 @@ import { causedBy, denialIn, deniedError } from './errors.js';
 import { LateResponseCheck } from './checks/late-responses.js';
 import { LeaderLossCheck } from './checks/leaderless.js';
 import { OneResponseCheck } from './checks/one-response.js';
+import { SilentMemberCheck } from './checks/silent-member.js';
 import { resetIfReplaced } from './lost-history.js';
 import { resendOverdue } from './resend.js';
 import { deadlineError } from './retry-policy.js';
@@ -37,7 +38,9 @@ export class Scheduler {
     const search: Check = { run: (now_ms) => state.search.run(state.link, now_ms) };
     // A replica makes these checks for its clients.
     const clusterChecks =
-      state.replica === undefined ? [new LateResponseCheck(state), new LeaderLossCheck(state), search] : [];
+      state.replica === undefined
+        ? [new LateResponseCheck(state), new SilentMemberCheck(state), new LeaderLossCheck(state), search]
+        : [];
     this.#checks = [...clusterChecks, new OneResponseCheck(state)];
   }
 

@@ -9,6 +9,7 @@
 import { defaultRange } from '../../common/api/default-requests.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { NUL } from '../../common/base/bytes.js';
+import { orTimeout } from '../../common/base/clock.js';
 import type { Position, Verdict } from '../../common/operations/timeline.js';
 import type { Request, Result } from '../../transport/ports/client-api.js';
 import { clusterSubject } from '../../transport/subjects.js';
@@ -26,6 +27,8 @@ const CHECK_MS = 40_000;
 /** The pause before each question on the watch subject. Most checks are over by then. */
 const ASK_AFTER_MS = 250;
 const ASK_TIMEOUT_MS = 5_000;
+/** NATS may have given a question to a frozen member, so the next waits only this long for its answer. */
+const ASK_AGAIN_MS = 250;
 
 /** A read for its header alone. It replaces `kv.timeline` where there are no timelines. */
 const REVISION_READ: Request = { op: 'kv.range', body: { ...defaultRange(NUL), keys_only: true, limit: 1 } };
@@ -73,10 +76,14 @@ async function keepAsking(
   position: Position,
   signal: AbortSignal,
 ): Promise<Succeeded> {
+  const verdict = Promise.withResolvers<Succeeded>();
   for (;;) {
     await pause(parts.clock, ASK_AFTER_MS, signal, 'background');
-    const answer = await askOnWatchSubject(parts, position);
-    if (answer !== null) return answer;
+    const asking = askOnWatchSubject(parts, position).then((answer) => {
+      if (answer !== null) verdict.resolve(answer);
+    });
+    const answer = await orTimeout(parts.clock, ASK_AGAIN_MS, Promise.race([verdict.promise, asking]));
+    if (answer) return answer;
   }
 }
 

@@ -15,7 +15,7 @@ export const OPENING_MS = 1_500;
 const REPLICA_CREATING_MS = 15_000;
 /** See `#openingTimeout`. */
 const QUICK_OPENING_MS = 400;
-const QUICK_OPENINGS = 4;
+const QUICK_OPENINGS = 8;
 /** A heartbeat this late suggests that the NATS server may be frozen. */
 const LATE_MS = 50;
 /** After this long without a message, the member counts as lost. */
@@ -97,14 +97,15 @@ export class StreamTimeouts {
   }
 
   /**
-   * How long an opening may go without a response. It is short where a frozen NATS server may have swallowed it: just
-   * after a disconnection, when the member may still be at that server, and when it went to the members' queue group,
-   * which keeps its subscriptions there for longer.
+   * How long an opening may go without a response. It is short where a frozen member or NATS server may have swallowed
+   * it: just after a disconnection, when the member may still be at that server, and when it went to the members' queue
+   * group. A new client's first opening gets the full time, because the network may be slow.
    */
   #openingTimeout(): number {
     const { member, received_ms } = this.attachment;
-    const knowsMembers = this.connection.members.names.length > 0;
-    const wentToQueueGroup = member === undefined && knowsMembers && this.#failures < QUICK_OPENINGS;
+    const { members, replica } = this.connection;
+    const mayHaveChoice = members.names.length > 0 || (replica === undefined && this.#failures > 0);
+    const wentToQueueGroup = member === undefined && mayHaveChoice && this.#failures < QUICK_OPENINGS;
     const followsDisconnect = received_ms - this.#disconnected_ms < OPENING_MS;
     return wentToQueueGroup || followsDisconnect ? QUICK_OPENING_MS : OPENING_MS;
   }
