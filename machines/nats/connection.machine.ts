@@ -53,7 +53,7 @@ export type ConnectionEvent =
   | { readonly type: 'compareSoon' }
   /* From the socket. */
   | { readonly type: 'lost' }
-  /** A ping has no answer, and nothing else arrives. */
+  /** A ping has no answer, and nothing else arrives, or the answer is long overdue. */
   | { readonly type: 'late' }
   | { readonly type: 'pong' }
   /* From the operations. `nearer` also comes from another connection of the pool that is moving. */
@@ -210,7 +210,7 @@ const open = base.createStateConfig({
     },
     suspected: {
       description:
-        'A ping is late. The server is frozen if another greets first. ' +
+        'A ping is late. The server is frozen if another greets first, or answers a login first. ' +
         'The socket was dropped if the server accepts a second login, but an echo from there does not arrive.',
       initial: 'checking',
       on: {

@@ -5,6 +5,7 @@ import { after, test, type TestContext } from 'node:test';
 import { connect as connectRaw } from 'nats';
 import { pause, realClock } from '../../../server/system/clock.js';
 import { EMPTY } from '../../../common/base/bytes.js';
+import { ServerPool } from '../../../transport/nats/dial/server-pool.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import type { ClientLink } from '../../../transport/ports/link.js';
 import { startNatsCluster, withNatsServer } from '../../process/support/nats-server.js';
@@ -95,6 +96,30 @@ test('a socket that the network has dropped is replaced, although its server gre
   assert.equal(await answer, 'disconnected');
   await until('NATS answers', async () => (await ask(link)) === 'noResponders');
 });
+
+for (const traffic of ['nothing arrives', 'messages keep arriving']) {
+  test(`a server that greets but does not hear is left, if ${traffic}`, async (t) => {
+    let isDeaf = false;
+    const url = await relay(t, (write, _, isUpload) => (isDeaf && isUpload ? undefined : write()));
+    const link = await open(t, [url]);
+    const member = await connectRaw({ servers: nats.urls[0] as string });
+    const requests = member.subscribe('stream', { max: 1 });
+    await member.flush();
+    link.stream('stream', EMPTY, new Map(), { message: () => undefined, ended: () => undefined });
+    for await (const request of requests) {
+      const sending = setInterval(() => traffic.startsWith('messages') && request.respond('news'), 10);
+      t.after(() => clearInterval(sending));
+    }
+    t.after(() => member.close());
+    const leaves = t.mock.method(ServerPool.prototype, 'leave');
+    isDeaf = true;
+    const answer = ask(link);
+    link.suspect?.();
+    assert.equal(await answer, 'disconnected');
+    assert.equal(leaves.mock.callCount(), 1, 'the check has ended the login, and not the pings of nats.js');
+    await until('NATS answers', async () => (await ask(link)) === 'noResponders');
+  });
+}
 
 test('a ping that waits behind an upload does not cost the link its socket', async (t) => {
   const member = await connectRaw({ servers: nats.urls[0] as string });

@@ -8,7 +8,7 @@ import { type Clock, orTimeout } from '../../../common/base/clock.js';
 import type { ConnectionEvent, Server } from '../../../machines/nats/connection.machine.js';
 import { LinkError } from '../../ports/link.js';
 import { childOf } from '../dial/attempts.js';
-import type { Choice, Dialler } from '../dial/dialler.js';
+import { type Choice, type Dialler, SLOW_LOGIN_MS } from '../dial/dialler.js';
 import { silenceOf } from '../dial/handshake.js';
 import type { Login } from '../dial/login.js';
 import { isLoss } from '../errors.js';
@@ -38,6 +38,8 @@ export interface RouteSearch {
 const ECHO_MS = 1_000;
 /** For a second login and its question. */
 const TEST_MS = 8_000;
+/** From the dial to the end of a login with TLS. */
+const LOGIN_ROUND_TRIPS = 5;
 
 /** Resolves with the second login, still open, if it passes the test. A server that rejects the login fails it. */
 async function testServer(
@@ -80,18 +82,38 @@ export function rest({ clock, signal }: Pick<Tested, 'clock' | 'signal'>, delay_
  * A late pong alone proves nothing: the ping may wait behind an upload, or the link may be slow. So the server is
  * dialled anew, and is frozen only if another that was dialled 250 ms later greets first.
  *
- * If the server itself greets, a NAT or load balancer may have dropped the socket. No upload delays an echo, and a
- * download shows in the bytes received. So the socket counts as dropped only if not one byte arrives. A server that
- * refuses the second login would also refuse a replacement.
+ * A greeting shows only that the server can send. So a second login follows there. If that gets no answer, but a later
+ * login at another server does, the server does not hear this process, and counts as frozen too.
  */
 export async function checkServer(tested: Tested): Promise<ConnectionEvent> {
-  const { login, pings, dialler, clock, signal, echo } = tested;
+  const { login, pings, dialler, signal } = tested;
   const own = login.server;
   const isSilent = silenceOf(login.socket);
   const first = await dialler.pool.firstToGreet(own, dialler.dialWith(signal));
-  if (first === undefined || !isSilent()) return { type: 'inconclusive' };
-  if (first !== own) return { type: 'frozen', own, other: first };
-  const witness = await testServer(tested, own, async ({ nats }) => {
+  if (first === undefined) return { type: 'inconclusive' };
+  if (first !== own && isSilent()) return { type: 'frozen', own, other: first };
+  const mayBeDeaf = pings.isOverdue && dialler.pool.size > 1;
+  if (!isSilent() && !mayBeDeaf) return { type: 'inconclusive' };
+  const check = childOf(signal);
+  const unheard = childOf(check.signal);
+  const atOwn = testSocket({ ...tested, signal: check.signal }, isSilent, () => unheard.abort());
+  const atOther = findHearing({ ...tested, signal: unheard.signal }).catch(() => undefined);
+  const other = await Promise.race([atOther, atOwn.then(() => undefined)]);
+  const verdict: ConnectionEvent = other === undefined ? await atOwn : { type: 'frozen', own, other };
+  // This closes both logins.
+  check.abort();
+  return verdict;
+}
+
+/**
+ * If the server accepts a second login, a NAT or load balancer may have dropped the socket. No upload delays an echo,
+ * and a download shows in the bytes received. So the socket counts as dropped only if not one byte arrives. A server
+ * that refuses the second login would also refuse a replacement.
+ */
+async function testSocket(tested: Tested, isSilent: () => boolean, loggedIn: () => void): Promise<ConnectionEvent> {
+  const { login, pings, clock, echo } = tested;
+  const witness = await testServer(tested, login.server, async ({ nats }) => {
+    loggedIn();
     // The echo's arrival shows at the socket.
     echo?.(nats).catch(() => undefined);
     await nats.flush();
@@ -100,8 +122,19 @@ export async function checkServer(tested: Tested): Promise<ConnectionEvent> {
     await new Promise<void>((resolve) => clock.soon(resolve));
     return isSilent();
   });
-  witness?.socket.destroy();
   return { type: witness === undefined ? 'inconclusive' : 'dropped' };
+}
+
+/** Gives the server in use a head start, and then logs in at another. */
+async function findHearing(tested: Tested): Promise<Server | undefined> {
+  const { login, pings, dialler, signal } = tested;
+  await rest(tested, SLOW_LOGIN_MS + LOGIN_ROUND_TRIPS * pings.least_ms);
+  const other = await dialler.pool.firstToGreet(login.server, dialler.dialWith(signal), 'others');
+  if (other === undefined) return undefined;
+  // If this one does not hear either, the next check tries another.
+  dialler.pool.tryLast(other);
+  const accepted = await testServer(tested, other, () => Promise.resolve(true));
+  return accepted?.server;
 }
 
 /**

@@ -8,11 +8,15 @@ import type { Login } from '../dial/login.js';
 const ROUND_TRIP_MS_MAX = 1_000;
 /** The shortest of this many round trips counts. With fewer, a busy process might have delayed all of them. */
 const SAMPLES_MAX = 24;
+/** After this many waits, about two seconds, other input no longer excuses a pong: the server may send, but not hear. */
+const EXCUSED_WAITS_MAX = 8;
 
 export class Pings {
   #samples_ms: number[] = [];
   /** Set while a ping is watched. */
   #timer: unknown;
+  /** How often the watched ping has outlasted its wait. */
+  #waits = 0;
 
   /** The round trip of `dials` is used until a pong has arrived. */
   constructor(
@@ -24,6 +28,10 @@ export class Pings {
 
   get least_ms(): number {
     return this.#samples_ms.length === 0 ? this.dials.least_ms : Math.min(...this.#samples_ms);
+  }
+
+  get isOverdue(): boolean {
+    return this.#waits >= EXCUSED_WAITS_MAX;
   }
 
   async ping(): Promise<void> {
@@ -45,9 +53,10 @@ export class Pings {
   stop(): void {
     this.clock.clearTimeout(this.#timer);
     this.#timer = undefined;
+    this.#waits = 0;
   }
 
-  /** A ping is late only if nothing at all arrives: in a busy process, the pong waits behind other input. */
+  /** At first, a ping is late only if nothing at all arrives: in a busy process, the pong waits behind other input. */
   #watch(patience_ms: number, isFirst: boolean): void {
     const { clock, login } = this;
     let isAwaited = isFirst;
@@ -56,7 +65,8 @@ export class Pings {
       const judge = (): void => {
         if (this.#timer !== timer) return;
         wait();
-        if (!isSilent()) return;
+        this.#waits++;
+        if (!isSilent() && !this.isOverdue) return;
         isAwaited = true;
         this.report('late');
       };

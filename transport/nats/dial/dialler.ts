@@ -170,7 +170,7 @@ export class Dialler {
     try {
       const login = await new Promise<Login>((resolve, reject) => {
         const repeat = async (): Promise<void> => {
-          const reached = await this.pool.dial(this.dialWith(signal));
+          const reached = await this.#reachForRepeat(first.server, signal);
           sockets.add(reached.socket);
           if (waiting.signal.aborted) reached.socket.destroy();
           else resolve(await logIn(reached, options));
@@ -180,11 +180,22 @@ export class Dialler {
         whileWaiting(SLOW_LOGIN_MS, waiting.signal, () => this.pool.size > 1 && this.#leaveIfFrozen(first, waiting));
       });
       sockets.delete(login.socket);
+      if (login.socket !== first.socket) this.pool.prefer(login.server);
       return login;
     } finally {
       waiting.abort();
       for (const socket of sockets) socket.destroy();
     }
+  }
+
+  /** A server greets before it has heard anything, so the login may never reach it. Another server is safer. */
+  async #reachForRepeat(slow: Server, signal: AbortSignal): Promise<Reached> {
+    const dial = this.dialWith(signal);
+    const other = await this.pool.firstToGreet(slow, dial, 'others');
+    if (other === undefined) return this.pool.dial(dial);
+    // If this one does not answer either, the next repeat goes elsewhere.
+    this.pool.tryLast(other);
+    return this.pool.reach(other, dial);
   }
 
   /** A login may be slow because the server has frozen since its greeting. */

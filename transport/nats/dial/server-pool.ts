@@ -257,12 +257,13 @@ export class ServerPool {
     return reached;
   }
 
-  /** Dials `own`, and the others after it, without a login. Undefined if none greets in time. */
-  async firstToGreet(own: Server, dial: Dial): Promise<Server | undefined> {
+  /** Dials `own` and then the others, or only the others, without a login. Undefined if none greets in time. */
+  async firstToGreet(own: Server, dial: Dial, which: 'ownFirst' | 'others' = 'ownFirst'): Promise<Server | undefined> {
     const greet: Greet = (server, signal) => this.#greetAsOurs(server, { ...dial, signal });
     const others = this.#inOrder(this.#announced, greet, [own.address]);
+    const attempts: readonly Attempt[] = which === 'others' ? others : [(each) => greet(own, each), ...others];
     const { signal } = childOf(dial.signal, GREETING_TIMEOUT_MS + 4 * this.roundTrip.least_ms);
-    const reached = await firstToSucceed([(each) => greet(own, each), ...others], signal).catch(() => undefined);
+    const reached = await firstToSucceed(attempts, signal).catch(() => undefined);
     if (reached !== undefined) hangUp(reached.socket);
     return reached?.server;
   }

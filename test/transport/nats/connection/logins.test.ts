@@ -197,6 +197,20 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
     assert.notEqual(serverOf(nats), `127.0.0.1:${own.port}`);
   });
 
+  test('a first login that a server does not hear is repeated at another', async (t) => {
+    const servers = [await scriptedServer(t), await scriptedServer(t)];
+    for (const server of servers) {
+      server.login = () => {
+        for (const other of servers) if (other !== server) other.login = accept;
+      };
+    }
+    await open(t, ...servers.map(({ url }) => url));
+    assert.deepEqual(
+      servers.map(({ logins }) => logins),
+      [1, 1],
+    );
+  });
+
   test('closing a connection ends its login at another server', async (t) => {
     const servers = [await scriptedServer(t), await scriptedServer(t)];
     const nats = await open(t, ...servers.map(({ url }) => url));
