@@ -32,6 +32,35 @@ export function countingSleep(monotonic_ms: () => number, wall_ms: () => number)
   };
 }
 
+/** A smaller change between the wall clock and the monotonic clock is their rounding. */
+const JUMP_MS = 20;
+
+/**
+ * Like `countingSleep`, for a system with an uptime that counts its sleep, as Linux's does. Unlike the wall clock, that
+ * cannot be set forward. Reading it costs a system call, so it is read only after the wall clock has jumped.
+ */
+function countingSleepByUptime(
+  monotonic_ms: () => number,
+  wall_ms: () => number,
+  uptime_ms: () => number,
+): () => number {
+  const exact_ms = countingSleep(monotonic_ms, uptime_ms);
+  let compared_ms = monotonic_ms();
+  let origin_ms = wall_ms() - compared_ms;
+  let slept_ms = 0;
+  return () => {
+    const now_ms = monotonic_ms();
+    // Falling asleep and waking up take longer than this.
+    if (Math.abs(now_ms - compared_ms) < 1) return now_ms + slept_ms;
+    compared_ms = now_ms;
+    const jump_ms = wall_ms() - now_ms - origin_ms;
+    if (Math.abs(jump_ms) < JUMP_MS) return now_ms + slept_ms;
+    origin_ms += jump_ms;
+    slept_ms = Math.max(slept_ms, exact_ms() - monotonic_ms());
+    return now_ms + slept_ms;
+  };
+}
+
 /** A browser delays timers in a background tab by up to a minute, but not messages. */
 function soonByMessage(run: () => void): void {
   const { port1, port2 } = new MessageChannel();
@@ -64,10 +93,19 @@ function soonByImmediate(run: () => void): void {
 /** In a page or one of its workers. */
 const isInBrowser = 'isSecureContext' in globalThis;
 const monotonic_ms = (): number => performance.now();
+const wall_ms = (): number => Date.now();
+
+function sleepProofClock(): () => number {
+  if (isInBrowser) return countingSleep(monotonic_ms, wall_ms);
+  // An import would keep bundlers for browsers from taking this file.
+  const os = (globalThis as Partial<typeof globalThis>).process?.getBuiltinModule?.('node:os');
+  if (os?.platform() !== 'linux') return monotonic_ms;
+  return countingSleepByUptime(monotonic_ms, wall_ms, () => 1_000 * os.uptime());
+}
 
 export const clientClock: Clock = {
-  now_ms: isInBrowser ? countingSleep(monotonic_ms, () => Date.now()) : monotonic_ms,
-  wall_ms: () => Date.now(),
+  now_ms: sleepProofClock(),
+  wall_ms,
   ...withAnyDelay({
     setTimeout: (run, delay_ms) => setTimeout(run, delay_ms),
     clearTimeout: (id) => clearTimeout(id as NodeJS.Timeout),

@@ -1,5 +1,6 @@
 /** Timers take every delay: Node.js's own run at once where it is longer than 2^31 - 1 ms. */
 import assert from 'node:assert/strict';
+import os from 'node:os';
 import { test } from 'node:test';
 import { clientClock, countingSleep } from '../../client/clock.js';
 import { realClock } from '../../server/system/clock.js';
@@ -70,6 +71,33 @@ test("a browser's time counts the sleep of the device, and never runs backward w
   assert.equal(after(10, 30_010), 30_010, 'asleep after that');
   assert.equal(after(10, 0) + after(10, 20), 20, 'rounding does not add up');
 });
+
+test(
+  'on Linux, time counts a suspension, but not a wall clock that is set',
+  { skip: os.platform() !== 'linux' },
+  async (t) => {
+    const time = { monotonic_ms: 5, wall_ms: 1_000_000, uptime_ms: 70_000 };
+    t.mock.method(performance, 'now', () => time.monotonic_ms);
+    t.mock.method(Date, 'now', () => time.wall_ms);
+    const uptime = t.mock.method(os, 'uptime', () => time.uptime_ms / 1_000);
+    const copy = new URL('../../client/clock.js?suspended', import.meta.url);
+    const { now_ms } = ((await import(copy.href)) as { clientClock: typeof clientClock }).clientClock;
+    const after = (asleep_ms: number, set_by_ms: number): number => {
+      const before_ms = now_ms();
+      time.monotonic_ms += 1_000;
+      time.uptime_ms += 1_000 + asleep_ms;
+      time.wall_ms += 1_000 + asleep_ms + set_by_ms;
+      return now_ms() - before_ms;
+    };
+    uptime.mock.resetCalls();
+    assert.equal(after(0, 0), 1_000);
+    assert.equal(uptime.mock.callCount(), 0, 'ordinary calls cost no system call');
+    assert.equal(after(60_000, 0), 61_000, 'suspended');
+    assert.equal(after(0, day_ms), 1_000, 'set forward');
+    assert.equal(after(0, -day_ms), 1_000, 'set back');
+    assert.equal(after(30_000, -day_ms), 31_000, 'suspended and set back');
+  },
+);
 
 test('a clock that was loaded under mocked timers works after they are restored', async (t) => {
   t.mock.timers.enable();
