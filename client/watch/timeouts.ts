@@ -27,6 +27,7 @@ const BACKOFF_MAX_MS = 500;
 export class StreamTimeouts {
   /** Attachments in a row that were lost or did not open. */
   #failures = 0;
+  #hasOpened = false;
   /** When an attachment last ended with the connection to NATS. */
   #disconnected_ms = -Infinity;
 
@@ -45,6 +46,7 @@ export class StreamTimeouts {
 
   noteOpened(): void {
     this.#failures = 0;
+    this.#hasOpened = true;
   }
 
   noteDisconnected(): void {
@@ -99,12 +101,13 @@ export class StreamTimeouts {
   /**
    * How long an opening may go without a response. It is short where a frozen member or NATS server may have swallowed
    * it: just after a disconnection, when the member may still be at that server, and when it went to the members' queue
-   * group. A new client's first opening gets the full time, because the network may be slow.
+   * group. While the members are unknown, the first opening gets the full time, because the network may be slow.
    */
   #openingTimeout(): number {
     const { member, received_ms } = this.attachment;
     const { members, replica } = this.connection;
-    const mayHaveChoice = members.names.length > 0 || (replica === undefined && this.#failures > 0);
+    const failedOpenings = this.#hasOpened ? this.#failures - 1 : this.#failures;
+    const mayHaveChoice = members.names.length > 0 || (replica === undefined && failedOpenings > 0);
     const wentToQueueGroup = member === undefined && mayHaveChoice && this.#failures < QUICK_OPENINGS;
     const followsDisconnect = received_ms - this.#disconnected_ms < OPENING_MS;
     return wentToQueueGroup || followsDisconnect ? QUICK_OPENING_MS : OPENING_MS;
