@@ -1,5 +1,5 @@
 /**
- * What a frozen member costs each request that NATS may give to any member, in virtual time. The simulated network takes
+ * What a frozen member costs each request that NATS may give to any member, in virtual time. The simulation takes
  * the members in turn, and NATS draws them at random. So here the frozen member gets a request several times in a row.
  */
 import './engine/small-limits.js';

@@ -8,7 +8,7 @@ import type { Login } from '../dial/login.js';
 const ROUND_TRIP_MS_MAX = 1_000;
 /** The shortest of this many round trips counts. With fewer, a busy process might have delayed all of them. */
 const SAMPLES_MAX = 24;
-/** After this many waits, about two seconds, other input no longer excuses a pong: the server may send, but not hear. */
+/** After this many waits, about two seconds, other input excuses no pong: the server may send, but not hear. */
 const EXCUSED_WAITS_MAX = 8;
 
 export class Pings {
