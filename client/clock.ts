@@ -98,7 +98,7 @@ const wall_ms = (): number => Date.now();
 function sleepProofClock(): () => number {
   if (isInBrowser) return countingSleep(monotonic_ms, wall_ms);
   // An import would keep bundlers for browsers from taking this file.
-  const os = (globalThis as Partial<typeof globalThis>).process?.getBuiltinModule?.('node:os');
+  const os = (globalThis as Partial<typeof globalThis>).process?.getBuiltinModule?.('os');
   if (os?.platform() !== 'linux') return monotonic_ms;
   return countingSleepByUptime(monotonic_ms, wall_ms, () => 1_000 * os.uptime());
 }
