@@ -3,7 +3,7 @@
  * so that callers and recipes never see it.
  */
 import { concatBytes, EMPTY, isNul, prefixEnd } from '../common/base/bytes.js';
-import type { KeyValue, OperationResult, TxnOperation, TxnRequest } from '../common/api/store-types.js';
+import type { Compare, KeyValue, OperationResult, TxnOperation, TxnRequest } from '../common/api/store-types.js';
 import { errorOf } from '../common/api/errors.js';
 import type { KeyRange } from '../common/api/watch-types.js';
 import type { Administration } from '../common/operations/registry.js';
@@ -48,6 +48,18 @@ export function attachNamespacePrefix(client: object, prefix: Uint8Array): void 
 /** Empty for a client that is no namespace. */
 export const namespacePrefixOf = (client: object): Uint8Array => (client as { [PREFIX]?: Uint8Array })[PREFIX] ?? EMPTY;
 
+/** The prefix that a comparison's key already has. No namespace adds its own to such a comparison. */
+export const ANCHOR = Symbol.for('quorate.anchor');
+
+export type ClientCompare = Compare & { readonly [ANCHOR]?: Uint8Array };
+
+/** The end of a range, with the prefix of its namespace. */
+export function prefixedEnd(prefix: Uint8Array, end: Uint8Array): Uint8Array {
+  if (end.length === 0 || prefix.length === 0) return end;
+  // NUL means "to the last key", which here is the last of the namespace.
+  return isNul(end) ? prefixEnd(prefix) : concatBytes([prefix, end]);
+}
+
 /** Wraps a connection so that its requests stay inside the namespace. */
 export const confineConnection = (connection: Connection, { request, result }: Namespace): Connection => ({
   state: connection.state,
@@ -63,14 +75,9 @@ function addingPrefix(prefix: Uint8Array): Pick<Namespace, 'range' | 'request'> 
     if (keyed.key.length === 0) throw errorOf('EmptyKey');
     return { ...keyed, key: concatBytes([prefix, keyed.key]) };
   };
-  const prefixRangeEnd = (end: Uint8Array): Uint8Array => {
-    if (end.length === 0) return EMPTY;
-    // NUL means "to the last key", which here is the last of the namespace.
-    return isNul(end) ? prefixEnd(prefix) : concatBytes([prefix, end]);
-  };
   const prefixRange: Namespace['range'] = (range) => ({
     ...prefixKey(range),
-    range_end: prefixRangeEnd(range.range_end),
+    range_end: prefixedEnd(prefix, range.range_end),
   });
   const prefixOperation = (operation: TxnOperation): TxnOperation => {
     if ('range' in operation) return { range: prefixRange(operation.range) };
@@ -79,7 +86,7 @@ function addingPrefix(prefix: Uint8Array): Pick<Namespace, 'range' | 'request'> 
     return { txn: prefixTxn(operation.txn) };
   };
   const prefixTxn = ({ compare, success, failure }: TxnRequest): TxnRequest => ({
-    compare: compare.map(prefixRange),
+    compare: compare.map((each) => (ANCHOR in each ? each : prefixRange(each))),
     success: success.map(prefixOperation),
     failure: failure.map(prefixOperation),
   });

@@ -1,11 +1,12 @@
 /** Transactions as callers write them: operations, comparisons, and the builder that puts them together. */
-import { EMPTY, NUL, prefixEnd } from '../common/base/bytes.js';
+import { concatBytes, EMPTY, NUL, prefixEnd } from '../common/base/bytes.js';
 import type { Compare, CompareResult, CompareTarget, TxnOperation, TxnRequest } from '../common/api/store-types.js';
 import { badRequest } from '../common/api/errors.js';
 import { listOf } from './arguments/kinds.js';
 import { DELETE_OPTIONS, GET_OPTIONS, PUT_OPTIONS } from './arguments/option-names.js';
 import { checkOptions } from './arguments/options.js';
 import { deleteRequest, leaseId, putRequest, rangeRequest, toBytes } from './convert/requests.js';
+import { ANCHOR, type ClientCompare, prefixedEnd } from './namespace.js';
 import type {
   Bytes,
   CallOptions,
@@ -57,11 +58,11 @@ export const op = {
 
 const COMPARE = Symbol.for('quorate.compare');
 
-function comparisonOf(compare: Compare): Comparison {
+function comparisonOf(compare: ClientCompare): Comparison {
   const withEnd = (range_end: Uint8Array): Comparison => comparisonOf({ ...compare, range_end });
   return Object.freeze({
     [COMPARE]: compare,
-    withRange: (end: Bytes) => withEnd(toBytes('the range end', end)),
+    withRange: (end: Bytes) => withEnd(prefixedEnd(compare[ANCHOR] ?? EMPTY, toBytes('the range end', end))),
     withPrefix: () =>
       compare.key.length === 0
         ? comparisonOf({ ...compare, key: NUL, range_end: NUL })
@@ -73,6 +74,12 @@ function compareOf(made: Comparison): Compare {
   const found = (made as { [COMPARE]?: Compare } | undefined)?.[COMPARE];
   if (found === undefined) throw badRequest('client: a comparison of a transaction must be made by compare.version, …');
   return found;
+}
+
+/** Ties the comparison of one key to the namespace with this prefix, also in the transactions of other namespaces. */
+export function anchored(made: Comparison, prefix: Uint8Array): Comparison {
+  const compare = compareOf(made);
+  return comparisonOf({ ...compare, key: concatBytes([prefix, compare.key]), [ANCHOR]: prefix });
 }
 
 /** What the stored key is compared with. A comparison sets the one field of its target. */

@@ -14,14 +14,6 @@ import { positiveMs, wholeNumber } from '../arguments/numbers.js';
 import { RANGE_OPTIONS } from '../arguments/option-names.js';
 import type { WatchOptions, WatchRange } from '../watch-types.js';
 
-/** Copies a buffer: a write is sent later, and perhaps again, while the caller may reuse its own. */
-export function ownCopy<T>(given: T): T | Uint8Array {
-  if (!isBytes(given)) return given;
-  const copy = new Uint8Array(given);
-  // A transaction reads its copy back, and a program may use it as the Buffer that it was. A browser has no Buffer.
-  return typeof Buffer !== 'undefined' && Buffer.isBuffer(given) ? Buffer.from(copy.buffer) : copy;
-}
-
 /** Every key and value passes here. A buffer is copied: a request is sent later, while the caller may reuse its own. */
 export function toBytes(what: string, value: Bytes): Uint8Array {
   if (typeof value === 'string') return fromText(stringOf(what, value));

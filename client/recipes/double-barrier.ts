@@ -5,13 +5,15 @@
  * A participant that has left may enter again at once, while a slower participant is still leaving. So a *round*
  * consists of the keys that were created before its `ready`, and `leave` waits only for those.
  */
-import { errorOf, QuorateError } from '../../common/api/errors.js';
-import { checkSession } from '../arguments/kinds.js';
+import { badRequest, errorOf, QuorateError } from '../../common/api/errors.js';
+import { isTimeKey } from '../../common/api/lock-keys.js';
+import { checkSession, describe } from '../arguments/kinds.js';
 import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { op } from '../txn.js';
 import type { Client, KeyValue } from '../types.js';
-import { isStill, stillExists, remove } from './locks/lock-queue.js';
+import { firstCreated, isStill, stillExists, remove } from './locks/lock-queue.js';
+import { judgeBelow } from './locks/members.js';
 import { getWithRetry } from './reads.js';
 import type { Session } from './session.js';
 import { shutdownOf } from './shutdown.js';
@@ -21,7 +23,10 @@ import { withTimeout, retryUntilDone, unlessAborted, WAIT_OPTIONS, type WaitOpti
 
 /** One participant. Several may share a session, each with its own `DoubleBarrier`. */
 export interface DoubleBarrier {
-  /** Resolves when all have entered. Rejects with `too many clients` if more than `count` enter. */
+  /**
+   * Resolves when all have entered. Rejects with `too many clients` if more than `count` enter, and with
+   * `FailedPrecondition` if this participant has entered and not left.
+   */
   enter(options?: WaitOptions): Promise<void>;
   /** Resolves when all have left, or their sessions are over. */
   leave(options?: WaitOptions): Promise<void>;
@@ -30,47 +35,49 @@ export interface DoubleBarrier {
 /** One participant of a double barrier for `count` participants. */
 export function createDoubleBarrier(session: Session, key: string, count: number): DoubleBarrier {
   checkSession('createDoubleBarrier', session, key);
+  checkCount(count);
   const { client } = session;
   const shutdown = shutdownOf(client);
   const waiters = `${key}/waiters`;
   const ready = `${key}/ready`;
   /** This participant's key, once it has entered. */
   let entered: UniqueKey | undefined;
+  let isEntering = false;
+  /** The deletion of the key of a call that has failed. */
+  let withdrawing: Promise<void> = Promise.resolve();
   /** The revision at which the `ready` of its round was put. */
   let readyRevision = Infinity;
-  const listParticipants = async (signal: AbortSignal) => {
-    const inOrder = { prefix: true, sortTarget: 'create', sortOrder: 'ascend' } as const;
-    const { kvs, header } = await getWithRetry(client, `${waiters}/`, inOrder, signal);
-    // A key without a lease is no participant's, and would never leave.
-    return { participants: kvs.filter(({ lease }) => lease !== 0n), revision: header.revision };
-  };
+  const listParticipants = (signal: AbortSignal) => participantsBelow(client, `${waiters}/`, signal);
+  const isOwn = ({ createRevision }: KeyValue): boolean => createRevision === entered?.revision;
 
+  /** [safety] A participant with two keys would count twice, and begin the round without one of the others. */
+  const enterOnce = async (signal: AbortSignal): Promise<void> => {
+    if (isEntering) throw enteredError(key);
+    isEntering = true;
+    await enter(signal).finally(() => (isEntering = false));
+  };
   const enter = async (signal: AbortSignal): Promise<void> => {
-    if ((await listParticipants(signal)).participants.length >= count) throw tooManyError();
+    await unlessAborted(withdrawing, signal);
+    const { participants } = await listParticipants(signal);
+    if (participants.some(isOwn)) throw enteredError(key);
+    if (participants.length >= count) throw tooManyError();
     // The caller's signal does not abort the put: a key left behind unnoticed would be counted.
     const putting = putUniqueOnLease(session, waiters, '', session.signal);
     try {
       const queued = await unlessAborted(putting, signal);
-      readyRevision = await awaitOthers(queued, signal);
+      readyRevision = await awaitOthers(session, key, count, queued, signal);
       entered = queued;
     } catch (error) {
-      const withdrawing = shutdown.waitFor(putting.then((queued) => withdraw(session, queued, session.signal)));
+      const deleting = shutdown.waitFor(putting.then((queued) => withdraw(session, queued, session.signal)));
+      withdrawing = deleting.catch(() => undefined);
       // A caller that gave up gets its error at once, without waiting for the cluster.
-      if (signal.aborted) withdrawing.catch(() => undefined);
-      else await withdrawing;
+      if (!signal.aborted) await deleting;
       throw error;
     }
   };
-  /** The participant that completes the count puts `ready`, and the earlier ones wait for it. Returns its revision. */
-  const awaitOthers = async (queued: UniqueKey, signal: AbortSignal): Promise<number> => {
-    const last = (await listParticipants(signal)).participants[count - 1];
-    if (last !== undefined && queued.revision > last.createRevision) throw tooManyError();
-    if (last?.createRevision !== queued.revision) return awaitReady(session, ready, queued, signal);
-    return beginRound(client, ready, queued, signal);
-  };
   /** A replacement for a dead participant puts `ready` again. That is still this round, so its revision is adopted. */
   const admitReplacements = async (participants: readonly KeyValue[], signal: AbortSignal): Promise<void> => {
-    const isInside = participants.some(({ createRevision }) => createRevision === entered?.revision);
+    const isInside = participants.some(isOwn);
     const hasNewcomers = participants.some(({ createRevision }) => createRevision > readyRevision);
     if (!isInside || !hasNewcomers) return;
     const [latest] = (await getWithRetry(client, ready, {}, signal)).kvs;
@@ -84,7 +91,7 @@ export function createDoubleBarrier(session: Session, key: string, count: number
       const [lowest] = participants;
       const highest = participants.at(-1);
       if (lowest === undefined || highest === undefined) return;
-      const isLowest = lowest.createRevision === entered?.revision;
+      const isLowest = isOwn(lowest);
       if (isLowest && participants.length === 1) return endRound(client, ready, lowest, signal);
       // The lowest key waits for the highest, and all others for the lowest. A dead process's key expires.
       const other = isLowest ? highest : lowest;
@@ -95,22 +102,50 @@ export function createDoubleBarrier(session: Session, key: string, count: number
   const leaveOrWithdraw = (signal: AbortSignal): Promise<void> =>
     leave(signal).catch((error: unknown) => {
       // The others would wait for this key for as long as the session lasts.
-      shutdown.waitFor(withdraw(session, entered, session.signal)).catch(() => undefined);
+      withdrawing = shutdown.waitFor(withdraw(session, entered, session.signal)).catch(() => undefined);
       throw error;
     });
-  const wait = (timeoutText: string, options: WaitOptions, step: typeof enter): Promise<void> =>
-    withTimeout(clockOf(client), timeoutText, untilSessionEnds(session, options), step);
   return {
-    enter: (options = {}) => wait(`fewer than ${count} participants entered the barrier ${key}`, options, enter),
-    leave: (options = {}) => wait(`not all participants left the barrier ${key}`, options, leaveOrWithdraw),
+    enter: (options) =>
+      wait(session, 'enter', `fewer than ${count} participants entered the barrier ${key}`, options, enterOnce),
+    leave: (options) =>
+      wait(session, 'leave', `not all participants left the barrier ${key}`, options, leaveOrWithdraw),
   };
 }
 
-/** The caller's options, with a signal that also aborts when the session ends or the client closes. */
-function untilSessionEnds(session: Session, options: WaitOptions): WaitOptions {
-  const { signal, timeoutMs } = optionsOf('a double barrier', options, WAIT_OPTIONS);
+function checkCount(count: number): void {
+  if (Number.isSafeInteger(count) && count > 0) return;
+  const given = typeof count === 'number' ? count : describe(count);
+  throw badRequest(`client: the count of createDoubleBarrier is ${given}; it must be a whole number above 0`);
+}
+
+/** The participants' keys, the oldest first. */
+async function participantsBelow(client: Client, prefix: string, signal: AbortSignal) {
+  const { kvs, header } = await getWithRetry(client, prefix, { ...firstCreated, keysOnly: true }, signal);
+  return { participants: kvs.filter(judgeBelow(prefix, isTimeKey)), revision: header.revision };
+}
+
+/** Runs `step` with a signal that aborts as the options say, when the session ends, and when the client closes. */
+async function wait(
+  session: Session,
+  callName: string,
+  timeoutText: string,
+  options: WaitOptions | undefined,
+  step: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const { signal, timeoutMs } = optionsOf(callName, options, WAIT_OPTIONS);
   const ends = [session.signal, shutdownOf(session.client).signal];
-  return { timeoutMs, signal: AbortSignal.any(signal === undefined ? ends : [...ends, signal]) };
+  const limits = { timeoutMs, signal: AbortSignal.any(signal ? [...ends, signal] : ends) };
+  return withTimeout(clockOf(session.client), timeoutText, limits, step);
+}
+
+/** The participant that completes the count puts `ready`, and the earlier ones wait for it. Returns its revision. */
+async function awaitOthers(session: Session, key: string, count: number, queued: UniqueKey, signal: AbortSignal) {
+  const { participants } = await participantsBelow(session.client, `${key}/waiters/`, signal);
+  const last = participants[count - 1];
+  if (last !== undefined && queued.revision > last.createRevision) throw tooManyError();
+  if (last?.createRevision !== queued.revision) return awaitReady(session, `${key}/ready`, queued, signal);
+  return beginRound(session.client, `${key}/ready`, queued, signal);
 }
 
 /** Waits until `ready` is put after this key, and returns that revision. Rejects if the key has expired by then. */
@@ -146,5 +181,11 @@ async function withdraw(session: Session, entered: UniqueKey | undefined, signal
   if (entered === undefined || session.signal.aborted) return;
   await retryUntilDone(clockOf(session.client), signal, () => remove(session.client, entered));
 }
+
+const enteredError = (key: string): QuorateError =>
+  new QuorateError(
+    'FailedPrecondition',
+    `quorate: this participant has already entered the barrier ${key}; each needs its own createDoubleBarrier()`,
+  );
 
 const tooManyError = (): QuorateError => new QuorateError('Unknown', 'too many clients');

@@ -52,7 +52,8 @@ export async function putUniqueOnLease(
   // A put that has timed out could arrive after the key was released, and would stay for as long as the session.
   const order = { name: line, call: { signal, [UNTIL_OUTCOME]: true } };
   for (;;) {
-    const key = `${prefix}/${nextTimestamp(client)}`;
+    // A short number, as from a fake clock, would be taken for data.
+    const key = `${prefix}/${String(nextTimestamp(client)).padStart(19, '0')}`;
     const create = (call: CallOptions) =>
       client.kv
         .txn()

@@ -33,12 +33,74 @@ export function readLockKey(key: string, lease: bigint): LockKey | undefined {
   return mode && { name: name.slice(0, -mode.length - 1), mode, is_certain: true };
 }
 
+/** What a key's record tells besides its name. */
+export interface StoredKey {
+  readonly lease: bigint;
+  readonly version: number;
+}
+
+/** Whether a key is in a recipe's queue. A lease id means that it is if that lease exists. */
+export type Membership = boolean | bigint;
+
+/** Judges a key by its `path`, the part after the recipe's prefix. */
+export type MemberRule = (path: string, stored: StoredKey) => Membership;
+
+/** Every contender puts its key with a lease. [safety] But an editor may have saved it again without. */
+const mayBeQueued = ({ lease, version }: StoredKey): boolean => lease !== 0n || version > 1;
+
+/** Of the ids that a cluster draws, one in two billion is lower than the first, and one in 2,048 than the second. */
+const DRAWN_SURELY_MIN = 2n ** 32n;
+const DRAWN_MOSTLY_MIN = 2n ** 52n;
+
+/** The lease that a key is named after: in hex, signed or not, or in decimal by the elections of npm's etcd3. */
+export function leaseNamedBy(path: string): bigint | undefined {
+  if (/^[1-9]\d{16,18}$/.test(path)) return BigInt.asIntN(64, BigInt(path));
+  const [, sign, digits] = /^(-?)([1-9a-f][0-9a-f]{0,15})$/.exec(path) ?? [];
+  if (digits === undefined) return undefined;
+  const size = BigInt(`0x${digits}`);
+  return BigInt.asIntN(64, sign === '-' ? -size : size);
+}
+
+/**
+ * The key of a mutex or a candidate. It may be on another lease than it is named after: a waiter in the lock service
+ * is, and so is a key that was edited. It differs from data like `order/17` only in that the named lease exists.
+ *
+ * [safety] A name that looks like a drawn id counts even without that lease. The lock service may grant it only when
+ * the waiter wins, and an edited key outlives it, and keeps its holder's guard true.
+ */
+export function leaseKeyRule(path: string, stored: StoredKey): Membership {
+  const named = leaseNamedBy(path);
+  if (named === undefined || !mayBeQueued(stored)) return false;
+  if (named === stored.lease || path === String(stored.lease)) return true;
+  const drawn_min = stored.lease === 0n ? DRAWN_MOSTLY_MIN : DRAWN_SURELY_MIN;
+  const looksDrawn = path.length <= 16 && named >= drawn_min;
+  return looksDrawn || named;
+}
+
+/** A key that is named after the time in nanoseconds. [safety] A machine's clock may begin at 1970. */
+export const isTimeKey = (path: string, stored: StoredKey): boolean => /^\d{10,19}$/.test(path) && mayBeQueued(stored);
+
+/** The keys of a lock: those of mutexes, readers and writers. */
+export function lockKeyRule(path: string, stored: StoredKey): Membership {
+  const time = /^(?:read|write)\/(\d+)$/.exec(path)?.[1];
+  return time === undefined ? leaseKeyRule(path, stored) : isTimeKey(time, stored);
+}
+
+/** The keys of a semaphore, by their path below `NAME/permits/`. */
+export function isPermit(path: string, stored: StoredKey): boolean {
+  const [, time, lease] = /^[1-9]\d*\/(\d+)-(-?[0-9a-f]{1,16})$/.exec(path) ?? [];
+  if (time === undefined || !mayBeQueued(stored)) return false;
+  return lease === stored.lease.toString(16) || (stored.version > 1 && isTimeKey(time, stored));
+}
+
 /** The client's mutexes store this in their keys as `{"lock_owner":…}`. etcd's mutexes never read a value. */
 export interface LockOwner {
   readonly host: string;
   readonly pid: number;
   /** The owner expects to wait for as long as the holder lives. */
   readonly standby: boolean;
+  /** The owner waits only for the keys of `lockKeyRule`. All others wait for every key below the name. */
+  readonly skips_data?: boolean;
 }
 
 /** What a member has seen of one lock. Times are by its own clock. */

@@ -1,8 +1,8 @@
 /**
  * The chart of a contender for a mutex or an election. As in etcd, the keys under a prefix form a queue, and the key
- * with the smallest create revision is the holder.
+ * with the smallest create revision is the holder. A contender serves one call.
  */
-import { and, assign, fromPromise, setup, stateIn } from 'xstate';
+import { assign, fromPromise, setup, stateIn } from 'xstate';
 import { errorFrom } from '../../common/base/realms.js';
 import { InvariantError, notProvided } from '../../common/base/invariant.js';
 
@@ -30,8 +30,6 @@ export interface OwnKey extends QueuePosition {
 export interface ContenderContext {
   readonly position: QueuePosition | null;
   readonly origin: KeyOrigin;
-  /** The lock was already held when it was requested again, so it stays held if the caller gives up. */
-  readonly holding: boolean;
   /** Whether to wait in the queue, or to leave it at once. */
   readonly patient: boolean;
   /** The session has ended: no more claims are possible, and another client may hold the lock. */
@@ -47,7 +45,7 @@ export type ContenderEvent =
   | { readonly type: 'giveUp'; readonly error: Error }
   /** Sent by `unlock` and `resign`. */
   | { readonly type: 'leave' }
-  /** The key no longer exists. */
+  /** The key no longer exists, or another contender has resumed it. */
   | { readonly type: 'deposed' }
   | { readonly type: 'sessionEnded' };
 
@@ -55,7 +53,7 @@ const base = setup({
   types: { context: {} as ContenderContext, events: {} as ContenderEvent },
   actors: {
     /** Creates or finds the key. Finishes only when it is certain whether the key exists, or when the session ends. */
-    claim: fromPromise<Claim>(() => notProvided('claim')),
+    claim: fromPromise<Claim, Pick<ContenderContext, 'patient'>>(() => notProvided('claim')),
     /** Waits until no key is ahead. False if its own key is gone. A key that was only found then counts as won. */
     awaitTurn: fromPromise<boolean, OwnKey>(() => notProvided('awaitTurn')),
     /** Deletes the contender's key. */
@@ -67,11 +65,9 @@ const base = setup({
     withdraw: fromPromise<void, OwnKey>(() => notProvided('withdraw')),
   },
   actions: {
-    startContending: assign((_, patient: boolean) => ({ patient, holding: false })),
-    startContendingAgain: assign((_, patient: boolean) => ({ patient, holding: true })),
-    keepPosition: assign(({ context }, { key, revision, found }: QueuePosition & Pick<Claim, 'found'>) => ({
+    startContending: assign((_, patient: boolean) => ({ patient })),
+    keepPosition: assign((_, { key, revision, found }: QueuePosition & Pick<Claim, 'found'>) => ({
       position: { key, revision },
-      holding: context.holding && context.position?.revision === revision,
       origin: found === true ? ('found' as const) : ('put' as const),
     })),
     noteWon: assign({ origin: 'won' }),
@@ -82,12 +78,10 @@ const base = setup({
     reportOccupied: () => notProvided('reportOccupied'),
     reportExpired: () => notProvided('reportExpired'),
     reportLeft: () => notProvided('reportLeft'),
-    reportNothingHeld: () => notProvided('reportNothingHeld'),
     reportStays: (_, _error: Error) => notProvided('reportStays'),
   },
   guards: {
     isUnwanted: stateIn('#contender.claiming.unwanted'),
-    isHolding: ({ context }) => context.holding,
     isFound: ({ context }) => context.origin === 'found',
     isFirst: (_, claim: Claim) => claim.first,
     isImpatient: ({ context }) => !context.patient,
@@ -98,7 +92,7 @@ const base = setup({
 
 export const contenderMachine = base.createMachine({
   id: 'contender',
-  context: { position: null, origin: 'put', holding: false, patient: true, sessionOver: false },
+  context: { position: null, origin: 'put', patient: true, sessionOver: false },
   on: { sessionEnded: { actions: 'noteSessionOver' } },
   initial: 'out',
   states: {
@@ -112,7 +106,7 @@ export const contenderMachine = base.createMachine({
           { target: 'claiming', actions: { type: 'startContending', params: ({ event }) => event.patient } },
         ],
         resume: { target: 'held', actions: { type: 'keepPosition', params: ({ event }) => event.position } },
-        leave: { actions: 'reportNothingHeld' },
+        leave: { actions: 'reportLeft' },
       },
     },
     claiming: {
@@ -120,10 +114,11 @@ export const contenderMachine = base.createMachine({
       invoke: {
         src: 'claim',
         id: 'claim',
+        input: ({ context }) => ({ patient: context.patient }),
         onDone: [
           {
             guard: 'isUnwanted',
-            target: 'claimedInVain',
+            target: 'withdrawing',
             actions: { type: 'keepPosition', params: ({ event }) => event.output },
           },
           {
@@ -139,13 +134,7 @@ export const contenderMachine = base.createMachine({
           { target: 'waiting', actions: { type: 'keepPosition', params: ({ event }) => event.output } },
         ],
         onError: [
-          { guard: and(['isUnwanted', 'isHolding']), target: 'held' },
           { guard: 'isUnwanted', target: 'out' },
-          {
-            guard: 'isHolding',
-            target: 'held',
-            actions: { type: 'reportRefused', params: ({ event }) => errorFrom(event.error) },
-          },
           { target: 'out', actions: { type: 'reportRefused', params: ({ event }) => errorFrom(event.error) } },
         ],
       },
@@ -163,10 +152,6 @@ export const contenderMachine = base.createMachine({
         },
         unwanted: { description: 'The call has failed; the key, once there, is withdrawn.' },
       },
-    },
-    claimedInVain: {
-      description: 'The caller gave up before the claim finished: a lock that it already held stays held.',
-      always: [{ guard: 'isHolding', target: 'held' }, { target: 'withdrawing' }],
     },
     waiting: {
       description:
@@ -200,10 +185,6 @@ export const contenderMachine = base.createMachine({
       entry: 'noteWon',
       always: { guard: 'sessionOver', target: 'lost' },
       on: {
-        contend: {
-          target: 'claiming',
-          actions: { type: 'startContendingAgain', params: ({ event }) => event.patient },
-        },
         leave: 'leaving',
         deposed: 'lost',
       },
@@ -235,11 +216,10 @@ export const contenderMachine = base.createMachine({
       description: 'It was held; now another may hold it.',
       tags: 'settled',
       on: {
-        contend: [
-          { guard: 'sessionOver', actions: 'reportExpired' },
-          { target: 'claiming', actions: { type: 'startContending', params: ({ event }) => event.patient } },
+        leave: [
+          { guard: 'sessionOver', target: 'withdrawing', actions: 'reportLeft' },
+          { target: 'out', actions: 'reportLeft' },
         ],
-        leave: { target: 'withdrawing', actions: 'reportLeft' },
       },
     },
   },

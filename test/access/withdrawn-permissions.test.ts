@@ -26,7 +26,7 @@ for (const [name, mistake] of Object.entries({ inbox: 'subscribe: "typo.>"', req
     const session = await openSession(app, { ttlMs: 60_000 });
     await app.lease.keepAliveOnce(session.lease);
     const holder = await openSession(admin);
-    await admin.kv.put(`${name}-job/holder`, '', { lease: holder.lease });
+    await admin.kv.put(`${name}-job/${holder.lease.toString(16)}`, '', { lease: holder.lease });
     const job = exclusively(app, `${name}-job`, () => 'done');
     const areQueued = async () => (await admin.kv.get(`${name}-job/`, { prefix: true })).count === 2;
     await until('both queue for the lock', areQueued);

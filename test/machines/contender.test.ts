@@ -72,7 +72,6 @@ test('a contender whose session has ended fails every new attempt', () => {
     position: null,
     settled: true,
   });
-  assert.deepEqual(after(contend, first, sessionEnded, contend).reports, ['reportExpired']);
 });
 
 test('an attempt that may not wait withdraws at once if another contender is ahead', () => {
@@ -133,48 +132,23 @@ test('releasing a lock deletes its key, and the lock stays held if the delete fa
   assert.deepEqual([over.state, over.reports], ['lost', ['reportStays']]);
 });
 
-test('releasing a lock that is not held reports that nothing is held', () => {
-  assert.deepEqual(after(leave).reports, ['reportNothingHeld']);
-  assert.deepEqual(after(contend, first, leave, done('remove'), leave).reports, ['reportNothingHeld']);
-});
-
 test('a lost lock keeps its position so that guarded writes fail, and can be released without an error', () => {
   for (const end of [sessionEnded, deposed]) {
     assert.deepEqual(after(contend, first, end), { state: 'lost', reports: [], position, settled: true });
-    const left = after(contend, first, end, leave);
-    assert.deepEqual([left.state, left.reports], ['withdrawing', ['reportLeft']]);
+    assert.deepEqual(after(contend, first, end, leave).reports, ['reportLeft']);
   }
-  assert.deepEqual(after(contend, first, deposed, contend).state, claiming('wanted'));
-});
-
-test('a contender that already holds the lock can acquire it again', () => {
-  assert.deepEqual(after(contend, first, contend).state, claiming('wanted'));
-  assert.equal(after(contend, first, contend, first).state, 'held');
+  assert.equal(after(contend, first, deposed, leave).state, 'out', 'another contender may have resumed the key');
 });
 
 test('a position from before a restart is resumed as held', () => {
   assert.deepEqual(after({ type: 'resume', position }), { state: 'held', reports: [], position, settled: true });
 });
 
-test('a held lock stays held when a second attempt to acquire it fails or is abandoned', () => {
-  assert.deepEqual(after(contend, first, contend, giveUp, first), {
-    state: 'held',
-    reports: [],
-    position,
-    settled: true,
-  });
-  assert.deepEqual(after(contend, first, contend, giveUp, failed('claim')).state, 'held');
-  const refused = after(contend, first, contend, failed('claim'));
-  assert.deepEqual([refused.state, refused.reports], ['held', ['reportRefused']]);
-  const another = done('claim', { key: position.key, revision: 9, first: true });
-  assert.equal(after(contend, first, contend, giveUp, another).state, 'withdrawing', 'the old one had gone');
-});
-
 test('a contender that withdraws records whether its key was new, already existed, or held the lock', () => {
   assert.equal(originAfter(contend, queued, giveUp), 'put');
   assert.equal(originAfter(contend, giveUp, found), 'found');
   assert.equal(originAfter(tryIt, found), 'found');
-  assert.equal(originAfter(contend, first, deposed, leave), 'won');
+  assert.equal(originAfter(contend, first, sessionEnded, leave), 'won');
 });
 
 test('a waiter that found an existing key claims again when that key is deleted', () => {

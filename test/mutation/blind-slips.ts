@@ -37,8 +37,8 @@ export const blindSlips: readonly BlindSlip[] = [
     name: 'a semaphore waiter ignores older keys that sort after its own',
     breaks: 'A semaphore admits more holders than it has permits when clocks differ or requests cross.',
     within: 'client/recipes/locks/semaphore.ts',
-    right: 'const rangeEnd = after((counted.kvs[0] ?? found).key);',
-    wrong: 'const rangeEnd = after(found.key);',
+    right: 'const rangeEnd = after((counted.kvs[0] ?? own).key);',
+    wrong: 'const rangeEnd = after(own.key);',
     caughtBy: 'client/recipes/locks/semaphore.test.ts',
   },
   {

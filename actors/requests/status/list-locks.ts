@@ -9,6 +9,7 @@ import { defaultRange } from '../../../common/api/default-requests.js';
 import {
   isPermitKey,
   type LockKey,
+  lockKeyRule,
   type LockOwner,
   readLockKey,
   readSemaphoreName,
@@ -155,8 +156,10 @@ function describeLock(
   leases: KnownLeases,
   now_ms: number,
 ): ListedLock | undefined {
-  const kvs = page.kvs.toSorted((a, b) => a.create_revision - b.create_revision);
-  const queue = contendersAmong(kvs, name, seen);
+  const all = page.kvs.toSorted((a, b) => a.create_revision - b.create_revision);
+  const members = all.filter((kv) => isMember(name, kv, leases));
+  const queue = contendersAmong(members, name, seen);
+  const kvs = queue[0] !== undefined && ownerOf(queue[0].kv)?.skips_data === true ? members : all;
   const [oldest] = kvs;
   const [first] = queue;
   const hasContender = queue.some(({ kv, is_certain }) => is_certain || leases.waiting.has(kv.lease));
@@ -195,6 +198,14 @@ function describeLock(
   };
 }
 
+/** Whether the client's recipes count the key as one of this lock's. */
+function isMember(name: string, kv: KeyValue, leases: KnownLeases): boolean {
+  const key = toName(kv.key);
+  if (readLockKey(key, kv.lease)?.mode === 'permit') return true;
+  const membership = lockKeyRule(key.slice(name.length + 1), kv);
+  return typeof membership === 'boolean' ? membership : leases.remaining_ms(membership) !== undefined;
+}
+
 function contendersAmong(kvs: readonly KeyValue[], name: string, seen: SeenQueue): readonly Contender[] {
   return kvs.flatMap((kv) => {
     const key = toName(kv.key);
@@ -203,7 +214,7 @@ function contendersAmong(kvs: readonly KeyValue[], name: string, seen: SeenQueue
   });
 }
 
-/** A lock is blocked if an ordinary key below its name is older than its first contender. */
+/** A lock is blocked if its first contender waits for an older key that is no contender's. */
 function kindOf(first: Contender, oldest: KeyValue, leases: KnownLeases): Kind {
   if (first.mode === 'permit') return 'lock';
   const isBlocked = oldest.create_revision < first.kv.create_revision && first.mode !== 'read';
@@ -238,9 +249,9 @@ function ownerOf({ value }: KeyValue): LockOwner | undefined {
   const text = value.length > OWNER_BYTES_MAX ? undefined : toText(value);
   if (!text?.startsWith('{"lock_owner":')) return undefined;
   try {
-    const { host, pid, standby } = (JSON.parse(text) as { lock_owner: LockOwner }).lock_owner;
+    const { host, pid, standby, skips_data = false } = (JSON.parse(text) as { lock_owner: LockOwner }).lock_owner;
     // Half a surrogate pair cannot be encoded.
-    return Number.isSafeInteger(pid) ? { host: host.replace(/\p{Cs}/gu, '?'), pid, standby } : undefined;
+    return Number.isSafeInteger(pid) ? { host: host.replace(/\p{Cs}/gu, '?'), pid, standby, skips_data } : undefined;
   } catch {
     return undefined;
   }

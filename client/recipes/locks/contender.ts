@@ -4,6 +4,7 @@
  * lock-queue.ts the requests. This file joins the two, and turns the chart's reports into the results of calls.
  *
  * A session has only one key for each lock, so its contenders first take turns among themselves (session-queues.ts).
+ * Those of one holder object take turns there too (holder.ts).
  */
 import { createActor, fromPromise, waitFor } from 'xstate';
 import {
@@ -13,22 +14,13 @@ import {
   contenderMachine,
 } from '../../../machines/client/contender.machine.js';
 import { errorOf, errors, QuorateError } from '../../../common/api/errors.js';
-import { printable } from '../../../common/text/escaping.js';
-import { optionsOf, warnOnce } from '../../arguments/options.js';
 import { rejectAtCaller } from '../../connection/caller-stack.js';
 import { causedBy } from '../../connection/errors.js';
 import { clockOf } from '../../clock.js';
-import {
-  canceledError,
-  onAbort,
-  onTimeoutOrAbort,
-  retryUntilDone,
-  WAIT_OPTIONS,
-  type WaitOptions,
-} from '../../connection/wait.js';
+import { canceledError, onAbort, onTimeoutOrAbort, retryUntilDone, type WaitOptions } from '../../connection/wait.js';
 import { LockHeldError } from './lock-errors.js';
-import { awaitTurn, type IsContender, currentClaim, remove, type ClaimValue, removeUnlessWon } from './lock-queue.js';
-import { turnsAt, type TurnTaker } from './session-queues.js';
+import { currentClaim, remove, removeUnlessWon } from './lock-queue.js';
+import { type Turns, turnsAt, type TurnTaker } from './session-queues.js';
 import { actorOptions, type Inspect, type Session } from '../session.js';
 import { shutdownOf } from '../shutdown.js';
 
@@ -39,21 +31,17 @@ export interface ContenderParts {
   readonly inspect: Inspect | undefined;
   /** The key that the session's contenders for this name share in turn. Absent if each puts its own key. */
   readonly sharedKey?: string;
-  readonly isContender?: IsContender;
-  /** Puts or finds the contender's key, retrying until the outcome is certain or the signal aborts. */
-  readonly claim: (signal: AbortSignal) => Promise<Claim>;
-  /** The value of the contender's key. */
-  readonly value: () => ClaimValue;
-  /** The contender waits until no key under this prefix is older than its own. */
-  readonly queuePrefix: () => string;
-  /** Replaces that wait. Resolves to true when the contender has won, and to false if its key is gone. */
-  readonly awaitTurn?: (position: QueuePosition, signal: AbortSignal) => Promise<boolean>;
+  /**
+   * Puts or finds the contender's key, retrying until the outcome is certain or the signal aborts. If the caller may
+   * wait, `first` may be false when in doubt.
+   */
+  readonly claim: (signal: AbortSignal, mayWait: boolean) => Promise<Claim>;
+  /** Resolves to true when the contender has won, and to false if its key is gone. */
+  readonly awaitTurn: (waiter: QueuePosition & { readonly found: boolean }, signal: AbortSignal) => Promise<boolean>;
   /** The start of the error text on a timeout. */
   readonly timeoutText: string;
   /** The error of a call whose session has ended. */
   readonly expiredError: () => QuorateError;
-  /** What callers should do instead of sharing this contender. The default suits a `Lock`. */
-  readonly sharingAdvice?: string;
 }
 
 export interface Contender {
@@ -61,12 +49,13 @@ export interface Contender {
   readonly position: QueuePosition | undefined;
   /** First in the queue, as far as this process knows. */
   readonly held: boolean;
-  /** A call of `contend` is under way. */
-  readonly isContending: boolean;
-  /** Resolves when the contender is first. Rejects if another is ahead, and `mayWait` is false or `timeoutMs` is 0. */
-  contend(mayWait: boolean, options: WaitOptions): Promise<QueuePosition>;
-  /** Deletes the contender's key. Resolves to false if there was none. */
-  leave(): Promise<boolean>;
+  /**
+   * Resolves when the contender is first. Rejects if another is ahead, and `mayWait` is false or `timeoutMs` is 0. It
+   * takes its place in the turns at once, but goes on only after `prepared`. Call it once.
+   */
+  contend(mayWait: boolean, options: WaitOptions, prepared?: Promise<void>): Promise<QueuePosition>;
+  /** Deletes the contender's key, if it has one. */
+  leave(): Promise<void>;
   /** Gives up a call under way, and deletes its key. Retries while the session lasts. */
   release(): Promise<void>;
   /** Resumes a position that an earlier run of the process won. */
@@ -83,7 +72,7 @@ interface Waiting<T> {
 /** The calls that wait for the chart. */
 interface PendingCalls {
   contending: Waiting<QueuePosition> | undefined;
-  leaving: Waiting<boolean> | undefined;
+  leaving: Waiting<void> | undefined;
 }
 
 /** How long a call with a `timeoutMs` of 0 waits to learn whether the lock is free. */
@@ -93,20 +82,15 @@ const waiterOf = ({ key, revision, origin }: OwnKey) => ({ key, revision, found:
 
 function startChart(parts: ContenderParts, pending: PendingCalls) {
   const { session } = parts;
-  const { client, lease } = session;
-  const claimant = { client, lease, isContender: parts.isContender };
+  const { client } = session;
   const shutdown = shutdownOf(client);
   const rejectContending = (error: Error): void => pending.contending?.reject(error);
-  /** The revision of the hold that the last call has won. */
-  let wonRevision: number | undefined;
   const provided = contenderMachine.provide({
     actors: {
-      claim: fromPromise(() => shutdown.waitFor(currentClaim(session, parts.claim))),
-      awaitTurn: fromPromise(
-        ({ input, signal }) =>
-          parts.awaitTurn?.(input, signal) ??
-          awaitTurn(claimant, parts.queuePrefix(), waiterOf(input), parts.value(), signal),
+      claim: fromPromise(({ input }) =>
+        shutdown.waitFor(currentClaim(session, (signal) => parts.claim(signal, input.patient))),
       ),
+      awaitTurn: fromPromise(({ input, signal }) => parts.awaitTurn(waiterOf(input), signal)),
       remove: fromPromise(({ input }) => shutdown.waitFor(remove(client, input))),
       withdraw: fromPromise(async ({ input }) => {
         // A key that another call created is left to that call.
@@ -117,16 +101,12 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
     },
     actions: {
       reportFirst: ({ context: { position } }) => {
-        if (position === null) return;
-        if (position.revision === wonRevision) warnOfSharing(parts);
-        wonRevision = position.revision;
-        pending.contending?.resolve(position);
+        if (position !== null) pending.contending?.resolve(position);
       },
       reportRefused: (_, error) => rejectContending(error),
       reportOccupied: () => rejectContending(heldError()),
       reportExpired: () => rejectContending(sessionEndedError(parts)),
-      reportLeft: () => pending.leaving?.resolve(true),
-      reportNothingHeld: () => pending.leaving?.resolve(false),
+      reportLeft: () => pending.leaving?.resolve(),
       reportStays: (_, error) => pending.leaving?.reject(error),
     },
   });
@@ -139,19 +119,26 @@ type Chart = ReturnType<typeof startChart>;
  * Ties a contender to its session while it has a key or a call under way. An idle contender is not referenced by the
  * session, so a program may make a mutex for each request.
  */
-function createSessionTie(parts: ContenderParts, actor: Chart, pending: PendingCalls) {
+function createSessionTie(parts: ContenderParts, actor: Chart, pending: PendingCalls, holderTurns: Turns | undefined) {
   const { session, sharedKey } = parts;
-  const turns = sharedKey === undefined ? undefined : turnsAt(session, sharedKey);
-  /** Resolves the promise of `awaitOwnTurn`. */
-  let resolveTurn: (() => void) | undefined;
+  const sessionTurns = sharedKey === undefined ? undefined : turnsAt(session, sharedKey);
+  const lines = [sessionTurns, holderTurns].filter((turns) => turns !== undefined);
+  const ownTurn = Promise.withResolvers<void>();
   /** Stops listening for the end of the session. */
   let unhook: (() => void) | undefined;
+  const isHolding = (): boolean => ['held', 'leaving', 'lost'].some((state) => actor.getSnapshot().value === state);
   const taker: TurnTaker = {
-    isWanted: () => pending.contending !== undefined || isHolding(actor) || actor.getSnapshot().matches('leaving'),
-    begin: () => resolveTurn?.(),
+    isWanted: () => pending.contending !== undefined || isHolding(),
+    begin: () => {
+      if (pending.contending !== undefined) join();
+    },
     handOver: ({ revision }) => {
       if (actor.getSnapshot().context.position?.revision === revision) actor.send({ type: 'deposed' });
     },
+  };
+  const join = (): void => {
+    const areFirst = lines.map((turns) => turns.join(taker));
+    if (!areFirst.includes(false)) ownTurn.resolve();
   };
   const ended = (): void => {
     actor.send({ type: 'sessionEnded' });
@@ -167,57 +154,46 @@ function createSessionTie(parts: ContenderParts, actor: Chart, pending: PendingC
     if (pending.contending !== undefined) return;
     unhook?.();
     unhook = undefined;
-    turns?.leave(taker);
+    sessionTurns?.leave(taker);
+    // [safety] A caller that has lost its key is still inside its holder object.
+    if (snapshot.matches('out')) holderTurns?.leave(taker);
   };
   actor.subscribe(leaveIfIdle);
   return {
     leaveIfIdle,
-    /** Resolves when this contender's turn has come. Undefined if no other contender of its session is ahead of it. */
-    awaitOwnTurn(mayWait: boolean): Promise<void> | undefined {
+    /** Resolves when the earlier contenders have left, so that the late deletion of their key cannot hit a new key. */
+    async awaitOwnTurn(mayWait: boolean, prepared: Promise<void> | undefined): Promise<void> {
       followSession();
-      if (turns === undefined || session.signal.aborted) return undefined;
-      const isFirst = turns.join(taker);
-      if (isFirst) return undefined;
-      if (!mayWait && turns.isContested(taker)) pending.contending?.reject(heldError());
-      return new Promise((resolve) => (resolveTurn = resolve));
+      join();
+      await prepared;
+      if (!mayWait && lines.some((turns) => turns.isContested(taker))) throw heldError();
+      await ownTurn.promise;
     },
     resume(position: QueuePosition): void {
       actor.send({ type: 'resume', position });
-      turns?.takeOver(taker, position);
+      for (const turns of lines) turns.takeOver(taker, position);
       followSession();
     },
   };
 }
 
-/** A holder that requests the lock again keeps it while that claim is under way. */
-function isHolding(actor: Chart): boolean {
-  const snapshot = actor.getSnapshot();
-  return snapshot.matches('held') || (snapshot.matches('claiming') && snapshot.context.holding);
-}
-
-export function createContender(parts: ContenderParts): Contender {
+/** `holderTurns` is the order of the callers that share its holder object, if it has one. */
+export function createContender(parts: ContenderParts, holderTurns?: Turns): Contender {
   const { session } = parts;
   const clock = clockOf(session.client);
   const pending: PendingCalls = { contending: undefined, leaving: undefined };
   const actor = startChart(parts, pending);
-  const sessionTie = createSessionTie(parts, actor, pending);
-  /** Resolves when the chart has no request under way. */
-  const settled = (signal?: AbortSignal) =>
-    waitFor(actor, (snapshot) => snapshot.hasTag('settled'), signal === undefined ? {} : { signal });
+  const sessionTie = createSessionTie(parts, actor, pending, holderTurns);
   /** Fails the `contend` call that is under way, if there is one. */
   let giveUp: ((error: Error) => void) | undefined;
-  const leave = async (): Promise<boolean> => {
-    await settled();
-    if (pending.leaving !== undefined) return false;
-    const promise = new Promise<boolean>((resolve, reject) => (pending.leaving = { resolve, reject }));
+  const leave = async (): Promise<void> => {
+    const isSettled = (): boolean => actor.getSnapshot().hasTag('settled') && pending.leaving === undefined;
+    while (!isSettled()) await waitFor(actor, (snapshot) => snapshot.hasTag('settled'));
+    const promise = new Promise<void>((resolve, reject) => (pending.leaving = { resolve, reject }));
     actor.send({ type: 'leave' });
     return promise.finally(() => (pending.leaving = undefined));
   };
-  const contend: Contender['contend'] = async (mayWait, options) => {
-    if (pending.contending !== undefined) {
-      warnOfSharing(parts);
-      throw busyError(parts.id);
-    }
+  const contend: Contender['contend'] = async (mayWait, options, prepared) => {
     const promise = new Promise<QueuePosition>((resolve, reject) => (pending.contending = { resolve, reject }));
     let hasGivenUp = false;
     giveUp = (error) => {
@@ -228,9 +204,7 @@ export function createContender(parts: ContenderParts): Contender {
     const unhook = onTimeoutOrAbort(clock, parts.timeoutText, options, giveUp);
     const unhookShutdown = shutdownOf(session.client).onBegin(() => giveUp?.(sessionEndedError(parts)));
     try {
-      // An earlier attempt's key is withdrawn first, so that its late deletion cannot hit a new key.
-      const ready = sessionTie.awaitOwnTurn(mayWait)?.then(() => settled()) ?? settled(options.signal);
-      await Promise.race([promise, ready]);
+      await Promise.race([promise, sessionTie.awaitOwnTurn(mayWait, prepared)]);
       if (!hasGivenUp) actor.send({ type: 'contend', patient: mayWait });
       return await promise;
     } catch (error) {
@@ -248,22 +222,15 @@ export function createContender(parts: ContenderParts): Contender {
       return actor.getSnapshot().context.position ?? undefined;
     },
     get held() {
-      return isHolding(actor) && session.alive;
+      return actor.getSnapshot().matches('held') && session.alive;
     },
-    get isContending() {
-      return pending.contending !== undefined;
-    },
-    contend: async (mayWait, options) => {
-      options = optionsOf('a wait for a lock or an election', options, WAIT_OPTIONS);
-      if (options.timeoutMs !== 0) return contend(mayWait, options);
-      return contend(false, { ...options, timeoutMs: RESPONSE_MS }).catch((error: unknown) => {
+    contend: (mayWait, options, prepared) => {
+      if (options.timeoutMs !== 0) return contend(mayWait, options, prepared);
+      return contend(false, { signal: options.signal, timeoutMs: RESPONSE_MS }, prepared).catch((error: unknown) => {
         throw withoutWaitError(parts, error);
       });
     },
-    leave: () => {
-      const isBusy = pending.leaving !== undefined || pending.contending !== undefined;
-      return isBusy ? Promise.reject(busyError(parts.id)) : leave().catch(rejectAtCaller);
-    },
+    leave: () => leave().catch(rejectAtCaller),
     release: async () => {
       giveUp?.(canceledError(undefined));
       await retryUntilDone(clock, session.signal, leave).catch((error: unknown) => {
@@ -273,17 +240,6 @@ export function createContender(parts: ContenderParts): Contender {
     resume: (position) => sessionTie.resume(position),
     depose: () => actor.send({ type: 'deposed' }),
   };
-}
-
-const LOCK_ADVICE = 'call acquire() instead of lock(), and acquire({ timeoutMs: 0 }) instead of tryLock()';
-
-/** A holder that only asks again looks the same as a second caller, so this is no error. */
-function warnOfSharing({ id, sharingAdvice = LOCK_ADVICE }: ContenderParts): void {
-  warnOnce(
-    sharingAdvice,
-    `${printable(id)}: this object was asked again while it was holding or waiting. It is a single holder, ` +
-      `so callers that share it do not exclude each other; ${sharingAdvice}`,
-  );
 }
 
 const heldError = (): LockHeldError => new LockHeldError(errors.LockHeld.code, errors.LockHeld.message);
@@ -302,6 +258,3 @@ function sessionEndedError({ expiredError, session }: ContenderParts): QuorateEr
   const cause: unknown = session.signal.reason ?? shutdownOf(session.client).signal.reason;
   return causedBy(expiredError(), cause);
 }
-
-const busyError = (id: string): QuorateError =>
-  new QuorateError('FailedPrecondition', `quorate: ${id}: another call is in progress; await it first`);

@@ -1,26 +1,28 @@
 /** An election in etcd's key scheme: candidates queue under a prefix, and the first leads and publishes a value. */
-import { errorOf, QuorateError } from '../../../common/api/errors.js';
-import { SIGNAL_OPTION, checkCallOptions } from '../../arguments/option-names.js';
-import { checkClient, checkSession, objectOf } from '../../arguments/kinds.js';
+import { badRequest, errorOf, QuorateError } from '../../../common/api/errors.js';
+import { leaseKeyRule, leaseNamedBy } from '../../../common/api/lock-keys.js';
+import { CALL_OPTIONS, SIGNAL_OPTION } from '../../arguments/option-names.js';
+import { checkClient, checkSession, describe, objectOf } from '../../arguments/kinds.js';
 import { checkOptions, optionsOf } from '../../arguments/options.js';
 import { causedBy, isForeign } from '../../connection/errors.js';
 import { inOrder } from '../../connection/send/ordered-writes.js';
-import { ownCopy } from '../../convert/requests.js';
+import { toBytes } from '../../convert/requests.js';
 import { type Closing, disposable } from '../../disposable.js';
 import { op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
-import { type Contender, createContender } from './contender.js';
-import { claim, firstCreated, isStill, keyUnder } from './lock-queue.js';
+import type { ContenderParts } from './contender.js';
+import { checkNoOptions, Holder } from './holder.js';
+import { awaitTurn, claim, firstCreated, guardOf, isStill, keyUnder } from './lock-queue.js';
+import { firstMember, judgeBelow, retrying, type Send } from './members.js';
 import { RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
-import { firstMatch, getWithRetry, textOf } from '../reads.js';
 import type { Session } from '../session.js';
 import { Lapse } from '../../values/lapse.js';
-import { awaitPut } from '../wait-for-event.js';
+import { firstEvent } from '../wait-for-event.js';
 import { isCompacted, orPolling } from '../../watch/watcher.js';
-import { needsPolling, pause, POLL_MS, type WaitOptions, withinLimits } from '../../connection/wait.js';
+import { needsPolling, pause, POLL_MS, WAIT_OPTIONS, type WaitOptions, withinLimits } from '../../connection/wait.js';
 import { clockOf } from '../../clock.js';
 
-/** `await using` resigns, or ends a campaign. */
+/** Callers that share it take turns. `await using` resigns, or ends a campaign. */
 export interface Election extends Closing {
   /** This candidate's key while campaigning, leading or deposed; undefined otherwise. */
   readonly key: string | undefined;
@@ -28,7 +30,10 @@ export interface Election extends Closing {
   readonly fencingToken: number | undefined;
   /** Whether it leads, as far as this process knows: a hint, like a mutex's `held`. */
   readonly leading: boolean;
-  /** Resolves to the fencing token once it leads. If it already leads, this changes the value, and warns once. */
+  /**
+   * Resolves to the fencing token once it leads. If this object leads or campaigns, the call waits for its turn after
+   * `resign`. A leader that calls it again waits for itself, unless it was deposed.
+   */
   campaign(value: Bytes, options?: WaitOptions): Promise<number>;
   /** Changes the value while leading. Rejects with `election: not leader`. */
   proclaim(value: Bytes, options?: CallOptions): Promise<ResponseHeader>;
@@ -43,20 +48,12 @@ export interface Election extends Closing {
 }
 
 /**
- * Whether a key takes part in the election. A key without a lease does not, since it would block the election for ever.
- * [safety] But it does if it is named after a lease and was rewritten: an editor may have saved a leader's key without
- * its lease.
- */
-const isCandidate = ({ key, lease, version }: KeyValue): boolean =>
-  lease !== 0n || (version > 1 && /\/-?[0-9a-f]{1,16}$/.test(textOf(key)));
-
-/**
  * An election on the keys below `prefix/`. Elections of one session take turns in the order of their campaigns. Keys
- * there that other programs put without a lease are ignored; etcd's clients and the server's API wait for them.
+ * there that are no candidate's are ignored; etcd's clients and the server's API wait for them.
  */
 export function createElection(session: Session, prefix: string, options: RecipeOptions = {}): Election {
   checkSession('createElection', session, prefix);
-  return createCandidate(session, prefix, options).election;
+  return electionOf(session, prefix, new Holder(session), optionsOf('createElection', options, RECIPE_OPTIONS));
 }
 
 /** Resumes a leadership that an earlier run won with the same lease. `resumed` is its key and fencing token. */
@@ -67,90 +64,118 @@ export function resumeElection(
   options: RecipeOptions = {},
 ): Election {
   checkSession('resumeElection', session, prefix);
-  objectOf('the leadership to resume', resumed);
-  const { election, contender } = createCandidate(session, prefix, options);
-  contender.resume({ key: resumed.key, revision: resumed.fencingToken });
-  return election;
+  options = optionsOf('resumeElection', options, RECIPE_OPTIONS);
+  const { key, fencingToken } = objectOf('the leadership to resume', resumed);
+  checkResumed(session, prefix, key, fencingToken);
+  const holder = new Holder(session);
+  holder.resume(candidateOf(session, prefix, '', options), { key, revision: fencingToken });
+  return electionOf(session, prefix, holder, options);
 }
 
-function createCandidate(session: Session, prefix: string, options: RecipeOptions) {
-  options = optionsOf('an election', options, RECIPE_OPTIONS);
+/** [safety] A guard with the token 0 would be true for a missing key, and `resign` would delete any key. */
+function checkResumed(session: Session, prefix: string, key: unknown, token: unknown): void {
+  const queue = `${prefix}/`;
+  const isOwn =
+    typeof key === 'string' && key.startsWith(queue) && leaseNamedBy(key.slice(queue.length)) === session.lease;
+  if (!isOwn) {
+    const given = typeof key === 'string' ? JSON.stringify(key) : describe(key);
+    const wanted = JSON.stringify(keyUnder(prefix, session));
+    throw badRequest(`client: the key given to resumeElection is ${given}; with this session's lease it is ${wanted}`);
+  }
+  if (Number.isSafeInteger(token) && (token as number) > 0) return;
+  const given = typeof token === 'number' ? token : describe(token);
+  throw badRequest(`client: the fencingToken given to resumeElection is ${given}; it must be a whole number above 0`);
+}
+
+/** The contender of one campaign. */
+function candidateOf(session: Session, prefix: string, value: Bytes, { inspect }: RecipeOptions): ContenderParts {
+  const queue = `${prefix}/`;
   const key = keyUnder(prefix, session);
-  const candidate = { client: session.client, lease: session.lease, isContender: isCandidate };
-  let value: Bytes = '';
-  const contender = createContender({
+  const candidate = { client: session.client, lease: session.lease, judge: judgeBelow(queue, leaseKeyRule) };
+  return {
     session,
     id: `election ${prefix}`,
-    inspect: options.inspect,
+    inspect,
     sharedKey: key,
-    isContender: isCandidate,
-    claim: async (signal) => (await claim(candidate, `${prefix}/`, key, value, signal)).position,
-    value: () => value,
-    queuePrefix: () => `${prefix}/`,
+    claim: async (signal) => (await claim(candidate, queue, key, value, signal)).position,
+    awaitTurn: (waiter, signal) => awaitTurn(candidate, queue, waiter, value, signal),
     timeoutText: `the election ${prefix} was not won`,
     expiredError: () => new QuorateError('Unknown', 'quorate: election: session is expired'),
-    sharingAdvice: 'give each candidate its own createElection(), and change the value with proclaim()',
-  });
-  const campaign = async (newValue: Bytes, wait: WaitOptions = {}): Promise<number> => {
-    // A second call is rejected, and must not change the value of the first.
-    if (!contender.isContending) value = ownCopy(newValue);
-    return (await contender.contend(true, wait)).revision;
   };
-  return { election: createElectionApi(session, prefix, contender, campaign), contender };
 }
 
-function createElectionApi(
-  session: Session,
-  prefix: string,
-  contender: Contender,
-  campaign: Election['campaign'],
-): Election {
+function electionOf(session: Session, prefix: string, holder: Holder, recipeOptions: RecipeOptions): Election {
   const { client } = session;
   const notLeader = (): QuorateError => causedBy(errorOf('ElectionNotLeader'), session.signal.reason);
   const election: Omit<Election, keyof Closing> = {
     get key() {
-      return contender.position?.key;
+      return (holder.position ?? holder.nextPosition)?.key;
     },
     get fencingToken() {
-      return contender.position?.revision;
+      return (holder.position ?? holder.nextPosition)?.revision;
     },
     get leading() {
-      return contender.held;
+      return holder.held;
     },
-    campaign,
+    campaign: async (value, options) => {
+      const candidate = candidateOf(session, prefix, toBytes('the value', value), recipeOptions);
+      return holder.enter(candidate, true, optionsOf('campaign', options, WAIT_OPTIONS));
+    },
     proclaim: async (value, options) => {
-      checkCallOptions('kv.txn', options);
-      const held = contender.position;
-      if (held === undefined || !contender.held) throw notLeader();
-      const put = op.put(held.key, ownCopy(value), { lease: session.lease });
+      checkOptions('proclaim', options, CALL_OPTIONS);
+      const held = holder.position;
+      if (held === undefined || !holder.held) throw notLeader();
+      const put = op.put(held.key, value, { lease: session.lease });
       const { succeeded, header } = await inOrder(client, { name: held.key, call: options }, (call) =>
         client.kv.txn().if(isStill(held)).then(put).commit(call),
       );
       if (succeeded) return header;
-      contender.depose();
+      holder.depose(held);
       throw notLeader();
     },
-    resign: async () => {
-      await contender.leave();
+    resign: async (options?: unknown) => {
+      checkNoOptions('resign', options);
+      await holder.leave();
     },
-    leader: (options) => leaderOf(client, prefix, options),
+    leader: async (options) => leaderOf(client, prefix, optionsOf('leader', options, CALL_OPTIONS)),
     observe: (options) => observeLeader(client, prefix, optionsOf('observe', options, SIGNAL_OPTION).signal),
     isLeader: () => {
-      if (contender.position === undefined) throw notLeader();
-      return isStill(contender.position);
+      if (holder.position === undefined) throw notLeader();
+      return guardOf(client, holder.position);
     },
   };
-  return disposable(election, () => contender.release());
+  return disposable(election, () => holder.dispose());
 }
 
 /** The current leader's key and value. Rejects with `election: no leader`. */
 export async function leaderOf(client: Client, prefix: string, options: CallOptions = {}): Promise<KeyValue> {
   checkClient('leaderOf', client, prefix);
-  const read = (range: GetOptions) =>
-    withinLimits(client, () => client.kv.get(`${prefix}/`, { ...range, ...options }), options);
-  const { kv } = await firstMatch(read, firstCreated, isCandidate);
+  const { timeoutMs, signal, member } = optionsOf('leaderOf', options, CALL_OPTIONS);
+  const call = { timeoutMs, signal, member };
+  const { kv } = await readLeader(client, prefix, (request) => withinLimits(client, () => request(call), call));
   if (kv === undefined) throw errorOf('ElectionNoLeader');
   return kv;
+}
+
+/** Finds the oldest candidate, and only then reads a value. It leads for as long as its key exists. */
+async function readLeader(client: Client, prefix: string, send: Send) {
+  const queue = `${prefix}/`;
+  const get = (key: Bytes, range?: GetOptions) => send((call) => client.kv.get(key, { ...range, ...call }));
+  const read = (range: GetOptions) => get(queue, { ...firstCreated, ...range });
+  for (;;) {
+    const oldest = await firstMember(client, send, read, judgeBelow(queue, leaseKeyRule));
+    if (oldest.kv === undefined) return oldest;
+    const { kvs, header } = await get(oldest.kv.key);
+    if (kvs[0]?.createRevision === oldest.kv.createRevision) return { kv: kvs[0], revision: header.revision };
+  }
+}
+
+/** Waits for the put of a key that may be a candidate's. */
+async function awaitCandidate(client: Client, prefix: string, startRevision: number, signal: AbortSignal) {
+  const queue = `${prefix}/`;
+  const judge = judgeBelow(queue, leaseKeyRule);
+  const puts = { prefix: true, startRevision, filters: ['nodelete'], signal } as const;
+  await firstEvent(client, queue, puts, ({ kv }) => judge(kv) !== false);
 }
 
 /** Yields the leader's key whenever its value or the leader changes, until the signal aborts. */
@@ -162,14 +187,12 @@ export async function* observeLeader(client: Client, prefix: string, signal?: Ab
   client = lapse.following(client, (signal) => client.kv.get(`${prefix}/`, { prefix: true, countOnly: true, signal }));
   let last: KeyValue | undefined;
   while (!until.aborted) {
-    const read = (range: GetOptions) => {
-      lapse.begin();
-      return getWithRetry(client, `${prefix}/`, range, until).finally(() => lapse.stopTimer());
-    };
     try {
-      const { kv: leader, revision } = await firstMatch(read, firstCreated, isCandidate);
+      lapse.begin();
+      const reading = readLeader(client, prefix, retrying(client, until));
+      const { kv: leader, revision } = await reading.finally(() => lapse.stopTimer());
       if (leader === undefined) {
-        await awaitPut(client, `${prefix}/`, true, revision + 1, until);
+        await awaitCandidate(client, prefix, revision + 1, until);
         continue;
       }
       for await (const kv of leaderValues(client, leader, revision + 1, until)) {

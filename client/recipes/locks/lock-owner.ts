@@ -21,6 +21,6 @@ function hostName(): string {
 export const thisProcess = () => ({ host: hostName(), pid: runtime?.pid ?? 0 });
 
 export function ownerRecord(standby: boolean): string {
-  const lock_owner: LockOwner = { ...thisProcess(), standby };
+  const lock_owner: LockOwner = { ...thisProcess(), standby, skips_data: true };
   return JSON.stringify({ lock_owner });
 }

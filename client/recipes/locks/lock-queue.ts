@@ -15,10 +15,12 @@ import { compareBytes } from '../../../common/base/bytes.js';
 import { clockOf } from '../../clock.js';
 import { type RequestOptions, UNTIL_OUTCOME } from '../../connection/call.js';
 import { inOrder } from '../../connection/send/ordered-writes.js';
-import { compare, op } from '../../txn.js';
+import { namespacePrefixOf } from '../../namespace.js';
+import { anchored, compare, op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
 import type { EventCause } from '../../watch-types.js';
-import { asBytes, firstMatch, kvsOf, getWithRetry, textOf } from '../reads.js';
+import { firstMember, type Judge, retrying } from './members.js';
+import { asBytes, kvsOf, getWithRetry, textOf } from '../reads.js';
 import type { Session } from '../session.js';
 import { awaitDeletion } from '../wait-for-event.js';
 import { retryUntilDone, withinLimits } from '../../connection/wait.js';
@@ -26,8 +28,8 @@ import { retryUntilDone, withinLimits } from '../../connection/wait.js';
 /** A session's key in the queue. etcd's own clients use the same scheme, and contend with ours. */
 export const keyUnder = (prefix: string, session: Session): string => `${prefix}/${session.lease.toString(16)}`;
 
-/** Options of a read for the key of a prefix that was created first. */
-export const firstCreated: GetOptions = { prefix: true, sortTarget: 'create', sortOrder: 'ascend', limit: 1 };
+/** Options of a read for the keys of a prefix, the oldest first. */
+export const firstCreated: GetOptions = { prefix: true, sortTarget: 'create', sortOrder: 'ascend' };
 
 /** A `QueuePosition` whose key may be binary. */
 export interface AnyPosition {
@@ -38,14 +40,18 @@ export interface AnyPosition {
 /** True while the key has not been deleted since `revision` created it. */
 export const isStill = ({ key, revision }: AnyPosition): Comparison => compare.createRevision(key).equals(revision);
 
-/** Whether a key under the prefix is a contender's. By default all are, as in etcd. */
-export type IsContender = (kv: KeyValue) => boolean;
+/** Like `isStill`, for a program: it may use its guard in any namespace of the client. */
+export const guardOf = (client: Client, position: AnyPosition): Comparison =>
+  anchored(isStill(position), namespacePrefixOf(client));
 
 /** The lease that a queued key is attached to, and the client that sends the requests. A `Session` fits this type. */
 export interface Claimant {
   readonly client: Client;
   readonly lease: bigint;
-  readonly isContender?: IsContender | undefined;
+  /** Which keys below the queue's prefix it waits for. By default all, as in etcd. */
+  readonly judge?: Judge;
+  /** The parts of the queue that can have such keys, each as its first key and its end. By default the whole. */
+  readonly ranges?: readonly (readonly [string, string])[];
   /** The value of a new key, if the claim has none. */
   readonly defaultValue?: string;
 }
@@ -82,17 +88,18 @@ export async function claim<Key extends Bytes>(
 
 /** One transaction puts the key or reads the existing key, and reads the oldest key of the queue. */
 function putOrFind<Key extends Bytes>(
-  { client, lease, isContender, defaultValue = '' }: Claimant,
+  claimant: Claimant,
   queue: Bytes,
   key: Key,
   value: ClaimValue,
   signal: AbortSignal,
   options: CallOptions,
 ): Promise<Claimed<Key> & { readonly found: KeyValue | undefined }> {
+  const { client, lease, judge, defaultValue = '' } = claimant;
   // Only a request that is resent under its id can distinguish its own key from the key of another call.
   const untilOutcome: RequestOptions = { ...options, [UNTIL_OUTCOME]: true };
   return retryUntilDone(clockOf(client), signal, async () => {
-    const getOldest = op.get(queue, { ...firstCreated, keysOnly: true });
+    const getOldest = op.get(queue, { ...firstCreated, keysOnly: true, limit: 1 });
     const put = op.put(key, value ?? defaultValue, { lease });
     const send = (call: CallOptions) =>
       client.kv
@@ -109,12 +116,8 @@ function putOrFind<Key extends Bytes>(
     const revision = found?.createRevision ?? header.revision;
     const [oldest] = kvsOf(responses[1]);
     let first = oldest === undefined || oldest.createRevision === revision;
-    // The oldest key is another program's, so the oldest contender has to be looked up.
-    if (oldest !== undefined && isContender?.(oldest) === false) {
-      const read = (range: GetOptions) => getWithRetry(client, queue, range, signal);
-      const oldestContender = await firstMatch(read, { ...firstCreated, keysOnly: true }, isContender);
-      first = oldestContender.kv?.createRevision === revision;
-    }
+    const mayBeData = oldest !== undefined && judge !== undefined && judge(oldest) !== true;
+    if (!first && mayBeData) first = await isFirst(claimant, queue, { key, revision }, signal);
     return { position: { key, revision, first, found: found !== undefined }, found, header };
   });
 }
@@ -229,10 +232,10 @@ async function awaitOldest(
   const { client } = claimant;
   for (;;) {
     const sent_ms = clockOf(client).now_ms();
-    const { isQueued, predecessor, revision } = await readPredecessor(claimant, queue, position, signal);
+    const { isQueued, predecessor } = await readPredecessor(claimant, queue, position, signal);
     if (!isQueued) return false;
     if (predecessor === undefined) return stillHolds(client, position, sent_ms, signal);
-    await awaitDeletion(client, predecessor.key, revision + 1, signal);
+    await awaitDeletion(client, predecessor.key, predecessor.seenAt + 1, signal);
   }
 }
 
@@ -243,36 +246,58 @@ export async function awaitGone(
   signal: AbortSignal,
 ): Promise<EventCause | undefined> {
   for (;;) {
-    const { kvs, header } = await getWithRetry(client, position.key, {}, signal);
+    const { kvs, header } = await getWithRetry(client, position.key, { keysOnly: true }, signal);
     if (kvs[0]?.createRevision !== position.revision) return undefined;
     const cause = await awaitDeletion(client, position.key, header.revision + 1, signal);
     if (cause !== undefined) return cause;
   }
 }
 
-/** Reads whether the key exists and, if so, the newest older key under `queue`. Both are as of `revision`. */
-export async function readPredecessor(
-  { client, isContender }: Claimant,
+/** Whether the key exists, and has no older key to wait for. */
+export async function isFirst(
+  claimant: Claimant,
+  queue: Bytes,
+  position: AnyPosition,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { isQueued, predecessor } = await readPredecessor(claimant, queue, position, signal);
+  return isQueued && predecessor === undefined;
+}
+
+/**
+ * Reads whether the key exists and, if so, an older key to wait for, with the revision at which that was seen.
+ * [safety] The reads need not be of one revision: each checks the key, and older keys can only go.
+ */
+async function readPredecessor(
+  { client, judge, ranges }: Claimant,
   queue: Bytes,
   position: AnyPosition,
   signal: AbortSignal,
 ) {
-  let isQueued = false;
-  const read = async (range: GetOptions) => {
-    const { succeeded, responses, header } = await retryUntilDone(clockOf(client), signal, () =>
-      client.kv.txn().if(isStill(position)).then(op.get(queue, range)).commit({ signal }),
-    );
-    isQueued = succeeded;
-    return { kvs: succeeded ? kvsOf(responses[0]) : [], header };
+  const send = retrying(client, signal);
+  const newest: GetOptions = { sortTarget: 'create', sortOrder: 'descend', maxCreateRevision: position.revision - 1 };
+  let isQueued = true;
+  const newestIn = (key: Bytes, span: GetOptions) => {
+    const read = async (range: GetOptions) => {
+      const get = op.get(key, { ...span, ...newest, ...range });
+      const { succeeded, responses, header } = await send((options) =>
+        client.kv.txn().if(isStill(position)).then(get).commit(options),
+      );
+      isQueued &&= succeeded;
+      return { kvs: succeeded ? kvsOf(responses[0]) : [], header };
+    };
+    return firstMember(client, send, read, judge);
   };
-  const newest: GetOptions = { ...firstCreated, sortOrder: 'descend', maxCreateRevision: position.revision - 1 };
-  const { kv: predecessor, revision } = await firstMatch(read, newest, isContender);
-  return { isQueued, predecessor, revision };
+  const reads = ranges?.map(([key, rangeEnd]) => newestIn(key, { rangeEnd })) ?? [newestIn(queue, { prefix: true })];
+  const found = await Promise.all(reads);
+  const older = found.flatMap(({ kv, revision }) => (kv === undefined ? [] : [{ ...kv, seenAt: revision }]));
+  const [predecessor] = older.sort((a, b) => b.createRevision - a.createRevision);
+  return { isQueued, predecessor };
 }
 
 /** Whether the key that `position.revision` created still exists. */
 export async function stillExists(client: Client, position: AnyPosition, signal: AbortSignal): Promise<boolean> {
-  const { kvs } = await getWithRetry(client, position.key, {}, signal);
+  const { kvs } = await getWithRetry(client, position.key, { keysOnly: true }, signal);
   return kvs[0]?.createRevision === position.revision;
 }
 

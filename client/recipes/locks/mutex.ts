@@ -1,21 +1,24 @@
 /**
  * A lock in etcd's key scheme. Each contender puts a key on its session's lease under the lock's prefix, and the oldest
- * key holds the lock (lock-queue.ts). This file is the public API over a `Contender` (contender.ts).
+ * key holds the lock (lock-queue.ts). This file is the public API over a `Holder` (holder.ts).
  *
  * A paused holder may believe that it still has a lock that has passed to another. Only a transaction guarded by
  * `isOwner()`, or a resource that rejects older fencing tokens, is safe from that.
  */
 import type { QueuePosition } from '../../../machines/client/contender.machine.js';
 import { errorOf } from '../../../common/api/errors.js';
+import { lockKeyRule } from '../../../common/api/lock-keys.js';
 import { isAnyError } from '../../../common/base/realms.js';
 import { checkSession } from '../../arguments/kinds.js';
 import { type OptionKinds, optionsOf } from '../../arguments/options.js';
-import { canceledError, onAbort, type WaitOptions } from '../../connection/wait.js';
+import { canceledError, onAbort, WAIT_OPTIONS, type WaitOptions } from '../../connection/wait.js';
 import { type Closing, disposable } from '../../disposable.js';
 import type { Comparison } from '../../types.js';
-import { type Contender, createContender } from './contender.js';
+import { type Contender, type ContenderParts, createContender } from './contender.js';
+import { checkNoOptions, Holder } from './holder.js';
 import { LockLostError, whyDeleted, whySessionEnded } from './lock-errors.js';
-import { awaitGone, claim, isStill, keyUnder } from './lock-queue.js';
+import { awaitGone, awaitTurn, claim, guardOf, keyUnder } from './lock-queue.js';
+import { judgeBelow } from './members.js';
 import type { Inspect, Session } from '../session.js';
 import { checkOnRead } from '../signals.js';
 import { ownerRecord } from './lock-owner.js';
@@ -43,7 +46,10 @@ export interface HeldLock extends Closing {
   readonly release: () => Promise<void>;
 }
 
-/** `await using` unlocks it if it is held. */
+/**
+ * Callers that share it take turns, and its properties are those of the caller inside. `await using` unlocks it if it
+ * is held.
+ */
 export interface Lock extends Closing {
   /** This holder's key, while the lock is held or after it was lost; undefined otherwise. */
   readonly key: string | undefined;
@@ -60,13 +66,16 @@ export interface Lock extends Closing {
    */
   acquire(options?: WaitOptions): Promise<HeldLock>;
   /**
-   * Waits in the queue for the lock, and resolves to the fencing token. If this object holds it, it resolves at once
-   * and warns once, because concurrent callers would all be admitted. Those need `acquire`.
+   * Waits for the lock, and resolves to the fencing token. If this object holds it or waits for it, the call waits for
+   * its turn after `unlock`. A holder that calls it again waits for itself, unless it has lost the lock.
    */
   lock(options?: WaitOptions): Promise<number>;
-  /** Rejects with `LockHeldError` if another `Lock` holds the lock or waits for it, even in the same session. */
+  /** Rejects with `LockHeldError` if another call holds the lock or waits for it, even on this object. */
   tryLock(options?: WaitOptions): Promise<number>;
-  /** Rejects with `mutex: lock has already been released` when there is nothing to release. */
+  /**
+   * Rejects with `mutex: lock has already been released` when there is nothing to release. If it fails in an outage,
+   * the client goes on trying.
+   */
   unlock(): Promise<void>;
   /** A comparison that is true while the lock is held. Guard the holder's transactions with it. */
   isOwner(): Comparison;
@@ -74,7 +83,7 @@ export interface Lock extends Closing {
 
 /**
  * A mutex on the keys below `prefix/`. Mutexes of one session take turns in the order of their calls. As in etcd, the
- * prefix is taken as written: `a` and `a/` are different locks, and `a` also waits for older keys of `a/b`.
+ * prefix is taken as written: `a`, `a/` and `a/b` are different locks.
  */
 export function createMutex(session: Session, prefix: string, options: RecipeOptions = {}): Lock {
   checkSession('createMutex', session, prefix);
@@ -83,53 +92,55 @@ export function createMutex(session: Session, prefix: string, options: RecipeOpt
 
 /** `isStandby` marks a waiter that is meant to wait for long, so that `quoratectl doctor` does not warn of it. */
 export function mutexOf(session: Session, prefix: string, isStandby: boolean, options: RecipeOptions = {}): Lock {
-  const claimant = { client: session.client, lease: session.lease, defaultValue: ownerRecord(isStandby) };
+  const { client, lease } = session;
+  const queue = `${prefix}/`;
+  const claimant = { client, lease, judge: judgeBelow(queue, lockKeyRule), defaultValue: ownerRecord(isStandby) };
   const key = keyUnder(prefix, session);
-  return createLock(session, () =>
-    createContender({
-      session,
-      id: `mutex ${prefix}`,
-      inspect: options.inspect,
-      sharedKey: key,
-      claim: async (signal) => (await claim(claimant, `${prefix}/`, key, null, signal)).position,
-      // A mutex never changes the value of a key that exists.
-      value: () => null,
-      queuePrefix: () => `${prefix}/`,
-      timeoutText: `the lock ${prefix} was not acquired`,
-      expiredError: () => errorOf('SessionExpired'),
-    }),
-  );
+  return createLock(session, () => ({
+    session,
+    id: `mutex ${prefix}`,
+    inspect: options.inspect,
+    sharedKey: key,
+    // A mutex never changes the value of a key that exists.
+    claim: async (signal) => (await claim(claimant, queue, key, null, signal)).position,
+    awaitTurn: (waiter, signal) => awaitTurn(claimant, queue, waiter, null, signal),
+    timeoutText: `the lock ${prefix} was not acquired`,
+    expiredError: () => errorOf('SessionExpired'),
+  }));
 }
 
-/** `lock`, `tryLock` and `unlock` share one contender. Each `acquire` gets a new contender, and so its own hold. */
-export function createLock(session: Session, newContender: () => Contender): Lock {
-  const contender = newContender();
-  const contend = async (mayWait: boolean, options: WaitOptions): Promise<number> =>
-    (await contender.contend(mayWait, options)).revision;
+/** `newParts` describes the contender of one call. Those of `lock` and `tryLock` share a holder. */
+export function createLock(session: Session, newParts: () => ContenderParts): Lock {
+  const holder = new Holder(session);
   const lock: Omit<Lock, keyof Closing> = {
     get key() {
-      return contender.position?.key;
+      return holder.position?.key;
     },
     get fencingToken() {
-      return contender.position?.revision;
+      return holder.position?.revision;
     },
     get held() {
-      return contender.held;
+      return holder.held;
     },
-    acquire: async (options = {}) => {
-      const holder = newContender();
-      const position = await holder.contend(true, options);
-      return createHeldLock(session, holder, position);
+    acquire: async (given) => {
+      const options = optionsOf('acquire', given, WAIT_OPTIONS);
+      const contender = createContender(newParts());
+      const position = await contender.contend(true, options);
+      return createHeldLock(session, contender, position);
     },
-    lock: (options = {}) => contend(true, options),
-    tryLock: (options = {}) => contend(false, options),
-    unlock: async () => {
-      const hasLeft = await contender.leave();
+    lock: async (options) => holder.enter(newParts(), true, optionsOf('lock', options, WAIT_OPTIONS)),
+    tryLock: async (options) => holder.enter(newParts(), false, optionsOf('tryLock', options, WAIT_OPTIONS)),
+    unlock: async (options?: unknown) => {
+      checkNoOptions('unlock', options);
+      const hasLeft = await holder.leave();
       if (!hasLeft) throw errorOf('LockReleased');
     },
-    isOwner: () => isStill(positionOf(contender)),
+    isOwner: () => {
+      if (holder.position === undefined) throw errorOf('LockReleased');
+      return guardOf(session.client, holder.position);
+    },
   };
-  return disposable(lock, () => contender.release());
+  return disposable(lock, () => holder.dispose());
 }
 
 function createHeldLock(session: Session, contender: Contender, position: QueuePosition): HeldLock {
@@ -159,7 +170,8 @@ function createHeldLock(session: Session, contender: Contender, position: QueueP
         lose(`its key can no longer be watched${isAnyError(error) ? `: ${error.message}` : ''}`, error),
     );
   };
-  const release = (): Promise<void> => {
+  const release = async (options?: unknown): Promise<void> => {
+    checkNoOptions('release', options);
     holdEnded.abort(canceledError(errorOf('LockReleased')));
     return contender.release();
   };
@@ -170,13 +182,8 @@ function createHeldLock(session: Session, contender: Contender, position: QueueP
       if (!isWatched && !holdEnded.signal.aborted) watch();
       return holdEnded.signal;
     },
-    isOwner: () => isStill(position),
+    isOwner: () => guardOf(session.client, position),
     release,
   };
   return disposable(held, release);
-}
-
-function positionOf({ position }: Contender): QueuePosition {
-  if (position === undefined) throw errorOf('LockReleased');
-  return position;
 }

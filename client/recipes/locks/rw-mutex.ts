@@ -1,17 +1,18 @@
-/** A reader-writer lock in etcd's key scheme: readers wait for earlier writers only. */
+/** A reader-writer lock in etcd's key scheme: readers wait only for earlier writers and mutexes. */
 import { errorOf } from '../../../common/api/errors.js';
+import { lockKeyRule } from '../../../common/api/lock-keys.js';
 import { checkSession } from '../../arguments/kinds.js';
 import { optionsOf } from '../../arguments/options.js';
-import { createContender } from './contender.js';
-import { stillExists, readPredecessor } from './lock-queue.js';
+import { awaitTurn, type Claimant, isFirst } from './lock-queue.js';
+import { judgeBelow } from './members.js';
 import { type Lock, createLock, RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
 import type { Session } from '../session.js';
-import { putUniqueOnLease, type UniqueKey } from '../unique-key.js';
+import { putUniqueOnLease } from '../unique-key.js';
 import { ownerRecord } from './lock-owner.js';
 
 /**
  * The two locks are separate: a reader that wants to write unlocks first. Readers that share one `RwMutex` each call
- * `read.acquire()`, since `lock()` gives the object a single hold.
+ * `read.acquire()`, since callers of `lock()` take turns.
  */
 export interface RwMutex {
   readonly read: Lock;
@@ -22,38 +23,26 @@ export interface RwMutex {
 export function createRwMutex(session: Session, prefix: string, options: RecipeOptions = {}): RwMutex {
   checkSession('createRwMutex', session, prefix);
   options = optionsOf('createRwMutex', options, RECIPE_OPTIONS);
-  return {
-    read: createSide(session, prefix, 'read', `${prefix}/write`, options),
-    write: createSide(session, prefix, 'write', `${prefix}/`, options),
-  };
+  return { read: createSide(session, prefix, 'read', options), write: createSide(session, prefix, 'write', options) };
 }
 
-/** Creates the lock for reading or for writing. It waits for the older keys that begin with `queuePrefix`. */
-function createSide(
-  session: Session,
-  prefix: string,
-  mode: 'read' | 'write',
-  queuePrefix: string,
-  options: RecipeOptions,
-): Lock {
-  return createLock(session, () => {
-    let queued: UniqueKey | undefined;
-    return createContender({
-      session,
-      id: `${mode} mutex ${prefix}`,
-      inspect: options.inspect,
-      claim: async (signal) => {
-        // The key of an earlier claim keeps its place in the queue, if it still exists.
-        const earlier =
-          queued !== undefined && (await stillExists(session.client, queued, signal)) ? queued : undefined;
-        queued = earlier ?? (await putUniqueOnLease(session, `${prefix}/${mode}`, ownerRecord(false), signal));
-        const { isQueued, predecessor } = await readPredecessor(session, queuePrefix, queued, signal);
-        return { ...queued, first: isQueued && predecessor === undefined };
-      },
-      value: () => null,
-      queuePrefix: () => queuePrefix,
-      timeoutText: `the lock ${prefix} was not acquired for ${mode === 'read' ? 'reading' : 'writing'}`,
-      expiredError: () => errorOf('SessionExpired'),
-    });
-  });
+function createSide(session: Session, prefix: string, mode: 'read' | 'write', options: RecipeOptions): Lock {
+  const queue = `${prefix}/`;
+  const writer: Claimant = { client: session.client, lease: session.lease, judge: judgeBelow(queue, lockKeyRule) };
+  // A reader skips the keys of the other readers, however many they are. Those of mutexes are numbers in hex.
+  const ofMutexes = [`${queue}-`, `${queue}g`] as const;
+  const ofWriters = [`${queue}write/`, `${queue}write0`] as const;
+  const claimant = mode === 'write' ? writer : { ...writer, ranges: [ofMutexes, ofWriters] };
+  return createLock(session, () => ({
+    session,
+    id: `${mode} mutex ${prefix}`,
+    inspect: options.inspect,
+    claim: async (signal) => {
+      const queued = await putUniqueOnLease(session, queue + mode, ownerRecord(false), signal);
+      return { ...queued, first: await isFirst(claimant, queue, queued, signal) };
+    },
+    awaitTurn: (waiter, signal) => awaitTurn(claimant, queue, waiter, null, signal),
+    timeoutText: `the lock ${prefix} was not acquired for ${mode === 'read' ? 'reading' : 'writing'}`,
+    expiredError: () => errorOf('SessionExpired'),
+  }));
 }

@@ -4,21 +4,22 @@
  */
 import type { Claim } from '../../../machines/client/contender.machine.js';
 import { badRequest, errorOf, QuorateError } from '../../../common/api/errors.js';
-import { compareBytes, concatBytes, NUL, prefixEnd } from '../../../common/base/bytes.js';
+import { isPermit } from '../../../common/api/lock-keys.js';
+import { compareBytes, concatBytes, NUL } from '../../../common/base/bytes.js';
 import { checkSession, describe } from '../../arguments/kinds.js';
 import { optionsOf } from '../../arguments/options.js';
 import { clockOf, nextTimestamp } from '../../clock.js';
 import { UNTIL_OUTCOME } from '../../connection/call.js';
 import { inOrder } from '../../connection/send/ordered-writes.js';
 import { retryUntilDone } from '../../connection/wait.js';
-import { keyMissing, op } from '../../txn.js';
-import type { CallOptions, Client, GetOptions } from '../../types.js';
-import { asBytes, kvsOf, textOf } from '../reads.js';
+import { compare, keyMissing, op } from '../../txn.js';
+import type { CallOptions, Client, GetOptions, KeyValue } from '../../types.js';
+import { firstMatch, getWithRetry, kvsOf, textOf } from '../reads.js';
 import type { Session } from '../session.js';
 import { firstEvent } from '../wait-for-event.js';
-import { createContender } from './contender.js';
 import { ownerRecord } from './lock-owner.js';
 import { isStill, stillHolds } from './lock-queue.js';
+import { judgeBelow } from './members.js';
 import { createLock, type Lock, RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
 
 interface Semaphore {
@@ -27,6 +28,8 @@ interface Semaphore {
   readonly permits: number;
   /** The prefix of the contenders' keys. */
   readonly queue: string;
+  /** Whether a key is a contender's, with any number of permits. */
+  readonly isContender: (kv: KeyValue) => boolean;
 }
 
 interface Queued extends Claim {
@@ -52,61 +55,83 @@ export function createSemaphore(session: Session, prefix: string, permits: numbe
     throw badRequest(`client: the permits of createSemaphore are ${given}; they must be a whole number above 0`);
   }
   const { inspect } = optionsOf('createSemaphore', options, RECIPE_OPTIONS);
-  const semaphore = { session, prefix, permits, queue: `${prefix}/permits/${permits}/` };
+  const isContender = judgeBelow(`${prefix}/permits/`, isPermit);
+  const semaphore = { session, prefix, permits, queue: `${prefix}/permits/${permits}/`, isContender };
   return createLock(session, () => {
-    let queued: Queued | undefined;
-    return createContender({
+    let queued: Queued;
+    return {
       session,
       id: `semaphore ${prefix}`,
       inspect,
-      claim: async (signal) => {
-        // The key of an earlier claim keeps its place in the queue, if it still exists.
-        const ahead = queued && (await readAhead(semaphore, queued, signal));
-        queued = queued && ahead ? { ...queued, first: ahead.keys.length < permits } : await join(semaphore, signal);
-        return queued;
+      claim: async (signal, mayWait) => {
+        queued = await join(semaphore, signal);
+        if (queued.first || mayWait) return queued;
+        // The count includes keys that are no contender's.
+        const ahead = await readAhead(semaphore, queued, signal);
+        return { ...queued, first: ahead !== undefined && ahead.keys.length < permits };
       },
-      value: () => null,
-      queuePrefix: () => semaphore.queue,
-      awaitTurn: (_, signal) => awaitPermit(semaphore, queued as Queued, signal),
+      awaitTurn: (_, signal) => awaitPermit(semaphore, queued, signal),
       timeoutText: `no permit of the semaphore ${prefix} was acquired`,
       expiredError: () => errorOf('SessionExpired'),
-    });
+    };
   });
 }
 
 /** Puts a new key, and counts the queue in the same transaction. */
-async function join({ session, prefix, permits, queue }: Semaphore, signal: AbortSignal): Promise<Queued> {
+async function join(semaphore: Semaphore, signal: AbortSignal): Promise<Queued> {
+  const { session, queue } = semaphore;
   const { client, lease } = session;
-  const all = `${prefix}/permits/`;
   const key = `${queue}${nextTimestamp(client)}-${lease.toString(16)}`;
-  const allAgree = [
-    keyMissing(all).withRange(queue),
-    keyMissing(prefixEnd(asBytes(queue))).withRange(prefixEnd(asBytes(all))),
-  ];
   const putOnce = op.txn([keyMissing(key)], [op.put(key, ownerRecord(false), { lease })]);
-  const send = (call: CallOptions) =>
-    client.kv
-      .txn()
-      .if(...allAgree)
-      .then(putOnce, op.get(key, { keysOnly: true }), op.get(queue, { ...LAST_KEYS, prefix: true, limit: 1 }))
-      .else(op.get(all, { prefix: true, keysOnly: true, limit: 1 }))
-      .commit(call);
+  // The colon follows the digits.
+  const getLast = op.get(`${queue}0`, { ...LAST_KEYS, rangeEnd: `${queue}:`, limit: 1 });
   const order = { name: queue, call: { signal, [UNTIL_OUTCOME]: true } };
-  const { succeeded, responses } = await retryUntilDone(clockOf(client), signal, () => inOrder(client, order, send));
-  const [found] = kvsOf(responses[succeeded ? 1 : 0]);
-  const counted = responses[2];
-  if (found !== undefined && counted?.type === 'get') {
-    const rangeEnd = after((counted.kvs[0] ?? found).key);
-    return { key, revision: found.createRevision, first: counted.count <= permits, rangeEnd };
+  for (let checked = 0; ; checked = await checkAgreement(semaphore, signal)) {
+    const allAgree = otherQueues(semaphore).map(([from, end]) =>
+      compare
+        .createRevision(from)
+        .less(checked + 1)
+        .withRange(end),
+    );
+    const send = (call: CallOptions) =>
+      client.kv
+        .txn()
+        .if(...allAgree)
+        .then(putOnce, op.get(key, { keysOnly: true }), getLast)
+        .commit(call);
+    const { responses } = await retryUntilDone(clockOf(client), signal, () => inOrder(client, order, send));
+    const counted = responses[2];
+    if (counted?.type !== 'get') continue;
+    const [own] = kvsOf(responses[1]) as [KeyValue];
+    const rangeEnd = after((counted.kvs[0] ?? own).key);
+    return { key, revision: own.createRevision, first: counted.count <= semaphore.permits, rangeEnd };
   }
-  const [other] = textOf(found?.key ?? NUL)
-    .slice(all.length)
-    .split('/');
-  throw new QuorateError(
-    'FailedPrecondition',
-    `quorate: the semaphore ${prefix} is in use with a limit of ${other}, but this caller gave ${permits}; ` +
-      'all callers must give the same number of permits',
-  );
+}
+
+/** The ranges of the contenders with another number of permits, each as its first key and its end. */
+const otherQueues = ({ prefix, permits, queue }: Semaphore) =>
+  [
+    [`${prefix}/permits/1`, queue],
+    [`${prefix}/permits/${permits}0`, `${prefix}/permits/:`],
+  ] as const;
+
+/** Rejects if a contender has another number of permits. Resolves to a revision at which none had. */
+async function checkAgreement(semaphore: Semaphore, signal: AbortSignal): Promise<number> {
+  const { session, prefix, permits, isContender } = semaphore;
+  let checked = Infinity;
+  for (const [from, rangeEnd] of otherQueues(semaphore)) {
+    const read = (range: GetOptions) => getWithRetry(session.client, from, range, signal);
+    const { kv, revision } = await firstMatch(read, { rangeEnd, keysOnly: true }, isContender);
+    checked = Math.min(checked, revision);
+    if (kv === undefined) continue;
+    const other = textOf(kv.key).split('/').at(-2);
+    throw new QuorateError(
+      'FailedPrecondition',
+      `quorate: the semaphore ${prefix} is in use with a limit of ${other}, but this caller gave ${permits}; ` +
+        'all callers must give the same number of permits',
+    );
+  }
+  return checked;
 }
 
 const newestBefore = ({ revision }: Queued): GetOptions => ({
@@ -116,21 +141,27 @@ const newestBefore = ({ revision }: Queued): GetOptions => ({
   keysOnly: true,
 });
 
-/** Reads the nearest older keys, about twice as many as there are permits. Undefined if the contender's key is gone. */
-async function readAhead(
-  { session: { client }, permits, queue }: Semaphore,
-  own: Queued,
-  signal: AbortSignal,
-  choice: GetOptions = newestBefore(own),
-) {
-  const limit = Math.min(2 * permits + 1, Number.MAX_SAFE_INTEGER);
-  const read = op.get(queue, { rangeEnd: own.rangeEnd, ...choice, limit });
+/** About twice as many keys as there are permits. */
+const windowOf = ({ permits }: Semaphore): number => Math.min(2 * permits + 1, Number.MAX_SAFE_INTEGER);
+
+/** Reads keys of the queue, and returns those of older contenders. Undefined if the contender's own key is gone. */
+async function readOlder(semaphore: Semaphore, own: Queued, signal: AbortSignal, choice: GetOptions) {
+  const { client } = semaphore.session;
+  const read = op.get(semaphore.queue, { rangeEnd: own.rangeEnd, limit: windowOf(semaphore), ...choice });
   const { succeeded, responses, header } = await retryUntilDone(clockOf(client), signal, () =>
     client.kv.txn().if(isStill(own)).then(read).commit({ signal }),
   );
   if (!succeeded) return undefined;
-  const older = kvsOf(responses[0]).filter(({ createRevision }) => createRevision < own.revision);
-  return { keys: older.map(({ key }) => key), revision: header.revision };
+  const kvs = kvsOf(responses[0]);
+  const older = kvs.filter((kv) => kv.createRevision < own.revision && semaphore.isContender(kv));
+  return { keys: older.map(({ key }) => key), revision: header.revision, isCut: kvs.length === windowOf(semaphore) };
+}
+
+/** Reads the nearest older contenders. [safety] It finds fewer than there are permits only if no more exist. */
+async function readAhead(semaphore: Semaphore, own: Queued, signal: AbortSignal) {
+  const nearest = await readOlder(semaphore, own, signal, newestBefore(own));
+  const mayHideSome = nearest !== undefined && nearest.isCut && nearest.keys.length < semaphore.permits;
+  return mayHideSome ? readOlder(semaphore, own, signal, { ...newestBefore(own), limit: 0 }) : nearest;
 }
 
 /**
@@ -140,7 +171,7 @@ async function readAhead(
 async function awaitPermit(semaphore: Semaphore, own: Queued, signal: AbortSignal): Promise<boolean> {
   const { session, permits } = semaphore;
   // Sorting by age reads all keys ahead, so a waiter first waits for the keys before its own by name, as a hint.
-  const last = await readAhead(semaphore, own, signal, { ...LAST_KEYS, rangeEnd: own.key });
+  const last = await readOlder(semaphore, own, signal, { ...LAST_KEYS, rangeEnd: own.key });
   if (last !== undefined && last.keys.length >= permits) {
     await awaitFewer(session.client, last.keys, permits, last.revision + 1, signal);
   }

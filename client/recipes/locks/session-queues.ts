@@ -1,6 +1,6 @@
 /**
  * A session has one key in the queue of a lock or an election, as in etcd. Its contenders for one name take turns at
- * that key, in the order of their calls.
+ * that key, in the order of their calls. So do the contenders that share a holder object (holder.ts).
  */
 import type { QueuePosition } from '../../../machines/client/contender.machine.js';
 import { namespacePrefixOf } from '../../namespace.js';
@@ -18,7 +18,7 @@ export interface TurnTaker {
 }
 
 export interface Turns {
-  /** Whether another contender of the session holds the key or waits for it. */
+  /** Whether a contender ahead of this one holds or waits. */
   isContested(taker: TurnTaker): boolean;
   /** Adds the contender at the end, unless it is already queued. True if it is first. */
   join(taker: TurnTaker): boolean;
@@ -46,12 +46,19 @@ function queuesOf(session: object): Queues {
 }
 
 /** The order of the session's contenders for `key`. */
-export function turnsAt(session: { readonly client: Client }, key: string): Turns {
-  const queues = queuesOf(session);
-  const name = namespacePrefixOf(session.client).toHex() + asBytes(key).toHex();
+export const turnsAt = (session: { readonly client: Client }, key: string): Turns =>
+  turnsIn(queuesOf(session), namespacePrefixOf(session.client).toHex() + asBytes(key).toHex());
+
+/** An order that belongs to no session. */
+export const createTurns = (): Turns => turnsIn(new Map(), '');
+
+function turnsIn(queues: Queues, name: string): Turns {
   return {
     isContested(taker) {
-      for (const other of queues.get(name) ?? []) if (other !== taker && other.isWanted()) return true;
+      for (const other of queues.get(name) ?? []) {
+        if (other === taker) break;
+        if (other.isWanted()) return true;
+      }
       return false;
     },
     join(taker) {

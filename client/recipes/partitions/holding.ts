@@ -7,7 +7,7 @@ import { clockOf } from '../../clock.js';
 import type { Exclusive } from '../locks/exclusively.js';
 import { createGuard, isAbortOf, overdueError, REPEAT_PAUSE_MS, safeTimeLeft, stopTimeOf } from '../locks/guard.js';
 import { LockLostError } from '../locks/lock-errors.js';
-import { isStill } from '../locks/lock-queue.js';
+import { guardOf } from '../locks/lock-queue.js';
 import { actorOptions, type Inspect, type TimedSession } from '../session.js';
 import { whenAborted } from '../signals.js';
 
@@ -92,7 +92,7 @@ export class Holding {
 
   async #run(): Promise<void> {
     const fencingToken = this.position.revision;
-    const isOwner = () => isStill(this.position);
+    const isOwner = () => guardOf(this.#timed.session.client, this.position);
     const held = { key: this.position.key, fencingToken, isOwner, signal: this.#gone.signal };
     const ended = new AbortController();
     const unhookUnwanted = whenAborted(this.#unwanted.signal, () => ended.abort(this.#unwanted.signal.reason));

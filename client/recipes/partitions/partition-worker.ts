@@ -3,7 +3,7 @@
  * its share: it claims the partitions that are free, and releases the others once their functions have returned.
  * It joins after a roll call (roll-call.ts), and lists only the partitions that it can run.
  *
- * [safety] A claim succeeds only while its partition has no key. So the assignment decides who tries, but a stale or
+ * [safety] A claim succeeds only while its partition has none. So the assignment decides who tries, but a stale or
  * wrong assignment cannot give a partition two owners.
  *
  * The worker acts on the roster alone, and not on responses. A claim whose response was lost, or that was applied late,
@@ -13,21 +13,31 @@ import { isError, QuorateError } from '../../../common/api/errors.js';
 import { clockOf } from '../../clock.js';
 import { isForeign } from '../../connection/errors.js';
 import { pause, retryUntilDone } from '../../connection/wait.js';
-import { compare, keyExists, keyMissing, op } from '../../txn.js';
+import { compare, keyExists, op } from '../../txn.js';
 import type { Comparison, Op } from '../../types.js';
 import { decodeBytes } from '../../values/codec.js';
-import { mirror } from '../../values/mirror.js';
+import { mirror, type Step } from '../../values/mirror.js';
 import { WidthLimit } from '../contention.js';
 import { REPEAT_PAUSE_MS } from '../locks/guard.js';
 import { whyDeleted, whySessionEnded } from '../locks/lock-errors.js';
 import { ownerRecord } from '../locks/lock-owner.js';
 import { isStill, keyUnder } from '../locks/lock-queue.js';
+import { membersAmong, retrying } from '../locks/members.js';
 import type { TimedSession } from '../session.js';
 import { shutdownOf } from '../shutdown.js';
 import { whenAborted } from '../signals.js';
 import { Holding, type Job } from './holding.js';
 import { RollCall } from './roll-call.js';
-import { isObstacle, type Keys, keysOf, namesIn, type PartitionList, Roster, workerRecord } from './roster.js';
+import {
+  isObstacle,
+  type Keys,
+  keysOf,
+  membershipOf,
+  namesIn,
+  type PartitionList,
+  Roster,
+  workerRecord,
+} from './roster.js';
 
 export interface WorkerJob extends Job {
   readonly list: PartitionList;
@@ -104,7 +114,8 @@ export class PartitionWorker {
     const { client, signal } = this.#timed.session;
     const source = { key: this.#keys.workers, prefix: true, secondPrefix: this.#keys.claims };
     let obstacle: string | undefined;
-    for await (const step of mirror(client, { ...source, decode: decodeBytes, signal })) {
+    for await (const all of mirror(client, { ...source, decode: decodeBytes, signal })) {
+      const step = await this.#withoutData(all);
       // A new leader extends all leases, so after an outage the lost lease would hold its keys for another TTL. If it
       // were revoked before this worker can put its key, the others would claim its share and have to hand it back.
       if (this.#roster.revision === 0 && this.#job.unfinished.size === 0) revokeLost();
@@ -113,8 +124,19 @@ export class PartitionWorker {
       this.#updateSoon();
       if (obstacle !== undefined) continue;
       obstacle = step.changes.find((change) => isObstacle(this.#keys, change))?.key;
-      if (obstacle !== undefined) this.#job.report(obstacleError(obstacle, this.#keys));
+      if (obstacle !== undefined) this.#job.report(obstacleError(obstacle));
     }
+  }
+
+  /** A key that is no claim counts as missing. */
+  async #withoutData(step: Step<Uint8Array>): Promise<Step<Uint8Array>> {
+    const { client, signal } = this.#timed.session;
+    const members = membersAmong(client, retrying(client, signal), step.changes, (change) =>
+      membershipOf(this.#keys, change),
+    );
+    const kept = new Set(await Array.fromAsync(members));
+    const changes = step.changes.map((change) => (kept.has(change) ? change : { ...change, now: undefined }));
+    return { ...step, changes };
   }
 
   /** The changes of one turn of the event loop share an update, and so a write. */
@@ -215,7 +237,9 @@ export class PartitionWorker {
     const steps = free.slice(0, this.#width.max).map((partition) => {
       const lock = this.#keys.claims + partition;
       const claim = op.put(keyUnder(lock, session), ownerRecord(false), { lease: session.lease });
-      return op.txn([keyMissing(`${lock}/`).withPrefix()], [claim]);
+      // The roster has seen every older key there, and none is a claim.
+      const hasNoNewKey = compare.createRevision(`${lock}/`).less(roster.revision + 1);
+      return op.txn([hasNoNewKey.withPrefix()], [claim]);
     });
     // A share that was computed before the latest join may be too large, and its partitions would move again.
     const hasSeenAllJoins = compare.modRevision(this.#keys.workers).less(roster.revision + 1);
@@ -272,9 +296,9 @@ export class PartitionWorker {
 
 const deletionOf = (key: string): Op => op.txn([keyExists(key)], [op.delete(key)]);
 
-const obstacleError = (key: string, { claims }: Keys): QuorateError =>
+const obstacleError = (key: string): QuorateError =>
   new QuorateError(
     'FailedPrecondition',
-    `quorate: the key ${JSON.stringify(key)} blocks the next owner of its partition; ` +
-      `move your own keys out of ${JSON.stringify(claims)}`,
+    `quorate: the key ${JSON.stringify(key)} looks like a claim, but has no lease; ` +
+      'if its worker dies, it blocks the partition until you delete it',
   );

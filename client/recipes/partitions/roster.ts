@@ -6,6 +6,7 @@
  *   `answers` is always true: a worker of 0.11.0 leaves the others out of its roll call (roll-call.ts).
  * - `NAME/partition/PARTITION/ID` is a *claim*. It is the key of a mutex, so `quoratectl locks` lists it.
  */
+import { lockKeyRule, type Membership } from '../../../common/api/lock-keys.js';
 import { decodeJson, isInvalid } from '../../values/codec.js';
 import type { Change, Step } from '../../values/mirror.js';
 import type { Entry } from '../../values/types.js';
@@ -34,11 +35,16 @@ export const namesIn = (list: PartitionList): readonly string[] =>
 export const workerRecord = (partitions: PartitionList): string =>
   JSON.stringify({ ...thisProcess(), partitions, answers: true });
 
-/** Whether the change puts a key among a partition's claims that, unlike a claim, never expires. */
-export function isObstacle({ claims }: Keys, { key, now }: Change<Uint8Array>): boolean {
-  const isBelowPartition = key.startsWith(claims) && key.includes('/', claims.length);
-  return isBelowPartition && now !== undefined && !isInvalid(now) && now.lease === 0n;
+/** Whether the change concerns the roster. Below a partition, only the keys of a lock do. */
+export function membershipOf({ claims }: Keys, { key, now }: Change<Uint8Array>): Membership {
+  if (!key.startsWith(claims) || now === undefined) return true;
+  const slash = key.indexOf('/', claims.length);
+  return slash >= 0 && !isInvalid(now) && lockKeyRule(key.slice(slash + 1), now);
 }
+
+/** Whether the change puts a claim that never expires, as when an editor saves it without its lease. */
+export const isObstacle = ({ claims }: Keys, { key, now }: Change<Uint8Array>): boolean =>
+  key.startsWith(claims) && now !== undefined && !isInvalid(now) && now.lease === 0n;
 
 function isList(list: unknown): list is PartitionList {
   if (typeof list === 'number') return list <= PARTITIONS_MAX;
@@ -61,7 +67,7 @@ export class Roster {
   readonly #keys: Keys;
   readonly #id: string;
   readonly #workers = new Map<string, Joined>();
-  /** The last part and the lease of each key below a partition. Only other programs put a second key there. */
+  /** The last part and the lease of each claim of a partition. Only a lock of that name puts a second one. */
   readonly #claims = new Map<string, Map<string, bigint | undefined>>();
   readonly #own = new Map<string, number>();
   /** Undefined if it must be computed again. */

@@ -29,8 +29,8 @@ export interface PartitionOptions<P extends number | string = number | string> {
   readonly signal?: AbortSignal | undefined;
   /**
    * Gets what a function throws, unless its signal caused that, and an error for a function that still runs a third of
-   * the TTL after its signal aborted. Without a partition, it gets the error of a full store, and one for a key of
-   * your own that blocks a partition. The default is `console.error`. If it throws, the worker leaves and the call
+   * the TTL after its signal aborted. Without a partition, it gets the error of a full store, and one for a claim
+   * that has lost its lease. The default is `console.error`. If it throws, the worker leaves and the call
    * rejects.
    */
   readonly onError?: ((error: unknown, partition: P | undefined) => unknown) | undefined;

@@ -4,6 +4,8 @@ import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { createMutex, openSession } from '../../../client/index.js';
 import { LimitRules, type LimitValues } from '../../../common/api/limit-rules.js';
+import { fromText } from '../../../common/base/bytes.js';
+import { contend } from '../../../server/cluster-client/lock-by-lease.js';
 import { enableAuthWithRoot } from '../../support/root-user.js';
 import { patient, textOf } from './in-memory.js';
 
@@ -191,7 +193,9 @@ test('long-lock-wait: a stuck holder loses its lease', async (t) => {
 test('long-lock-wait: a key that blocks a lock is moved', async (t) => {
   const { cluster, client, run, finds, isWell } = await patient(t);
   await run(client.kv.put('jobs/config', 'x'));
-  const waiting = createMutex(await run(openSession(client)), 'jobs').lock();
+  const { lease, signal } = await run(openSession(client));
+  // etcd's Lock call waits for every key.
+  const waiting = contend(client, fromText('jobs'), lease, null, signal);
   await cluster.advance(61_000);
   const blocked = await finds('long-lock-wait', /Nobody holds it: the key jobs\/config.*Move that key/);
   assert.doesNotMatch(textOf(blocked), /revoke/);

@@ -90,7 +90,7 @@ const THINGS: Readonly<Record<string, Thing>> = {
   'observer of a leader': {
     calls: ['observeLeader', 'createElection', 'resumeElection'],
     kind: 'iterator',
-    change: (root, n) => root.text.put('app/1', `${n}`, { ttlMs: 3_600_000 }),
+    change: (root, n) => root.text.put('app/694d77aa9e38260f', `${n}`, { ttlMs: 3_600_000 }),
     open: ({ client, signal, latestOf }) => {
       const latest = latestOf(quorate.observeLeader(client, 'app', signal));
       return (n) => Buffer.from(latest()?.value ?? []).toString() === `${n}`;

@@ -36,6 +36,22 @@ test('a double barrier waits for the replacement of a dead participant', async (
   await assert.rejects(crowd.run(survivor.leave({ timeoutMs: 1_000 })), /not all participants left/);
 });
 
+test('one participant of a double barrier never counts twice', async (t) => {
+  const { client, run } = await startCrowd(t, 1);
+  const session = await run(quorate.openSession(client));
+  const create = () => quorate.createDoubleBarrier(session, 'b', 2);
+  const barrier = create();
+  const enterAlone = () => assert.rejects(barrier.enter({ timeoutMs: 500 }), { code: 'DeadlineExceeded' });
+  await run(enterAlone().then(enterAlone));
+  const entering = barrier.enter();
+  await run(assert.rejects(barrier.enter(), /has already entered/));
+  await run(Promise.all([entering, create().enter()]));
+  await run(assert.rejects(barrier.enter(), /has already entered/));
+  for (const count of [0, 1.5, '2', undefined]) {
+    assert.throws(() => quorate.createDoubleBarrier(session, 'b', count as number), /a whole number above 0/);
+  }
+});
+
 test('a barrier releases all its waiters, although it is raised again at once', async (t) => {
   const { cluster, client, clients, run } = await startCrowd(t, PARTICIPANTS);
   const barrier = quorate.createBarrier(client, 'b');

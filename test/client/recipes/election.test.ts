@@ -51,14 +51,12 @@ test('three lead one after the other, in the order of their campaigns', async ()
   assert.ok(c.leading && !b.leading && !a.leading);
 });
 
-test('a leader changes its value by proclaiming or by campaigning again; nobody else can', async () => {
+test('a leader changes its value by proclaiming; nobody else can', async () => {
   const { elections } = await campaigners(2);
   const [a, b] = elections;
-  const token = await a.campaign('one');
+  await a.campaign('one');
   await a.proclaim('two');
   assert.equal(await leaderText(b), 'two');
-  assert.equal(await a.campaign('three'), token, 'the same leadership');
-  assert.equal(await leaderText(b), 'three');
   assert.equal((await errorOfCall(b.proclaim('x'))).message, 'election: not leader');
   await b.resign();
 });

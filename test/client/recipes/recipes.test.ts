@@ -39,15 +39,6 @@ test('readers share; a writer waits for all before it, and readers that come lat
   );
 });
 
-test('locked again it is the same lock, and one unlock ends it', async () => {
-  const { client, keys } = modelCluster();
-  const { write } = createRwMutex(await openSession(client), '/rw');
-  const token = await write.lock();
-  assert.equal(await write.lock(), token);
-  await write.unlock();
-  assert.deepEqual(keys(), []);
-});
-
 test('a barrier lets nobody pass while it stands, and is put up once', async () => {
   const { client } = modelCluster();
   const barrier = createBarrier(client, '/barrier');
@@ -95,7 +86,7 @@ test('a process that has entered a double barrier and enters it again in vain is
   assert.ok(a && b);
   await Promise.all([a.enter(), b.enter()]);
   const inside = keys();
-  assert.equal((await errorOfCall(a.enter())).message, 'too many clients');
+  assert.match((await errorOfCall(a.enter())).message, /has already entered/);
   assert.deepEqual(keys(), inside);
 });
 

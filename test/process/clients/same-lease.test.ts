@@ -130,17 +130,19 @@ test('what is held stays when the same lease asks again and gives up', async () 
 
 /** Another has it, and the first call waits by a key of its own. */
 async function behindRival({ kind, first }: Pair, name: string, lease: bigint, patience_ms: number) {
-  await client.kv.put(`${name}/rival`, '', { lease: (await client.lease.grant(LONG_MS)).id });
+  const { id } = await client.lease.grant(LONG_MS);
+  const rival = `${name}/${id.toString(16)}`;
+  await client.kv.put(rival, '', { lease: id });
   const waiting = ask(kind, first, name, lease, patience_ms);
   waiting.catch(() => undefined);
   await Promise.race([keysUnder(client, `${name}/`, 2), waiting]);
-  return { waiting, release: () => client.kv.delete(`${name}/rival`) };
+  return { waiting, release: () => client.kv.delete(rival) };
 }
 
 test('a waiter goes on waiting when another call of its lease gives up', async () => {
   const failed = await failures('waiting', async (pair, name, lease) => {
     const { waiting, release } = await behindRival(pair, name, lease, LONG_MS);
-    const [before] = await queued(name);
+    const before = Math.max(...(await queued(name)));
     await assert.rejects(ask(pair.kind, pair.second, name, lease, 100), GAVE_UP);
     await release();
     await waiting;

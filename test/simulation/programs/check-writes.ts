@@ -60,7 +60,7 @@ const operandOf = ({ target, version, create_revision, mod_revision }: Compare):
   ({ version, create: create_revision, mod: mod_revision, value: NaN, lease: NaN })[target];
 
 const isNothingNewer = ({ target, result, range_end }: Compare): boolean =>
-  target === 'mod' && result === 'less' && range_end.length > 0;
+  (target === 'mod' || target === 'create') && result === 'less' && range_end.length > 0;
 
 const covers = ({ key, range_end }: Compare, name: string): boolean =>
   name === textOf(key) || (name > textOf(key) && name < textOf(range_end));
@@ -74,7 +74,7 @@ function isGuarded(type: 'put' | 'delete', key: string, guards: Guards): boolean
   if (key === 'rounds/ready') return guards.holdsOneBelow('rounds/waiters/');
   if (key === 'tick/last') return guards.isAsSeen(key) && guards.holdsOneBelow('tick/lock/');
   if (key.startsWith('group/partition/') && type === 'put')
-    return guards.isMissing(key) && guards.hasSeenAllBelow('group/partition-worker-');
+    return guards.hasSeenAllBelow(key.replace(/[^/]+$/, '')) && guards.hasSeenAllBelow('group/partition-worker-');
   if (key.startsWith('tasks/')) return isTaskGuarded(type, key, guards);
   return guards.isAsSeen(key) || (OWNED.test(key) && guards.isStill(key));
 }

@@ -67,7 +67,7 @@ test('at the limit of watchers, recipes read again instead', async (t) => {
   const other = client.watch('/a/other');
   await run(other.created);
   const { id } = await run(client.lease.grant(600_000));
-  await run(client.kv.put('/a/election/1', 'first', { lease: id }));
+  await run(client.kv.put(`/a/election/${id.toString(16)}`, 'first', { lease: id }));
   const leaders = observeLeader(client, '/a/election');
   await run(leaders.next());
   const nextLeader = leaders.next();
@@ -75,7 +75,7 @@ test('at the limit of watchers, recipes read again instead', async (t) => {
   const view = await run(openView(client, '/a/queue/'));
   assert.equal(view.stale, true);
   await cluster.advance(2_000);
-  await run(client.kv.put('/a/election/1', 'second', { lease: id }));
+  await run(client.kv.put(`/a/election/${id.toString(16)}`, 'second', { lease: id }));
   await run(createQueue(client, '/a/queue').enqueue('item'));
   assert.equal(toText(await run(item)), 'item');
   const leader = await run(nextLeader);

@@ -123,6 +123,23 @@ test('a wait in the lock service behind an ordinary key is blocked, also that of
   ]);
 });
 
+test('a mutex of the client holds its lock beside older data, which blocks a client of etcd', async (t) => {
+  const { client, done, rows, queue, session } = await start(t);
+  for (const name of ['etcd', 'ours']) {
+    await done(client.kv.put(`${name}/17`, '', { ttlMs: 600_000 }));
+    await done(client.kv.put(`${name}/config`, ''));
+  }
+  await queue('etcd', 1n);
+  await done(createMutex(await session(), 'ours').lock());
+  assert.deepEqual(
+    (await rows()).map((row) => row.split('|').slice(0, 3)),
+    [
+      ['etcd', 'blocked', 'the key etcd/17'],
+      ['ours', 'lock', ME],
+    ],
+  );
+});
+
 test('a key that blocks a lock is found among many bytes, and has its remedy', async (t) => {
   const { client, done, list, queue } = await start(t);
   await done(client.kv.put('a/settings', ''));

@@ -153,12 +153,11 @@ test('given up during the claim: the key that appears later is taken back, then 
   assert.ok(mutex.held);
 });
 
-test('one call at a time, and a session that is closed locks nothing', async () => {
+test('a session that is closed locks nothing', async () => {
   const { sessions, mutexes } = await contenders(2);
   await mutexes[0]?.lock();
   const waiting = follow(mutexes[1]?.lock() ?? assert.fail());
   await turn();
-  assert.match((await errorOfCall(mutexes[1]?.lock() ?? assert.fail())).message, /another call is in progress/);
   await sessions[1]?.close();
   await turn();
   assert.equal(waiting.error?.message, 'mutex: session is expired');

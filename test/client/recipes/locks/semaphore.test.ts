@@ -78,7 +78,7 @@ test('lock, tryLock, unlock and the signal behave as those of a mutex', async (t
   await assert.rejects(b.acquire({ timeoutMs: 50 }), /no permit of the semaphore pool was acquired within 50 ms/);
   const waiting = b.lock();
   await cluster.settle();
-  assert.deepEqual([await a.tryLock(), a.held, b.held], [token, true, false]);
+  assert.deepEqual([a.fencingToken, a.held, b.held], [token, true, false]);
   await other.close();
   assert.ok(held.signal.reason instanceof LockLostError);
   assert.ok((await waiting) > held.fencingToken);

@@ -1,59 +1,209 @@
-/** The warning for one holder object that several callers share. */
+/** Callers that share a holder object take turns. */
 import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
+import { testCluster } from 'quorate/testing';
 import * as quorate from '../../../../client/index.js';
 import { toText } from '../../../../common/base/bytes.js';
-import { modelCluster } from '../../model-client.js';
+import { createChance } from '../../../../test-kit/testing/simulated/random.js';
+import { follow } from '../../client-of.js';
+import { type AnyHolder, HOLDERS, ofElection, recipesOf } from '../holders.js';
 
-async function start(t: TestContext) {
-  const warnings: string[] = [];
-  t.mock.method(process, 'emitWarning', (text: string) => warnings.push(text));
-  const { client } = modelCluster();
-  const session = await quorate.openSession(client);
-  t.after(() => session.close());
-  return { client, session, warnings };
+const TTL_MS = 60_000;
+
+test('each recipe that returns a lock or an election has a row', () => {
+  const returnsHolder = /(?<=^export function )\w+(?=\([^)]*\): (Lock|RwMutex|Election) {)/gm;
+  const found = readdirSync('client/recipes', { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.ts'))
+    .flatMap((path) => readFileSync(`client/recipes/${path}`, 'utf8').match(returnsHolder) ?? [])
+    .filter((name) => name in quorate);
+  assert.deepEqual(found.sort(), [...recipesOf(HOLDERS), 'resumeElection'].sort());
+});
+
+async function start(t: TestContext, create: (session: quorate.Session, name: string) => AnyHolder) {
+  const cluster = await testCluster({ members: 1, seed: 1 });
+  t.after(() => cluster.close());
+  const [client, admin] = [await cluster.client(), await cluster.client()];
+  const session = await quorate.openSession(client, { ttlMs: TTL_MS });
+  const holder = create(session, 'job');
+  return {
+    cluster,
+    client,
+    session,
+    holder,
+    keys: async () => (await admin.kv.get('job/', { prefix: true })).count,
+    passes: async (guard: quorate.Comparison) => (await admin.kv.txn().if(guard).commit()).succeeded,
+    deleteKey: () => admin.kv.delete(holder.state().key ?? ''),
+    /** The outcomes of the calls a little later. */
+    states: async (...calls: readonly ReturnType<typeof follow<number>>[]) => {
+      await cluster.advance(500);
+      return calls.map(({ error, state }) => error?.code ?? state);
+    },
+  };
 }
 
-const locksOf = (session: quorate.Session): quorate.Lock[] => [
-  quorate.createSemaphore(session, 'pool\n', 2),
-  quorate.createMutex(session, 'mutex'),
-  quorate.createRwMutex(session, 'readers').read,
-  quorate.createRwMutex(session, 'writers').write,
-];
+for (const [name, create] of Object.entries(HOLDERS)) {
+  test(`[safety] ${name}: the oldest caller is inside alone, whoever comes, gives up or leaves`, async (t) => {
+    const { holder, keys, passes, states } = await start(t, create);
+    const chance = createChance(1);
+    const line: { readonly stop: AbortController; readonly call: ReturnType<typeof follow<number>> }[] = [];
+    for (let step = 0; step < 60 || line.length > 0; step++) {
+      if (step < 60 && chance.happens(0.55)) {
+        const stop = new AbortController();
+        line.push({ stop, call: follow(holder.enter({ signal: stop.signal })) });
+      } else if (line.length > 1 && chance.happens(0.3)) {
+        line.splice(chance.below(1, line.length), 1)[0]?.stop.abort();
+      } else if (line.shift() !== undefined) {
+        const guard = holder.guard();
+        await (chance.happens(0.5) ? holder.leave() : holder.dispose());
+        assert.equal(await passes(guard), false);
+      }
+      assert.deepEqual(
+        await states(...line.map(({ call }) => call)),
+        line.map((_, at) => (at === 0 ? 'ok' : 'open')),
+      );
+      const { token, held } = holder.state();
+      assert.deepEqual([token, held, await keys()], [line[0]?.call.value, line.length > 0, Math.min(1, line.length)]);
+      if (!held) continue;
+      assert.ok(await passes(holder.guard()));
+      await assert.rejects(holder.enter({ timeoutMs: 0 }), quorate.LockHeldError);
+    }
+  });
 
-// A process warns only once, so the silent uses come first.
-test('separate holds, holds in turn and a resumed leadership cause no warning', async (t) => {
-  const { client, session, warnings } = await start(t);
-  for (const lock of locksOf(session)) {
-    await Promise.all([1, 2, 3].map(async () => (await lock.acquire()).release()));
-    await lock.lock();
-    await lock.unlock();
-    await lock.tryLock();
-    await client.kv.delete(lock.key ?? '');
-    await lock.lock();
-  }
-  const election = quorate.createElection(session, 'election');
-  const fencingToken = await election.campaign('a');
-  await quorate.resumeElection(session, 'election', { key: election.key ?? '', fencingToken }).campaign('b');
-  assert.deepEqual(warnings, []);
+  test(`${name}: a wait ends with its timeout, its session or its client`, async (t) => {
+    for (const end of ['session', 'client'] as const) {
+      const stage = await start(t, create);
+      const { holder, states } = stage;
+      await holder.enter();
+      const calls = [follow(holder.enter({ timeoutMs: 100 })), follow(holder.enter()), follow(holder.enter())];
+      assert.deepEqual([await states(...calls), holder.state().held], [['DeadlineExceeded', 'open', 'open'], true]);
+      await stage[end].close();
+      assert.deepEqual(await states(...calls), ['DeadlineExceeded', 'Unknown', 'Unknown']);
+    }
+  });
+
+  test(`[safety] ${name}: a stray release, or one with options, does not touch the next caller`, async (t) => {
+    const { holder, states } = await start(t, create);
+    await holder.enter();
+    const calls = [follow(holder.enter()), follow(holder.enter())];
+    await assert.rejects(holder.leave({ timeoutMs: 1 }), /(unlock|resign) was given an object; it takes no options/);
+    await Promise.allSettled([holder.leave(), holder.leave()]);
+    await Promise.allSettled([holder.leave(), holder.dispose()]);
+    assert.throws(() => holder.guard(), /already been released|not leader/);
+    assert.deepEqual(await states(...calls), ['ok', 'open']);
+  });
+
+  test(`[safety] ${name}: the others go on after a release has failed, whether or not it is repeated`, async (t) => {
+    for (const isRepeated of [false, true]) {
+      const { cluster, client, holder, states } = await start(t, create);
+      await holder.enter();
+      const calls = [follow(holder.enter()), follow(holder.enter())];
+      await states();
+      cluster.cutOff(client);
+      await assert.rejects(holder.leave(), quorate.QuorateError);
+      cluster.heal();
+      await cluster.advance('2s');
+      if (isRepeated) await holder.leave();
+      await cluster.advance('10s');
+      assert.deepEqual([await states(...calls), holder.state().held], [['ok', 'open'], true]);
+      await holder.leave();
+      assert.deepEqual(await states(...calls), ['ok', 'ok']);
+    }
+  });
+
+  test(`${name}: a caller that has lost its hold may ask again without releasing`, async (t) => {
+    const { holder, keys, deleteKey } = await start(t, create);
+    let token = await holder.enter();
+    for (const timeoutMs of [1_000, 0]) {
+      await deleteKey();
+      const next = await holder.enter({ timeoutMs });
+      assert.ok(next > token && holder.state().held);
+      token = next;
+    }
+    await holder.leave();
+    assert.equal(await keys(), 0);
+  });
+
+  test(`[safety] ${name}: while others wait, a lost hold keeps its turn and its failing guard`, async (t) => {
+    const { holder, passes, deleteKey, states } = await start(t, create);
+    await holder.enter();
+    const early = follow(holder.enter());
+    await states();
+    await deleteKey();
+    const late = follow(holder.enter());
+    assert.deepEqual([await states(early, late), await passes(holder.guard())], [['open', 'open'], false]);
+    await holder.leave();
+    assert.deepEqual(await states(early, late), ['ok', 'open']);
+    await holder.leave();
+    assert.deepEqual(await states(early, late), ['ok', 'ok']);
+  });
+
+  test(`[safety] ${name}: the late release of a lost hold admits nobody`, async (t) => {
+    const { holder, passes, deleteKey, states } = await start(t, create);
+    await holder.enter();
+    await deleteKey();
+    await holder.enter();
+    const third = follow(holder.enter());
+    await holder.leave();
+    assert.deepEqual([await states(third), await passes(holder.guard())], [['open'], true]);
+    await holder.leave();
+    assert.deepEqual(await states(third), ['ok']);
+  });
+
+  test(`${name}: a lost hold that is never released keeps nobody waiting for ever`, async (t) => {
+    const { cluster, holder, deleteKey, states } = await start(t, create);
+    await holder.enter();
+    const other = follow(holder.enter());
+    await states();
+    await deleteKey();
+    const again = follow(holder.enter());
+    await cluster.advance(TTL_MS);
+    assert.deepEqual(await states(other, again), ['ok', 'open']);
+    await holder.leave();
+    await cluster.advance(TTL_MS);
+    assert.deepEqual(await states(other, again), ['ok', 'ok']);
+  });
+}
+
+test('calls of one mutex object keep their order among the other calls of the session', async (t) => {
+  const { session, holder, states } = await start(t, HOLDERS.createMutex);
+  await holder.enter();
+  const calls = [follow(holder.enter()), follow(quorate.createMutex(session, 'job').lock())];
+  await holder.leave();
+  assert.deepEqual(await states(...calls), ['ok', 'open']);
 });
 
-test('a lock that admits a second caller to its hold warns once, and names acquire', async (t) => {
-  const { session, warnings } = await start(t);
-  for (const lock of locksOf(session)) {
-    const fencingToken = await lock.tryLock();
-    assert.deepEqual([await lock.tryLock(), await lock.lock()], [fencingToken, fencingToken]);
-  }
-  assert.equal(warnings.length, 1);
-  assert.match(warnings[0] ?? '', /^quorate: semaphore pool\\.+ acquire\(\{ timeoutMs: 0 \}\) instead of tryLock/);
+test('the end of its block ends a campaign that waits', async (t) => {
+  const { client, holder, keys, states } = await start(t, HOLDERS.createElection);
+  await quorate.createElection(await quorate.openSession(client), 'job').campaign('rival');
+  const call = follow(holder.enter());
+  await states();
+  await holder.dispose();
+  assert.deepEqual([await states(call), await keys()], [['Canceled'], 1]);
 });
 
-test('a second campaign at the same time warns, and leaves the value of the first', async (t) => {
-  const { session, warnings } = await start(t);
-  const election = quorate.createElection(session, 'election');
-  const first = election.campaign('a');
-  await assert.rejects(election.campaign('b'), /another call is in progress/);
-  await first;
-  assert.equal(toText((await election.leader()).value), 'a');
-  assert.match(warnings.join(), /its own createElection/);
+test('[safety] a campaign that waits leaves the value and the key of a leader, also of a resumed one', async (t) => {
+  const { client, session, holder, states } = await start(t, HOLDERS.createElection);
+  const value = async () => toText((await quorate.leaderOf(client, 'job')).value);
+  const fencingToken = await holder.enter({}, 'first');
+  await assert.rejects(holder.enter({ timeoutMs: 500 }, 'waiting'), { code: 'DeadlineExceeded' });
+  const resumed = ofElection(quorate.resumeElection(session, 'job', { key: holder.state().key ?? '', fencingToken }));
+  const calls = [follow(resumed.enter({}, 'second')), follow(holder.enter({}, 'third'))];
+  assert.deepEqual([await states(...calls), await value()], [['open', 'open'], 'first']);
+  await resumed.leave();
+  assert.deepEqual([await states(...calls), await value()], [['ok', 'open'], 'second']);
+});
+
+test('an election refuses a value, a key or a token that cannot be right, before it writes', async (t) => {
+  const { session, holder, keys } = await start(t, HOLDERS.createElection);
+  await assert.rejects(holder.enter({}, 7 as never), /the value is number/);
+  const key = `job/${session.lease.toString(16)}`;
+  const resume = (resumed: object) => () => quorate.resumeElection(session, 'job', resumed as never);
+  for (const wrong of ['', 'job/config', 'job/1', `other/${key}`, undefined]) {
+    assert.throws(resume({ key: wrong, fencingToken: 1 }), /the key given to resumeElection/);
+  }
+  for (const wrong of [0, 1.5, '1', undefined]) {
+    assert.throws(resume({ key, fencingToken: wrong }), /the fencingToken given to resumeElection/);
+  }
+  assert.equal(await keys(), 0);
 });

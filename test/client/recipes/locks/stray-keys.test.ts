@@ -19,8 +19,7 @@ test('an election passes over keys without a lease, but not over a leader’s ke
   t.after(() => cluster.close());
   const [a, b] = [quorate.createElection(sessions[0], 'e'), quorate.createElection(sessions[1], 'e')];
   await assert.rejects(a.leader(), /no leader/);
-  const token = await a.campaign('old', soon);
-  assert.equal(await a.campaign('a', soon), token);
+  await a.campaign('a', soon);
   for await (const { value } of b.observe()) {
     assert.equal(toText(value), 'a');
     break;

@@ -212,16 +212,14 @@ test('keys that others put, change or delete stop no more than their partition',
   assert.deepEqual([fleet.partitionsOf(a), fleet.runs.length], [[0, 1, 2], 7]);
 });
 
-test("a key of one's own that would block a partition is reported once, and its owner keeps it", async (t) => {
+test('a claim that has lost its lease is reported once, and its owner keeps it', async (t) => {
   const { cluster, fleet, admin } = await start(t);
   const a = await fleet.join(2);
-  await admin.kv.put('jobs/partition/harmless', '');
-  await admin.kv.put('jobs/partitions/1/harmless', '');
   await admin.kv.put('jobs/partition/1/cursor', '');
-  await admin.kv.put('jobs/partition/1/offset', '');
+  for (const { key } of (await admin.kv.get('jobs/partition/', { prefix: true })).kvs) await admin.kv.put(key, '');
   const b = await fleet.join(2);
   assert.deepEqual([fleet.sharesOf(a, b), a.errors.length, b.errors], [[2, 0], 1, a.errors]);
-  assert.match(a.errors[0]?.message ?? '', /the key "jobs\/partition\/1\/cursor" blocks/);
+  assert.match(a.errors[0]?.message ?? '', /the key "jobs\/partition\/0\/\w+" looks like a claim, but has no lease/);
   await admin.kv.delete('jobs/partition/1/', { prefix: true });
   await cluster.settle();
   assert.deepEqual(fleet.sharesOf(a, b), [1, 1]);

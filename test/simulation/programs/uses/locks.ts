@@ -44,12 +44,16 @@ async function takeTurn(program: Program, session: Session, holds: Holds, lock: 
   }
 }
 
-/** A holder that asks again keeps its hold, also if it gives up. */
+/** Another caller of the same object is refused, and the holder keeps its hold. */
 async function askAgain(program: Program, lock: Lock, fencingToken: number, holds: Holds): Promise<void> {
   const { key = '' } = lock;
-  await program.tolerate('lock again', lock.lock(program.patience()));
+  const second = lock.lock({ timeoutMs: program.chance.below(0, 50) });
+  const isAdmitted = await second.then(
+    () => true,
+    () => false,
+  );
   if (holds.isDeleted(key, fencingToken)) throw new Mistake('the hold has ended meanwhile');
-  must(lock.fencingToken === fencingToken, 'a holder that asks again keeps its hold', { key, fencingToken });
+  must(!isAdmitted && lock.fencingToken === fencingToken, 'callers of one object take turns', { key, fencingToken });
 }
 
 /** The key of a caller that has given up may have to be withdrawn in an outage. */

@@ -14,8 +14,8 @@ const slips: readonly Omit<ProgramVariant, 'level' | 'seeds'>[] = [
     breaks: 'a worker claims a partition unless it has a claim itself',
     uses: ['partitions'],
     within: 'client/recipes/partitions/',
-    right: 'keyMissing(`${lock}/`).withPrefix()',
-    wrong: 'keyMissing(keyUnder(lock, session))',
+    right: '[hasNoNewKey.withPrefix()]',
+    wrong: '[compare.createRevision(keyUnder(lock, session)).equals(0)]',
     check: 'one owner',
   },
   {
@@ -50,8 +50,8 @@ const slips: readonly Omit<ProgramVariant, 'level' | 'seeds'>[] = [
     breaks: 'a writer passes the readers before it',
     uses: ['rwMutex'],
     within: 'client/recipes/locks/',
-    right: "'write', `${prefix}/`,",
-    wrong: "'write', `${prefix}/write`,",
+    right: "mode === 'write' ? writer :",
+    wrong: 'false ? writer :',
     check: 'one owner',
   },
   {
