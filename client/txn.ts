@@ -3,6 +3,7 @@ import { concatBytes, EMPTY, NUL, prefixEnd } from '../common/base/bytes.js';
 import type { Compare, CompareResult, CompareTarget, TxnOperation, TxnRequest } from '../common/api/store-types.js';
 import { badRequest } from '../common/api/errors.js';
 import { listOf } from './arguments/kinds.js';
+import { wholeNumber } from './arguments/numbers.js';
 import { DELETE_OPTIONS, GET_OPTIONS, PUT_OPTIONS } from './arguments/option-names.js';
 import { checkOptions } from './arguments/options.js';
 import { deleteRequest, leaseId, putRequest, rangeRequest, toBytes } from './convert/requests.js';
@@ -107,15 +108,19 @@ function comparable<T>(key: Bytes, target: CompareTarget, toOperand: (given: T) 
   return { equals: make('equal'), greater: make('greater'), less: make('less'), notEqual: make('not_equal') };
 }
 
+const revisionOf = (given: number): number => wholeNumber('the revision to compare', given);
+
 /** Makes the comparisons of a transaction. The numbers of a missing key are 0; comparing its value gives false. */
 export const compare = {
   /** The number of puts since the key was created. */
-  version: (key: Bytes): Comparable<number> => comparable(key, 'version', (version) => ({ version })),
+  version: (key: Bytes): Comparable<number> =>
+    comparable(key, 'version', (given) => ({ version: wholeNumber('the version to compare', given) })),
   /** The revision at which the key was created. */
   createRevision: (key: Bytes): Comparable<number> =>
-    comparable(key, 'create', (create_revision) => ({ create_revision })),
+    comparable(key, 'create', (given) => ({ create_revision: revisionOf(given) })),
   /** The revision of the key's last change. */
-  modRevision: (key: Bytes): Comparable<number> => comparable(key, 'mod', (mod_revision) => ({ mod_revision })),
+  modRevision: (key: Bytes): Comparable<number> =>
+    comparable(key, 'mod', (given) => ({ mod_revision: revisionOf(given) })),
   /** The value, compared byte by byte. */
   value: (key: Bytes): Comparable<Bytes> =>
     comparable(key, 'value', (value) => ({ value: toBytes('the value to compare', value) })),

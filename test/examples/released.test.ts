@@ -36,7 +36,7 @@ const services: Readonly<Record<string, RegExp>> = {
 };
 
 /** `settings.test.ts` stores an invalid value on purpose, and gives no handler for what its validator throws. */
-const VALIDATOR_REPORT = /^quorate: the validator of examples\/configuration failed: .*workers is -1.*\n( +at .*\n)*/;
+const VALIDATOR_REPORT = /^quorate: the configuration .* is not usable: workers is -1.*\n.* is not up to date.*\n/;
 
 /** It needs JetStream, so it is only compiled. docs/partitions.md runs the same recipe. */
 const PARTITIONS = 'examples/13-partitions.ts';

@@ -9,9 +9,8 @@
  */
 import type { QueuePosition } from '../../../machines/client/contender.machine.js';
 import { badRequest } from '../../../common/api/errors.js';
-import { describe } from '../../arguments/kinds.js';
 import { clockOf } from '../../clock.js';
-import { pause, type WaitOptions } from '../../connection/wait.js';
+import { pause, WAIT_OPTIONS, type WaitOptions } from '../../connection/wait.js';
 import type { Session } from '../session.js';
 import { type Contender, type ContenderParts, createContender } from './contender.js';
 import { stillExists } from './lock-queue.js';
@@ -20,10 +19,13 @@ import { createTurns } from './session-queues.js';
 /** A failed `unlock` is repeated after this pause. [safety] Its caller's own retry must not release the next hold. */
 const RETRY_MS = 3_000;
 
-/** A release cannot be limited or canceled, because a key that stays would block the others. */
+/**
+ * A release cannot be limited or canceled, because a key that stays would block the others. It takes any other
+ * argument, since it may be a listener.
+ */
 export function checkNoOptions(callName: string, given: unknown): void {
-  if (given === undefined || given === null) return;
-  throw badRequest(`client: ${callName} was given ${describe(given)}; it takes no options`);
+  const option = Object.keys(WAIT_OPTIONS).find((name) => Object.hasOwn(Object(given) as object, name));
+  if (option !== undefined) throw badRequest(`client: ${callName} was given ${option}; it takes no options`);
 }
 
 interface Hold {

@@ -5,6 +5,7 @@
  * clock that has not run yet (tick-record.ts), but gives way to a waiting process if its clock disagrees with the
  * record. A process whose clock agrees keeps the lock.
  */
+import { leaseKeyRule } from '../../../common/api/lock-keys.js';
 import { logFailure, warnIfSlow } from '../../arguments/callbacks.js';
 import { checkClient, checkFunction } from '../../arguments/kinds.js';
 import { type OptionKinds, optionsOf } from '../../arguments/options.js';
@@ -14,6 +15,7 @@ import { getWithRetry } from '../reads.js';
 import { pause } from '../../connection/wait.js';
 import { type Exclusive, exclusively } from './exclusively.js';
 import { isAbortOf } from './guard.js';
+import { judgeBelow } from './members.js';
 import { claimTick, readRecord } from './tick-record.js';
 import { positiveMs } from '../../arguments/numbers.js';
 
@@ -76,8 +78,7 @@ export async function oncePerTick(
   let gaveWayAt_ms: number | undefined;
   let hasLogged = false;
   const lead = async (lock: Exclusive): Promise<void> => {
-    const isAwaited = async (): Promise<boolean> =>
-      (await getWithRetry(client, `${name}/lock/`, { prefix: true, countOnly: true }, lock.signal)).count > 1;
+    const isAwaited = (): Promise<boolean> => hasWaiter(client, `${name}/lock/`, lock.signal);
     while (!lock.signal.aborted) {
       const record = await readRecord(client, name, everyMs, lock.signal);
       const startMs = currentTick();
@@ -105,6 +106,12 @@ export async function oncePerTick(
     }
   };
   await exclusively(client, `${name}/lock`, lead, { ttlMs, signal, repeat: true });
+}
+
+async function hasWaiter(client: Client, queue: string, signal: AbortSignal): Promise<boolean> {
+  const { kvs } = await getWithRetry(client, queue, { prefix: true, keysOnly: true }, signal);
+  const judge = judgeBelow(queue, leaseKeyRule);
+  return kvs.filter((kv) => judge(kv) === true).length > 1;
 }
 
 function logFutureRecord(name: string, ahead_ms: number): void {

@@ -42,6 +42,30 @@ const contest = (create: typeof HOLDERS.createMutex, rival = create, ...folders:
   },
 });
 
+const queueing = (create: (client: Client, name: string) => quorate.Queue): Row => ({
+  folders: ['00001/', '2027/'],
+  // Only if another key is the first of those that begin with a digit.
+  readsValues: true,
+  use: async (client) => {
+    const queue = create(client, NAME);
+    await assert.rejects(queue.dequeue(soon), expires);
+    const waiting = queue.dequeue();
+    for (const item of ['a', 'b', 'c']) await queue.enqueue(item);
+    const items = [await waiting, await queue.dequeue(), await queue.dequeue()];
+    assert.deepEqual(items.map(toText), ['a', 'b', 'c']);
+  },
+});
+
+function priorityQueue(client: Client, name: string): quorate.Queue {
+  const queue = quorate.createPriorityQueue(client, name);
+  return { ...queue, enqueue: (item) => queue.enqueue(item, 1) };
+}
+
+async function firstOf<T>(items: AsyncIterable<T>): Promise<T | undefined> {
+  for await (const item of items) return item;
+  return undefined;
+}
+
 const { createMutex: mutex, 'createRwMutex read': reader, 'createRwMutex write': writer } = HOLDERS;
 const { 'createSemaphore of 1': semaphore, createElection: candidate } = HOLDERS;
 
@@ -107,18 +131,60 @@ const ROWS: Readonly<Record<string, Row>> = {
       return quorate.sharePartitions(client, NAME, 1, work, { signal: stop.signal, onError });
     },
   },
+  oncePerTick: {
+    folders: ['lock/'],
+    use: (client, inside) => {
+      const stop = new AbortController();
+      const work = ({ isOwner }: quorate.Exclusive) => inside(isOwner()).then(() => stop.abort());
+      return quorate.oncePerTick(client, NAME, work, { everyMs: 1_000, signal: stop.signal, onError: assert.ifError });
+    },
+  },
+  createQueue: queueing(quorate.createQueue),
+  createPriorityQueue: queueing(priorityQueue),
+  createServiceRegistry: {
+    readsValues: true,
+    use: async (client) => {
+      const registry = quorate.createServiceRegistry(client, NAME);
+      const endpoints = ['own', 'zone/own'].map((id) => ({ id, address: 'own:80' }));
+      const registrations = await Promise.all(endpoints.map((endpoint) => registry.register(endpoint)));
+      assert.deepEqual(await registry.list(), endpoints);
+      assert.deepEqual(await firstOf(registry.watch()), endpoints);
+      for (const registration of registrations) await registration.deregister();
+    },
+  },
+  createLivenessProbe: {
+    readsValues: true,
+    use: async (client) => {
+      const probe = quorate.createLivenessProbe(client, NAME);
+      const members = [await probe.join('own'), await probe.join('zone/own')];
+      assert.deepEqual(await probe.alive(), ['own', 'zone/own']);
+      assert.deepEqual(await firstOf(probe.watch()), { name: 'own', what: 'appeared' });
+      for (const member of members) await member.leave();
+    },
+  },
+  createTaskScheduler: {
+    folders: ['task/', 'claim/'],
+    readsValues: true,
+    use: async (client) => {
+      const tasks = quorate.createTaskScheduler(client, NAME, { onInvalid: () => undefined });
+      const stop = new AbortController();
+      await tasks.schedule('own', null);
+      await tasks.work({ name: 'w', run: () => stop.abort(), signal: stop.signal });
+      assert.deepEqual(
+        (await tasks.list()).map(({ name, state }) => [name, state]),
+        [['own', 'Finished']],
+      );
+    },
+  },
 };
 
 /** The exports that have no row, and why. */
 const WITHOUT_ROW: Readonly<Record<string, readonly string[]>> = {
-  'they have no prefix of their own': ['openSession', 'transact', 'openConfig', 'createBarrier'],
-  'its lock is that of exclusively': ['oncePerTick'],
-  'they are not locks': [
-    'createQueue',
-    'createPriorityQueue',
-    'createServiceRegistry',
-    'createLivenessProbe',
-    'createTaskScheduler',
+  'they have no prefix of their own': [
+    'openSession',
+    'transact',
+    'openConfig',
+    'createBarrier',
     'followWork',
     'startWork',
   ],
@@ -157,6 +223,11 @@ const STRANGERS: Readonly<Record<string, (client: Client, prefix: string) => Pro
     const session = await quorate.openSession(client);
     for (const [at, create] of Object.values(HOLDERS).entries()) await create(session, `${prefix}b${at}`).enter();
     await quorate.createDoubleBarrier(session, `${prefix}barrier`, 1).enter();
+    await quorate.createQueue(client, `${prefix}5`).enqueue('nested');
+    await priorityQueue(client, `${prefix}5`).enqueue('nested');
+    await quorate.createServiceRegistry(client, `${prefix}v2`).register({ id: 'a', address: 'nested:80' });
+    await quorate.createLivenessProbe(client, `${prefix}probe`).join('a');
+    await quorate.createTaskScheduler(client, `${prefix}tasks`).schedule('a', null);
   },
 };
 

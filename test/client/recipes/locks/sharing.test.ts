@@ -86,7 +86,7 @@ for (const [name, create] of Object.entries(HOLDERS)) {
     const { holder, states } = await start(t, create);
     await holder.enter();
     const calls = [follow(holder.enter()), follow(holder.enter())];
-    await assert.rejects(holder.leave({ timeoutMs: 1 }), /(unlock|resign) was given an object; it takes no options/);
+    await assert.rejects(holder.leave({ timeoutMs: 1 }), /(unlock|resign) was given timeoutMs; it takes no options/);
     await Promise.allSettled([holder.leave(), holder.leave()]);
     await Promise.allSettled([holder.leave(), holder.dispose()]);
     assert.throws(() => holder.guard(), /already been released|not leader/);

@@ -38,12 +38,7 @@ test('a priority queue keeps its order beside keys without a number', async (t) 
   t.after(() => cluster.close());
   const queue = quorate.createPriorityQueue(client, 'q');
   for (const item of ['a', 'b']) await queue.enqueue(item, 1);
-  const taken = [];
-  for (let n = 0; n < 5; n++) taken.push(toText(await queue.dequeue(soon)));
-  assert.deepEqual(
-    taken.filter((item) => item?.length === 1),
-    ['a', 'b'],
-  );
+  for (const item of ['a', 'b']) assert.equal(toText(await queue.dequeue(soon)), item);
 });
 
 test('a double barrier counts only participants, and is left after a compaction', async (t) => {
