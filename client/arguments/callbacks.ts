@@ -1,6 +1,6 @@
 /** Calls a program's functions, so that their failures are reported and disturb nothing else. */
 import { clientClock } from '../clock.js';
-import { warnOnce } from './options.js';
+import { warnOnce } from './warnings.js';
 
 const SLOW_MS = 10_000;
 

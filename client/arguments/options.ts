@@ -65,19 +65,6 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['learner', 'isLearner'],
 ]);
 
-/** Topics can hold a program's texts, so their number is limited. */
-const WARNINGS_MAX = 100;
-
-const warned = new Set<string | object>();
-
-export function warnOnce(topic: string | object, text: string): void {
-  if (warned.has(topic) || warned.size >= WARNINGS_MAX) return;
-  warned.add(topic);
-  const { process } = globalThis as { process?: { emitWarning?(text: string, type: string): void } };
-  if (process?.emitWarning === undefined) console.warn(`quorate: ${text}`);
-  else process.emitWarning(`quorate: ${text}`, 'QuorateWarning');
-}
-
 /** The checked options, for a call that reads them. A null becomes undefined, so that the option's default applies. */
 export function optionsOf<T extends object>(callName: string, given: T | undefined, known: Known): T {
   checkOptions(callName, given, known);

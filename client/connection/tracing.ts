@@ -5,7 +5,7 @@ import { shownBytes } from '../../common/text/escaping.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import { notify } from '../arguments/callbacks.js';
 import { describe } from '../arguments/kinds.js';
-import { warnOnce } from '../arguments/options.js';
+import { warnOnce } from '../arguments/warnings.js';
 import type { CallHook, CallInfo } from '../types.js';
 import type { Connection } from './connection.js';
 

@@ -18,7 +18,7 @@ import { type LinkError, type LinkStream, WithdrawnError } from '../../transport
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { encodeOpening } from '../../transport/wire/watch-requests.js';
-import { warnOnce } from '../arguments/options.js';
+import { warnOnce } from '../arguments/warnings.js';
 import { subjectPrefixOf } from '../connection/destination.js';
 import { openStream } from '../connection/send/large-request.js';
 import type { LocalMember } from '../connection/server-options.js';

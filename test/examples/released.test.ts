@@ -35,7 +35,7 @@ const services: Readonly<Record<string, RegExp>> = {
   'examples/14-cron.ts': / waits until /,
 };
 
-/** `settings.test.ts` stores an invalid value on purpose, and gives no handler for what its validator throws. */
+/** `settings.test.ts` stores an invalid value and stops the cluster on purpose, and gives no handler. */
 const VALIDATOR_REPORT = /^quorate: the configuration .* is not usable: workers is -1.*\n.* is not up to date.*\n/;
 
 /** It needs JetStream, so it is only compiled. docs/partitions.md runs the same recipe. */

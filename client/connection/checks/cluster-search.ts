@@ -6,7 +6,7 @@ import { isError, QuorateError } from '../../../common/api/errors.js';
 import { listed } from '../../../common/base/suggestions.js';
 import type { ClientLink } from '../../../transport/ports/link.js';
 import { discoverMembers } from '../../../transport/wire/member-info.js';
-import { warnOnce } from '../../arguments/options.js';
+import { warnOnce } from '../../arguments/warnings.js';
 import type { ClusterIdentity } from '../cluster-identity.js';
 import type { SendQueues } from '../send/send-queue.js';
 

@@ -1,11 +1,11 @@
-/** An argument of any public call is understood, or it is refused before anything is written. */
+/** An argument of any public call is understood as it was at the call, or it is refused before anything is written. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { type Client, openSession, QuorateError } from '../../../client/index.js';
-import { testCluster } from '../../../test-kit/testing/index.js';
+import { type TestCluster, testCluster } from '../../../test-kit/testing/index.js';
 import { findFunctions } from '../callbacks/find-callbacks.js';
-import { CALLS, NO_ROW, Options, type Prepared } from './calls.js';
+import { CALLS, NO_ROW, Options, type Prepared, type Stage } from './calls.js';
 
 const { calls } = findFunctions(['client/index.ts']);
 
@@ -19,10 +19,12 @@ const NONSENSE = Symbol('SECRET');
 /** Options of other calls, which would widen or change a call that passed them on. */
 const BORROWED = { prefix: true, keysOnly: true, limit: 1, ignoreValue: true };
 
+const required = (given: unknown): unknown => (given instanceof Options ? given.required : given);
+
 type Mistake = readonly [given: readonly unknown[], message: RegExp];
 
 function mistakesIn(name: string, right: readonly unknown[]): Mistake[] {
-  const plain = right.map((each) => (each instanceof Options ? each.required : each));
+  const plain = right.map(required);
   return right.flatMap((argument, at): Mistake[] => {
     const instead = (wrong: unknown, message = /./): Mistake => [plain.with(at, wrong), message];
     if (typeof argument === 'string') return [instead(NONSENSE), instead({}), instead('half of 😀'.slice(0, -1))];
@@ -41,12 +43,18 @@ function mistakesIn(name: string, right: readonly unknown[]): Mistake[] {
   });
 }
 
-/** What the call has thrown so far. A generator throws when it is read. */
-function start([call]: Prepared, given: readonly unknown[]): { error?: unknown } {
-  const outcome: { error?: unknown } = {};
+interface Outcome {
+  result?: unknown;
+  error?: unknown;
+}
+
+/** What has come of the call so far. A generator throws when it is read. */
+function start([call]: Prepared, given: readonly unknown[]): Outcome {
+  const outcome: Outcome = {};
   const run = async (): Promise<void> => {
     const result = (await call(...(given as never[]))) as Partial<AsyncIterator<unknown>> | undefined;
     if (typeof result?.next === 'function') await result.next();
+    outcome.result = result;
   };
   run().catch((error: unknown) => (outcome.error = error));
   return outcome;
@@ -58,12 +66,39 @@ async function contentsOf({ kv, lease, auth }: Client): Promise<unknown> {
   return [(await kv.get('k')).header.revision, (await lease.list()).leases.length, (await auth.status()).authRevision];
 }
 
+async function stageOn(cluster: TestCluster): Promise<Stage> {
+  const client = await cluster.client();
+  await client.kv.put('k', '1');
+  return { client, session: await openSession(client) };
+}
+
+/** The call's outcome and the store's contents, if it gets its strings as buffers, which `reuse` gets afterwards. */
+async function effectsOf(prepare: (typeof CALLS)[string], reuse: (bytes: Buffer) => unknown): Promise<string> {
+  await using cluster = await testCluster({ members: 1, seed: 1 });
+  const stage = await stageOn(cluster);
+  const prepared = await prepare(stage);
+  const given = prepared.slice(1).map((each) => (typeof each === 'string' ? Buffer.from(each) : required(each)));
+  const outcome = start(prepared, given);
+  for (const each of given) if (Buffer.isBuffer(each)) reuse(each);
+  await cluster.advance(100);
+  const effects = [String(outcome.error), outcome.result, (await stage.client.text.list('')).entries];
+  // The test runner numbers each promise.
+  return inspect(effects, { depth: 5 }).replace(/async_id_symbol\): \d+/g, '');
+}
+
 for (const [name, prepare] of Object.entries(CALLS)) {
-  test(name, async () => {
+  // The rows of `Stm` make their calls only later.
+  if (!name.startsWith('Stm.')) {
+    test(`${name} takes buffers as they were at the call`, async () => {
+      assert.equal(await effectsOf(prepare, (bytes) => bytes.fill('z')), await effectsOf(prepare, String));
+    });
+  }
+
+  test(`${name} refuses what it does not understand`, async () => {
     await using cluster = await testCluster({ members: 1, seed: 1 });
-    const client = await cluster.client();
-    await client.kv.put('k', '1');
-    const prepared = await prepare({ client, session: await openSession(client) });
+    const stage = await stageOn(cluster);
+    const { client } = stage;
+    const prepared = await prepare(stage);
     const [, ...right] = prepared;
     const before = await contentsOf(client);
 
