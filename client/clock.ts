@@ -99,8 +99,14 @@ function sleepProofClock(): () => number {
   if (isInBrowser) return countingSleep(monotonic_ms, wall_ms);
   // An import would keep bundlers for browsers from taking this file.
   const os = (globalThis as Partial<typeof globalThis>).process?.getBuiltinModule?.('os');
-  if (os?.platform() !== 'linux') return monotonic_ms;
-  return countingSleepByUptime(monotonic_ms, wall_ms, () => 1_000 * os.uptime());
+  // Deno would ask the user for a permission.
+  if (os?.platform() !== 'linux' || 'Deno' in globalThis) return monotonic_ms;
+  try {
+    return countingSleepByUptime(monotonic_ms, wall_ms, () => 1_000 * os.uptime());
+  } catch {
+    // A sandbox may refuse the uptime.
+    return monotonic_ms;
+  }
 }
 
 export const clientClock: Clock = {

@@ -42,13 +42,16 @@ export const createNamespace = (prefix: Uint8Array): Namespace => ({
 const PREFIX = Symbol.for('quorate.namespace');
 
 export function attachNamespacePrefix(client: object, prefix: Uint8Array): void {
-  Object.assign(client, { [PREFIX]: prefix });
+  Object.assign(client, { [PREFIX]: prefix, [ANCHOR]: prefix });
 }
 
 /** Empty for a client that is no namespace. */
 export const namespacePrefixOf = (client: object): Uint8Array => (client as { [PREFIX]?: Uint8Array })[PREFIX] ?? EMPTY;
 
-/** The prefix that a comparison's key already has. No namespace adds its own to such a comparison. */
+/**
+ * On a comparison, the prefix that its key already has. No namespace adds its own to such a comparison. A namespace
+ * has this property too, unless it is from a copy of the package that would add the prefix again.
+ */
 export const ANCHOR = Symbol.for('quorate.anchor');
 
 export type ClientCompare = Compare & { readonly [ANCHOR]?: Uint8Array };

@@ -5,7 +5,7 @@ import { badRequest } from '../common/api/errors.js';
 import { listOf } from './arguments/kinds.js';
 import { wholeNumber } from './arguments/numbers.js';
 import { DELETE_OPTIONS, GET_OPTIONS, PUT_OPTIONS } from './arguments/option-names.js';
-import { checkOptions } from './arguments/options.js';
+import { checkOptions, withoutOptions } from './arguments/options.js';
 import { deleteRequest, leaseId, putRequest, rangeRequest, toBytes } from './convert/requests.js';
 import { ANCHOR, type ClientCompare, prefixedEnd } from './namespace.js';
 import type {
@@ -99,13 +99,16 @@ export interface Comparable<T> {
   notEqual(given: T): Comparison;
 }
 
-function comparable<T>(key: Bytes, target: CompareTarget, toOperand: (given: T) => Partial<Operand>): Comparable<T> {
-  const bytes = toBytes('the key', key);
-  const make =
-    (result: CompareResult) =>
-    (given: T): Comparison =>
-      comparisonOf({ key: bytes, range_end: EMPTY, target, result, ...ZERO_OPERAND, ...toOperand(given) });
-  return { equals: make('equal'), greater: make('greater'), less: make('less'), notEqual: make('not_equal') };
+function comparable<T>(
+  target: CompareTarget,
+  toOperand: (given: T) => Partial<Operand>,
+): (key: Bytes) => Comparable<T> {
+  return withoutOptions('a comparison', (key) => {
+    const base = { key: toBytes('the key', key), range_end: EMPTY, target, ...ZERO_OPERAND };
+    const make = (result: CompareResult) =>
+      withoutOptions('a comparison', (given: T) => comparisonOf({ ...base, result, ...toOperand(given) }));
+    return { equals: make('equal'), greater: make('greater'), less: make('less'), notEqual: make('not_equal') };
+  });
 }
 
 const revisionOf = (given: number): number => wholeNumber('the revision to compare', given);
@@ -113,25 +116,21 @@ const revisionOf = (given: number): number => wholeNumber('the revision to compa
 /** Makes the comparisons of a transaction. The numbers of a missing key are 0; comparing its value gives false. */
 export const compare = {
   /** The number of puts since the key was created. */
-  version: (key: Bytes): Comparable<number> =>
-    comparable(key, 'version', (given) => ({ version: wholeNumber('the version to compare', given) })),
+  version: comparable<number>('version', (given) => ({ version: wholeNumber('the version to compare', given) })),
   /** The revision at which the key was created. */
-  createRevision: (key: Bytes): Comparable<number> =>
-    comparable(key, 'create', (given) => ({ create_revision: revisionOf(given) })),
+  createRevision: comparable<number>('create', (given) => ({ create_revision: revisionOf(given) })),
   /** The revision of the key's last change. */
-  modRevision: (key: Bytes): Comparable<number> =>
-    comparable(key, 'mod', (given) => ({ mod_revision: revisionOf(given) })),
+  modRevision: comparable<number>('mod', (given) => ({ mod_revision: revisionOf(given) })),
   /** The value, compared byte by byte. */
-  value: (key: Bytes): Comparable<Bytes> =>
-    comparable(key, 'value', (value) => ({ value: toBytes('the value to compare', value) })),
+  value: comparable<Bytes>('value', (value) => ({ value: toBytes('the value to compare', value) })),
   /** The id of the key's lease; 0n is none. */
-  lease: (key: Bytes): Comparable<bigint> => comparable(key, 'lease', (lease) => ({ lease: leaseId(lease) })),
+  lease: comparable<bigint>('lease', (lease) => ({ lease: leaseId(lease) })),
 } as const;
 
 /** A comparison that holds if the key exists. */
-export const keyExists = (key: Bytes): Comparison => compare.version(key).greater(0);
+export const keyExists = withoutOptions('keyExists', (key: Bytes): Comparison => compare.version(key).greater(0));
 /** A comparison that holds if the key does not exist. */
-export const keyMissing = (key: Bytes): Comparison => compare.version(key).equals(0);
+export const keyMissing = withoutOptions('keyMissing', (key: Bytes): Comparison => compare.version(key).equals(0));
 
 /* ---- the builder ----------------------------------------------------------------------------------------------- */
 

@@ -87,6 +87,21 @@ export function checkOptions(callName: string, options: unknown, known: Known): 
   }
 }
 
+/** For what follows the arguments of a call that has no options. `map` and emitters pass other things there. */
+export function refuseOptions(callName: string, surplus: unknown): void {
+  const [name] = isRecord(surplus) ? Object.keys(surplus ?? {}) : [];
+  if (name !== undefined)
+    throw badRequest(`client: ${callName} was given ${JSON.stringify(name)}; it takes no options`);
+}
+
+/** Guards a function of one argument, such as a key, to which a program might add `{ prefix: true }`. */
+export const withoutOptions =
+  <Given, Result>(callName: string, call: (given: Given) => Result): ((given: Given) => Result) =>
+  (given, surplus?: unknown) => {
+    refuseOptions(callName, surplus);
+    return call(given);
+  };
+
 function checkValue(callName: string, name: string, value: unknown, wanted: Kind): void {
   if (value === undefined || value === null) return;
   if (typeof wanted !== 'string') return checkChoice(`the option ${name} of ${callName}`, value, wanted);

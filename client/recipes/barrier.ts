@@ -2,7 +2,7 @@
 import { QuorateError } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
 import { callOptionsOf } from '../arguments/option-names.js';
-import { optionsOf } from '../arguments/options.js';
+import { optionsOf, refuseOptions } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { CallOptions, Client } from '../types.js';
@@ -21,7 +21,9 @@ export interface Barrier {
 }
 
 /** A barrier on `key`. It has no lease: it stays held if its holder dies. */
-export function createBarrier(client: Client, key: string): Barrier {
+export function createBarrier(client: Client, key: string): Barrier;
+export function createBarrier(client: Client, key: string, surplus?: unknown): Barrier {
+  refuseOptions('createBarrier', surplus);
   checkClient('createBarrier', client, key);
   return {
     hold: async (given) => {

@@ -8,7 +8,7 @@
 import { badRequest, errorOf, QuorateError } from '../../common/api/errors.js';
 import { isTimeKey } from '../../common/api/lock-keys.js';
 import { checkSession, describe } from '../arguments/kinds.js';
-import { optionsOf } from '../arguments/options.js';
+import { optionsOf, refuseOptions } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { op } from '../txn.js';
 import type { Client, KeyValue } from '../types.js';
@@ -33,7 +33,9 @@ export interface DoubleBarrier {
 }
 
 /** One participant of a double barrier for `count` participants. */
-export function createDoubleBarrier(session: Session, key: string, count: number): DoubleBarrier {
+export function createDoubleBarrier(session: Session, key: string, count: number): DoubleBarrier;
+export function createDoubleBarrier(session: Session, key: string, count: number, surplus?: unknown): DoubleBarrier {
+  refuseOptions('createDoubleBarrier', surplus);
   checkSession('createDoubleBarrier', session, key);
   checkCount(count);
   const { client } = session;

@@ -1,6 +1,6 @@
 /** Tracks which processes are alive, by a leased key for each. */
 import { callOptionsOf, SIGNAL_OPTION } from '../arguments/option-names.js';
-import { optionsOf } from '../arguments/options.js';
+import { optionsOf, refuseOptions } from '../arguments/options.js';
 import { checkClient, nameOf } from '../arguments/kinds.js';
 import type { Closing } from '../disposable.js';
 import type { CallOptions, Client } from '../types.js';
@@ -27,7 +27,9 @@ export interface LivenessProbe {
 }
 
 /** Tracks the processes that have joined under `prefix`. */
-export function createLivenessProbe(client: Client, prefix: string): LivenessProbe {
+export function createLivenessProbe(client: Client, prefix: string): LivenessProbe;
+export function createLivenessProbe(client: Client, prefix: string, surplus?: unknown): LivenessProbe {
+  refuseOptions('createLivenessProbe', surplus);
   checkClient('createLivenessProbe', client, prefix);
   const keys = `${prefix}/`;
   return {

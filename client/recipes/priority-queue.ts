@@ -3,6 +3,7 @@ import { badRequest } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
 import { shownNumber } from '../arguments/numbers.js';
 import { callOptionsOf } from '../arguments/option-names.js';
+import { refuseOptions } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { pause, withinLimits } from '../connection/wait.js';
 import { toBytes } from '../convert/requests.js';
@@ -28,7 +29,9 @@ const PRIORITY_MAX = 65_535;
 const NUMBER_MAX = 1e15;
 
 /** A priority queue under `prefix`. */
-export function createPriorityQueue(client: Client, prefix: string): PriorityQueue {
+export function createPriorityQueue(client: Client, prefix: string): PriorityQueue;
+export function createPriorityQueue(client: Client, prefix: string, surplus?: unknown): PriorityQueue {
+  refuseOptions('createPriorityQueue', surplus);
   checkClient('createPriorityQueue', client, prefix);
   const items = new QueueItems(client, prefix, ITEM_NAME);
   const readFirst: ReadFirst = (limit, signal) => items.first(limit, { signal });

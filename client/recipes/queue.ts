@@ -7,7 +7,7 @@
  */
 import { checkClient } from '../arguments/kinds.js';
 import { callOptionsOf } from '../arguments/option-names.js';
-import { optionsOf } from '../arguments/options.js';
+import { optionsOf, refuseOptions } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, GetResponse, KeyValue } from '../types.js';
@@ -62,7 +62,9 @@ const FRONT_ITEMS = 128;
 const WIDTH_GROWTH = 8;
 
 /** A queue under `prefix`. */
-export function createQueue(client: Client, prefix: string): Queue {
+export function createQueue(client: Client, prefix: string): Queue;
+export function createQueue(client: Client, prefix: string, surplus?: unknown): Queue {
+  refuseOptions('createQueue', surplus);
   checkClient('createQueue', client, prefix);
   const reader = new OldestItemReader(new QueueItems(client, prefix, ITEM_NAME));
   const readFirst: ReadFirst = (limit, signal) => reader.read(limit, signal);

@@ -1,6 +1,6 @@
 /** One run of the function of `transact`: it records the reads, collects the writes, and commits all or none. */
 import { badRequest } from '../../common/api/errors.js';
-import { checkOptions, type OptionKinds } from '../arguments/options.js';
+import { checkOptions, type OptionKinds, withoutOptions } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { withinLimits } from '../connection/wait.js';
 import { toBytes } from '../convert/requests.js';
@@ -120,13 +120,13 @@ export class Run {
   /** [safety] Rejects if the function has left work behind, whose writes would miss the commit. */
   async perform<T>(apply: (stm: Stm) => T | Promise<T>): Promise<T> {
     const result = await apply({
-      get: (key) => this.#track(this.#get(key)),
-      revision: (key) => this.#track(this.#modRevision(key)),
+      get: withoutOptions('stm.get', (key) => this.#track(this.#get(key))),
+      revision: withoutOptions('stm.revision', (key) => this.#track(this.#modRevision(key))),
       put: (key, value, options) => {
         checkOptions('stm.put', options, PUT);
         this.#write(key, toBytes('the value', value), op.put(key, value, options));
       },
-      delete: (key) => this.#write(key, undefined, op.delete(key)),
+      delete: withoutOptions('stm.delete', (key) => this.#write(key, undefined, op.delete(key))),
     });
     this.#requireNoWaiters();
     // Work that waits only for settled promises ends within this turn of the event loop.

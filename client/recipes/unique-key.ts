@@ -15,10 +15,11 @@ export interface UniqueKey {
   readonly revision: number;
 }
 
-/**
- * Puts `value` under `prefix/<timestamp>`, with 19 digits whatever the clock says. If the response is lost it rejects,
- * and the key may exist.
- */
+/** The timestamp has 19 digits whatever the clock says, because the recipes know their keys by that. */
+const nextKey = (client: Client, prefix: string): string =>
+  `${prefix}/${String(nextTimestamp(client)).padStart(19, '0')}`;
+
+/** Puts `value` under `prefix/<timestamp>`. If the response is lost it rejects, and the key may exist. */
 export async function putUnique(
   client: Client,
   prefix: string,
@@ -27,7 +28,7 @@ export async function putUnique(
 ): Promise<UniqueKey> {
   const bytes = toBytes('the value', value);
   for (;;) {
-    const key = `${prefix}/${String(nextTimestamp(client)).padStart(19, '0')}`;
+    const key = nextKey(client, prefix);
     const put = op.put(key, bytes);
     const create = (call: CallOptions) =>
       client.kv.txn().if(compare.createRevision(key).equals(0)).then(put).commit(call);
@@ -53,7 +54,7 @@ export async function putUniqueOnLease(
   const order = { name: line, call: { signal, [UNTIL_OUTCOME]: true } };
   for (;;) {
     // A short number, as from a fake clock, would be taken for data.
-    const key = `${prefix}/${String(nextTimestamp(client)).padStart(19, '0')}`;
+    const key = nextKey(client, prefix);
     const create = (call: CallOptions) =>
       client.kv
         .txn()

@@ -20,6 +20,7 @@ import type { View, ViewChange, ViewOptions } from './view-types.js';
 
 const DEFAULT_MAX_KEYS = 100_000;
 const DEFAULT_MAX_BYTES = 64 * 1024 * 1024;
+const INVALID_LOG_PAUSE_MS = 60_000;
 
 /** How a view decodes its values. */
 export type ViewForm = 'text' | 'json' | 'bytes';
@@ -90,11 +91,23 @@ export async function openView(client: Client, prefix: Bytes, options: AllOption
   const onFailure = (error: QuorateError): void => (isOpen ? view.fail(error) : ended.abort(error));
   const what = `the view of ${JSON.stringify(keyText(key))}`;
   const source = { what, key, prefix: true, decode, checkSize };
-  void view.follow(what, mirror(client, { ...source, signal: ended.signal, failsFast: true, onWatcher, onFailure }));
+  const steps = mirror(client, { ...source, signal: ended.signal, failsFast: true, onWatcher, onFailure });
+  void view.follow(steps, options.onInvalid ?? invalidValueLog(client, what));
   await progress.opened;
   isOpen = true;
   if (ended.signal.aborted) return rejectAtCaller(ended.signal.reason);
   return disposable(view, async () => view.close());
+}
+
+/** Logs few values, because there may be one for each key. */
+function invalidValueLog(client: Client, what: string): ViewOptions['onInvalid'] {
+  let quietUntil_ms = -Infinity;
+  return ({ message }) => {
+    const now_ms = clockOf(client).now_ms();
+    if (now_ms < quietUntil_ms) return;
+    quietUntil_ms = now_ms + INVALID_LOG_PAUSE_MS;
+    console.error('%s; %s passes over it', message, what);
+  };
 }
 
 function decoderOf(as: ViewForm, schema: Schema | undefined): Decode<unknown> {
@@ -207,19 +220,14 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
   }
 
   /** Applies the mirror's steps until the view or the client is closed. Never rejects. */
-  async follow(what: string, steps: AsyncIterable<Step<T>>): Promise<void> {
+  async follow(steps: AsyncIterable<Step<T>>, onInvalid: ViewOptions['onInvalid']): Promise<void> {
     try {
       for await (const { revision, clusterId, isNewHistory, changes } of steps) {
         if (this.#ended.signal.aborted) return;
-        const wasValid = this.#invalid.size === 0;
         // No await from here to the listeners: readers see all of a step, or none of it.
         const applied = changes.map((change) => withJson(this.#apply(change)));
         this.#progress.advance(revision, clusterId, isNewHistory);
-        for (const change of applied)
-          if (change.type === 'invalid') this.#notify(this.#options.onInvalid, change.error);
-        // Only the first is logged, because there may be one for each key.
-        const [firstInvalid] = wasValid && !this.#options.onInvalid ? this.#invalid.values() : [];
-        if (firstInvalid !== undefined) console.error('%s; %s passes over it', firstInvalid.message, what);
+        for (const change of applied) if (change.type === 'invalid') this.#notify(onInvalid, change.error);
         if (applied.length > 0) for (const listener of [...this.#listeners]) this.#notify(listener, [...applied]);
       }
     } catch (error) {

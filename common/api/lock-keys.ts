@@ -73,7 +73,9 @@ export function leaseKeyRule(path: string, stored: StoredKey): Membership {
   if (named === undefined || !mayBeQueued(stored)) return false;
   if (named === stored.lease || path === String(stored.lease)) return true;
   const drawn_min = stored.lease === 0n ? DRAWN_MOSTLY_MIN : DRAWN_SURELY_MIN;
-  const looksDrawn = path.length <= 16 && named >= drawn_min;
+  // A date or a timestamp is far more often rewritten than a lease's id has no letter.
+  const isDecimalData = stored.lease === 0n && /^\d+$/.test(path);
+  const looksDrawn = path.length <= 16 && named >= drawn_min && !isDecimalData;
   return looksDrawn || named;
 }
 

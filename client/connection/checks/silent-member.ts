@@ -32,8 +32,10 @@ export class SilentMemberCheck {
   }
 
   run(now_ms: number): void {
-    for (const attempt of this.#state.attempts.values()) {
-      const isLate = now_ms - attempt.sent_ms >= LATE_MS && mayDrawAgain(attempt);
+    const { attempts, queues } = this.#state;
+    for (const attempt of attempts.values()) {
+      const isLate =
+        now_ms - attempt.sent_ms >= Math.max(LATE_MS, queues.round_trip_timeout_ms) && mayDrawAgain(attempt);
       if (isLate && !this.#subjects.has(attempt.subject)) void this.#probe(attempt.subject, now_ms);
     }
   }

@@ -54,8 +54,6 @@ export interface Contender {
    * takes its place in the turns at once, but goes on only after `prepared`. Call it once.
    */
   contend(mayWait: boolean, options: WaitOptions, prepared?: Promise<void>): Promise<QueuePosition>;
-  /** Deletes the contender's key, if it has one. */
-  leave(): Promise<void>;
   /** Gives up a call under way, and deletes its key. Retries while the session lasts. */
   release(): Promise<void>;
   /** Resumes a position that an earlier run of the process won. */
@@ -230,7 +228,6 @@ export function createContender(parts: ContenderParts, holderTurns?: Turns): Con
         throw withoutWaitError(parts, error);
       });
     },
-    leave: () => leave().catch(rejectAtCaller),
     release: async () => {
       giveUp?.(canceledError(undefined));
       await retryUntilDone(clock, session.signal, leave).catch((error: unknown) => {

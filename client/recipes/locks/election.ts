@@ -53,7 +53,12 @@ export interface Election extends Closing {
  */
 export function createElection(session: Session, prefix: string, options: RecipeOptions = {}): Election {
   checkSession('createElection', session, prefix);
-  return electionOf(session, prefix, new Holder(session), optionsOf('createElection', options, RECIPE_OPTIONS));
+  return electionOf(
+    session,
+    prefix,
+    new Holder(session, 'replaces it'),
+    optionsOf('createElection', options, RECIPE_OPTIONS),
+  );
 }
 
 /** Resumes a leadership that an earlier run won with the same lease. `resumed` is its key and fencing token. */
@@ -67,7 +72,7 @@ export function resumeElection(
   options = optionsOf('resumeElection', options, RECIPE_OPTIONS);
   const { key, fencingToken } = objectOf('the leadership to resume', resumed);
   checkResumed(session, prefix, key, fencingToken);
-  const holder = new Holder(session);
+  const holder = new Holder(session, 'replaces it');
   holder.resume(candidateOf(session, prefix, '', options), { key, revision: fencingToken });
   return electionOf(session, prefix, holder, options);
 }
@@ -135,6 +140,10 @@ function electionOf(session: Session, prefix: string, holder: Holder, recipeOpti
     },
     resign: async (options?: unknown) => {
       checkNoOptions('resign', options);
+      if (holder.isOnlyWaiting) {
+        const advice = "abort the campaign's signal to end it";
+        throw new QuorateError('FailedPrecondition', `quorate: the election ${prefix} is not won yet; ${advice}`);
+      }
       await holder.leave();
     },
     leader: async (options) => leaderOf(client, prefix, optionsOf('leader', options, CALL_OPTIONS)),

@@ -15,7 +15,7 @@ import { compareBytes } from '../../../common/base/bytes.js';
 import { clockOf } from '../../clock.js';
 import { type RequestOptions, UNTIL_OUTCOME } from '../../connection/call.js';
 import { inOrder } from '../../connection/send/ordered-writes.js';
-import { namespacePrefixOf } from '../../namespace.js';
+import { ANCHOR, namespacePrefixOf } from '../../namespace.js';
 import { anchored, compare, op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
 import type { EventCause } from '../../watch-types.js';
@@ -41,8 +41,10 @@ export interface AnyPosition {
 export const isStill = ({ key, revision }: AnyPosition): Comparison => compare.createRevision(key).equals(revision);
 
 /** Like `isStill`, for a program: it may use its guard in any namespace of the client. */
-export const guardOf = (client: Client, position: AnyPosition): Comparison =>
-  anchored(isStill(position), namespacePrefixOf(client));
+export function guardOf(client: Client, position: AnyPosition): Comparison {
+  const prefix = namespacePrefixOf(client);
+  return prefix.length === 0 || ANCHOR in client ? anchored(isStill(position), prefix) : isStill(position);
+}
 
 /** The lease that a queued key is attached to, and the client that sends the requests. A `Session` fits this type. */
 export interface Claimant {

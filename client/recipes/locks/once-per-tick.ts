@@ -43,6 +43,8 @@ const OPTIONS: OptionKinds<TickOptions> = { everyMs: 'number', ttlMs: 'number', 
 const PAUSE_MAX_MS = 60_000;
 /** How often a holder whose clock is behind the record looks for a process that waits. */
 const BEHIND_PAUSE_MS = 5_000;
+/** Behind a future record every clock is suspect, so a holder that has ticks to run gives way only this often. */
+const GIVE_WAY_AGAIN_MS = 300_000;
 /** A clock that is further than this from the record is suspect: more than a change of the holder would explain. */
 const TOLERANCE_MS = 60_000;
 
@@ -74,8 +76,14 @@ export async function oncePerTick(
       else if (!isAbortOf(lock.signal, error)) logError(error);
     }
   };
-  /** The latest recorded tick when this process last gave way. If that has not moved, no other process did better. */
-  let gaveWayAt_ms: number | undefined;
+  /** When this process last gave way, and the latest recorded tick then. */
+  let gaveWay: { readonly at_ms: number; readonly last_ms: number } | undefined;
+  const giveWay = (last_ms: number): void => {
+    gaveWay = { at_ms: clock.now_ms(), last_ms };
+  };
+  /** If the record has not moved, no other process did better. */
+  const gaveWayInVain = (last_ms: number): boolean =>
+    gaveWay?.last_ms === last_ms && clock.now_ms() - gaveWay.at_ms < GIVE_WAY_AGAIN_MS;
   let hasLogged = false;
   const lead = async (lock: Exclusive): Promise<void> => {
     const isAwaited = (): Promise<boolean> => hasWaiter(client, `${name}/lock/`, lock.signal);
@@ -88,20 +96,18 @@ export async function oncePerTick(
       if (isFarBehind && !hasLogged) logFutureRecord(name, last_ms - clock.wall_ms());
       hasLogged = isFarBehind;
       const isSuspect = isBehind || startMs > last_ms + everyMs + TOLERANCE_MS;
-      if (isSuspect && gaveWayAt_ms !== last_ms && (await isAwaited())) {
-        gaveWayAt_ms = last_ms;
-        return;
-      }
+      if (isSuspect && !gaveWayInVain(last_ms) && (await isAwaited())) return giveWay(last_ms);
       const outcome = await claimTick(client, record, startMs, lock);
       if (outcome === 'deposed') return;
       if (outcome === 'claimed') await run(lock, startMs);
       // A process with a better clock may come at any time.
-      const mayGiveWay = isBehind || (outcome === 'taken' && startMs !== last_ms);
+      const isOutOfStep = isBehind || (outcome === 'taken' && startMs !== last_ms);
+      const mayGiveWay = isOutOfStep && (outcome === 'taken' || !gaveWayInVain(last_ms));
       const pause_max_ms = mayGiveWay ? BEHIND_PAUSE_MS : PAUSE_MAX_MS;
       do {
         const left_ms = currentTick() === startMs ? Math.ceil(startMs + everyMs - clock.wall_ms()) : 0;
         if (left_ms > 0) await pause(clock, Math.min(pause_max_ms, left_ms), lock.signal, 'background');
-        if (mayGiveWay && (await isAwaited())) return;
+        if (mayGiveWay && (await isAwaited())) return giveWay(last_ms);
       } while (currentTick() === startMs);
     }
   };

@@ -23,8 +23,6 @@ interface TickRecord {
   readonly spans: readonly Span[];
   /** The mod revisions of the two keys. */
   readonly revisions: { readonly last: number; readonly begun: number };
-  /** Some ticks were recorded only in `NAME/last`, and its history does not have them any more. */
-  readonly isGuessed: boolean;
 }
 
 /** Each outage begins a new span. Beyond this number, the shortest gap counts as begun. */
@@ -54,7 +52,7 @@ export async function readRecord(
   const read = async (key: string) => (await getWithRetry(client, `${name}/${key}`, {}, signal)).kvs[0];
   const [last, begun] = await Promise.all([read('last'), read('begun')]);
   const revisions = { last: last?.modRevision ?? 0, begun: begun?.modRevision ?? 0 };
-  const record = { name, every_ms, last_ms: last && timeIn(last), spans: spansIn(begun), revisions, isGuessed: false };
+  const record = { name, every_ms, last_ms: last && timeIn(last), spans: spansIn(begun), revisions };
   if (last === undefined || includes(record.spans, record.last_ms)) return record;
 
   // A client of 0.11.0 has recorded ticks.
@@ -65,9 +63,8 @@ export async function readRecord(
   const oldest = events.at(-1)?.kv ?? last;
   const oldest_ms = timeIn(oldest);
   if (oldest_ms === undefined || oldest.version <= 1 || includes(record.spans, oldest_ms)) return { ...record, spans };
-  // The key's version counts the ticks before. Most likely they followed one another.
-  const guess: Span = [oldest_ms - (oldest.version - 1) * every_ms, oldest_ms];
-  return { ...record, spans: [...spans, guess], isGuessed: true };
+  // [safety] The history of the ticks before is compacted, so any of them may have begun.
+  return { ...record, spans: [...spans, [0, oldest_ms]] };
 }
 
 /** The same ticks in order, in at most SPANS_MAX spans. */
@@ -90,9 +87,7 @@ function joined(spans: readonly Span[], every_ms: number): readonly Span[] {
  */
 export async function claimTick(client: Client, record: TickRecord, start_ms: number, { signal, isOwner }: Exclusive) {
   const { name, last_ms = -Infinity, revisions } = record;
-  // The current tick may be among those that only a guess stands for.
-  const isTaken = includes(record.spans, start_ms) || (record.isGuessed && start_ms < last_ms);
-  if (isTaken && !record.isGuessed) return 'taken';
+  if (includes(record.spans, start_ms)) return 'taken';
   const spans = joined([...record.spans, [start_ms, start_ms]], record.every_ms);
   // An attempt that timed out must not overwrite the record of a later tick.
   const putIfUnchanged = (key: 'last' | 'begun', value: string) =>
@@ -106,6 +101,5 @@ export async function claimTick(client: Client, record: TickRecord, start_ms: nu
       .then(...puts)
       .commit({ signal });
   const { succeeded } = await retryUntilDone(clockOf(client), signal, commit);
-  if (!succeeded) return 'deposed';
-  return isTaken ? 'taken' : 'claimed';
+  return succeeded ? 'claimed' : 'deposed';
 }

@@ -19,13 +19,20 @@ const NONSENSE = Symbol('SECRET');
 /** Options of other calls, which would widen or change a call that passed them on. */
 const BORROWED = { prefix: true, keysOnly: true, limit: 1, ignoreValue: true };
 
+/** Calls without options, to which no option of another call could be meant to apply. */
+const IGNORES_SURPLUS =
+  /^(TxnBuilder|Client|KeepAlive|Watcher|View|Comparison|WorkReporter|Registration)\.|^(diffValues|op.txn|observeLeader)$/;
+
 const required = (given: unknown): unknown => (given instanceof Options ? given.required : given);
 
 type Mistake = readonly [given: readonly unknown[], message: RegExp];
 
 function mistakesIn(name: string, right: readonly unknown[]): Mistake[] {
   const plain = right.map(required);
-  return right.flatMap((argument, at): Mistake[] => {
+  const takesOptions = right.some((each) => each instanceof Options);
+  const surplus: Mistake[] =
+    takesOptions || IGNORES_SURPLUS.test(name) ? [] : [[[...plain, BORROWED], /takes no options/]];
+  const wrong = right.flatMap((argument, at): Mistake[] => {
     const instead = (wrong: unknown, message = /./): Mistake => [plain.with(at, wrong), message];
     if (typeof argument === 'string') return [instead(NONSENSE), instead({}), instead('half of 😀'.slice(0, -1))];
     if (!(argument instanceof Options)) return [instead(NONSENSE)];
@@ -41,6 +48,7 @@ function mistakesIn(name: string, right: readonly unknown[]): Mistake[] {
       ...borrowed.map(([option, value]) => adding({ [option]: value }, new RegExp(`no option "${option}"`))),
     ];
   });
+  return [...wrong, ...surplus];
 }
 
 interface Outcome {

@@ -219,6 +219,7 @@ const STRANGERS: Readonly<Record<string, (client: Client, prefix: string) => Pro
     Promise.all(DATA_NAMES.map((name) => client.kv.put(prefix + name, 'data', { ttlMs: 600_000 }))),
   'rewritten data': (client, prefix) =>
     Promise.all([...DATA_NAMES, ...DATA_NAMES].map((name) => client.kv.put(prefix + name, 'data'))),
+  'rewritten dates': (client, prefix) => Promise.all([1, 2].map(() => client.kv.put(`${NAME}/20270108150102`, prefix))),
   'nested names': async (client, prefix) => {
     const session = await quorate.openSession(client);
     for (const [at, create] of Object.values(HOLDERS).entries()) await create(session, `${prefix}b${at}`).enter();

@@ -107,8 +107,9 @@ for (const skew_ms of [EVERY_MS, 2 * EVERY_MS, 30_000, HOUR_MS, YEAR_MS].flatMap
       await tickAsOldClient(skew_ms);
       if (isCompacted) await run(client.kv.compact((await run(client.kv.put('other', ''))).header.revision));
       await launch(0);
-      // Without the history, the tick before the recorded one counts as begun.
+      // Without the history, all ticks before the recorded one count as begun, until that is deleted.
       if (isCompacted) await cluster.advance(30_000);
+      if (isCompacted && skew_ms >= HOUR_MS) await run(client.kv.delete('job/last'));
       await assertOnTime();
       await tickAsOldClient(0);
       await cluster.advance(EVERY_MS);
@@ -136,6 +137,30 @@ test('a holder whose clock jumps ahead gives way before it runs a future tick', 
   holder.skew_ms = HOUR_MS;
   await assertOnTime();
   assert.ok(Math.max(...begun) - Math.min(...begun) < HOUR_MS);
+});
+
+test('[safety] a slow clock repeats no tick of 0.11.0 whose record is compacted', async (t) => {
+  const { cluster, client, run, begun, launch, tickAsOldClient } = await startJob(t);
+  for (const pause_ms of [EVERY_MS, EVERY_MS, EVERY_MS, 60_000, 0]) {
+    await tickAsOldClient(0);
+    await cluster.advance(pause_ms);
+  }
+  await run(client.kv.compact((await run(client.kv.put('other', ''))).header.revision));
+  await launch(-70_000);
+  await cluster.advance(80_000);
+  assert.deepEqual(begun, [...new Set(begun)]);
+});
+
+test('right clocks do not pass the lock around behind a future record', async (t) => {
+  const { cluster, client, run, launch, assertOnTime } = await startJob(t);
+  await (await launch(YEAR_MS)).stop();
+  await launch(0);
+  await launch(0);
+  await cluster.advance(20_000);
+  const contenders = async () => (await run(client.text.list('job/lock/'))).entries.map(({ key }) => key);
+  const before = await contenders();
+  await assertOnTime();
+  assert.deepEqual(await contenders(), before);
 });
 
 for (const garbage of ['', 'soon', 'Infinity', '1e300', '[[1]]', '9000000000000000']) {

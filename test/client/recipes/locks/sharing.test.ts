@@ -93,29 +93,30 @@ for (const [name, create] of Object.entries(HOLDERS)) {
     assert.deepEqual(await states(...calls), ['ok', 'open']);
   });
 
-  test(`[safety] ${name}: the others go on after a release has failed, whether or not it is repeated`, async (t) => {
-    for (const isRepeated of [false, true]) {
-      const { cluster, client, holder, states } = await start(t, create);
-      await holder.enter();
-      const calls = [follow(holder.enter()), follow(holder.enter())];
-      await states();
-      cluster.cutOff(client);
-      await assert.rejects(holder.leave(), quorate.QuorateError);
-      cluster.heal();
-      await cluster.advance('2s');
-      if (isRepeated) await holder.leave();
-      await cluster.advance('10s');
-      assert.deepEqual([await states(...calls), holder.state().held], [['ok', 'open'], true]);
-      await holder.leave();
-      assert.deepEqual(await states(...calls), ['ok', 'ok']);
-    }
+  test(`[safety] ${name}: a release outlasts an outage, and admits one caller`, async (t) => {
+    const { cluster, client, holder, states } = await start(t, create);
+    await holder.enter();
+    const calls = [follow(holder.enter()), follow(holder.enter())];
+    await states();
+    cluster.cutOff(client);
+    const leaving = follow(holder.leave());
+    await cluster.advance('15s');
+    assert.equal(leaving.state, 'open');
+    cluster.heal();
+    await cluster.advance('10s');
+    assert.deepEqual([leaving.state, await states(...calls), holder.state().held], ['ok', ['ok', 'open'], true]);
   });
 
-  test(`${name}: a caller that has lost its hold may ask again without releasing`, async (t) => {
-    const { holder, keys, deleteKey } = await start(t, create);
+  test(`${name}: a caller that has lost its hold, and asks again, does not wait for itself`, async (t) => {
+    const { holder, keys, passes, deleteKey } = await start(t, create);
     let token = await holder.enter();
     for (const timeoutMs of [1_000, 0]) {
       await deleteKey();
+      if (name !== 'createElection') {
+        await assert.rejects(holder.enter({ timeoutMs }), /is lost: .* call unlock\(\) before/);
+        assert.equal(await passes(holder.guard()), false);
+        await holder.leave();
+      }
       const next = await holder.enter({ timeoutMs });
       assert.ok(next > token && holder.state().held);
       token = next;
@@ -137,32 +138,6 @@ for (const [name, create] of Object.entries(HOLDERS)) {
     await holder.leave();
     assert.deepEqual(await states(early, late), ['ok', 'ok']);
   });
-
-  test(`[safety] ${name}: the late release of a lost hold admits nobody`, async (t) => {
-    const { holder, passes, deleteKey, states } = await start(t, create);
-    await holder.enter();
-    await deleteKey();
-    await holder.enter();
-    const third = follow(holder.enter());
-    await holder.leave();
-    assert.deepEqual([await states(third), await passes(holder.guard())], [['open'], true]);
-    await holder.leave();
-    assert.deepEqual(await states(third), ['ok']);
-  });
-
-  test(`${name}: a lost hold that is never released keeps nobody waiting for ever`, async (t) => {
-    const { cluster, holder, deleteKey, states } = await start(t, create);
-    await holder.enter();
-    const other = follow(holder.enter());
-    await states();
-    await deleteKey();
-    const again = follow(holder.enter());
-    await cluster.advance(TTL_MS);
-    assert.deepEqual(await states(other, again), ['ok', 'open']);
-    await holder.leave();
-    await cluster.advance(TTL_MS);
-    assert.deepEqual(await states(other, again), ['ok', 'ok']);
-  });
 }
 
 test('calls of one mutex object keep their order among the other calls of the session', async (t) => {
@@ -178,6 +153,7 @@ test('the end of its block ends a campaign that waits', async (t) => {
   await quorate.createElection(await quorate.openSession(client), 'job').campaign('rival');
   const call = follow(holder.enter());
   await states();
+  await assert.rejects(holder.leave(), /not won yet; abort the campaign's signal/);
   await holder.dispose();
   assert.deepEqual([await states(call), await keys()], [['Canceled'], 1]);
 });
