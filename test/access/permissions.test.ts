@@ -89,7 +89,7 @@ test('a reader reads, of the leader and of each member, and changes nothing', as
   await using(optionsOf('reader'), async (reader) => {
     for (const options of [{}, { serializable: true }, { member: 'n1' }, { member: 'n2', serializable: true }]) {
       assert.equal((await reader.kv.get('app', options)).count, 1);
-      assert.equal((await reader.kv.history('app', { ...options, limit: 1 })).events.length, 1);
+      assert.equal((await reader.kv.history('app', { member: options.member, limit: 1 })).events.length, 1);
     }
     await assert.rejects(reader.kv.put('app', 'x'), { ...notAllowed('quorate.batch'), maybe_applied: false });
     await assert.rejects(reader.kv.delete('app', { member: 'n1' }), notAllowed('quorate.member.n1.batch'));

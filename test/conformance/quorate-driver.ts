@@ -160,13 +160,17 @@ async function keepAlive(client: Client, id: bigint): Promise<number> {
 
 /* ---- the driver ------------------------------------------------------------------------------------------------ */
 
+/** The client refuses an unknown order itself, in its own words. transport/wire/wire.test.ts has a member's refusal. */
+const textOf = ({ message }: QuorateError): string =>
+  /the option sort(Order|Target) /.test(message) ? errors.InvalidSortOption.message : message;
+
 export function quorateDriver(name: string, client: Client, close: () => Promise<void>, watch?: OpenWatch): Driver {
   const answered = async <R extends { readonly header: { readonly revision: number } }, T>(
     call: Promise<R>,
     read: (answer: R) => T,
   ) => {
     const answer = await call.catch((error: unknown) => {
-      throw error instanceof QuorateError ? new Refused(error.message, error.code) : error;
+      throw error instanceof QuorateError ? new Refused(textOf(error), error.code) : error;
     });
     return { revision: answer.header.revision, ...read(answer) };
   };

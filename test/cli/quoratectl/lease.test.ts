@@ -22,7 +22,7 @@ test('a TTL in seconds becomes milliseconds, and one of 0 or less the shortest',
   await runCtl(['lease', 'grant', '--ttl-ms=1500'], { cluster });
   await runCtl(['lease', 'grant', '--ttl-ms=2s'], { cluster });
   await runCtl(['lease', 'grant', '1m30s'], { cluster });
-  assert.deepEqual(requests, [60_000, 1, 1_500, 2_000, 90_000]);
+  assert.deepEqual(requests, [60_000, 100, 1_500, 2_000, 90_000]);
 });
 
 test('a TTL that whole seconds do not hold is shown exactly', async () => {

@@ -181,7 +181,7 @@ const task = JSON.parse(process.argv[2] ?? '{}') as ContenderTask;
 process.once('disconnect', () => process.exit());
 const take =
   task.by === 'mutex'
-    ? takeByMutex(await connect({ ...task, timeoutMs: CALL_MAX_MS }), task)
+    ? takeByMutex(await connect({ servers: task.servers, clusterName: task.clusterName, timeoutMs: CALL_MAX_MS }), task)
     : takeByService(
         await connectNats({ servers: [...task.servers], maxReconnectAttempts: -1, reconnectTimeWait: RETRY_MS }),
         task,

@@ -59,7 +59,8 @@ async function requestPlainly(nats: NatsConnection, subject: string, body: unkno
 
 /** Two clients, so that batches meet, and one that knows nothing but NATS. */
 export async function startMixedLoad(address: ClusterAddress): Promise<MixedLoad> {
-  const clients = await Promise.all([1, 2].map(() => connect(address)));
+  const { servers, clusterName } = address;
+  const clients = await Promise.all([1, 2].map(() => connect({ servers, clusterName })));
   const nats = await connectNats({ servers: [...address.servers], maxReconnectAttempts: -1, reconnectTimeWait: 20 });
   const ended = new Map<string, number>();
   const failures: string[] = [];

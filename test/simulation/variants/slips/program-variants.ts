@@ -86,9 +86,9 @@ const slips: readonly Omit<ProgramVariant, 'level' | 'seeds'>[] = [
     breaks: 'a tick that is recorded as the last one counts as free',
     uses: ['ticks'],
     within: 'client/recipes/locks/',
-    right: '>= start_ms',
-    wrong: '> start_ms',
-    check: 'the last tick only moves on',
+    right: 'if (includes(record.spans, start_ms))',
+    wrong: 'if (includes(record.spans, start_ms) && start_ms !== last_ms)',
+    check: 'a tick runs once',
   },
   {
     name: 'outcome stored under any claim',
