@@ -16,7 +16,7 @@ import { pause } from '../../connection/wait.js';
 import { type Exclusive, exclusively } from './exclusively.js';
 import { isAbortOf } from './guard.js';
 import { judgeBelow } from './members.js';
-import { claimTick, readRecord } from './tick-record.js';
+import { claimTick, hasBegun, readRecord } from './tick-record.js';
 import { positiveMs } from '../../arguments/numbers.js';
 
 /** What the work of `oncePerTick` is given. */
@@ -102,7 +102,7 @@ export async function oncePerTick(
       if (outcome === 'claimed') await run(lock, startMs);
       // A process with a better clock may come at any time.
       const isOutOfStep = isBehind || (outcome === 'taken' && startMs !== last_ms);
-      const mayGiveWay = isOutOfStep && (outcome === 'taken' || !gaveWayInVain(last_ms));
+      const mayGiveWay = isOutOfStep && (hasBegun(record, startMs + everyMs) || !gaveWayInVain(last_ms));
       const pause_max_ms = mayGiveWay ? BEHIND_PAUSE_MS : PAUSE_MAX_MS;
       do {
         const left_ms = currentTick() === startMs ? Math.ceil(startMs + everyMs - clock.wall_ms()) : 0;

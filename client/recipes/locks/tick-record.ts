@@ -32,6 +32,8 @@ const HISTORY_MAX = 1_000;
 const includes = (spans: readonly Span[], tick_ms: number | undefined): boolean =>
   tick_ms !== undefined && spans.some(([first_ms, last_ms]) => first_ms <= tick_ms && tick_ms <= last_ms);
 
+export const hasBegun = ({ spans }: TickRecord, tick_ms: number): boolean => includes(spans, tick_ms);
+
 function timeIn({ value }: KeyValue): number | undefined {
   const time_ms = value.length === 0 ? NaN : Number(textOf(value));
   return Math.abs(time_ms) <= Number.MAX_SAFE_INTEGER ? time_ms : undefined;
