@@ -77,7 +77,9 @@ export function optionsOf<T extends object>(callName: string, given: T | undefin
 /** Null counts as no options, and as no value. An error shows a value only if it is meant to be one of a list. */
 export function checkOptions(callName: string, options: unknown, known: Known): void {
   if (options === undefined || options === null) return;
-  if (!isRecord(options) || isSignal(options)) {
+  // The usual case is decided first, because every call passes here.
+  const isPlain = Object.getPrototypeOf(options) === Object.prototype;
+  if (!isPlain && (!isRecord(options) || isSignal(options))) {
     const given = isSignal(options) ? 'an AbortSignal' : describe(options);
     throw badRequest(`client: ${callName} was given ${given} in place of its options; ${describeKnown(known)}`);
   }

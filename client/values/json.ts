@@ -7,8 +7,11 @@ const json = JSON as { rawJSON(text: string): unknown };
 
 const REMEDY = 'store plain objects, arrays, strings and finite numbers, or give the value a toJSON method';
 
-/** Finds every integer that a number may round, and little else. Only such a text pays for a reviver. */
-const LONG_INTEGER = /(?<![\w."])\d{16}/;
+/**
+ * Finds every integer that a number may round, and little else. Only such a text pays for a reviver. Spelled out, the
+ * digits are found several times faster than by a count.
+ */
+const LONG_INTEGER = new RegExp(`(?<![\\w."])${'\\d'.repeat(16)}`);
 
 /** Like `JSON.parse`, but an integer that a number would write back with other digits becomes a bigint. */
 export function parse(text: string): unknown {
