@@ -53,12 +53,7 @@ export interface Election extends Closing {
  */
 export function createElection(session: Session, prefix: string, options: RecipeOptions = {}): Election {
   checkSession('createElection', session, prefix);
-  return electionOf(
-    session,
-    prefix,
-    new Holder(session, 'replaces it'),
-    optionsOf('createElection', options, RECIPE_OPTIONS),
-  );
+  return electionOf(session, prefix, new Holder(session), optionsOf('createElection', options, RECIPE_OPTIONS));
 }
 
 /** Resumes a leadership that an earlier run won with the same lease. `resumed` is its key and fencing token. */
@@ -72,7 +67,7 @@ export function resumeElection(
   options = optionsOf('resumeElection', options, RECIPE_OPTIONS);
   const { key, fencingToken } = objectOf('the leadership to resume', resumed);
   checkResumed(session, prefix, key, fencingToken);
-  const holder = new Holder(session, 'replaces it');
+  const holder = new Holder(session);
   holder.resume(candidateOf(session, prefix, '', options), { key, revision: fencingToken });
   return electionOf(session, prefix, holder, options);
 }

@@ -7,6 +7,7 @@
  */
 import type { QueuePosition } from '../../../machines/client/contender.machine.js';
 import { badRequest } from '../../../common/api/errors.js';
+import { isAnyError } from '../../../common/base/realms.js';
 import { WAIT_OPTIONS, type WaitOptions } from '../../connection/wait.js';
 import type { Session } from '../session.js';
 import { type Contender, type ContenderParts, createContender } from './contender.js';
@@ -19,6 +20,7 @@ import { createTurns } from './session-queues.js';
  * argument, since it may be a listener.
  */
 export function checkNoOptions(callName: string, given: unknown): void {
+  if (isAnyError(given)) return;
   const option = Object.keys(WAIT_OPTIONS).find((name) => Object.hasOwn(Object(given) as object, name));
   if (option !== undefined) throw badRequest(`client: ${callName} was given ${option}; it takes no options`);
 }
@@ -27,9 +29,6 @@ interface Hold {
   readonly contender: Contender;
   readonly position: QueuePosition;
 }
-
-/** What becomes of a call that is alone behind a lost hold. It may be that hold's caller, who would wait for itself. */
-type AfterLoss = 'is refused' | 'replaces it';
 
 export class Holder {
   readonly #turns = createTurns();
@@ -41,10 +40,7 @@ export class Holder {
   /** A caller has waited for another's `unlock`. */
   #isShared = false;
 
-  constructor(
-    private readonly session: Session,
-    private readonly afterLoss: AfterLoss,
-  ) {}
+  constructor(private readonly session: Session) {}
 
   /** The position of the caller inside, also if its hold is lost. */
   get position(): QueuePosition | undefined {
@@ -102,7 +98,10 @@ export class Holder {
       return false;
     }
     this.#isShared ||= this.#waiting.size > 0;
-    await this.#release(hold);
+    this.#inside = undefined;
+    const releasing = hold.contender.release();
+    this.#released = releasing.catch(() => (this.#inside ??= hold));
+    await releasing;
     return true;
   }
 
@@ -112,21 +111,17 @@ export class Holder {
     else if (!this.#isShared) await Promise.all([...this.#waiting].map((contender) => contender.release()));
   }
 
-  async #release(hold: Hold): Promise<void> {
-    this.#inside = undefined;
-    const releasing = hold.contender.release();
-    this.#released = releasing.catch(() => (this.#inside ??= hold));
-    await releasing;
-  }
-
+  /** Refuses a call that is alone behind a lost hold. It may be that hold's caller, who would wait for itself. */
   async #checkForLoss(signal: AbortSignal): Promise<void> {
     const hold = this.#inside;
-    const isAloneBehind = (): boolean => hold === this.#inside && this.#waiting.size === 1 && !this.#isShared;
+    const isAloneBehind = (): boolean => hold === this.#inside && this.#waiting.size === 1;
     if (hold === undefined || !isAloneBehind() || !this.session.alive) return;
     const isLost = !hold.contender.held || !(await stillExists(this.session.client, hold.position, signal));
     if (!isLost || !isAloneBehind()) return;
     hold.contender.depose();
-    if (this.afterLoss === 'replaces it') return this.#release(hold);
-    throw new LockLostError(hold.position.key, 'its key was deleted; call unlock() before you lock it again');
+    throw new LockLostError(
+      hold.position.key,
+      'its key was deleted; the caller that won it must first unlock or resign',
+    );
   }
 }

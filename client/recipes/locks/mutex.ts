@@ -111,7 +111,7 @@ export function mutexOf(session: Session, prefix: string, isStandby: boolean, op
 
 /** `newParts` describes the contender of one call. Those of `lock` and `tryLock` share a holder. */
 export function createLock(session: Session, newParts: () => ContenderParts): Lock {
-  const holder = new Holder(session, 'is refused');
+  const holder = new Holder(session);
   const lock: Omit<Lock, keyof Closing> = {
     get key() {
       return holder.position?.key;

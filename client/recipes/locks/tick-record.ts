@@ -25,7 +25,7 @@ interface TickRecord {
   readonly revisions: { readonly last: number; readonly begun: number };
 }
 
-/** Each outage begins a new span. Beyond this number, the shortest gap counts as begun. */
+/** Each outage begins a new span. Beyond this number, the oldest gaps count as begun. */
 const SPANS_MAX = 32;
 const HISTORY_MAX = 1_000;
 
@@ -54,7 +54,9 @@ export async function readRecord(
   const read = async (key: string) => (await getWithRetry(client, `${name}/${key}`, {}, signal)).kvs[0];
   const [last, begun] = await Promise.all([read('last'), read('begun')]);
   const revisions = { last: last?.modRevision ?? 0, begun: begun?.modRevision ?? 0 };
-  const record = { name, every_ms, last_ms: last && timeIn(last), spans: spansIn(begun), revisions };
+  // An operator deletes `NAME/last` to start the record anew.
+  const known = last === undefined ? [] : spansIn(begun);
+  const record = { name, every_ms, last_ms: last && timeIn(last), spans: known, revisions };
   if (last === undefined || includes(record.spans, record.last_ms)) return record;
 
   // A client of 0.11.0 has recorded ticks.
@@ -78,9 +80,8 @@ function joined(spans: readonly Span[], every_ms: number): readonly Span[] {
     else previous[1] = Math.max(previous[1], last_ms);
   }
   if (result.length <= SPANS_MAX) return result;
-  const gaps_ms = result.slice(1).map(([first_ms], at) => first_ms - (result[at] as Span)[1]);
-  // Half a millisecond more keeps rounding from leaving the shortest gap open.
-  return joined(result, Math.min(...gaps_ms) + 0.5);
+  const oldest = result.splice(0, result.length - SPANS_MAX + 1).flat();
+  return [[Math.min(...oldest), Math.max(...oldest)], ...result];
 }
 
 /**

@@ -21,7 +21,7 @@ const BORROWED = { prefix: true, keysOnly: true, limit: 1, ignoreValue: true };
 
 /** Calls without options, to which no option of another call could be meant to apply. */
 const IGNORES_SURPLUS =
-  /^(TxnBuilder|Client|KeepAlive|Watcher|View|Comparison|WorkReporter|Registration)\.|^(diffValues|op.txn|observeLeader)$/;
+  /^(TxnBuilder|Client|KeepAlive|Watcher|View|Comparison|WorkReporter|Registration|diffValues|op.txn|observeLeader)\b/;
 
 const required = (given: unknown): unknown => (given instanceof Options ? given.required : given);
 

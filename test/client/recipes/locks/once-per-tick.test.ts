@@ -151,6 +151,16 @@ test('[safety] a slow clock repeats no tick of 0.11.0 whose record is compacted'
   assert.deepEqual(begun, [...new Set(begun)]);
 });
 
+test('a fast clock does not close the present, however many gaps the record has', async (t) => {
+  const { cluster, launch, assertOnTime } = await startJob(t);
+  const process = await launch(-100 * 24 * HOUR_MS);
+  for (const skew_ms of [...Array.from({ length: 40 }, (_, day) => (day - 39) * 24 * HOUR_MS), HOUR_MS, 0]) {
+    process.skew_ms = skew_ms;
+    await cluster.advance(EVERY_MS);
+  }
+  await assertOnTime();
+});
+
 test('right clocks do not pass the lock around behind a future record', async (t) => {
   const { cluster, client, run, launch, assertOnTime } = await startJob(t);
   await (await launch(YEAR_MS)).stop();

@@ -112,11 +112,9 @@ for (const [name, create] of Object.entries(HOLDERS)) {
     let token = await holder.enter();
     for (const timeoutMs of [1_000, 0]) {
       await deleteKey();
-      if (name !== 'createElection') {
-        await assert.rejects(holder.enter({ timeoutMs }), /is lost: .* call unlock\(\) before/);
-        assert.equal(await passes(holder.guard()), false);
-        await holder.leave();
-      }
+      await assert.rejects(holder.enter({ timeoutMs }), /is lost: .* must first unlock or resign/);
+      assert.equal(await passes(holder.guard()), false);
+      await holder.leave();
       const next = await holder.enter({ timeoutMs });
       assert.ok(next > token && holder.state().held);
       token = next;
@@ -164,7 +162,7 @@ test('[safety] a campaign that waits leaves the value and the key of a leader, a
   const fencingToken = await holder.enter({}, 'first');
   await assert.rejects(holder.enter({ timeoutMs: 500 }, 'waiting'), { code: 'DeadlineExceeded' });
   const resumed = ofElection(quorate.resumeElection(session, 'job', { key: holder.state().key ?? '', fencingToken }));
-  const calls = [follow(resumed.enter({}, 'second')), follow(holder.enter({}, 'third'))];
+  const calls = ['second', 'third'].map((next) => follow(resumed.enter({}, next)));
   assert.deepEqual([await states(...calls), await value()], [['open', 'open'], 'first']);
   await resumed.leave();
   assert.deepEqual([await states(...calls), await value()], [['ok', 'open'], 'second']);
