@@ -42,7 +42,7 @@ async function copyNamespace(): Promise<void> {
   assert.equal(await copy.get(), 'not on the first volume');
   await copy.put('in the copy');
   assert.equal(await prod.get(), 'not on the first volume');
-  assert.notEqual(await copy.cluster(), await prod.cluster());
+  await until('the copy is recorded as another cluster', async () => (await copy.cluster()) !== (await prod.cluster()));
   const [ownKey, originalKey] = await Promise.all([copy, prod].map(({ objects }) => objects.kubernetes.peerKey.read()));
   assert.notEqual(ownKey?.['peer.key'], originalKey?.['peer.key']);
   assert.doesNotMatch(dialled(copy), /prod\.svc/);
