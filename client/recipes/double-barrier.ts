@@ -7,7 +7,8 @@
  */
 import { badRequest, errorOf, QuorateError } from '../../common/api/errors.js';
 import { isTimeKey } from '../../common/api/lock-keys.js';
-import { checkSession, describe } from '../arguments/kinds.js';
+import { checkSession } from '../arguments/kinds.js';
+import { shownNumber } from '../arguments/numbers.js';
 import { optionsOf, refuseOptions } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { op } from '../txn.js';
@@ -117,7 +118,7 @@ export function createDoubleBarrier(session: Session, key: string, count: number
 
 function checkCount(count: number): void {
   if (Number.isSafeInteger(count) && count > 0) return;
-  const given = typeof count === 'number' ? count : describe(count);
+  const given = shownNumber(count);
   throw badRequest(`client: the count of createDoubleBarrier is ${given}; it must be a whole number above 0`);
 }
 

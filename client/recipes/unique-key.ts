@@ -53,7 +53,6 @@ export async function putUniqueOnLease(
   // A put that has timed out could arrive after the key was released, and would stay for as long as the session.
   const order = { name: line, call: { signal, [UNTIL_OUTCOME]: true } };
   for (;;) {
-    // A short number, as from a fake clock, would be taken for data.
     const key = nextKey(client, prefix);
     const create = (call: CallOptions) =>
       client.kv

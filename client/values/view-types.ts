@@ -16,7 +16,7 @@ export interface ViewOptions {
   readonly signal?: AbortSignal | undefined;
   /** A key keeps its last valid value while an invalid value is stored, as in `openConfig`. Default: it is left out. */
   readonly keepLastValid?: boolean | undefined;
-  /** Called for each invalid value, including those at the start. By default, the first of them is logged. */
+  /** Called for each invalid value, including those at the start. By default, one a minute is logged. */
   readonly onInvalid?: ((error: InvalidValueError) => void) | undefined;
   /** Gets what a listener throws or rejects with; default `console.error`. */
   readonly onListenerError?: ((error: unknown) => void) | undefined;

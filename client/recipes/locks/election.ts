@@ -1,8 +1,9 @@
 /** An election in etcd's key scheme: candidates queue under a prefix, and the first leads and publishes a value. */
 import { badRequest, errorOf, QuorateError } from '../../../common/api/errors.js';
 import { leaseKeyRule, leaseNamedBy } from '../../../common/api/lock-keys.js';
-import { CALL_OPTIONS, SIGNAL_OPTION } from '../../arguments/option-names.js';
+import { CALL_OPTIONS, callOptionsOf, SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkClient, checkSession, describe, objectOf } from '../../arguments/kinds.js';
+import { shownNumber } from '../../arguments/numbers.js';
 import { checkOptions, optionsOf } from '../../arguments/options.js';
 import { causedBy, isForeign } from '../../connection/errors.js';
 import { inOrder } from '../../connection/send/ordered-writes.js';
@@ -32,7 +33,7 @@ export interface Election extends Closing {
   readonly leading: boolean;
   /**
    * Resolves to the fencing token once it leads. If this object leads or campaigns, the call waits for its turn after
-   * `resign`. A leader that calls it again waits for itself, unless it was deposed.
+   * `resign`. A leader that calls it again waits for itself, or gets `LockLostError` if it was deposed.
    */
   campaign(value: Bytes, options?: WaitOptions): Promise<number>;
   /** Changes the value while leading. Rejects with `election: not leader`. */
@@ -83,7 +84,7 @@ function checkResumed(session: Session, prefix: string, key: unknown, token: unk
     throw badRequest(`client: the key given to resumeElection is ${given}; with this session's lease it is ${wanted}`);
   }
   if (Number.isSafeInteger(token) && (token as number) > 0) return;
-  const given = typeof token === 'number' ? token : describe(token);
+  const given = shownNumber(token);
   throw badRequest(`client: the fencingToken given to resumeElection is ${given}; it must be a whole number above 0`);
 }
 
@@ -141,7 +142,7 @@ function electionOf(session: Session, prefix: string, holder: Holder, recipeOpti
       }
       await holder.leave();
     },
-    leader: async (options) => leaderOf(client, prefix, optionsOf('leader', options, CALL_OPTIONS)),
+    leader: async (options) => leaderOf(client, prefix, callOptionsOf('leader', options)),
     observe: (options) => observeLeader(client, prefix, optionsOf('observe', options, SIGNAL_OPTION).signal),
     isLeader: () => {
       if (holder.position === undefined) throw notLeader();
@@ -154,7 +155,7 @@ function electionOf(session: Session, prefix: string, holder: Holder, recipeOpti
 /** The current leader's key and value. Rejects with `election: no leader`. */
 export async function leaderOf(client: Client, prefix: string, options: CallOptions = {}): Promise<KeyValue> {
   checkClient('leaderOf', client, prefix);
-  const { timeoutMs, signal, member } = optionsOf('leaderOf', options, CALL_OPTIONS);
+  const { timeoutMs, signal, member } = callOptionsOf('leaderOf', options);
   const call = { timeoutMs, signal, member };
   const { kv } = await readLeader(client, prefix, (request) => withinLimits(client, () => request(call), call));
   if (kv === undefined) throw errorOf('ElectionNoLeader');

@@ -67,14 +67,14 @@ export interface Lock extends Closing {
   acquire(options?: WaitOptions): Promise<HeldLock>;
   /**
    * Waits for the lock, and resolves to the fencing token. If this object holds it or waits for it, the call waits for
-   * its turn after `unlock`. A holder that calls it again waits for itself, unless it has lost the lock.
+   * its turn after `unlock`. A holder that calls it again waits for itself, or gets `LockLostError` after a loss.
    */
   lock(options?: WaitOptions): Promise<number>;
   /** Rejects with `LockHeldError` if another call holds the lock or waits for it, even on this object. */
   tryLock(options?: WaitOptions): Promise<number>;
   /**
-   * Rejects with `mutex: lock has already been released` when there is nothing to release. If it fails in an outage,
-   * the client goes on trying.
+   * Rejects with `mutex: lock has already been released` when there is nothing to release. It outlasts an outage,
+   * for as long as the session does.
    */
   unlock(): Promise<void>;
   /** A comparison that is true while the lock is held. Guard the holder's transactions with it. */

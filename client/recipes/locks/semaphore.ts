@@ -6,7 +6,8 @@ import type { Claim } from '../../../machines/client/contender.machine.js';
 import { badRequest, errorOf, QuorateError } from '../../../common/api/errors.js';
 import { isPermit } from '../../../common/api/lock-keys.js';
 import { compareBytes, concatBytes, NUL } from '../../../common/base/bytes.js';
-import { checkSession, describe } from '../../arguments/kinds.js';
+import { checkSession } from '../../arguments/kinds.js';
+import { shownNumber } from '../../arguments/numbers.js';
 import { optionsOf } from '../../arguments/options.js';
 import { clockOf, nextTimestamp } from '../../clock.js';
 import { UNTIL_OUTCOME } from '../../connection/call.js';
@@ -51,7 +52,7 @@ const after = (key: Uint8Array): Uint8Array => concatBytes([key, NUL]);
 export function createSemaphore(session: Session, prefix: string, permits: number, options: RecipeOptions = {}): Lock {
   checkSession('createSemaphore', session, prefix);
   if (!Number.isSafeInteger(permits) || permits < 1) {
-    const given = typeof permits === 'number' ? permits : describe(permits);
+    const given = shownNumber(permits);
     throw badRequest(`client: the permits of createSemaphore are ${given}; they must be a whole number above 0`);
   }
   const { inspect } = optionsOf('createSemaphore', options, RECIPE_OPTIONS);

@@ -90,7 +90,7 @@ function joined(spans: readonly Span[], every_ms: number): readonly Span[] {
  */
 export async function claimTick(client: Client, record: TickRecord, start_ms: number, { signal, isOwner }: Exclusive) {
   const { name, last_ms = -Infinity, revisions } = record;
-  if (includes(record.spans, start_ms)) return 'taken';
+  if (hasBegun(record, start_ms)) return 'taken';
   const spans = joined([...record.spans, [start_ms, start_ms]], record.every_ms);
   // An attempt that timed out must not overwrite the record of a later tick.
   const putIfUnchanged = (key: 'last' | 'begun', value: string) =>

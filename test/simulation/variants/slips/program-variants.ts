@@ -86,8 +86,8 @@ const slips: readonly Omit<ProgramVariant, 'level' | 'seeds'>[] = [
     breaks: 'a tick that is recorded as the last one counts as free',
     uses: ['ticks'],
     within: 'client/recipes/locks/',
-    right: 'if (includes(record.spans, start_ms))',
-    wrong: 'if (includes(record.spans, start_ms) && start_ms !== last_ms)',
+    right: 'if (hasBegun(record, start_ms))',
+    wrong: 'if (hasBegun(record, start_ms) && start_ms !== last_ms)',
     check: 'a tick runs once',
   },
   {
