@@ -20,7 +20,7 @@ import { anyText, oneOf, pageUrl, path, secretText, shownAs, wholeNumber } from 
 import { bare, readPath } from '../server/config/spellings.js';
 import { natsAccess } from '../server/options/nats-options.js';
 import { clusterOptions, inboxOptions, natsOptions, serveOptions } from '../server/options/node-options.js';
-import { warnOfVariables } from '../server/options/startup-warnings.js';
+import { warnOfVariables } from '../server/options/variables.js';
 import { readOwnServer } from '../server/own-nats/client-access.js';
 import { filesIn } from '../server/own-nats/files.js';
 import { realClock } from '../server/system/clock.js';

@@ -1,7 +1,7 @@
 /** Collects etcd's settings from its command line, its variables and its configuration file, with etcd's precedence. */
 import { ConfigError, invalidValue, type Given } from '../../server/config/config.js';
 import { bare, readTruth } from '../../server/config/spellings.js';
-import { isEtcdSetting } from '../../server/options/startup-warnings.js';
+import { isEtcdSetting } from '../../server/options/variables.js';
 import { readEtcdFile } from './config-file.js';
 import { etcdFlags } from './flags.js';
 import type { Note, Setting, Settings } from './types.js';

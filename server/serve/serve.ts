@@ -21,12 +21,8 @@ import { isOpenToOthers } from '../options/nats-options.js';
 import { nodeSettings, serveOptions, type ServeValues } from '../options/node-options.js';
 import { planOwnNats } from '../options/own-nats-options.js';
 import { readPeerKey } from '../options/peer-key.js';
-import {
-  warnOfEmptyConfig,
-  warnOfSetting,
-  warnOfUnprotectedAccess,
-  warnOfVariables,
-} from '../options/startup-warnings.js';
+import { warnOfEmptyConfig, warnOfSetting, warnOfUnprotectedAccess } from '../options/startup-warnings.js';
+import { warnOfVariables } from '../options/variables.js';
 import { type OwnNats, startOwnNats } from '../own-nats/own-nats.js';
 import { pause, within } from '../system/clock.js';
 import { reportCrashes } from '../process/crash-report.js';

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Logger } from '../../actors/shared/ports.js';
 import { serveOptions } from '../../server/options/node-options.js';
-import { warnOfEmptyConfig, warnOfVariables } from '../../server/options/startup-warnings.js';
+import { warnOfEmptyConfig } from '../../server/options/startup-warnings.js';
+import { warnOfVariables } from '../../server/options/variables.js';
 import { silentLogger } from '../actors/test-ports.js';
 import { temporaryDirectory } from '../support/directories.js';
 
