@@ -10,6 +10,7 @@ import { replaceFile } from '../store/engine/replace-file.js';
 import type { ClusterPort } from '../transport/etcd-api/cluster-port.js';
 import { ConfigError, required } from '../server/config/config.js';
 import { withoutLineEnd } from '../server/config/spellings.js';
+import { type EtcdApiListener, etcdApiListeners } from '../server/options/listeners.js';
 import { pause } from '../server/system/clock.js';
 import { errorText } from '../server/errors/error-text.js';
 import type { Replica } from './core/replica.js';
@@ -40,6 +41,19 @@ export async function checkedLogin(values: ReplicaValues, directory: string) {
   const password = passwordReader(file);
   await writeMark(directory);
   return { username, password };
+}
+
+/** The listeners of the etcd API. Throws a ConfigError if one would serve other machines without a flag for that. */
+export function replicaListeners(values: ReplicaValues): readonly EtcdApiListener[] | null {
+  // With a login, the cluster's users guard the writes, and --allow-anonymous-reads has opened the reads.
+  const hasLogin = values.user !== undefined;
+  const listeners = etcdApiListeners(values);
+  const open = listeners?.find(({ needsUsers }) => needsUsers);
+  if (open === undefined || hasLogin) return listeners?.map((each) => ({ ...each, needsUsers: false })) ?? null;
+  throw new ConfigError(
+    `anyone who reaches ${open.url} could read and write, because a replica has no users. Require client ` +
+      'certificates with --trusted-ca-file. On a trusted network, add --insecure-listen',
+  );
 }
 
 /** Each login reads the file again. While the file gives no password, the last password is used. */

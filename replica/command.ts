@@ -17,7 +17,7 @@ import { listen } from '../server/metrics/listener.js';
 import { followedNatsAccess } from '../server/options/current-credentials.js';
 import { defaultDirectory, prepareDirectory } from '../server/options/data-directory.js';
 import { explainOwner } from '../server/options/file-owners.js';
-import { advertisedUrls, etcdApiListeners, httpSettings, metricsTls } from '../server/options/listeners.js';
+import { advertisedUrls, httpSettings, metricsTls } from '../server/options/listeners.js';
 import { warnOfEmptyConfig, warnOfUnprotectedAccess } from '../server/options/startup-warnings.js';
 import { warnOfVariables } from '../server/options/variables.js';
 import { pause, realClock } from '../server/system/clock.js';
@@ -32,7 +32,7 @@ import { CLOSE_MS_MAX, StuckDiskError } from '../store/errors.js';
 import { composeStorage } from '../server/serve/container.js';
 import { loadRocksdb } from '../server/serve/rocksdb-package.js';
 import { ExpiryWatch } from '../server/tls/expiry-watch.js';
-import { checkedLogin, refuseAuth } from './auth-guard.js';
+import { checkedLogin, refuseAuth, replicaListeners } from './auth-guard.js';
 import { Replica } from './core/replica.js';
 import { serveOverNats } from './nats-api.js';
 import { replicaOptions, type ReplicaValues } from './options.js';
@@ -180,7 +180,7 @@ async function openPorts(
   queue: RequestQueue,
   servesNats: () => boolean,
 ): Promise<void> {
-  const listeners = etcdApiListeners(values);
+  const listeners = replicaListeners(values);
   const http = httpSettings(values);
   let grpc: EtcdApi['meters'] = [];
   const expiries = new ExpiryWatch(values, access, logger).follow();

@@ -63,7 +63,7 @@ export const etcdApiAccessOptions = {
   },
   ...tlsProtocolOptions,
   'insecure-listen': {
-    help: 'Allow non-loopback URLs without TLS, which exposes passwords',
+    help: 'Serve other machines without TLS or without authentication',
     kind: yesOrNo,
     preset: false,
   },

@@ -17,6 +17,8 @@ export interface EtcdApiListener {
   readonly isForHttp?: boolean;
   /** The URL is for HTTP while the JSON API is off, so it gives no access to the store. */
   readonly isPagesOnly?: boolean;
+  /** Other machines reach the URL without a certificate, so it serves only while auth is enabled. */
+  readonly needsUsers?: boolean;
 }
 
 const LISTEN_FLAGS = ['listen-client-urls', 'listen-client-http-urls', 'listen-metrics-urls'] as const;
@@ -40,7 +42,8 @@ export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListene
   const listenerAt = (url: string, isForHttp: boolean): EtcdApiListener => {
     const isSecure = hasTls(url);
     const isPagesOnly = isForHttp && !values['enable-grpc-gateway'];
-    if (!isSecure && !isPagesOnly && !isLocal(url) && !values['insecure-listen']) {
+    const needsProtection = !isPagesOnly && !isLocal(url) && !values['insecure-listen'];
+    if (needsProtection && !isSecure) {
       throw new ConfigError(
         `--${listenFlag(isForHttp)}: ${url} has no TLS and is not a loopback address, so anyone who ` +
           `reaches it could read and write. Use https:// with --cert-file and --key-file, or ` +
@@ -51,6 +54,7 @@ export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListene
       url,
       tls: isSecure ? tls : null,
       namesUser: isSecure && values['client-cert-auth'],
+      ...(needsProtection && !tls?.clientCa && { needsUsers: true }),
       ...(isForHttp && { isForHttp, isPagesOnly }),
     };
   };
@@ -104,10 +108,10 @@ export function advertisedUrls(values: EtcdApiValues): readonly string[] {
   );
 }
 
-/** The URLs at which other machines get access without a certificate. */
+/** The URLs at which other machines get access without a certificate, even while auth is disabled. */
 export const openToOthers = (listeners: readonly EtcdApiListener[]): readonly string[] =>
   listeners
-    .filter(({ url, tls, isPagesOnly }) => !isPagesOnly && !tls?.clientCa && !isLocal(url))
+    .filter(({ url, tls, isPagesOnly, needsUsers }) => !isPagesOnly && !needsUsers && !tls?.clientCa && !isLocal(url))
     .map(({ url }) => url);
 
 /* ---- addresses ------------------------------------------------------------------------------------------------- */

@@ -11,6 +11,8 @@ export interface Connection {
   /** The caller of its gRPC calls that have no token. */
   readonly principal: Principal;
   readonly address: string;
+  /** It is served only while auth is enabled. */
+  readonly needsUsers: boolean;
   /** Set by its first call. */
   origin: Origin | undefined;
 }
@@ -19,10 +21,11 @@ export function noteSeen(connection: Connection, { raft_index }: Header): void {
   connection.seen_index = Math.max(connection.seen_index, raft_index);
 }
 
-export const newConnection = (socket?: Socket, principal = ANONYMOUS): Connection => ({
+export const newConnection = (socket?: Socket, principal = ANONYMOUS, needsUsers = false): Connection => ({
   seen_index: 0,
   principal,
   address: socket === undefined ? '' : addressOf(socket),
+  needsUsers,
   origin: undefined,
 });
 

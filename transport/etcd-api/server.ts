@@ -6,6 +6,7 @@
 import type { Server as PlainServer, Socket } from 'node:net';
 import type { TlsOptions } from 'node:tls';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import type { MethodMeters } from '../grpc/metrics.js';
@@ -19,6 +20,7 @@ import { callerChecks } from './auth/caller-checks.js';
 import { guardLogins } from './auth/login-guard.js';
 import { createLogins } from './auth/logins.js';
 import { renewalsOver } from './auth/renewals.js';
+import { guardUsers } from './auth/users-guard.js';
 import type { ClusterPort } from './cluster-port.js';
 import { certifiedUser, newConnection } from './connections.js';
 import { grpcMethods } from './grpc-methods.js';
@@ -88,6 +90,8 @@ interface ListenerOptions {
   readonly isForHttp?: boolean;
   /** Clients without TLS are served on the same port. */
   readonly isTlsOptional?: boolean;
+  /** Calls are served only while auth is enabled. */
+  readonly needsUsers?: boolean;
 }
 
 export interface EtcdServer extends Pick<Acceptor, 'renew'> {
@@ -112,9 +116,10 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const pacer = new Pacer(clock, answers);
   const context = createServiceContext({ cluster, member, version, message_bytes_max, started, clock });
   const guard = guardLeader(context, options.clusterClock ?? clock, started ?? Promise.resolve());
+  const ifUsers = guardUsers(context);
   const streams = createOpenStreams();
   const services = servicesOf(context, pacer, transactions, options.isLearner).map((service) =>
-    streams.follow(intercept(guard(guardLogins(service, started)))),
+    streams.follow(intercept(guard(ifUsers(guardLogins(service, started))))),
   );
   const parts = { pacer, logins, onError };
   const grpc = createGrpcServer({ clock, message_bytes_max, onError, methods: grpcMethods(services, parts) });
@@ -124,13 +129,13 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const { streams_max = http2Limits.streams_max } = http;
   const unsent_total_bytes_max = unsentBytesMax(options.request_memory_bytes_max);
   const http2 = createHttp2Server({ clock, limits: { streams_max, unsent_total_bytes_max }, onError });
-  const forHttp = new WeakSet<Socket>();
+  const acceptedAt = new WeakMap<Socket, ListenerOptions>();
   const detector = new ProtocolDetector({
-    http1: (socket) => http1.serve(socket),
+    http1: (socket) => http1.serve(socket, newConnection(socket, ANONYMOUS, acceptedAt.get(socket)?.needsUsers)),
     http2: (socket) => {
-      const isForHttp = forHttp.has(socket);
-      const connection =
-        options.hasCertifiedUsers && !isForHttp ? newConnection(socket, certifiedUser(socket)) : newConnection(socket);
+      const { isForHttp, needsUsers } = acceptedAt.get(socket) ?? {};
+      const principal = options.hasCertifiedUsers && !isForHttp ? certifiedUser(socket) : ANONYMOUS;
+      const connection = newConnection(socket, principal, needsUsers);
       const admitsGrpc = ({ authority }: RequestHead): boolean =>
         !isForHttp || (http.servesJson && passesWhitelist(http, socket, authority));
       http2.serve(socket, (stream) =>
@@ -143,12 +148,12 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const acceptor = createAcceptor({ clock, onRefusal: options.onRefusal });
   return {
     meters: grpc.meters,
-    listener: (tls, { isForHttp, isTlsOptional } = {}) => {
+    listener: (tls, how = {}) => {
       const accept = (socket: Socket): void => {
-        if (isForHttp) forHttp.add(socket);
+        acceptedAt.set(socket, how);
         detector.accept(socket);
       };
-      return acceptor.listener(tls, accept, isTlsOptional);
+      return acceptor.listener(tls, accept, how.isTlsOptional);
     },
     renew: (tls) => acceptor.renew(tls),
     close: (grace_ms) => {

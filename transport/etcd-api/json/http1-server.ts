@@ -1,13 +1,13 @@
 /** Serves the HTTP routes over HTTP/1.1, on sockets that were accepted elsewhere. */
 import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
-import { type Connection, newConnection } from '../connections.js';
+import type { Connection } from '../connections.js';
 import { FIRST_BYTES_MS } from '../protocol-detection.js';
 import { answeringHalfClosed } from './half-close.js';
 import type { HttpRoutes } from './http-types.js';
 
 export interface Http1Server {
-  serve(socket: Socket): void;
+  serve(socket: Socket, connection: Connection): void;
   /** Connections end once their open requests are answered. */
   close(): void;
   destroy(): void;
@@ -28,8 +28,8 @@ export function createHttp1Server(routes: HttpRoutes): Http1Server {
   // Only from this event on does Node.js track connections, to time them out and to close them.
   server.emit('listening');
   return {
-    serve: (socket) => {
-      connections.set(socket, newConnection(socket));
+    serve: (socket, connection) => {
+      connections.set(socket, connection);
       server.emit('connection', socket);
     },
     close: () => {
