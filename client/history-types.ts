@@ -86,6 +86,8 @@ export interface UndoOptions {
   readonly seen?: number | undefined;
   /** The lease to attach; 0n is none. Default: the lease that the key had then. `NotFound` if that has ended. */
   readonly lease?: bigint | undefined;
+  /** For one key: undo it even if it is a lock's key. For a prefix: also undo the keys with the action `leased`. */
+  readonly includeLeased?: boolean | undefined;
 }
 
 /** The result of `kv.undo`. */
@@ -111,8 +113,9 @@ export interface UndoPlanOptions extends UndoOptions {
 /** A key as it was. */
 export type OldPair = Pick<KeyValue, 'key' | 'value' | 'lease'>;
 
-/** What an undo does with a key. The last three leave the key as it is. */
-export type UndoAction = 'put_back' | 'change' | 'delete' | 'lease_ended' | 'registered_again' | 'conflict';
+/** What an undo does with a key. Only the first three write it. */
+export type UndoAction =
+  'put_back' | 'change' | 'delete' | 'lock' | 'leased' | 'lease_ended' | 'registered_again' | 'conflict';
 
 /** One key of an undo. */
 export interface UndoStep {

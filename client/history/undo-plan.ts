@@ -1,6 +1,8 @@
 /** Plans an undo: compares a key or a prefix with its past, and lists the writes that put it back. */
 import { errors, QuorateError } from '../../common/api/errors.js';
+import { isContenderKey } from '../../common/api/lock-keys.js';
 import { PAGE_SIZES, pagesFrom } from '../../common/api/pages.js';
+import { toName } from '../../common/api/ranges.js';
 import { compareBytes, EMPTY } from '../../common/base/bytes.js';
 import { counted } from '../../common/text/amounts.js';
 import type { OldPair, UndoAction, UndoPlanOptions } from '../history-types.js';
@@ -44,6 +46,8 @@ export interface Step extends OldPair {
 /** The keys as they were at the revision to go back to, in key order. */
 type Past = AsyncIterable<OldPair> | Iterable<OldPair>;
 
+type Choices = Pick<UndoPlanOptions, 'lease' | 'includeLeased'>;
+
 export const isWrite = ({ action }: Pick<Step, 'action'>): boolean =>
   action === 'put_back' || action === 'change' || action === 'delete';
 
@@ -54,16 +58,16 @@ export const isCompacted = (error: unknown): boolean =>
 export async function planSteps(
   scope: Scope,
   to: number,
-  { lease, readCompacted }: Pick<UndoPlanOptions, 'lease' | 'readCompacted'>,
+  { readCompacted, ...choices }: Choices & Pick<UndoPlanOptions, 'readCompacted'>,
 ): Promise<Step[]> {
   try {
-    if (scope.rangeEnd !== undefined) return await compareWith(scope, pairsAt(scope, to), lease);
+    if (scope.rangeEnd !== undefined) return await compareWith(scope, pairsAt(scope, to), choices);
     const { pair } = await pairAt(scope.client.kv, scope.key, to, scope.options);
-    return await compareWith(scope, pair === null ? [] : [pair], lease);
+    return await compareWith(scope, pair === null ? [] : [pair], choices);
   } catch (error) {
     if (!isCompacted(error) || readCompacted === undefined) throw error;
     const past = [...(await readCompacted(to))].sort((a, b) => compareBytes(a.key, b.key));
-    return compareWith(scope, past, lease);
+    return compareWith(scope, past, choices);
   }
 }
 
@@ -74,8 +78,9 @@ export async function isAlive(scope: Scope, lease: bigint): Promise<boolean> {
   return ttlMs >= 0;
 }
 
-/** Compares the past with the present, key by key. `givenLease` is the caller's option `lease`. */
-async function compareWith(scope: Scope, past: Past, givenLease: bigint | undefined): Promise<Step[]> {
+/** Compares the past with the present, key by key. */
+async function compareWith(scope: Scope, past: Past, choices: Choices): Promise<Step[]> {
+  const { lease: givenLease, includeLeased = false } = choices;
   const isPrefix = scope.rangeEnd !== undefined;
   const aliveByLease = new Map<bigint, boolean>();
 
@@ -99,16 +104,29 @@ async function compareWith(scope: Scope, past: Past, givenLease: bigint | undefi
     return stepOf('lease_ended', { ...old, value: EMPTY }, now);
   };
 
+  /** [safety] Skips a write that would take a lock from its holder, or give it back to a former one. */
+  const sparing = (step: Step, old: OldPair | undefined, now: KeyValue | undefined): Step => {
+    const skipped = (action: UndoAction): Step => stepOf(action, { ...(now ?? step), value: EMPTY }, now);
+    const isLock = [old, now].some((pair) => pair !== undefined && isContenderKey(toName(pair.key), pair.lease));
+    if (isLock && (isPrefix || !includeLeased)) return skipped('lock');
+    // Any key with a lease can be a lock of a program's own design. Its holder is the lease.
+    const isTakenAway = isWrite(step) && old?.lease !== 0n && isTakenFromLease(step, now);
+    return isTakenAway && isPrefix && !includeLeased ? skipped('leased') : step;
+  };
+
   const steps: Step[] = [];
   let compared = 0;
   for await (const [old, now] of sideBySide(past, pairsAt(scope, 0))) {
     const step = old === undefined ? stepOf('delete', { ...now, value: EMPTY }, now) : await stepBackTo(old, now);
-    if (step !== undefined) steps.push(step);
+    if (step !== undefined) steps.push(sparing(step, old, now));
     compared += 1;
     if (compared % PAGE_SIZES.first_keys === 0) scope.report(`compared ${counted(compared, 'key')}`);
   }
   return steps;
 }
+
+const isTakenFromLease = ({ action, lease }: Step, now: KeyValue | undefined): boolean =>
+  now !== undefined && now.lease !== 0n && (action === 'delete' || lease !== now.lease);
 
 /** Key and value are copied, so that the step does not keep their whole page in memory. */
 const stepOf = (action: UndoAction, { key, value, lease }: OldPair, now: KeyValue | undefined): Step =>

@@ -26,7 +26,13 @@ import { BatchLimits, halvesOf } from './txn-batches.js';
 import { findShortage, noSpaceError } from './undo-capacity.js';
 import { isAlive, isWrite, paced, planSteps, type Scope, type Step, type UndoClient } from './undo-plan.js';
 
-const OPTIONS: OptionKinds<UndoOptions & CallOptions> = { to: 'any', seen: 'number', lease: 'bigint', ...CALL_OPTIONS };
+const OPTIONS: OptionKinds<UndoOptions & CallOptions> = {
+  to: 'any',
+  seen: 'number',
+  lease: 'bigint',
+  includeLeased: 'boolean',
+  ...CALL_OPTIONS,
+};
 const PLAN_OPTIONS: OptionKinds<UndoPlanOptions & CallOptions> = {
   ...OPTIONS,
   prefix: 'boolean',
@@ -77,6 +83,7 @@ export async function undo(client: UndoClient, key: Bytes, options: UndoOptions 
   const { scope, to, header, steps } = await plan(client, key, options);
   const [step] = steps;
   if (step === undefined) return withJson({ header, action: 'none', lease: 0n });
+  if (step.action === 'lock') throw lockError('includeLeased');
   const writer = new UndoWriter(scope);
   await writer.write(steps);
   const [written] = writer.headers;
@@ -96,7 +103,8 @@ export async function undo(client: UndoClient, key: Bytes, options: UndoOptions 
 
 /** Checks the arguments, and lists the steps. `header` has the store's revision before the comparison. */
 async function plan(client: UndoClient, given: Bytes, planOptions: UndoPlanOptions & CallOptions) {
-  const { to: target, seen, lease, prefix, onProgress, readCompacted, timeoutMs, signal, member } = { ...planOptions };
+  const { to: target, seen, lease, includeLeased, prefix, onProgress, readCompacted } = { ...planOptions };
+  const { timeoutMs, signal, member } = { ...planOptions };
   const options = { timeoutMs, signal, member };
   const key = toBytes('the key', given);
   if (key.length === 0) throw errorOf('EmptyKey');
@@ -110,7 +118,7 @@ async function plan(client: UndoClient, given: Bytes, planOptions: UndoPlanOptio
   if (to > header.revision) throw futureRevision(to, header.revision);
   if (seen !== undefined && seen > header.revision) throw futureRevision(seen, header.revision);
   if (lease !== undefined && !(await isAlive(scope, lease))) throw errorOf('LeaseNotFound');
-  const steps = await planSteps(scope, to, { lease, readCompacted });
+  const steps = await planSteps(scope, to, { lease, includeLeased, readCompacted });
   // [safety] The check follows the plan, so that it sees every change that the plan has read.
   const checkUnchanged = prefix === true ? checkPrefixUnchanged : checkKeyUnchanged;
   if (seen !== undefined) await checkUnchanged(scope, seen);
@@ -149,6 +157,16 @@ async function checkPrefixUnchanged(scope: Scope, seen: number): Promise<void> {
 const CHANGED = 'quorate: the key has changed since revision';
 export const PREFIX_CHANGED = 'quorate: a key has changed since revision';
 export const REGISTERED_AGAIN = 'the key was registered again with the lease';
+
+const LOCK_KEY =
+  'quorate: the key belongs to a lock, an election or a task claim, so an undo could give it two holders';
+
+/** `option` lifts the refusal. */
+export const lockError = (option: string): QuorateError =>
+  new QuorateError('FailedPrecondition', `${LOCK_KEY}; nothing was written; to undo it anyway, use ${option}`);
+
+export const isLockError = (error: unknown): boolean =>
+  error instanceof QuorateError && error.message.startsWith(LOCK_KEY);
 
 const changedError = (seen: number): QuorateError =>
   new QuorateError('Aborted', `${CHANGED} ${seen}; nothing was written, read its history again`);

@@ -33,6 +33,19 @@ export function readLockKey(key: string, lease: bigint): LockKey | undefined {
   return mode && { name: name.slice(0, -mode.length - 1), mode, is_certain: true };
 }
 
+/** The keys of task claims and of double barriers, which stand for a running program as those of locks do. */
+const CLAIM_OR_WAITER = /\/claim\/|\/waiters\/\d{18,19}$/;
+
+/** Whether a key is, or was, a program's place in a lock, an election or a similar recipe. */
+export function isContenderKey(key: string, lease: bigint): boolean {
+  if (lease === 0n) return false;
+  const last = key.slice(key.lastIndexOf('/') + 1);
+  // A waiter in the lock service is on a lease other than the one that it is named after.
+  const isWaiter = /[a-f]/.test(last) && (leaseNamedBy(last) ?? 0n) >= DRAWN_MOSTLY_MIN;
+  const isNamedInDecimal = last === String(lease) && lease >= DRAWN_SURELY_MIN;
+  return readLockKey(key, lease)?.is_certain === true || isWaiter || isNamedInDecimal || CLAIM_OR_WAITER.test(key);
+}
+
 /** What a key's record tells besides its name. */
 export interface StoredKey {
   readonly lease: bigint;
@@ -60,6 +73,9 @@ export function leaseNamedBy(path: string): bigint | undefined {
   const size = BigInt(`0x${digits}`);
   return BigInt.asIntN(64, sign === '-' ? -size : size);
 }
+
+/** The lease that the last part of a key is named after. */
+export const leaseOfKey = (key: string): bigint | undefined => leaseNamedBy(key.slice(key.lastIndexOf('/') + 1));
 
 /**
  * The key of a mutex or a candidate. It may be on another lease than it is named after: a waiter in the lock service

@@ -1,7 +1,7 @@
 /** Serves `/keys/NAME`, including the writes: checks the access, makes the call, and sends its result or error. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Connection } from '../../client/connection/connection.js';
-import { isChangedError } from '../../client/history/undo.js';
+import { isChangedError, isLockError, lockError } from '../../client/history/undo.js';
 import { type Client, compare, op, type Op, QuorateError } from '../../client/index.js';
 import type { Readable } from '../../client/listing/readable.js';
 import { isError, needsLogin } from '../../common/api/errors.js';
@@ -87,7 +87,7 @@ export async function undoKey(client: Client, body: JsonBody): Promise<WriteOutc
     return { written: true, revision: header.revision, key: keyText(key) };
   } catch (error) {
     if (isChangedError(error)) return conflict(client, key);
-    throw error;
+    throw isLockError(error) ? lockError('quoratectl undo --include-leased') : error;
   }
 }
 

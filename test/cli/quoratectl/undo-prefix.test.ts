@@ -88,12 +88,12 @@ test('undo continues after a break, and outlasts limits and a compaction', async
 
 test('undo keeps live leases, and lists the keys whose lease ends before or during the writes', async (t) => {
   const { kv, lease, events, undo, state } = await withKeys(t, 0);
-  for (const id of [1n, 2n, 3n]) await kv.put(`a/${id}`, 'v', { lease: (await lease.grant(600_000, { id })).id });
+  for (const id of [1n, 2n, 3n]) await kv.put(`a/k${id}`, 'v', { lease: (await lease.grant(600_000, { id })).id });
   await kv.delete('a/', { prefix: true });
   await lease.revoke(1n);
   events.push(() => lease.revoke(2n));
-  assert.match(await undo('--prefix a/ --to 4'), /ended\) "a\/1".*ended\) "a\/2"/s);
-  assert.deepEqual(await state(), [['a/3', 'v', 3n]]);
+  assert.match(await undo('--prefix a/ --to 4'), /ended\) "a\/k1".*ended\) "a\/k2"/s);
+  assert.deepEqual(await state(), [['a/k3', 'v', 3n]]);
   assert.match(await undo('--prefix a/ --to 4 --lease 0'), /\nput back 2 keys, changed 0/);
   assert.match(await undo('--prefix a/ --to 4 --lease 0'), /^nothing to undo/);
 });
@@ -122,6 +122,44 @@ test('[safety] undo leaves a key that was registered again its live lease, also 
     ['a/again', 'new', 2n],
     ['a/gone', 'old', 0n],
   ]);
+});
+
+test('[safety] undo neither takes a lock from its holder nor gives it back to a former one', async (t) => {
+  const { kv, lease, undo, state } = await withKeys(t, 1);
+  const [former, holder, waiting] = [0x7abc_0000_0000_0001n, 0x7abc_0000_0000_0002n, 9n];
+  for (const id of [former, holder, waiting]) await lease.grant(600_000, { id });
+  const keysOf = (id: bigint): string[] => [
+    `a/mutex/${id.toString(16)}`,
+    `a/election/${id}`,
+    `a/rw/write/180000000000000000${id % 10n}`,
+    `a/pool/permits/2/1800000000000000000-${id.toString(16)}`,
+    `a/barrier/waiters/180000000000000000${id % 10n}`,
+    'a/jobs/claim/one',
+  ];
+  for (const key of keysOf(former)) await kv.put(key, '', { lease: former });
+  const { revision } = (await kv.put('a/mutex/7abc000000000003', '', { lease: waiting })).header;
+  await kv.delete('a/1', { rangeEnd: 'a0' });
+  for (const key of keysOf(holder)) await kv.put(key, '', { lease: holder });
+  const held = await state();
+  await kv.put('a/0', 'wrong');
+  assert.match(await undo(`--prefix a/ --to ${revision}`), /skip \(a lock\) "a\/mutex\/7abc0+2".*changed 1 and/s);
+  await Promise.all([lease.revoke(former), lease.revoke(waiting)]);
+  await undo(`--prefix a/ --to ${revision} --lease 0 --include-leased`);
+  const one = `a/mutex/7abc000000000002 --to ${revision}`;
+  assert.match(await undo(one, 1), /belongs to a lock.*--include-leased/);
+  assert.deepEqual(await state(), held);
+  assert.match(await undo(`${one} --include-leased`), /^deleted/);
+});
+
+test('[safety] the undo of a prefix leaves a key with the lease that has taken it since', async (t) => {
+  const { kv, lease, undo, state } = await withKeys(t, 1);
+  for (const id of [1n, 2n]) await lease.grant(600_000, { id });
+  await kv.put('a/leader', 'first', { lease: 1n });
+  for (const key of ['a/0', 'a/leader', 'a/registered']) await kv.put(key, 'second', { lease: 2n });
+  assert.match(await undo('--prefix a/ --to 3'), /skipping 2 keys .*--include-leased/);
+  assert.deepEqual((await state()).map(String), ['a/0,old 0,0', 'a/leader,second,2', 'a/registered,second,2']);
+  await undo('--prefix a/ --to 3 --include-leased');
+  assert.deepEqual((await state()).map(String), ['a/0,old 0,0', 'a/leader,first,1']);
 });
 
 test('a dry run of one key shows the write that the undo then makes', async (t) => {

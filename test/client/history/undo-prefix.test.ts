@@ -30,7 +30,7 @@ test('it restores each key with its lease, and overwrites no change that its cal
     await change();
     const seen = await change();
     const latest = chance.happens(0.3) ? await change() : seen;
-    const planning = planUndo(client, 'p/', { prefix: true, to, seen });
+    const planning = planUndo(client, 'p/', { prefix: true, to, seen, includeLeased: true });
     if (latest > seen) {
       await assert.rejects(planning, { code: 'Aborted' });
       continue;

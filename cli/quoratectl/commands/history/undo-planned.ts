@@ -1,7 +1,7 @@
 /** An undo that shows its plan first. It is used for a prefix, and for one key with `--dry-run` or `--from`. */
 import type { UndoAction, UndoPlan, UndoPlanOptions, UndoStep } from '../../../../client/history-types.js';
 import { isCompacted, isWrite } from '../../../../client/history/undo-plan.js';
-import { planUndo, PREFIX_CHANGED } from '../../../../client/history/undo.js';
+import { lockError, planUndo, PREFIX_CHANGED } from '../../../../client/history/undo.js';
 import { detailedError, isError, QuorateError } from '../../../../common/api/errors.js';
 import { counted, grouped } from '../../../../common/text/amounts.js';
 import type { CommandContext } from '../../command-context.js';
@@ -37,7 +37,8 @@ export async function undoPlanned(context: CommandContext, request: PlannedUndo)
   if (options.prefix === true && writes.length > 0 && terminal.isInteractive() && !yes) await confirm(terminal, plan);
   await write(terminal, plan, writes.length);
   await context.print(resultOutput(writes), { plan, dryRun });
-  const { conflict, lease_ended, registered_again } = countsOf(plan.steps);
+  const { conflict, lock, lease_ended, registered_again } = countsOf(plan.steps);
+  if (options.prefix !== true && lock > 0) throw lockError('--include-leased');
   if (options.prefix !== true && lease_ended + registered_again > 0) {
     throw detailedError('LeaseNotFound', 'nothing was written');
   }
@@ -93,6 +94,8 @@ const labels: Record<UndoAction, string> = {
   put_back: 'put back',
   change: 'change',
   delete: 'delete',
+  lock: 'skip (a lock)',
+  leased: 'skip (it has a live lease)',
   lease_ended: 'skip (its lease has ended)',
   registered_again: 'skip (registered again)',
   conflict: 'skip (changed meanwhile)',
@@ -102,7 +105,16 @@ const stepLine = ({ action, key, lease }: UndoStep): string =>
   `${labels[action].padEnd(8)} ${quote(key)}${lease === 0n ? '' : `, lease ${leaseHex(lease)}`}`;
 
 function countsOf(steps: readonly UndoStep[]): Record<UndoAction, number> {
-  const counts = { put_back: 0, change: 0, delete: 0, lease_ended: 0, registered_again: 0, conflict: 0 };
+  const counts = {
+    put_back: 0,
+    change: 0,
+    delete: 0,
+    lock: 0,
+    leased: 0,
+    lease_ended: 0,
+    registered_again: 0,
+    conflict: 0,
+  };
   for (const { action } of steps) counts[action]++;
   return counts;
 }
@@ -130,13 +142,15 @@ const planOutput: Output<Report> = {
     const { steps, to, seen, shortage } = plan;
     const willWrite = !dryRun && shortage === undefined;
     if (steps.length === 0) return [`nothing to undo: no key differs from revision ${to}`];
-    const ended = countsOf(steps).lease_ended;
+    const { lease_ended: ended, leased } = countsOf(steps);
     const remedy = 'to put these back, add --lease ID or --lease 0';
     const leases = `skipping ${counted(ended, 'key')} whose lease has ended; ${remedy}`;
+    const inUse = `skipping ${counted(leased, 'key')} that a program may hold; to undo these too, add --include-leased`;
     return [
       ...steps.map(stepLine),
       plannedSums(plan, willWrite ? 'will put back' : 'would put back'),
       ...(ended > 0 ? [{ stderr: leases }] : []),
+      ...(leased > 0 ? [{ stderr: inUse }] : []),
       ...(dryRun && shortage === undefined
         ? [{ stderr: `to write exactly this, replace --dry-run with --seen ${seen}` }]
         : []),

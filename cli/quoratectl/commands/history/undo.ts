@@ -1,7 +1,7 @@
 /** `undo`: reverts a key or a prefix to an earlier revision. */
 import type { Command } from 'commander';
 import type { UndoResponse } from '../../../../client/history-types.js';
-import { REGISTERED_AGAIN } from '../../../../client/history/undo.js';
+import { isLockError, lockError, REGISTERED_AGAIN } from '../../../../client/history/undo.js';
 import { isCompacted } from '../../../../client/history/undo-plan.js';
 import { QuorateError } from '../../../../common/api/errors.js';
 import { MomentError } from '../../../../common/text/moments.js';
@@ -30,6 +30,7 @@ interface UndoFlags {
   readonly from: string;
   readonly seen: number;
   readonly lease: string;
+  readonly includeLeased: boolean;
 }
 
 interface Undone extends UndoResponse {
@@ -45,6 +46,7 @@ export const undoCommand = (): Command =>
     .addOption(boolFlag('--prefix', false, 'Revert all keys that start with <key>'))
     .addOption(boolFlag('--dry-run', false, 'Show the changes without writing them'))
     .addOption(boolFlag('--yes', false, 'Skip the confirmation prompt of --prefix'))
+    .addOption(boolFlag('--include-leased', false, "Also take keys from their leases; without --prefix, even a lock's"))
     .addOption(fileFlag('--from', 'Backup directory to read a compacted revision from'))
     .addOption(countFlag('--seen', 'Fail if the key has changed since this revision', 'revision'))
     .addOption(
@@ -87,7 +89,7 @@ async function openBackups(context: CommandContext, key: Uint8Array, { from, pre
 }
 
 const undo: Run<UndoFlags> = async (context, words, flags) => {
-  const { seen, lease, prefix, dryRun, yes } = flags;
+  const { seen, lease, includeLeased, prefix, dryRun, yes } = flags;
   const key = keyOf('undo', words, '--to 42');
   const target = targetOf(flags);
   refuseNegative({ seen });
@@ -99,7 +101,7 @@ const undo: Run<UndoFlags> = async (context, words, flags) => {
 
   const directory = await openBackups(context, key, flags);
   const to = await (directory && target instanceof Date ? directory.revisionAt(target) : revisionOf(context, target));
-  const options = { to, seen: seen || undefined, lease: chosenLease };
+  const options = { to, seen: seen || undefined, lease: chosenLease, includeLeased };
   if (prefix || dryRun || directory) {
     const onProgress = progressLines((line) => context.terminal.complain(line));
     const readCompacted = directory?.pairsAt;
@@ -109,6 +111,7 @@ const undo: Run<UndoFlags> = async (context, words, flags) => {
   const client = await context.client();
   const response = await client.kv.undo(key, options).catch((error: Error) => {
     if (isCompacted(error)) throw new CommandFailure(exitCodes.error, `${error.message}; ${undoAdvice(String(to))}`);
+    if (isLockError(error)) throw lockError('--include-leased');
     if (!(error instanceof QuorateError) || error.code !== 'NotFound' || lease !== '') throw error;
     // The lease that the key had at that revision is gone, so the user has to choose another.
     const advice = error.message.includes(REGISTERED_AGAIN) ? '--lease ID' : '--lease ID or --lease 0';
