@@ -62,6 +62,7 @@ const settingsOf = (from: string, to: string, revision: number, operationsMax: n
   revision,
   operationsMax,
   prune: false,
+  since: undefined,
   timeout_ms: 1_000,
 });
 const silent = { copied: () => undefined, left: () => undefined };

@@ -6,7 +6,9 @@ import type { ProcessCluster } from '../support/cluster.js';
 import { startLoad } from '../support/load.js';
 import { follow } from '../support/watch-checker.js';
 import { withCluster } from '../support/with-cluster.js';
+import { temporaryDirectory } from '../../support/directories.js';
 import { flagsFor, Program, quoratectlPath } from '../../support/programs.js';
+import { until } from '../../support/until.js';
 
 interface Side {
   readonly cluster: ProcessCluster;
@@ -20,9 +22,11 @@ async function startSide(flags: Readonly<Record<string, string>> = {}): Promise<
 
 const [source, mirror] = await Promise.all([startSide(), startSide({ 'max-txn-ops': '3' })]);
 
+const env = { ...process.env, XDG_CONFIG_HOME: temporaryDirectory() };
+
 function makeMirror(...words: readonly string[]) {
   const where = [...flagsFor(source.cluster), 'make-mirror', '--dest-servers', mirror.cluster.servers.join(',')];
-  const { child, ended } = new Program(process.execPath, [quoratectlPath, ...where, ...words]);
+  const { child, ended } = new Program(process.execPath, [quoratectlPath, ...where, ...words], { env });
   return { child, ended: ended.then(({ code, stderr }) => ({ code, stderr })) };
 }
 
@@ -99,6 +103,25 @@ test('begun again, it deletes what was deleted meanwhile, and nothing that it do
   const output = await mirrorUntil('r/', ['r/1=a', 'r/3=c', 'r/4=a', 'r/own=b']);
   assert.match(output, /^Warning: keeping "r\/1" and 1 more at the destination, .*; --prune deletes such keys\n$/);
   assert.equal(await mirrorUntil('r/', ['r/3=c', 'r/4=a'], '--prune'), '');
+});
+
+test("[safety] no run deletes a key of the destination's own that the source once had, nor prunes a lock", async () => {
+  const { kv } = source.client;
+  await Promise.all([kv.put('from/flag', 'on'), kv.delete('from/flag'), mirror.client.kv.put('to/flag', 'on')]);
+  await mirror.client.kv.put('to/lock', '', { ttlMs: 600_000 });
+  const run = async (value: string, ...words: readonly string[]) => {
+    await kv.put('from/first', value);
+    const running = makeMirror('--prefix=from/', '--dest-prefix=to/', ...words);
+    // The second key arrives only after the first copy has ended.
+    await until('the first copy', async () => (await mirror.client.text.get('to/first')) === value);
+    await kv.put('from/second', value);
+    await until('the next change', async () => (await mirror.client.text.get('to/second')) === value);
+    running.child.kill('SIGKILL');
+    return (await running.ended).stderr;
+  };
+  for (const value of ['1', '2']) assert.match(await run(value), /^Warning: keeping "to\/flag" at/);
+  await run('3', '--prune');
+  assert.deepEqual(await pairsOf(mirror, 'to/'), ['to/first=3', 'to/lock=', 'to/second=3']);
 });
 
 test('one revision deletes and puts a key, with more operations than the mirror takes', async () => {

@@ -1,6 +1,6 @@
 /** `make-mirror`: copies keys to another cluster, and then each change, for as long as it runs. */
 import type { Command } from 'commander';
-import type { Client } from '../../../../client/types.js';
+import type { Client, ResponseHeader } from '../../../../client/types.js';
 import { fromText, NUL } from '../../../../common/base/bytes.js';
 import { every } from '../../../../server/system/clock.js';
 import { badArguments, CommandFailure, exitCodes } from '../../command-error.js';
@@ -8,6 +8,7 @@ import { boolFlag, countFlag, fileFlag, nameFlag, secretFlag, textFlag } from '.
 import type { Globals } from '../../globals.js';
 import { quote } from '../../go-format/quote.js';
 import { completeLogin, NO_LOGIN } from '../../cluster/login.js';
+import { firstRevisionOf } from './first-run.js';
 import { mirror } from './mirror-sync.js';
 import { defineCommand } from '../../command-context.js';
 import type { CommandContext, Run } from '../../command-context.js';
@@ -39,8 +40,9 @@ interface MirrorFlags {
 const description = `Copies the keys, then every change, until interrupted. Prints the number of keys written every 30
 seconds. Leases are not copied: a key is deleted at the destination when the source deletes it.
 
-After a restart, it replays the deletions that the source has not yet compacted. It warns about
-other extra keys at the destination; --prune deletes those too.
+The first run deletes nothing at the destination. A later run also replays the deletions since the
+first that the source has not yet compacted; it finds the first run in ~/.config/quorate/mirror/.
+Other extra keys at the destination stay, with a warning; --prune deletes those without a lease.
 
 Name the destination with --dest-servers, --dest-cluster-name or both. Without --dest-servers, the
 source's NATS servers and credentials are used. The destination has its own users: log in with
@@ -84,10 +86,14 @@ const makeMirror: Run<WithTime<MirrorFlags>> = async (context, words, typed) => 
   }
   if (flags.maxTxnOps < 1) throw badArguments(`--max-txn-ops is ${flags.maxTxnOps}; it must be above 0`);
   const from = fromText(flags.prefix);
-  const to = fromText(flags.noDestPrefix ? '' : flags.destPrefix || flags.prefix);
+  const destPrefix = flags.noDestPrefix ? '' : flags.destPrefix || flags.prefix;
+  const to = fromText(destPrefix);
   const source = await context.client();
   const destination = await connectDestination(context, flags);
-  await refuseItself(source, destination, from, to);
+  const [here, there] = await Promise.all([headerOf(source), headerOf(destination)]);
+  if (here.clusterId === there.clusterId) refuseOverlap(from, to);
+  const names = [here.clusterId, there.clusterId, flags.prefix, destPrefix].map(String);
+  const since = firstRevisionOf(context.environment, names, flags.rev > 1 ? flags.rev : here.revision + 1);
   const { terminal } = context;
   terminal.exitWhenOutputCloses(exitCodes.io);
   let total = 0;
@@ -100,7 +106,7 @@ const makeMirror: Run<WithTime<MirrorFlags>> = async (context, words, typed) => 
   await mirror(
     source,
     destination,
-    { ...settings, timeout_ms: TIMEOUT_MS },
+    { ...settings, since, timeout_ms: TIMEOUT_MS },
     {
       copied: (count) => (total += count),
       left: (keys) => terminal.complain(leftText(keys)),
@@ -112,10 +118,7 @@ const makeMirror: Run<WithTime<MirrorFlags>> = async (context, words, typed) => 
 function leftText(keys: readonly Uint8Array[]): string {
   const [first = NUL, ...more] = keys;
   const which = more.length === 0 ? quote(first) : `${quote(first)} and ${more.length} more`;
-  return (
-    `Warning: keeping ${which} at the destination, found neither in the source nor in its history; ` +
-    '--prune deletes such keys\n'
-  );
+  return `Warning: keeping ${which} at the destination, which the source lacks; --prune deletes such keys\n`;
 }
 
 const wrongDestination = (what: string): CommandFailure =>
@@ -153,12 +156,11 @@ function destinationOf(globals: Globals, flags: MirrorFlags): Globals {
   };
 }
 
+const headerOf = async ({ kv }: Client): Promise<ResponseHeader> =>
+  (await kv.get(NUL, { keysOnly: true, limit: 1 })).header;
+
 /** Writing into the range that is read would copy the same keys for ever. */
-async function refuseItself(source: Client, destination: Client, from: Uint8Array, to: Uint8Array): Promise<void> {
-  const [here, there] = await Promise.all(
-    [source, destination].map(({ kv }) => kv.get(NUL, { keysOnly: true, limit: 1 })),
-  );
-  if (here?.header.clusterId !== there?.header.clusterId) return;
+function refuseOverlap(from: Uint8Array, to: Uint8Array): void {
   const [shorter, longer] = from.length < to.length ? [from, to] : [to, from];
   if (!shorter.every((byte, at) => byte === longer[at])) return;
   throw badArguments(

@@ -19,8 +19,10 @@ export interface MirrorSettings {
   /** The first revision to copy; 0 or 1: the whole state first. */
   readonly revision: number;
   readonly operationsMax: number;
-  /** Also deletes keys that the source may never have had. */
+  /** Also deletes the destination's own keys, except those with a lease. */
   readonly prune: boolean;
+  /** The first revision whose changes an earlier run of this mirror was to copy. Undefined: this is the first run. */
+  readonly since: number | undefined;
   /** How long the source may take to answer. */
   readonly timeout_ms: number;
 }
@@ -28,7 +30,7 @@ export interface MirrorSettings {
 export interface MirrorReports {
   /** This many more keys were written. */
   readonly copied: (count: number) => void;
-  /** These keys exist only at the destination, and stay there. */
+  /** These keys, named as at the destination, exist only there, and stay. */
   readonly left: (keys: readonly Uint8Array[]) => void;
 }
 
@@ -88,7 +90,7 @@ async function copyState(
     if (last !== undefined) first = concatBytes([last, NUL]);
   }
   const { gone, unknown } = await surplus.judge(began);
-  if (!settings.prune && unknown.length > 0) reports.left(unknown);
+  if (!settings.prune && unknown.length > 0) reports.left(unknown.map((key) => movedKey(key, settings)));
   const doomed = settings.prune ? [...gone, ...unknown] : gone;
   await write(doomed.map((each) => ({ key: each, value: null })));
   return watcher as Watcher;
@@ -102,10 +104,10 @@ type Operation = { readonly key: Uint8Array; readonly value: Uint8Array | null }
 /** Writes source keys, in one transaction if the destination allows that many operations. */
 type Write = (operations: readonly Operation[]) => Promise<void>;
 
-function writerTo(destination: Client, { from, to, operationsMax }: MirrorSettings, reports: MirrorReports) {
-  let most = operationsMax;
+function writerTo(destination: Client, settings: MirrorSettings, reports: MirrorReports) {
+  let most = settings.operationsMax;
   const moved = (operation: Operation): Operation => {
-    const key = concatBytes([to, operation.key.subarray(from.length)]);
+    const key = movedKey(operation.key, settings);
     if (key.length > 0) return { ...operation, key };
     throw refusal(operation, 'it would be empty without its prefix: set --dest-prefix');
   };
@@ -139,6 +141,10 @@ function writerTo(destination: Client, { from, to, operationsMax }: MirrorSettin
   return (operations: readonly Operation[]): Promise<void> => commit(operations.map(moved));
 }
 
+/** The name of a source key at the destination. */
+const movedKey = (key: Uint8Array, { from, to }: MirrorSettings): Uint8Array =>
+  concatBytes([to, key.subarray(from.length)]);
+
 const opOf = ({ key, value }: Operation) => (value === null ? op.delete(key) : op.put(key, value));
 
 const refusal = ({ key }: Operation, why: string): CommandFailure =>
@@ -161,15 +167,10 @@ const operationOf = ({ type, kv: { key, value } }: WatchEvent): Operation => ({
   value: type === 'put' ? value : null,
 });
 
-interface Prefixes {
-  readonly from: Uint8Array;
-  readonly to: Uint8Array;
-}
-
 interface Surplus {
   /** Collects the destination's keys from `first` to `last` (or the end) that the source's page `there` lacks. */
   compare(first: Uint8Array, last: Uint8Array | undefined, there: readonly KeyValue[]): Promise<void>;
-  /** Splits the surplus, as source keys: `gone` were deleted at the source up to `revision`; the rest are `unknown`. */
+  /** Splits the surplus, as source keys: `gone` were mirrored and are deleted by `revision`; not so `unknown`. */
   judge(revision: number): Promise<{ readonly gone: readonly Uint8Array[]; readonly unknown: readonly Uint8Array[] }>;
 }
 
@@ -185,9 +186,10 @@ const textOf = (key: Uint8Array): string => Buffer.from(key).toString('latin1');
  * Finds keys that exist only at a mirror's destination: keys that were deleted while no mirror ran, and keys of other
  * writers. The source's history distinguishes them, unless it is compacted.
  */
-function createSurplus(source: Client, destination: Client, { from, to }: Prefixes): Surplus {
+function createSurplus(source: Client, destination: Client, settings: MirrorSettings): Surplus {
+  const { from, to, since } = settings;
   const found = new Map<string, Uint8Array>();
-  const moved = (key: Uint8Array): Uint8Array => concatBytes([to, key.subarray(from.length)]);
+  const moved = (key: Uint8Array): Uint8Array => movedKey(key, settings);
   return {
     async compare(first, last, there) {
       const known = new Set(there.map(({ key }) => textOf(key)));
@@ -195,30 +197,33 @@ function createSurplus(source: Client, destination: Client, { from, to }: Prefix
       const read = (key: Uint8Array, limit: number) =>
         withinLimits(destination, () => destination.kv.get(key, { rangeEnd, limit, keysOnly: true }));
       for await (const { kvs } of pagesFrom(firstKey(moved(first)), read, MIRROR_PAGES)) {
-        for (const kv of kvs) {
+        // [safety] A mirror attaches no lease, so a key with one is the destination's own, and may be a lock.
+        for (const kv of kvs.filter(({ lease }) => lease === 0n)) {
           const original = concatBytes([from, kv.key.subarray(to.length)]);
           if (!known.has(textOf(original))) found.set(textOf(original), original);
         }
       }
     },
     async judge(revision) {
-      const gone = found.size === 0 ? [] : await deletedAmong(source, from, found, revision);
+      const gone =
+        found.size === 0 || since === undefined ? [] : await deletedAmong(source, from, found, since, revision);
       for (const key of gone) found.delete(textOf(key));
       return { gone, unknown: [...found.values()] };
     },
   };
 }
 
-/** The `wanted` keys that the source has deleted. Reads the remaining history to `until`, or until all are found. */
+/** The `wanted` keys that the source has deleted from `since` to `until`, as far as its history remains. */
 async function deletedAmong(
   source: Client,
   from: Uint8Array,
   wanted: ReadonlyMap<string, Uint8Array>,
+  since: number,
   until: number,
 ): Promise<readonly Uint8Array[]> {
   const gone = new Map<string, Uint8Array>();
   const range = { rangeEnd: prefixEnd(from), filters: ['noput'] as const };
-  for (let startRevision = 1; startRevision <= until;) {
+  for (let startRevision = since; startRevision <= until;) {
     const watcher = source.watch(firstKey(from), { ...range, startRevision });
     try {
       await watcher.created;
