@@ -11,7 +11,7 @@ import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import { isBug, unreachable } from '../../common/base/invariant.js';
-import { leave, proclaim } from '../../common/operations/lock-transactions.js';
+import { proclaim, resign } from '../../common/operations/lock-transactions.js';
 import type { CoordinationRequest } from '../../common/operations/lock-types.js';
 import { type Answer, type PendingRequest, respond } from '../../transport/ports/client-api.js';
 import { type Actor, fromClass } from '../shared/actor.js';
@@ -131,13 +131,12 @@ async function responseTo(context: LockContext, caller: PendingRequest, request:
       return register(context, caller, request.body);
     case 'election.proclaim': {
       const { leader, value } = request.body;
-      const done = await context.client.transact(caller, proclaim(leader.key, leader.rev, value));
+      const done = await context.client.transact(caller, proclaim(leader, value));
       if (!done.result.succeeded) throw errorOf('ElectionNotLeader');
       return finalResponse(done.response, { op: request.op, body: { revision: done.result.revision } });
     }
     case 'election.resign': {
-      const { leader } = request.body;
-      const done = await context.client.transact(caller, leave(leader.key, leader.rev));
+      const done = await context.client.transact(caller, resign(request.body.leader));
       return finalResponse(done.response, { op: request.op, body: { revision: done.result.revision } });
     }
     case 'election.leader': {

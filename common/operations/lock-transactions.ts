@@ -11,6 +11,8 @@
 import { compareBytes, concatBytes, EMPTY, fromText, prefixEnd } from '../base/bytes.js';
 import { digest64 } from '../base/digest.js';
 import type { Compare, KeyValue, RangeRequest, TxnRequest, TxnResult } from '../api/store-types.js';
+import { leaseOfKey } from '../api/lock-keys.js';
+import { toName } from '../api/ranges.js';
 import { defaultCompare, defaultPut, defaultRange } from '../api/default-requests.js';
 
 export interface Contender {
@@ -146,11 +148,9 @@ export const look = (contender: Pick<Contender, 'name' | 'key'>, rev: number): T
   failure: [],
 });
 
-const waitsOn = ({ key, waiting_lease }: Contender): Compare => ({
-  ...defaultCompare(key),
-  target: 'lease',
-  lease: waiting_lease,
-});
+const attachedTo = (key: Uint8Array, lease: bigint): Compare => ({ ...defaultCompare(key), target: 'lease', lease });
+
+const waitsOn = ({ key, waiting_lease }: Contender): Compare => attachedTo(key, waiting_lease);
 
 /**
  * Moves the key from the waiting lease to the caller's. If it is there already, another request with the same lease has
@@ -187,10 +187,35 @@ export const stopWaiting = (contender: Contender): TxnRequest => deleteWhere(con
 export const untake = (key: Uint8Array, mod_revision: number): TxnRequest =>
   deleteWhere(key, modifiedAt(key, mod_revision));
 
+/** A comparison that never holds. */
+const never = (key: Uint8Array): Compare => createdAt(key, -1);
+
+/** [safety] Holds only for the key of a contender, which is on the lease that it is named after, and never for data. */
+function isOnOwnLease(key: Uint8Array): Compare {
+  const lease = leaseOfKey(toName(key));
+  return lease === undefined ? never(key) : attachedTo(key, lease);
+}
+
+/** Releases a lock whose key nobody has edited. */
+export const release = (key: Uint8Array): TxnRequest => deleteWhere(key, isOnOwnLease(key));
+
+/** What a leader shows as its proof. `lease` may be 0. */
+interface Leader extends Pick<Contender, 'key' | 'lease'> {
+  readonly rev: number;
+}
+
+/** A caller that knows the lease of the key's name is its leader even if an edit has moved the key off that lease. */
+function isLeading({ key, rev, lease }: Leader): Compare[] {
+  if (rev === 0) return [never(key)];
+  return leaseOfKey(toName(key)) === lease ? [createdAt(key, rev)] : [createdAt(key, rev), isOnOwnLease(key)];
+}
+
+export const resign = (leader: Leader): TxnRequest => deleteWhere(leader.key, ...isLeading(leader));
+
 /** A new value, for the leader of that revision alone. Without `lease`, the key keeps the one it has. */
-export const proclaim = (key: Uint8Array, rev: number, value: Uint8Array, lease?: bigint): TxnRequest => ({
-  compare: [createdAt(key, rev)],
-  success: [{ put: { ...defaultPut(key), value, lease: lease ?? 0n, ignore_lease: lease === undefined } }],
+export const proclaim = (leader: Leader, value: Uint8Array, lease?: bigint): TxnRequest => ({
+  compare: isLeading(leader),
+  success: [{ put: { ...defaultPut(leader.key), value, lease: lease ?? 0n, ignore_lease: lease === undefined } }],
   failure: [],
 });
 

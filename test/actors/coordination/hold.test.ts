@@ -183,6 +183,22 @@ test("unlocking by a lock's name deletes no data, and does not claim success", a
   }
 });
 
+test('[safety] no unlock, resignation or proclamation changes data whose name looks like a lease', async (t) => {
+  const { call, attempt } = await plainCluster(t);
+  const keys = ['orders/42', 'users/7abc000000000001', 'logs/read/1800000000000000000', 'plain'];
+  for (const key of [...keys, ...keys]) await call('kv.put', { key, value: 'data' });
+  await call('kv.put', { key: 'codes/4711', value: 'data', ttl: 60 });
+  const stored = async () => (await call('kv.range', { key: '', prefix: true })).kvs;
+  const before = await stored();
+  for (const { key, create_revision: rev } of before) {
+    assert.match((await attempt('lock.unlock', { key })).error?.message ?? '', /nothing was deleted/);
+    await call('election.resign', { leader: { key, rev } });
+    const { error } = await attempt('election.proclaim', { leader: { key, rev }, value: 'lost' });
+    assert.match(error?.message ?? '', /not leader/);
+  }
+  assert.deepEqual(await stored(), before);
+});
+
 test("a holder's key is unlocked also after it has lost or changed its lease", async (t) => {
   const { call } = await plainCluster(t);
   for (const id of ['7', '9']) await call('lease.grant', { id, ttl: 60 });

@@ -8,6 +8,7 @@ export interface Pair {
   readonly key: string;
   readonly value: string;
   readonly lease: string;
+  readonly create_revision: number;
   readonly mod_revision: number;
 }
 

@@ -1,5 +1,5 @@
 /** etcd's Election service. */
-import { leave, proclaim } from '../../../common/operations/lock-transactions.js';
+import { proclaim, resign } from '../../../common/operations/lock-transactions.js';
 import { errorOf, QuorateError } from '../../../common/api/errors.js';
 import type { Service } from '../service-types.js';
 import { contend, type ContendMessage, unmapped } from './lock-acquire.js';
@@ -34,8 +34,8 @@ export const electionService = (context: ServiceContext): Service => ({
       return { header: context.header(queued.header), leader };
     }),
     Proclaim: unmapped(async ({ leader, value }: ProclaimMessage, caller) => {
-      const { key, revision, lease } = readLeader(leader);
-      const body = proclaim(key, revision, toBytes(value), lease);
+      const proof = readLeader(leader);
+      const body = proclaim(proof, toBytes(value), proof.lease || undefined);
       const answered = await context.request({ op: 'kv.txn', body }, caller);
       if (!resultOf(answered, 'kv.txn').succeeded) throw errorOf('ElectionNotLeader');
       return { header: context.header(answered.header) };
@@ -46,8 +46,7 @@ export const electionService = (context: ServiceContext): Service => ({
       return { header: context.header(answered.header), kv: writePair(leader) };
     }),
     Resign: unmapped(async ({ leader }: ProclaimMessage, caller) => {
-      const { key, revision } = readLeader(leader);
-      const answered = await context.request({ op: 'kv.txn', body: leave(key, revision) }, caller);
+      const answered = await context.request({ op: 'kv.txn', body: resign(readLeader(leader)) }, caller);
       return { header: context.header(answered.header) };
     }),
   },
@@ -56,5 +55,5 @@ export const electionService = (context: ServiceContext): Service => ({
 
 function readLeader(leader: LeaderKey | null) {
   if (leader === null) throw new QuorateError('Unknown', '"leader" field must be provided');
-  return { key: toBytes(leader.key), revision: toNumber('rev', leader.rev), lease: toId(leader.lease) };
+  return { key: toBytes(leader.key), rev: toNumber('rev', leader.rev), lease: toId(leader.lease) };
 }

@@ -1,8 +1,8 @@
 /** etcd's Lock service. */
-import { EMPTY } from '../../../common/base/bytes.js';
+import { release } from '../../../common/operations/lock-transactions.js';
 import type { Service } from '../service-types.js';
 import { contend, type ContendMessage, unmapped } from './lock-acquire.js';
-import type { ServiceContext } from '../service-context.js';
+import { resultOf, type ServiceContext } from '../service-context.js';
 import { type FieldBytes, toBytes } from '../int64.js';
 
 export const lockService = (context: ServiceContext): Service => ({
@@ -12,9 +12,12 @@ export const lockService = (context: ServiceContext): Service => ({
       const queued = await contend(context, message, null, caller);
       return { header: context.header(queued.header), key: queued.key };
     }),
-    Unlock: unmapped(async ({ key }: { readonly key: FieldBytes }, caller) => {
-      const body = { key: toBytes(key), range_end: EMPTY, prev_kv: false };
-      const answered = await context.request({ op: 'kv.delete', body }, caller);
+    Unlock: unmapped(async (message: { readonly key: FieldBytes }, caller) => {
+      const key = toBytes(message.key);
+      const released = await context.request({ op: 'kv.txn', body: release(key) }, caller);
+      if (resultOf(released, 'kv.txn').succeeded) return { header: context.header(released.header) };
+      // The key is gone, or was edited, or is no lock's. The leader can tell which.
+      const answered = await context.request({ op: 'lock.unlock', body: { key } }, caller);
       return { header: context.header(answered.header) };
     }),
   },
