@@ -45,7 +45,7 @@ export function createReader<Op extends Operation, T>(
   make: (header: ResponseHeader, body: ResultBody<Op>) => T,
 ) {
   return (answer: Succeeded): T => {
-    if ('truncated' in answer) throw truncatedError(answer.header.revision);
+    if ('truncated' in answer) throw truncatedError(answer.header.revision, answer);
     if (answer.result.op !== op)
       throw badRequest(`client: expected a response to ${op}, but got one to ${answer.result.op}`);
     return make(toHeader(answer.header), answer.result.body as ResultBody<Op>);

@@ -6,6 +6,7 @@
 /// <reference lib="es2022.error" preserve="true" />
 import { messageOf } from '../base/realms.js';
 import { brandClass } from '../base/copies.js';
+import { type Gist, gistText } from './gist.js';
 
 /** gRPC's codes that are in use, each with the HTTP number grpc-gateway gives it. */
 export const httpStatus = {
@@ -262,10 +263,10 @@ export const withoutDetail = ({ code, message, maybe_applied }: QuorateError): Q
   stacklessError(code, message.replace(/^(etcdserver: [^;]*); .*/, '$1'), maybe_applied);
 
 /** The command was applied, but its answer is too long to be kept or sent. */
-export const truncatedError = (revision: number): QuorateError =>
+export const truncatedError = (revision: number, gist: Gist = {}): QuorateError =>
   new QuorateError(
     'ResourceExhausted',
-    `quorate: the request was applied at or before revision ${revision}, but its answer is no longer kept`,
+    `quorate: the request was applied at or before revision ${revision}, but its answer is no longer kept${gistText(gist)}`,
     true,
   );
 

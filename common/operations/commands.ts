@@ -1,4 +1,5 @@
 /** The commands that the log carries, and their results. The types are derived from the declarations. */
+import type { Gist } from '../api/gist.js';
 import type { Revision } from '../raft-types.js';
 import type { ErrorName } from '../api/errors.js';
 import type { CommandDeclaration } from './command.js';
@@ -48,8 +49,8 @@ export type CommandResult =
   | { [Type in CommandType]: { readonly type: Type; readonly body: CommandResponse<Type> } }[CommandType]
   /** The command had no effect. A retry of the request gets the same error. */
   | { readonly type: 'error'; readonly error: ErrorName; readonly revision: Revision }
-  /** The command was applied at `revision`, but its result is too large to keep. */
-  | { readonly type: 'truncated'; readonly revision: Revision };
+  /** The command was applied at `revision`, but its result is too large to keep. Older records have no gist. */
+  | ({ readonly type: 'truncated'; readonly revision: Revision } & Gist);
 
 const byType = new Map<CommandType, CommandDeclaration>(commandDeclarations.map((each) => [each.type, each]));
 

@@ -21,7 +21,7 @@ const rows: readonly Row[] = [
   [
     'write_read_bytes_max',
     'the keys and values that a write returns',
-    'the write is applied, but returns only its header',
+    'the write is applied, but returns no keys or values',
   ],
   ['write_keys_max', 'the keys that one write scans', '[`ResourceExhausted`](#what-a-write-may-cost)'],
   [

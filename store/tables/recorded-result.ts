@@ -1,7 +1,8 @@
 /**
  * A command's result as it is recorded, to answer a retry whose first response was lost. A plain put is stored as
- * its revision and anything else is packed. A result that is too large keeps only its revision, marked truncated.
+ * its revision and anything else is packed. A result that is too large keeps only its revision and its gist.
  */
+import { gistOf } from '../../common/api/gist.js';
 import { commandOf, type CommandResult } from '../../common/operations/commands.js';
 import { shortName } from '../../common/operations/operation.js';
 import { Slab } from '../../common/base/slab.js';
@@ -36,7 +37,7 @@ export function readResult(recorded: RecordedResult): CommandResult {
 }
 
 export const truncated = (result: CommandResult): CommandResult =>
-  'body' in result ? { type: 'truncated', revision: result.body.revision } : result;
+  'body' in result ? { type: 'truncated', revision: result.body.revision, ...gistOf(result.body) } : result;
 
 /** Numbers above 2^32 are unpacked as bigint. This converts them back, except for lease ids. */
 function revive(value: unknown, field: string): unknown {

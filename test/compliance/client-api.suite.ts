@@ -291,6 +291,7 @@ export function clientApiSuite(name: string, begin: () => Promise<ClientApiWorld
         ok: true,
         header: { ...header, raft_term: 1 },
         truncated: true,
+        deleted: 1,
       });
     });
 

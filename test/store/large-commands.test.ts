@@ -126,7 +126,7 @@ test('a logged write whose ranges read too much is applied, and answered with it
   const few = await driver.run(txn([], [...times(20, () => byValue), { put: putRequest('x', '1') }]));
   assert.equal(few.type, 'txn');
   const many = await driver.run(txn([], [...times(127, () => byValue), { put: putRequest('x', '2') }]));
-  assert.deepEqual(many, { type: 'truncated', revision: store.status.revision });
+  assert.deepEqual(many, { type: 'truncated', revision: store.status.revision, succeeded: true });
   assert.equal((await store.range(rangeRequest('x'))).kvs[0]?.version, 2);
 });
 

@@ -105,7 +105,7 @@ test('outcomes with data are kept whole, longer ones as truncated', async () => 
   const long = { operation: remove('a', { prev_kv: true }), request: id(4) };
   const decision = await driver.run(long);
   assert.ok(decision.type === 'delete' && decision.body.prev_kvs.length === 1);
-  assert.deepEqual(await driver.run(long), { type: 'truncated', revision: decision.body.revision });
+  assert.deepEqual(await driver.run(long), { type: 'truncated', revision: decision.body.revision, deleted: 1 });
 });
 
 test('records survive a crash as far as they were written', async () => {

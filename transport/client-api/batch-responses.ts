@@ -8,12 +8,12 @@
  */
 import type { QuorateError } from '../../common/api/errors.js';
 import { isLarge, rowsOf, resultBytes } from '../ports/message-size.js';
-import { type Outbound, SMALL_BYTES, whyHeldBack, withoutResult } from './responses.js';
+import { type Outbound, SMALL_BYTES, whyHeldBack } from './responses.js';
 import type { RequestMessage } from './types.js';
 import { answerTooLarge, type LargeAnswer, wholeBytes } from './large-responses.js';
 import { failure, reportRejected } from './failure.js';
 import { claimedClientOf, takesPieces } from './headers.js';
-import type { Operation } from '../ports/client-api.js';
+import { type Operation, withoutResult } from '../ports/client-api.js';
 import { type BatchAnswer, encodeBatchAnswers, encodeNotice, lateBatchAnswer } from '../wire/batch.js';
 import { type Encoding, headerNames, NO_HEADERS, shortened } from '../wire/codec.js';
 import { BULK_BYTES_MIN, PIECE_BYTES_MIN } from '../wire/piece-headers.js';

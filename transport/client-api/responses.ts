@@ -13,7 +13,7 @@ import { claimedClientOf, takesPieces } from './headers.js';
 import type { ProgressNotices } from './progress-notices.js';
 import { writeLater } from '../wire/long-lists.js';
 import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
-import type { Answer, Operation } from '../ports/client-api.js';
+import { type Answer, type Operation, withoutResult } from '../ports/client-api.js';
 import { writeAnswer } from '../wire/responses.js';
 import { encodeAnswer, encodeError, type Encoding, shortened } from '../wire/codec.js';
 import { reportRejected } from './failure.js';
@@ -67,10 +67,6 @@ function replyLarge(
     ended: () => undefined,
   });
 }
-
-/** Keeps only what a rejection needs, so the large result can be freed. */
-export const withoutResult = (answer: Answer): Answer =>
-  answer.ok ? { ok: true, header: answer.header, truncated: true } : answer;
 
 /** Smaller answers are always sent: a writer must learn its outcome. */
 export const SMALL_BYTES = 64 * 1024;

@@ -1,6 +1,7 @@
 /** Spreads the encoding of long responses over turns of the event loop, and bounds the memory of those that wait. */
 import type { Clock } from '../../common/base/clock.js';
 import { errorOf, truncatedError } from '../../common/api/errors.js';
+import type { Gist } from '../../common/api/gist.js';
 import { makeTurns, type TakeTurn } from '../../common/base/time-slices.js';
 import { HeldMessages } from '../held-messages.js';
 import { longListOf } from './long-responses.js';
@@ -23,7 +24,8 @@ export class Pacer {
     if (!this.held.fits(size)) {
       const mayHaveWritten = 'prev_kvs' in response || 'responses' in response;
       const { revision = 0 } = response['header'] as { readonly revision?: number };
-      throw mayHaveWritten ? truncatedError(revision) : errorOf('RequestTooManyRequests');
+      const gist = 'responses' in response ? { succeeded: response['succeeded'] === true } : (response as Gist);
+      throw mayHaveWritten ? truncatedError(revision, gist) : errorOf('RequestTooManyRequests');
     }
     return this.held.holding(size, send);
   }

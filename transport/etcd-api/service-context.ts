@@ -156,9 +156,9 @@ function sharedCheck(check: ServiceContext['checkLeader']): ServiceContext['chec
   };
 }
 
-/** Throws if the result is no longer kept: all that is known then is that the request was applied. */
+/** Throws if the result is no longer kept: the error says that the request was applied, and its gist. */
 export function resultOf<Op extends Result['op']>(answered: Answered, op: Op): ResultBody<Op> {
-  if ('truncated' in answered) throw truncatedError(answered.header.revision);
+  if ('truncated' in answered) throw truncatedError(answered.header.revision, answered);
   if (answered.result.op === op) return answered.result.body as ResultBody<Op>;
   throw new QuorateError('Internal', `quorate: expected a response to ${op}, got ${answered.result.op}`);
 }

@@ -6,6 +6,7 @@
  * An *endpoint* is a subject at which one operation is served. A request's *principal* is the user that it acts as, its
  * *origin* names the client in logs and statistics, and its *sender* is the source whose writes must keep their order.
  */
+import { type Gist, gistOf } from '../../common/api/gist.js';
 import type { TimeLimit } from '../../common/api/deadline.js';
 import type { Header, RequestId, StoreEvent } from '../../common/api/store-types.js';
 import type { QuorateError } from '../../common/api/errors.js';
@@ -32,8 +33,14 @@ export { isWrite } from '../../common/operations/registry.js';
 export type Answer =
   | { readonly ok: true; readonly header: Header; readonly result: Result }
   /** Applied, but its answer is too long or no longer kept. */
-  | { readonly ok: true; readonly header: Header; readonly truncated: true }
+  | ({ readonly ok: true; readonly header: Header; readonly truncated: true } & Gist)
   | { readonly ok: false; readonly error: QuorateError };
+
+/** Keeps only what a write must report even if its result cannot be sent, so that a large result can be freed. */
+export function withoutResult(answer: Answer): Answer {
+  if (!answer.ok || 'truncated' in answer) return answer;
+  return { ok: true, header: answer.header, truncated: true, ...gistOf(answer.result.body as Gist) };
+}
 
 export interface EarlierWrites {
   readonly finished: Promise<unknown>;

@@ -8,7 +8,7 @@ import { shortName } from '../../common/operations/operation.js';
 import { selectedOperation } from '../../common/operations/registry.js';
 import type { Value } from '../../common/decoding/msgpack-decode.js';
 import { isMap } from '../../common/decoding/read-fields.js';
-import { type Answer, isWrite, type Operation, type Request } from '../ports/client-api.js';
+import { type Answer, isWrite, type Operation, type Request, withoutResult } from '../ports/client-api.js';
 import { readAnswer, writeAnswer } from './responses.js';
 import { type Encoding, encodingOf, parse, parseAnswer, print } from './values.js';
 import { readRequest, writeRequest } from './requests.js';
@@ -181,9 +181,9 @@ export function parseCount(name: string, text: string): number {
   throw badRequest(`header ${name}: ${JSON.stringify(text.slice(0, 64))} given; it must be a whole number below 2^53`);
 }
 
-/** Replaces an answer that cannot be sent. A write that was applied still reports success, with only its header. */
+/** Replaces an answer that cannot be sent. A write that was applied still reports success, with its header and gist. */
 export function shortened(answer: Answer, op: Operation, error: QuorateError): Answer {
-  if (answer.ok && isWrite({ op })) return { ok: true, header: answer.header, truncated: true };
+  if (answer.ok && isWrite({ op })) return withoutResult(answer);
   return { ok: false, error };
 }
 

@@ -1,10 +1,11 @@
 /** Converts between answers (a header and a result, or an error) and maps of etcd's field names. */
+import { type Gist, gistOf } from '../../common/api/gist.js';
 import type { Header } from '../../common/api/store-types.js';
 import { type ErrorCode, httpStatus, isRetryable, type QuorateError, stacklessError } from '../../common/api/errors.js';
 import type { Answer, Operation, Result } from '../ports/client-api.js';
 import { difference, readHeader, writeHeader } from './response-header.js';
 import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
-import { isMap, readFlag, readMap, readText } from '../../common/decoding/read-fields.js';
+import { isMap, readFlag, readId, readInteger, readMap, readText } from '../../common/decoding/read-fields.js';
 import { writeAll, type WriteList } from '../../common/fields/message.js';
 import { declarationOf } from '../../common/operations/registry.js';
 
@@ -17,7 +18,8 @@ import { declarationOf } from '../../common/operations/registry.js';
 export function writeAnswer(answer: Answer, shared: Header | null = null, list: WriteList = writeAll): Fields {
   if (!answer.ok) return { error: writeError(answer.error) };
   const { header } = answer;
-  const result: Fields = 'truncated' in answer ? { truncated: true } : writeResult(answer.result, list);
+  const result: Fields =
+    'truncated' in answer ? { truncated: true, ...gistOf(answer) } : writeResult(answer.result, list);
   if (header === shared) return result;
   return { header: shared === null ? writeHeader(header) : difference(header, shared), ...result };
 }
@@ -41,9 +43,15 @@ export function readAnswer(op: Operation, value: Value | undefined, shared: Head
   const body = readMap('answer', value);
   if (isMap(body['error'])) return { ok: false, error: readError(body['error']) };
   const header = readHeader(body['header'], shared);
-  if (body['truncated'] === true) return { ok: true, header, truncated: true };
+  if (body['truncated'] === true) return { ok: true, header, truncated: true, ...readGist(body) };
   return { ok: true, header, result: readResult(op, body, header.revision) };
 }
+
+const readGist = (body: Fields): Gist => ({
+  ...('succeeded' in body && { succeeded: readFlag('answer', body, 'succeeded') }),
+  ...('deleted' in body && { deleted: readInteger('answer', body, 'deleted') }),
+  ...('lease' in body && { lease: readId('answer', body, 'lease', 'signed') }),
+});
 
 /** An answer's error; a code that this client does not know is `Unknown`. */
 export function readError(fields: Fields): QuorateError {

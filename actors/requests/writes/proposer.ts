@@ -1,5 +1,6 @@
 /** Turns admitted writes and the node's own commands into pending writes, and responds once they have an outcome. */
-import { type ErrorName, errorOf, isError, type QuorateError } from '../../../common/api/errors.js';
+import { type ErrorName, errorOf, truncatedError, isError, type QuorateError } from '../../../common/api/errors.js';
+import { gistOf } from '../../../common/api/gist.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import { deny } from '../../../common/auth/rights.js';
 import { after, type Eventually } from '../../../common/base/eventually.js';
@@ -184,7 +185,10 @@ export function toAnswer(
   invariant(result !== null, 'a command has a result', { index });
   if (result.type === 'error') return { ok: false, error: errorOf(result.error) };
   if (result.type === 'truncated') {
-    return { ok: true, header: headerOf(cluster, member, result.revision, term, index, kv), truncated: true };
+    // [safety] A missing `succeeded` would be read as false.
+    if (op === 'kv.txn' && result.succeeded === undefined) return { ok: false, error: truncatedError(result.revision) };
+    const header = headerOf(cluster, member, result.revision, term, index, kv);
+    return { ok: true, header, truncated: true, ...gistOf(result) };
   }
   const { body } = result;
   const header = headerOf(cluster, member, body.revision, term, index, kv);

@@ -1,6 +1,7 @@
 /** Builds docs/reference/asyncapi.json, including the descriptions of the NATS headers. */
 import { readFileSync } from 'node:fs';
 import { field } from '../../../common/fields/field.js';
+import { presentIf } from '../../../common/fields/message.js';
 import { limits } from '../../../common/limits.js';
 import { headerNames } from '../../../transport/wire/codec.js';
 import { mapValues } from '../../../transport/wire/json-schema.js';
@@ -134,7 +135,13 @@ const payloads = {
   failure: answerMap({ error: named('Error') }),
   truncated: {
     description: 'The write was applied, but its answer does not fit in a message.',
-    ...answerMap({ header: named('Header'), truncated: field.flag.schema }),
+    ...answerMap({
+      header: named('Header'),
+      truncated: field.flag.schema,
+      ...presentIf('the write is a transaction', { succeeded: field.flag }),
+      ...presentIf('the write is a delete', { deleted: field.integer }),
+      ...presentIf('the write is a put with a TTL', { lease: field.leaseId }),
+    }),
   },
 };
 

@@ -93,7 +93,10 @@ test('the schema and the cluster refuse the same requests', async () => {
 test('answers that are too large', async () => {
   for (const name of ['x1', 'x2']) await call('kv.put', { key: name, value: 'x'.repeat(600_000) });
   assert.ok('error' in (await client.attempt('kv.range', { key: 'x', range_end: 'y' })));
-  assert.ok('truncated' in (await call('kv.delete', { key: 'x', range_end: 'y', prev_kv: true })));
+  const txn = await call('kv.txn', { success: [{ put: { key: 'w' } }, { range: { key: 'x', range_end: 'y' } }] });
+  assert.deepEqual([txn['truncated'], txn['succeeded']], [true, true]);
+  const deletion = await call('kv.delete', { key: 'x', range_end: 'y', prev_kv: true });
+  assert.deepEqual([deletion['truncated'], deletion['deleted']], [true, 2]);
 });
 
 /** The latest answer to each operation. */
