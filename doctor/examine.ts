@@ -98,17 +98,18 @@ async function examineOnce(
   return { ...unconnected(options, null), ...server, streams, probes, one_response_subjects, replicas, ...found };
 }
 
-/** [safety] Undefined while the link is down: its server would then pass for the only one, and a quorum for lost. */
+/** Undefined while the link is down, because nothing is known of its server then. */
 function serverOf(link: ClientLink, servers: string) {
   if (!link.connected) return undefined;
   return {
     nats: {
       is_clustered: link.isClustered === true,
       is_local: servers.split(',').every((server) => readAddress(server.trim())?.isLocal === true),
-      is_open: link.isOpenToAll === true,
+      is_open: link.isOpenToAll === true || link.isAnonymous === true,
     },
     nats_versions: [versionAt(link)],
-    server_without_routes: link.hasNoRoutes ? link.server : undefined,
+    server_without_routes: link.routes === 'none' ? link.server : undefined,
+    server_with_unknown_routes: link.routes === 'unknown' ? link.server : undefined,
   } satisfies Partial<Examination>;
 }
 

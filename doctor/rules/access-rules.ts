@@ -4,7 +4,7 @@ import { hex16 } from '../../common/base/bytes.js';
 import { listed } from '../../common/text/amounts.js';
 import { durationText } from '../../common/text/durations.js';
 import { refusedByNats, refusedPeer } from './cause-rules.js';
-import { type ClusterView, down, isCallersTrouble, namesOf, type Rule, warning } from './cluster-view.js';
+import { type ClusterView, down, isCallersTrouble, namesOf, type Rule, serversInUse, warning } from './cluster-view.js';
 import { DIAGNOSE_NODE, LONGER_TIMEOUTS, noConnection, OVERLOADED } from './connection-rules.js';
 import { stoppedNode, waitingNode } from './node-rules.js';
 
@@ -151,13 +151,15 @@ const strangers: Rule = ({ strangers: others, own }) =>
   );
 
 /** No warning if NATS runs on this machine, where a single server adds no risk. */
-const oneServer: Rule = ({ nats, voters, own }) =>
-  nats.is_clustered || nats.is_local || voters.length < 2 || own.some(({ status }) => status.own_nats)
-    ? []
-    : warning('one-nats-server', 'The cluster depends on a single NATS server.', {
-        evidence: [`All ${voters.length} voters are unavailable whenever that server is down.`],
-        remedy: ['Run three NATS servers as a cluster.', "List all of them in each node's --servers."],
-      });
+const oneServer: Rule = (view) => {
+  const { nats, voters, own } = view;
+  if (nats.is_clustered || nats.is_local || voters.length < 2 || own.some(({ status }) => status.own_nats)) return [];
+  if (serversInUse(view) > 1 || own.length < view.quorum) return [];
+  return warning('one-nats-server', 'The cluster depends on a single NATS server.', {
+    evidence: ['A majority of the voters is unavailable whenever that server is down.'],
+    remedy: ['Run three NATS servers as a cluster.', "List all of them in each node's --servers."],
+  });
+};
 
 const openToAll: Rule = ({ nats, reports, servers }) => {
   if (reports.length === 0) return [];

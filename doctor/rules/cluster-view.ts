@@ -90,9 +90,10 @@ export function viewOf(examination: Examination): ClusterView {
 export const absentVoters = ({ absent }: ClusterView): ClusterView['members'] =>
   absent.filter(({ state }) => state === 'voter');
 
-/** Whether all members use one NATS server. Only then can no broken route hide a member from the caller. */
-export const hasOneServer = ({ nats, server_without_routes, own }: ClusterView): boolean =>
-  !nats.is_clustered && server_without_routes === undefined && !own.some(({ status }) => status.own_nats);
+/** How many NATS servers the members that have answered use. Leaf nodes show in no other way. */
+export const serversInUse = ({ own }: ClusterView): number =>
+  new Set(own.flatMap(({ status: { nats_server } }) => (nats_server ? [nats_server.name || nats_server.address] : [])))
+    .size;
 
 export const highest = <T>(items: readonly T[], rank: (item: T) => number): T | undefined =>
   items.reduce<T | undefined>((best, item) => (best === undefined || rank(item) > rank(best) ? item : best), undefined);

@@ -4,7 +4,7 @@ import { durationText } from '../../common/text/durations.js';
 import { printable } from '../../common/text/escaping.js';
 import { accessRules, restrictionOf, unreached } from './access-rules.js';
 import { archiveFacts, archiveRules } from './archive-rules.js';
-import { type ClusterView, DANGER, hasOneServer, viewOf } from './cluster-view.js';
+import { type ClusterView, DANGER, serversInUse, viewOf } from './cluster-view.js';
 import type { Diagnosis, Examination, Finding } from './examination.js';
 import { differenceRules } from './difference-rules.js';
 import { distanceFacts } from './distance-rules.js';
@@ -52,12 +52,10 @@ export function diagnose(examination: Examination): Diagnosis {
   return { health, verdict, findings, notes, facts, logged, is_unreached, ...past };
 }
 
-/** The manual promises that scripts find these notes in `findings` too. */
-const RELEASED_AS_WARNINGS = ['cannot-reconnect', 'dead-nats-server'];
-
 /** The diagnosis as `doctor -w json` prints it. `health` and the verdict do not count the notes that are moved. */
 export function withReleasedFindings({ notes = [], ...diagnosis }: Diagnosis): Diagnosis {
-  const isMoved = ({ kind }: Finding): boolean => RELEASED_AS_WARNINGS.includes(kind);
+  // The manual promises that scripts find this note in `findings` too.
+  const isMoved = ({ kind }: Finding): boolean => kind === 'cannot-reconnect';
   const moved = notes.filter(isMoved).map((note): Finding => ({ ...note, severity: 'warning' }));
   return { ...diagnosis, findings: [...diagnosis.findings, ...moved], notes: notes.filter((note) => !isMoved(note)) };
 }
@@ -83,12 +81,16 @@ const printableFinding = (finding: Finding): Finding => ({
   remedy: finding.remedy.map(printable).sort((a, b) => Number(isDangerous(a)) - Number(isDangerous(b))),
 });
 
+/** The members that have answered know no leader, and the others are too few to have elected one. */
+const leadsNowhere = ({ has_leader, voters, own, quorum }: ClusterView): boolean =>
+  !has_leader && voters.length > 0 && voters.filter(({ id }) => !own.some((each) => each.id === id)).length < quorum;
+
 /** [safety] Claims no more than was observed: an operator who believes the cluster lost may force a new one. */
 function outageOf(view: ClusterView, { kind }: Finding): string {
   if (view.own.length === 0) return 'is unreachable from here';
   if (kind === 'quota' || kind === 'memory') return 'accepts only reads and deletes';
   if (kind === 'slow-disk') return 'accepts no writes';
-  if (kind === 'states-differ' || hasOneServer(view)) return 'is down';
+  if (kind === 'states-differ' || leadsNowhere(view)) return 'is down';
   return `is unavailable through ${listed(view.own.map(({ status }) => status.name))}`;
 }
 
@@ -106,6 +108,11 @@ function verdictOf(view: ClusterView, findings: readonly Finding[]): string {
   return `${cluster} is up: ${listed(own.map(({ status }) => status.name))} responded${leads}.`;
 }
 
+function natsLayoutOf(view: ClusterView): string {
+  if (view.nats.is_clustered) return 'a NATS cluster';
+  return serversInUse(view) > 1 ? 'NATS servers outside a NATS cluster' : 'one NATS server';
+}
+
 function factsOf(view: ClusterView, findings: readonly Finding[]): readonly string[] {
   const { leader, own, reports, nats, is_report_denied } = view;
   const status = (leader ?? own[0])?.status;
@@ -115,7 +122,7 @@ function factsOf(view: ClusterView, findings: readonly Finding[]): readonly stri
   const setUp = [
     status.own_nats
       ? 'each node runs its own NATS server'
-      : `${nats.is_clustered ? 'a NATS cluster' : 'one NATS server'}${nats.is_open ? ' without credentials' : ''}`,
+      : `${natsLayoutOf(view)}${nats.is_open ? ' without credentials' : ''}`,
     ...reports
       .slice(0, 1)
       .flatMap(({ report }) => [

@@ -60,10 +60,12 @@ export interface Examination {
   readonly servers: string;
   /** Why there is no connection to NATS, if there is none. Then nothing else is known. */
   readonly no_connection: { readonly is_refused: boolean; readonly reason: string } | null;
-  /** `is_local`: all servers are on loopback. `is_open`: the caller needed no credentials. */
+  /** `is_local`: all servers are on loopback. `is_open`: a client needs no credentials. */
   readonly nats: { readonly is_clustered: boolean; readonly is_local: boolean; readonly is_open: boolean };
   /** The NATS server that was asked, if it is configured for a cluster but has no route to another server. */
   readonly server_without_routes?: string | undefined;
+  /** The same, if it does not show whether it has a route. */
+  readonly server_with_unknown_routes?: string | undefined;
   /** The NATS servers through which no member can be reached, although one can through another server. */
   readonly cut_off_servers?: readonly string[];
   readonly congested_routes?: readonly CongestedRoute[];

@@ -1,6 +1,6 @@
 /** Rules about the NATS between clients and members: its servers, routes and streams, and the members' logins. */
 import { isRefusal, type LoginTrial } from '../../common/operations/status.js';
-import { DANGER, note, type Rule, warning } from './cluster-view.js';
+import { DANGER, note, type Rule, serversInUse, warning } from './cluster-view.js';
 import type { Examination } from './examination.js';
 
 const CHECK_ROUTES = ["Read that server's log.", 'Check its routes, its route password, its accounts and the network.'];
@@ -14,13 +14,19 @@ const cutOffServers: Rule = ({ cut_off_servers = [] }) =>
   );
 
 /** With no other server to compare it with, this is only a suspicion. */
-const serverWithoutRoutes: Rule = ({ server_without_routes: server, is_serving }) =>
-  server !== undefined && !is_serving
-    ? warning('cut-off-server', `The NATS server ${server} has no route to another server.`, {
-        evidence: ['It is part of a NATS cluster, so the members may be reachable through the other servers.'],
-        remedy: ['Run doctor with all NATS servers in --servers.', ...CHECK_ROUTES],
-      })
-    : [];
+const serverWithoutRoutes: Rule = (view) => {
+  const { server_without_routes, server_with_unknown_routes, is_serving, own, local } = view;
+  const hasOwnNats = local?.has_own_nats === true || own.some(({ status }) => status.own_nats);
+  const mayMissMembers = own.length === 0 || own.length < view.voters.length;
+  const isSuspect = mayMissMembers && !hasOwnNats && serversInUse(view) <= 1;
+  const server = server_without_routes ?? (isSuspect ? server_with_unknown_routes : undefined);
+  if (server === undefined || is_serving) return [];
+  const has = server === server_without_routes ? 'has' : 'may have';
+  return warning('cut-off-server', `The NATS server ${server} ${has} no route to another server.`, {
+    evidence: ['It is part of a NATS cluster, so the members may be reachable through the other servers.'],
+    remedy: ['Run doctor with all NATS servers in --servers.', ...CHECK_ROUTES],
+  });
+};
 
 const overlappingStreams: Rule = ({ streams = [], cluster_name }) =>
   streams.flatMap((stream) =>
@@ -57,7 +63,7 @@ const deadServers: Rule = ({ logins = [], dead_servers = [] }) =>
     const evidence = missed.map(({ member, reason }) => `${member}: ${reason}`).sort();
     if (dead_servers.includes(server)) evidence.push('doctor cannot connect to it.');
     else if (missed.length < trials.length) return [];
-    return note('dead-nats-server', `The NATS server ${server} is listed, but does not respond.`, {
+    return warning('dead-nats-server', `The NATS server ${server} is listed, but does not respond.`, {
       evidence,
       remedy: ['Start it, or check the network.', 'If it is gone for good, remove it from --servers everywhere.'],
     });

@@ -51,7 +51,7 @@ function cureOf({ name, end, was_killed }: LocalNode): string[] {
     case 4:
       return [
         `Keep the data directory of ${name}, but do not start a node on it.`,
-        'If the other members have no quorum, read docs/disaster-recovery.md.',
+        'Only if most members have lost their data, read docs/disaster-recovery.md.',
         `${DANGER} With a quorum, run \`quoratectl member replace ${name}\`, and start it on an empty directory.`,
       ];
     case 5:

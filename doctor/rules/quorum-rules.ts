@@ -1,17 +1,7 @@
 /** The rule for a cluster that has answered no read: it lacks a quorum or a leader, or its leader is out of reach. */
-import { hex16 } from '../../common/base/bytes.js';
 import { counted, listed, plural } from '../../common/text/amounts.js';
 import { causesOf, emptiedMembers, refusedPeer, wrongKeys } from './cause-rules.js';
-import {
-  absentVoters,
-  type ClusterView,
-  DANGER,
-  down,
-  hasOneServer,
-  highest,
-  namesOf,
-  type Rule,
-} from './cluster-view.js';
+import { absentVoters, type ClusterView, down, namesOf, type Rule } from './cluster-view.js';
 import { DIAGNOSE_NODE, OVERLOADED } from './connection-rules.js';
 import type { Finding } from './examination.js';
 import { isCongested } from './neighbour-rules.js';
@@ -20,9 +10,14 @@ import { disksThatStopWrites } from './resource-rules.js';
 
 const IF_RUNNING = [
   'If a missing member is running, run doctor on its machine: it may be paused, or serving other clients.',
-  'Check the network, the NATS routes, the peer key and the peer certificates.',
+  'Check the network, the NATS routes and leaf links, the peer key and the peer certificates.',
 ];
-const IF_MACHINES_ARE_LOST = 'If their machines or disks are lost for good, read docs/disaster-recovery.md.';
+/**
+ * [safety] No step gives the missing members up. Behind a broken route, a leaf link or a firewall that refuses
+ * connections, a majority that still serves looks the same as one that is lost.
+ */
+const IF_MACHINES_ARE_LOST =
+  'Only if you have seen on their machines that their data is lost for good, read docs/disaster-recovery.md.';
 
 /** Whether anything shows that a member that gave no status still runs on its data. */
 export function seemsToRun(view: ClusterView, name: string): boolean {
@@ -41,21 +36,6 @@ export function whyAbsent(view: ClusterView, name: string): string {
   if (view.disconnected.includes(name)) return `${name} is not connected to NATS as a member, as seen from here.`;
   const stopped = view.has_foreign_subscriber ? 'stopped, ' : '';
   return `${name} did not return its status. It may be ${stopped}paused or overloaded.`;
-}
-
-/**
- * [safety] Whether a quorum is provably lost. "No responders" proves that a voter is down only with a single NATS
- * server. Behind a broken route, the missing voters may be a majority that still serves.
- */
-function isLossSeen(view: ClusterView): boolean {
-  const isClosed = (name: string): boolean => {
-    const urls = (view.local?.peers ?? []).filter((peer) => peer.name === name);
-    return urls.length > 0 && urls.every(({ port }) => port === 'closed');
-  };
-  const lost = namesOf(absentVoters(view)).filter(
-    (name) => !seemsToRun(view, name) && (hasOneServer(view) || isClosed(name)),
-  );
-  return lost.length > 0 && view.voters.length - lost.length < view.quorum;
 }
 
 const rolesOf = ({ own }: ClusterView): string[] =>
@@ -112,16 +92,6 @@ function unknownMembersMissing(view: ClusterView): readonly Finding[] {
   });
 }
 
-function forceNewCluster({ own }: ClusterView): string[] {
-  const survivor = highest(own, ({ status }) => status.raft_index);
-  const start = `start ${survivor?.status.name} with --force-new-cluster ${hex16(survivor?.cluster_id ?? 0n)}`;
-  return [
-    'Confirm on their machines that the missing members are lost for good. Go on only if they are.',
-    `${DANGER} Stop all members, and ${start}. Writes that it never received are lost.`,
-    `${DANGER} Or restore a backup (docs/disaster-recovery.md). Writes made after it are lost.`,
-  ];
-}
-
 function wayToQuorum(view: ClusterView, missing: readonly string[]): string[] {
   const explained = causesOf(view).flatMap(({ members }) => members);
   const unexplained = missing.filter((name) => !explained.includes(name));
@@ -132,8 +102,7 @@ function wayToQuorum(view: ClusterView, missing: readonly string[]): string[] {
 
   const remedy = curesOf(view);
   if (unexplained.length > 0) remedy.push(...(seemAlive ? [...IF_RUNNING, ...start] : [...start, ...IF_RUNNING]));
-  if (isLossSeen(view)) remedy.push(...forceNewCluster(view));
-  else if (!seemAlive) remedy.push(IF_MACHINES_ARE_LOST);
+  if (!seemAlive) remedy.push(IF_MACHINES_ARE_LOST);
   return remedy;
 }
 

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import type { LogCode } from '../../common/log-codes.js';
 import { diagnose } from '../../doctor/rules/diagnose.js';
 import type { Diagnosis, LocalNode } from '../../doctor/rules/examination.js';
+import { routesShownBy } from '../../transport/nats/routes-shown.js';
 import { examined, type Changes } from './examined.js';
 
 const MiB = 1024 * 1024;
@@ -16,6 +17,7 @@ const departed = (why: string, ...terms: number[]) =>
 
 const ALL = ['n1', 'n2', 'n3'];
 const ONE_SERVER = { is_clustered: false, is_local: true, is_open: false };
+const AT_ONE_SERVER = { nats_server: { address: 'a:4222', name: '', round_trip_ms: 0.2 } };
 const refusing = (reason: string): Changes => ({ down: ALL, top: { no_connection: { is_refused: true, reason } } });
 const logs = (code: LogCode | 'other', { text = 'any text', member = '', details = '' } = {}) => ({
   warnings: [{ age_ms: 5_000, code, member, text, details, advice: '' }],
@@ -65,7 +67,7 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
   [
     'no-quorum',
     { down: ['n1', 'n2'], top: { has_read: false, disconnected: ['n1', 'n2'], nats: ONE_SERVER } },
-    /is down.*n1 and n2 are unreachable.*DANGER: .*start n3 with --force-new-cluster 0+7/,
+    /is unavailable through n3.*n1 and n2 are unreachable.*Only if you have seen on their machines/,
   ],
   [
     'no-quorum',
@@ -75,7 +77,7 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
   ['not-formed', { down: ['n1', 'n2', 'n3'], top: { has_waiting_nodes: true } }, /--initial-members/],
   ['mute-node', { down: ['n1', 'n2', 'n3'], top: { has_silent_subscribers: true } }, /unreachable from here.*paused/],
   ['cut-off-server', { top: { cut_off_servers: ['c:4222'] } }, /is up, but .* The NATS server c:4222 is cut off/],
-  ['dead-nats-server', { top: { dead_servers: ['c:4222'] } }, /c:4222 is listed, but does/, 'healthy'],
+  ['dead-nats-server', { top: { dead_servers: ['c:4222'] } }, /c:4222 is listed, but does/, 'warning'],
   [
     'cannot-reconnect',
     { top: { logins: [{ member: 'n2', server: 'c:4222', outcome: 'wrong files', reason: 'TLS' }] } },
@@ -182,7 +184,10 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
   ['clocks-differ', { answers: { n2: { clock_offset_ms: -30_000 } } }, /n2 is 30 s behind/],
   [
     'one-nats-server',
-    { top: { nats: { is_clustered: false, is_local: false, is_open: false } } },
+    {
+      statuses: Object.fromEntries(ALL.map((name) => [name, AT_ONE_SERVER])),
+      top: { nats: { is_clustered: false, is_local: false, is_open: false } },
+    },
     /three NATS servers/,
   ],
   [
@@ -220,16 +225,17 @@ test('the member with the wrong peer key is named, not the members that it accus
   );
 });
 
-test('[safety] a new cluster is advised only if the majority is known to be gone', () => {
+test('[safety] a new cluster is never advised, because the missing members may serve elsewhere', () => {
   const isGivenUp = (top: Changes['top'], n3 = {}): boolean => {
     const changes = {
       down: ['n1', 'n2'],
       reports: { n3 },
       top: { has_read: false, disconnected: ['n1', 'n2'], ...top },
     };
-    return /force-new-cluster|restore a backup/i.test(JSON.stringify(diagnose(examined(changes))));
+    return /force-new-cluster|restore a backup|is down/i.test(JSON.stringify(diagnose(examined(changes))));
   };
-  assert.ok(isGivenUp({ local: localNode('closed') }));
+  assert.ok(!isGivenUp({ local: localNode('closed') }), 'a firewall may refuse the connections');
+  assert.ok(!isGivenUp({ nats: ONE_SERVER }), 'the link of a leaf node may be broken');
   assert.ok(!isGivenUp({}), 'a route between NATS servers may be broken');
   assert.ok(!isGivenUp({ local: localNode('silent') }), 'the network may be split');
   assert.ok(!isGivenUp({ local: localNode('open') }), 'they run');
@@ -281,7 +287,7 @@ test('[safety] replacing a member is not advised while it runs elsewhere, or wit
   const top = { local, has_read: false, disconnected: ['n2', 'n3'], nats: ONE_SERVER };
   const peers = { n2: { silent_ms: 9_000 } };
   const remedies = remediesOf({ reports, peers, down: ['n2', 'n3'], statuses: { n1: { role: 'follower' } }, top });
-  assert.match(remedies, /^If its old data directory still exists.*Confirm on their machines.*--force-new-cluster/);
+  assert.match(remedies, /^If its old data directory still exists.*Only if you have seen on their machines/);
   assert.doesNotMatch(remedies, /member replace/);
 });
 
@@ -372,6 +378,7 @@ const harmless: Readonly<Record<string, Changes>> = {
   'one NATS server that is open only to its own machine': {
     top: { nats: { is_clustered: false, is_local: true, is_open: true } },
   },
+  'members at leaf nodes, which announce no NATS cluster': { top: { nats: { ...ONE_SERVER, is_local: false } } },
   'occasional slow syncs and event loop delays': {
     vitals: { n1: { log_sync_p99_ms: 600, log_sync_max_ms: 800, event_loop_delay_max_ms: 700 } },
   },
@@ -433,6 +440,31 @@ test('a NATS server without routes is named, and forcing a new cluster is not ad
   const text = JSON.stringify(diagnose(examined({ down: ['n1', 'n2'], top })).findings);
   assert.match(text, /The NATS server c:4222 has no route to another server/);
   assert.doesNotMatch(text, /force-new-cluster/);
+});
+
+test('the routes are a possible cause if the server does not show them, and no member answers through another', () => {
+  const top = { has_read: false, server_with_unknown_routes: 'c:4222' };
+  const { findings } = diagnose(examined({ down: ['n1', 'n2'], top }));
+  assert.match(JSON.stringify(findings), /The NATS server c:4222 may have no route/);
+  assert.ok(!kindsOf({ down: ['n1'], top }).includes('cut-off-server'));
+  assert.deepEqual(kindsOf({ top: { ...top, has_read: true } }), []);
+});
+
+test('a greeting shows routes, none, or nothing', () => {
+  const shown = (connect_urls: string[], more = {}) =>
+    routesShownBy({ cluster: 'c', host: '10.0.0.1', port: 4222, connect_urls, ...more });
+  const two = ['10.0.0.1:4222', '10.0.0.2:4222'];
+  assert.equal(routesShownBy({}), undefined);
+  assert.equal(shown([]), 'unknown');
+  assert.equal(shown(['10.0.0.1:4222']), 'none');
+  assert.equal(shown(['10.0.0.2:4222'], { ldm: true }), 'some');
+  assert.equal(shown(two), 'some');
+  assert.equal(shown(two, { host: '0.0.0.0' }), 'unknown');
+});
+
+test('the cluster is called down if the members that do not answer are too few to have a leader', () => {
+  const statuses = { n1: { role: 'follower' }, n2: { role: 'follower' } } as const;
+  assert.match(diagnose(examined({ down: ['n3'], statuses, top: { has_read: false } })).verdict, /is down/);
 });
 
 test('each kind of finding and each alert has a section in the manual', () => {

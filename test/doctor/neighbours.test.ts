@@ -38,14 +38,14 @@ test('a logged congestion explains a slow leader only while it is fresh', () => 
   assert.deepEqual(kindsOf({ reports: logged(60_000), top }).findings, ['busy-client']);
 });
 
-test('the notes that were released as warnings stay in the findings for scripts, and the cluster stays healthy', () => {
+test('the note that was released as a warning stays in the findings for scripts, and the cluster stays healthy', () => {
   const logins = [{ member: 'n2', server: '', outcome: 'wrong files', reason: 'ENOENT' }] as const;
-  const top = { logins, dead_servers: ['b:4222'], rejecting_servers: ['c:4222'] };
+  const top = { logins, rejecting_servers: ['c:4222'] };
   const { health, findings, notes = [] } = withReleasedFindings(diagnose(examined({ top })));
   assert.equal(health, 'healthy');
   assert.deepEqual(
     [findings, notes].map((list) => list.map(({ severity, kind }) => `${severity} ${kind}`)),
-    [['warning cannot-reconnect', 'warning dead-nats-server'], ['note missing-account']],
+    [['warning cannot-reconnect'], ['note missing-account']],
   );
 });
 

@@ -13,6 +13,7 @@ import { headerNames } from '../wire/codec.js';
 import { isAnyTrue, isServedBy, PROBE_BODY, PROBE_HEADERS, probeService } from '../wire/probe.js';
 import type { RouteSearch } from './connection/checks.js';
 import { Connection, type ConnectionSettings } from './connection/connection.js';
+import { hasCredentials } from './credentials/credentials.js';
 import type { Login } from './dial/login.js';
 import { DialError, mayPass } from './errors.js';
 import { toNatsHeaders } from './headers.js';
@@ -92,6 +93,10 @@ export class DialledLink extends NatsLink implements Required<ClientLink> {
 
   get isAtAnnouncedServer(): boolean {
     return this.connection.server !== undefined && this.#isAtAnnouncedServer;
+  }
+
+  get isAnonymous(): boolean {
+    return !hasCredentials(this.settings.options);
   }
 
   get hasMemberAtServer(): boolean {

@@ -5,6 +5,7 @@ import type { ForeignSubscriber, Neighbours } from '../ports/peers.js';
 import { acknowledgingStream } from '../wire/jetstream-ack.js';
 import type { Connection } from './connection/connection.js';
 import { isNoResponders } from './messages.js';
+import { routesShownBy } from './routes-shown.js';
 
 const STREAM_ACK_MS = 1_000;
 
@@ -21,8 +22,7 @@ export class NatsNeighbours implements Neighbours {
   }
 
   get hasRoutes(): boolean {
-    const { cluster, connect_urls } = this.connection.nats?.info ?? {};
-    return cluster !== undefined && connect_urls?.length !== 1;
+    return (routesShownBy(this.connection.nats?.info) ?? 'none') !== 'none';
   }
 
   get otherServers(): readonly string[] {

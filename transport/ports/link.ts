@@ -36,8 +36,10 @@ export interface ClientLink {
   readonly isOpenToAll?: boolean;
   /** The server's INFO shows that it is part of a NATS cluster. */
   readonly isClustered?: boolean;
-  /** The server is configured for a NATS cluster, but announces no other server. */
-  readonly hasNoRoutes?: boolean;
+  /** Undefined unless `isClustered`. */
+  readonly routes?: RoutesShown | undefined;
+  /** The link has logged in without credentials or a certificate. */
+  readonly isAnonymous?: boolean;
   /** A member has responded to a probe from the link's own server, and so needs no route to be reached. */
   readonly hasMemberAtServer?: boolean;
   /** The server as `host:port`, if the link has dialled it. */
@@ -109,3 +111,6 @@ export class WithdrawnError extends LinkError {
     super('denied', message, options);
   }
 }
+
+/** Whether a server of a NATS cluster has routes to other servers, as far as its greeting shows. */
+export type RoutesShown = 'some' | 'none' | 'unknown';

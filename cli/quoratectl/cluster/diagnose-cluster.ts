@@ -1,8 +1,12 @@
 /** Connects for `doctor`, and has the cluster examined within the time that is left. Loaded on demand. */
-import { subjectRootOf } from '../../../client/convert/connect-options.js';
+import { accessOf, subjectRootOf } from '../../../client/convert/connect-options.js';
+import type { ConnectOptions } from '../../../client/types.js';
 import { diagnose, withReleasedFindings } from '../../../doctor/rules/diagnose.js';
 import type { Diagnosis, Examination } from '../../../doctor/rules/examination.js';
 import type { ClientLink } from '../../../transport/ports/link.js';
+import { withoutSecrets } from '../../../transport/nats/server-urls.js';
+import { clusterSubject } from '../../../transport/subjects.js';
+import { probeService } from '../../../transport/wire/probe.js';
 import { realClock } from '../../../server/system/clock.js';
 import { examineAcrossServers } from '../../../doctor/across-servers.js';
 import { unconnected, withLocalNode } from '../../../doctor/examine.js';
@@ -57,5 +61,23 @@ async function examineCluster(globals: Globals, settings: Settings): Promise<Exa
     : { timeout_ms: left_ms, busy_ms: BUSY_MS };
   const examination = await examineAcrossServers(link, { ...target, ...times, probes: true });
   await link.close();
-  return examination;
+  const { nats, answers } = examination;
+  const mayBeOpen = answers.length > 0 && !answers.some(({ status }) => status.own_nats);
+  if (link.isAnonymous === true || !mayBeOpen) return examination;
+  const is_open = await admitsAnybody(options, target.root ?? target.cluster, needed_ms);
+  return { ...examination, nats: { ...nats, is_open } };
+}
+
+/**
+ * Whether a client without credentials reaches a member. A server that says `auth_required` still admits such a client
+ * if it has `no_auth_user`, or users only in `$SYS`, but perhaps into another account.
+ */
+async function admitsAnybody(options: ConnectOptions, root: string, timeout_ms: number): Promise<boolean> {
+  const servers = accessOf(options).servers.map(withoutSecrets);
+  const tls = options.tls && { ca: options.tls.ca };
+  const link = await dial({ servers, tls, name: options.name }, timeout_ms, realClock).catch(() => null);
+  if (link === null) return false;
+  const outcome = await probeService(link, clusterSubject(root, 'maintenance.status'), timeout_ms);
+  await link.close();
+  return outcome === 'served';
 }

@@ -85,7 +85,7 @@ export class RouteCheck {
       if (outcome !== 'silent' || cause === 'members') return false;
       if (cause === 'routes' && isLinkFree) return true;
       if (!silence.lasts()) return false;
-      if (link.hasNoRoutes === true || !this.#mayWait(silence)) return cause !== 'election';
+      if (link.routes === 'none' || !this.#mayWait(silence)) return cause !== 'election';
     }
   }
 

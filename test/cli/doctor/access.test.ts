@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { startNatsServer } from '../../process/support/nats-server.js';
+import { startNatsServer, withNatsServer } from '../../process/support/nats-server.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { doctorOf, kindsOf } from './doctor.js';
 
@@ -37,6 +37,21 @@ test('NATS refuses the caller, or denies it a subject', async () => {
   const { facts } = await as('reader').clears('missing-permission');
   assert.match(facts.join(), /test\.batch.*is read-only/);
 });
+
+const ANYBODY = '{ user: anybody, password: secret }';
+const MEMBER = '{ user: member, password: secret }';
+for (const [where, isOpen, users] of [
+  ['the same account', true, `authorization { users: [${MEMBER}, ${ANYBODY}] }`],
+  ['another account', false, `accounts { A { users: [${MEMBER}] }, B { users: [${ANYBODY}] } }`],
+] as const) {
+  test(`no_auth_user in ${where} ${isOpen ? 'counts' : 'does not count'} as open`, async (t) => {
+    const server = await withNatsServer(t, { config: `${users}\nno_auth_user: anybody` });
+    const flags = { 'nats-user': 'member', 'nats-password': 'secret' };
+    const other = await withCluster({ nodes: 1, servers: [server.url], flags }, t);
+    const { facts } = await doctorOf(other, '--nats-user=member', '--nats-password=secret').clears();
+    assert.equal(facts.join().includes('without credentials'), isOpen);
+  });
+}
 
 test('without service discovery the members are found by their lists', async () => {
   const found = await as('app').clears('silent-member');

@@ -142,12 +142,11 @@ test('a paused member is told from a paused NATS server', async () => {
   await cluster.stopNats('SIGCONT');
 });
 
-test('the printed --force-new-cluster brings the last member back', async () => {
-  const { remedy } = await finds('no-quorum', /start n1 with --force-new-cluster/);
-  const [, id = ''] = /--force-new-cluster (\w+)/.exec(remedy.join(' ')) ?? [];
-  await cluster.kill('n1', 'SIGTERM');
-  cluster.launch('n1', 'n1', { 'force-new-cluster': id });
-  await clears('no-quorum', 'silent-member');
+test('the missing members are not given up, and restarting one brings the quorum back', async () => {
+  const { remedy } = await finds('no-quorum', /Restart at least 1 of n2 and n3.*disaster-recovery/);
+  assert.doesNotMatch(remedy.join(), /DANGER|force-new-cluster/);
+  cluster.launch('n2');
+  await clears('no-quorum');
   assert.equal((await ctl('put', 'a', '1')).stdout, 'OK\n');
 });
 

@@ -93,7 +93,7 @@ const CASES: Record<string, readonly [Case, tested_ms?: number]> = {
   'a voter reaches a leader that the client reaches too': [{ voters: ['silent', 'leads', 'leads'], served_ms: 1_000 }],
   'a majority responds, and elects a leader late': [{ voters: ELECTING, served_ms: 20_000 }],
   'the same while a lock needs a renewal': [{ voters: ELECTING, served_ms: 20_000, ttl_ms: 5_000 }],
-  'the same at a server that announces no other': [{ voters: ELECTING, served_ms: 6_000, link: { hasNoRoutes: true } }],
+  'the same at a server that announces no other': [{ voters: ELECTING, served_ms: 6_000, link: { routes: 'none' } }],
   'a majority responds to a watcher': [{ voters: ['silent', 'leads', 'leads'], subject: 'c.watch.create' }],
   'all voters stall for six seconds': [{ voters: SILENT, served_ms: 6_000 }],
   'all are silent, and none is at its server': [{ voters: SILENT, link: AWAY }, 2_000],
@@ -103,7 +103,7 @@ const CASES: Record<string, readonly [Case, tested_ms?: number]> = {
   'the voters are unknown': [{ voters: [] }, 7_000],
   'all are silent, and a lock with the default TTL needs a renewal in 5 s': [{ voters: SILENT, ttl_ms: 15_000 }, 3_000],
   'all stall for six seconds, and a lease can wait': [{ voters: SILENT, ttl_ms: 60_000, served_ms: 6_000 }],
-  'all are silent, and the server announces no other': [{ voters: SILENT, link: { hasNoRoutes: true } }, 2_000],
+  'all are silent, and the server announces no other': [{ voters: SILENT, link: { routes: 'none' } }, 2_000],
   'no member has ever responded': [{ voters: [], isNew: true }, 2_000],
 };
 

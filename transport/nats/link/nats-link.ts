@@ -10,13 +10,14 @@ import type { Msg, MsgHdrs, NatsConnection } from 'nats';
 import { EMPTY } from '../../../common/base/bytes.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { BaseLink } from '../../base-link.js';
-import { type ClientLink, LinkError, type LinkMessage, WithdrawnError } from '../../ports/link.js';
+import { type ClientLink, LinkError, type LinkMessage, type RoutesShown, WithdrawnError } from '../../ports/link.js';
 import type { NatsConnectionLike } from '../../ports/nats-connection.js';
 import { DECLINED, headerNames, MESSAGE_BYTES_MAX } from '../../wire/codec.js';
 import { acknowledgement } from '../../wire/piece-headers.js';
 import { notAllowed, type Refusal, refusalIn } from '../errors.js';
 import { toNatsHeaders } from '../headers.js';
 import { flushed, guarded, isNoResponders, toLinkMessage, unsent } from '../messages.js';
+import { routesShownBy } from '../routes-shown.js';
 import { INBOX, Withdrawals } from './withdrawals.js';
 import { clientLabel } from '../../../common/api/origin.js';
 
@@ -163,13 +164,11 @@ export class NatsLink extends BaseLink {
   }
 
   get isClustered(): boolean {
-    const { cluster, connect_urls } = this.nats?.info ?? {};
-    return cluster !== undefined && connect_urls?.length !== 1;
+    return this.nats?.info?.cluster !== undefined;
   }
 
-  get hasNoRoutes(): boolean {
-    const { cluster, connect_urls } = this.nats?.info ?? {};
-    return cluster !== undefined && connect_urls?.length === 1;
+  get routes(): RoutesShown | undefined {
+    return routesShownBy(this.nats?.info);
   }
 
   get connected(): boolean {
