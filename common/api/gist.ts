@@ -9,7 +9,6 @@ export interface Gist {
   readonly lease?: bigint;
 }
 
-/** [safety] The fields and their order are recorded in the replicated state. */
 export const gistOf = ({ succeeded, deleted, lease }: Gist & { readonly revision?: number }): Gist => ({
   ...(succeeded !== undefined && { succeeded }),
   ...(deleted !== undefined && { deleted }),

@@ -21,7 +21,7 @@ import { toLatin1 } from '../rows/bytes.js';
 import { UNCOUNTED } from '../state/read-budget.js';
 import type { StoreState } from '../state/store-state.js';
 import type { Pending } from '../state/write-batch.js';
-import { recordResult, truncated } from '../tables/recorded-result.js';
+import { recordResult, truncated, unrecordedGist } from '../tables/recorded-result.js';
 import { clientName, type RequestRecord } from '../tables/request-dedup.js';
 import { AnswerReader } from './answer-reader.js';
 import type { CommandObserver } from './applied-command.js';
@@ -132,7 +132,8 @@ function applyCommand(state: StoreState, index: number, command: Command, answer
     // A negative number, which only earlier versions logged, cannot be recorded.
     if (request === null || request.number < 0 || needsLogin) return { result, executed, command, record: null };
     const client = clientName(request.client);
-    const record = { index, client, number: request.number, digest, result: recordResult(result) };
+    const gist = unrecordedGist(result);
+    const record = { index, client, number: request.number, digest, result: recordResult(result), gist };
     return { result, executed, command, record };
   });
 }

@@ -1,8 +1,8 @@
 /**
  * A command's result as it is recorded, to answer a retry whose first response was lost. A plain put is stored as
- * its revision and anything else is packed. A result that is too large keeps only its revision and its gist.
+ * its revision and anything else is packed. A result that is too large keeps only its revision, marked truncated.
  */
-import { gistOf } from '../../common/api/gist.js';
+import { type Gist, gistOf } from '../../common/api/gist.js';
 import { commandOf, type CommandResult } from '../../common/operations/commands.js';
 import { shortName } from '../../common/operations/operation.js';
 import { Slab } from '../../common/base/slab.js';
@@ -18,14 +18,25 @@ const slab = new Slab();
 /** [safety] The packer keeps field names and their order, so both are replicated state, like the bound on the size. */
 export function recordResult(result: CommandResult): RecordedResult {
   if (result.type === 'put' && result.body.prev_kv === null && result.body.lease === 0n) return result.body.revision;
-  if (!('body' in result)) return pack(result, slab);
+  if (result.type === 'error') return pack(result, slab);
+  if (result.type === 'truncated' || isTooLarge(result)) {
+    return pack({ type: 'truncated', revision: ('body' in result ? result.body : result).revision }, slab);
+  }
   const { type, body } = result;
   const format = commandOf(type).result;
-  if (format !== undefined && format.weightOf(body) > limits.outcome_bytes_max) return pack(truncated(result), slab);
   // V8 builds a literal with a computed name in its runtime, which is slow.
   const stored: Record<string, unknown> = { type };
   stored[shortName(type)] = format?.toPlain(body) ?? body;
   return pack(stored, slab);
+}
+
+const isTooLarge = (result: CommandResult): boolean =>
+  'body' in result && (commandOf(result.type).result?.weightOf(result.body) ?? 0) > limits.outcome_bytes_max;
+
+/** The gist of a result that is recorded without it. */
+export function unrecordedGist(result: CommandResult): Gist | undefined {
+  if (result.type === 'truncated') return gistOf(result);
+  return 'body' in result && isTooLarge(result) ? gistOf(result.body) : undefined;
 }
 
 export function readResult(recorded: RecordedResult): CommandResult {

@@ -11,8 +11,9 @@ import type { RequestId } from '../../common/api/store-types.js';
 import type { CommandResult } from '../../common/operations/commands.js';
 import { limits } from '../../common/limits.js';
 import { assertionFailed, check } from '../../common/base/assertions.js';
+import type { Gist } from '../../common/api/gist.js';
 import { EMPTY } from '../../common/base/bytes.js';
-import type { Eventually } from '../../common/base/eventually.js';
+import { after, type Eventually } from '../../common/base/eventually.js';
 import { DamagedStateError } from '../errors.js';
 import type { Revision } from '../../common/raft-types.js';
 import { BytesReader, makeWriter } from '../rows/varint.js';
@@ -31,10 +32,12 @@ export interface RequestRecord {
   readonly number: number;
   readonly digest: number;
   readonly result: RecordedResult;
+  /** Of a truncated result. It is no part of the replicated state, so a restart loses it. */
+  readonly gist?: Gist | undefined;
 }
 
 /** A record in memory. */
-interface Remembered extends Omit<RequestRecord, 'result'> {
+interface Remembered extends Omit<RequestRecord, 'result' | 'gist'> {
   /** Null once the result is evicted from memory. It is then read from the engine. */
   result: RecordedResult | null;
   /** 0 for a result that is a number. */
@@ -69,6 +72,8 @@ const heldBytes = ({ result }: Remembered): number => (result instanceof Uint8Ar
 
 export class RequestTable implements ReplicatedTable {
   readonly #clients = new Map<string, ClientRequests<Remembered>>();
+  /** By log index. */
+  readonly #gists = new Map<number, Gist>();
   /** Oldest first. The first `#dropped` slots are empty. */
   #order: (Remembered | undefined)[] = [];
   #dropped = 0;
@@ -98,7 +103,9 @@ export class RequestTable implements ReplicatedTable {
     const known = this.#clients.get(clientName(request.client))?.get(request.number);
     if (known !== undefined && known.index > oldest) {
       if (known.digest !== digest) return { type: 'error', error: 'RequestIdReused', revision };
-      return known.result === null ? this.#read(engine, known.index) : readResult(known.result);
+      const result = known.result === null ? this.#read(engine, known.index) : readResult(known.result);
+      const gist = this.#gists.get(known.index);
+      return gist === undefined ? result : after(result, (found) => ({ ...found, ...gist }));
     }
     // [safety] A request first sent before the window began may have been applied and forgotten.
     return request.since < oldest ? { type: 'error', error: 'RequestExpired', revision } : null;
@@ -118,7 +125,7 @@ export class RequestTable implements ReplicatedTable {
     return this.#clients.get(clientName(client))?.get(number) !== undefined;
   }
 
-  add({ index, client, number, digest, result }: RequestRecord): void {
+  add({ index, client, number, digest, result, gist }: RequestRecord): void {
     if (index < this.#newestIndex) assertionFailed('requests are recorded in the order of the log', { index });
     this.#newestIndex = index;
     const record = {
@@ -130,6 +137,7 @@ export class RequestTable implements ReplicatedTable {
       result_bytes: typeof result === 'number' ? 0 : result.length,
     };
     this.#clients.getOrInsertComputed(record.client, () => new ClientRequests()).add(record);
+    if (gist !== undefined) this.#gists.set(index, gist);
     this.#order.push(record);
     this.#record_bytes += storedBytes(record);
     this.#held_bytes += heldBytes(record);
@@ -188,6 +196,7 @@ export class RequestTable implements ReplicatedTable {
       const numbers = this.#clients.get(record.client);
       numbers?.remove(record);
       if (numbers?.isEmpty) this.#clients.delete(record.client);
+      this.#gists.delete(record.index);
       this.#record_bytes -= storedBytes(record);
       this.#held_bytes -= heldBytes(record);
       this.#order[this.#dropped] = undefined;

@@ -185,8 +185,9 @@ export function toAnswer(
   invariant(result !== null, 'a command has a result', { index });
   if (result.type === 'error') return { ok: false, error: errorOf(result.error) };
   if (result.type === 'truncated') {
-    // [safety] A missing `succeeded` would be read as false.
-    if (op === 'kv.txn' && result.succeeded === undefined) return { ok: false, error: truncatedError(result.revision) };
+    // [safety] A missing `succeeded` would be read as false, and a missing `deleted` as 0.
+    const isUnknown = (op === 'kv.txn' || op === 'kv.delete') && (result.succeeded ?? result.deleted) === undefined;
+    if (isUnknown) return { ok: false, error: truncatedError(result.revision) };
     const header = headerOf(cluster, member, result.revision, term, index, kv);
     return { ok: true, header, truncated: true, ...gistOf(result) };
   }
