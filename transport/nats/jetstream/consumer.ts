@@ -26,6 +26,8 @@ const PULL_EXPIRED = 408;
 export interface StreamMessage {
   readonly subject: string;
   readonly sequence: number;
+  /** When it was stored, by the server's clock. */
+  readonly time_ms: number;
   /** A line `Name: value` for each. */
   readonly headers: string;
   readonly data: Uint8Array;
@@ -102,11 +104,11 @@ async function* pullAll(
       if (headers?.code === PULL_EXPIRED) break;
       if (headers?.code)
         throw new LinkError('closed', `its consumer has failed: ${headers.description || headers.code}`);
-      const { sequence, delivery, pending } = positionIn(reply);
+      const { sequence, delivery, time_ms, pending } = positionIn(reply);
       delivered++;
       if (delivery !== delivered) throw new LinkError('disconnected', 'NATS has lost messages; try again');
       const lines = [...(headers ?? [])].map(([name, values]) => `${name}: ${values.join()}`);
-      yield { subject, sequence, headers: lines.join('\n'), data };
+      yield { subject, sequence, time_ms, headers: lines.join('\n'), data };
       if (pending === 0 && sequence >= state.last_seq) return;
     }
   }
@@ -115,6 +117,6 @@ async function* pullAll(
 /** A reply subject is `$JS.ACK.[DOMAIN.ACCOUNT.]STREAM.CONSUMER.COUNT.SEQUENCE.DELIVERY.TIME.PENDING…`. */
 function positionIn(reply: string) {
   const tokens = reply.split('.');
-  const [sequence = 0, delivery, , pending] = tokens.slice(tokens.length === 9 ? 5 : 7).map(Number);
-  return { sequence, delivery, pending };
+  const [sequence = 0, delivery, time_ns = 0, pending] = tokens.slice(tokens.length === 9 ? 5 : 7).map(Number);
+  return { sequence, delivery, time_ms: time_ns / 1e6, pending };
 }

@@ -8,7 +8,7 @@ import { type Format, unsupportedFormat } from '../../output/printer.js';
 import type { ImportFlags } from './import.js';
 
 const exportDescription = `Writes the keys of one revision to standard output, sorted, one on each line.
-The file holds no history, leases or users. For a backup, use quoratectl snapshot save.
+The file holds no history or users. For a backup, use quoratectl snapshot save.
 
 Examples:
   quoratectl export > keys.json
@@ -18,15 +18,16 @@ export const exportCommand = (): Command =>
   defineCommand('export', 'Write all keys, or those with a prefix, as JSON', runExport, ['keys'])
     .usage('[prefix]')
     .summary(exportDescription)
-    .addOption(boolFlag('--include-leased', false, 'Also export the keys that have a lease'));
+    .addOption(boolFlag('--include-leased', false, 'Also export the keys that have a lease, with the time left'));
 
-const runExport: Run<{ readonly includeLeased: boolean }> = async (context, [prefix = '', ...rest], flags) => {
+const runExport: Run<{ readonly includeLeased: boolean }> = async (context, [prefix, ...rest], flags) => {
+  if (prefix === '') throw badArguments('the prefix is empty; to export all keys, leave it out');
   if (rest.length > 0)
     throw usageWithExample('too many arguments for export', 'at most a prefix', 'export /app/ > app.json');
   refuseOtherFormats(context.format());
   context.terminal.promptOnStderr();
   const { exportKeys } = await import('./export.js');
-  await exportKeys(context, prefix, flags.includeLeased);
+  await exportKeys(context, prefix ?? '', flags.includeLeased);
 };
 
 const importDescription = `Reads the output of quoratectl export, etcdctl get -w json or consul kv export. The file - is
@@ -44,20 +45,20 @@ export const importCommand = (): Command =>
   defineCommand('import', 'Copy keys from an export or a JetStream bucket', runImport, ['files'])
     .usage('<file>')
     .summary(importDescription)
-    .addOption(nameFlag('--from-jetstream <bucket>', '', 'Copy this key-value bucket instead of a file'))
+    .addOption(nameFlag('--from-jetstream <bucket>', '', 'Copy this key-value bucket to the prefix <bucket>/'))
+    .addOption(boolFlag('--no-dest-prefix', false, "Copy the bucket's keys without that prefix"))
     .addOption(boolFlag('--dry-run', false, 'Show the changes without writing them'))
     .addOption(boolFlag('--overwrite', false, 'Replace values that are different'))
-    .addOption(boolFlag('--include-leased', false, 'Also import the keys that had a lease; they will never expire'));
+    .addOption(
+      boolFlag('--include-leased', false, 'Also import leased keys; without a TTL in the file, they never expire'),
+    );
 
 const runImport: Run<ImportFlags> = async (context, words, flags) => {
   const sources = words.length + (flags.fromJetstream === '' ? 0 : 1);
   if (sources !== 1) {
     throw usageWithExample('import needs one source', 'a file, - or --from-jetstream BUCKET', 'import keys.json');
   }
-  // An empty value, as from an unset variable, must not turn a dry run into a real run.
-  if (context.settings.get('dry-run')?.trim() === '') {
-    throw usageWithExample('--dry-run has an empty value', 'true or false', 'import keys.json --dry-run');
-  }
+  if (flags.noDestPrefix && flags.fromJetstream === '') throw badArguments('--no-dest-prefix needs --from-jetstream');
   const { name, password } = loginOf(context.globals);
   if (words[0] === '-' && name !== '' && password === undefined) {
     throw badArguments('cannot ask for the password, because standard input is the file; set QUORATECTL_PASSWORD');

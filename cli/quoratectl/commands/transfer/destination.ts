@@ -1,11 +1,14 @@
 /** The requests of an import, sent in batches: compares entries with the cluster, tests the writes, and makes them. */
+import { PLAUSIBLE_TTL_MS } from '../../../../client/convert/requests.js';
 import { batchBytes, BatchLimits, halvesOf } from '../../../../client/history/txn-batches.js';
 import { compare, op } from '../../../../client/txn.js';
-import type { Kv, OpResponse } from '../../../../client/types.js';
+import type { Kv, Op, OpResponse } from '../../../../client/types.js';
 import { isError } from '../../../../common/api/errors.js';
 import { EMPTY } from '../../../../common/base/bytes.js';
+import { limits } from '../../../../common/limits.js';
 import { counted, grouped, sizeText } from '../../../../common/text/amounts.js';
 import { shownBytes } from '../../../../common/text/escaping.js';
+import { realClock } from '../../../../server/system/clock.js';
 import { type Paced, pacer } from '../../cluster/pacer.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
 import type { Pair, Spool } from './spool.js';
@@ -105,7 +108,7 @@ export class Destination {
         .commit(),
     );
     if (succeeded) return [];
-    return batch.map(({ key, value }, at) => ({ key, value, seen: modRevisionIn(responses[at]) }));
+    return batch.map((pair, at) => ({ ...pair, seen: modRevisionIn(responses[at]) }));
   }
 
   async #compareEach(suspects: readonly Change[]): Promise<readonly Change[]> {
@@ -128,11 +131,18 @@ export class Destination {
       this.#kv
         .txn()
         .if(...batch.map(({ key, seen }) => compare.modRevision(key).equals(seen)))
-        .then(...batch.map(({ key, value }) => op.put(key, value)))
+        .then(...batch.map(putOf))
         .commit(),
     );
     return succeeded;
   }
+}
+
+/** A key that has expired during the import gets the shortest TTL. */
+function putOf({ key, value, expires_ms }: Pair): Op {
+  if (expires_ms === undefined) return op.put(key, value);
+  const left_ms = Math.ceil(expires_ms - realClock.now_ms());
+  return op.put(key, value, { ttlMs: Math.min(Math.max(left_ms, PLAUSIBLE_TTL_MS), limits.lease_ttl_ms_max) });
 }
 
 function modRevisionIn(response: OpResponse | undefined): number {

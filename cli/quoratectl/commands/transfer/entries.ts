@@ -8,6 +8,8 @@ export interface Entry {
   readonly value: Uint8Array;
   /** The key had a lease at the source. */
   readonly isLeased: boolean;
+  /** The time that the key has left, if it expires and the source says when. */
+  readonly ttl_ms?: number | undefined;
 }
 
 /** Passes each entry to `add`. Resolves with warnings about what the entries do not hold. */

@@ -2,7 +2,7 @@
 import { isCompacted } from '../../../../client/history/undo-plan.js';
 import { rangeOfPrefix } from '../../../../client/listing/children.js';
 import { pagesFrom } from '../../../../common/api/pages.js';
-import type { GetResponse, KeyValue, Kv } from '../../../../client/types.js';
+import type { Client, GetResponse, KeyValue, Kv } from '../../../../client/types.js';
 import { bytesAsJson, fromText } from '../../../../common/base/bytes.js';
 import { counted, grouped } from '../../../../common/text/amounts.js';
 import { type Paced, pacer } from '../../cluster/pacer.js';
@@ -20,15 +20,17 @@ export async function exportKeys(context: CommandContext, prefix: string, includ
   let first: GetResponse | undefined;
   let exported = 0;
   let leased = 0;
-  for await (const page of pagesOfOneRevision(client.kv, fromText(prefix), pacer(client, report))) {
+  const paced = pacer(client, report);
+  for await (const page of pagesOfOneRevision(client.kv, fromText(prefix), paced)) {
     if (first === undefined) terminal.out(opening(prefix, page.header.revision));
     first ??= page;
+    const ttls = await ttlsOf(client, includeLeased ? page.kvs : [], paced);
     for (const kv of page.kvs) {
       if (kv.lease !== 0n && !includeLeased) {
         leased += 1;
         continue;
       }
-      terminal.out(`${exported === 0 ? '' : ','}\n    ${entryText(kv)}`);
+      terminal.out(`${exported === 0 ? '' : ','}\n    ${entryText(kv, ttls.get(kv.lease))}`);
       exported += 1;
     }
     await terminal.drain();
@@ -71,6 +73,21 @@ async function* pagesOfOneRevision(kv: Kv, prefix: Uint8Array, paced: Paced): As
   }
 }
 
+/** The number of leases that are looked up at once. */
+const LOOKUPS_MAX = 64;
+
+/** The time that each lease of these keys has left. For a lease that has ended since the revision, it is 1 ms. */
+async function ttlsOf(client: Pick<Client, 'lease'>, kvs: readonly KeyValue[], paced: Paced) {
+  const ids = [...new Set(kvs.map(({ lease }) => lease))].filter((id) => id !== 0n);
+  const ttls = new Map<bigint, number>();
+  const lookUp = async (id: bigint): Promise<void> => {
+    const { ttlMs } = await paced(() => client.lease.timeToLive(id));
+    ttls.set(id, Math.max(ttlMs, 1));
+  };
+  for (let at = 0; at < ids.length; at += LOOKUPS_MAX) await Promise.all(ids.slice(at, at + LOOKUPS_MAX).map(lookUp));
+  return ttls;
+}
+
 const opening = (prefix: string, revision: number): string =>
   [
     '{',
@@ -80,8 +97,10 @@ const opening = (prefix: string, revision: number): string =>
     '  "keys": [',
   ].join('\n');
 
-const entryText = ({ key, value, lease }: KeyValue): string =>
-  `{"key": ${jsonOf(key)}, "value": ${jsonOf(value)}${lease === 0n ? '' : ', "leased": true'}}`;
+function entryText({ key, value }: KeyValue, ttl_ms: number | undefined): string {
+  const expiry = ttl_ms === undefined ? '' : `, "leased": true, "ttl_ms": ${ttl_ms}`;
+  return `{"key": ${jsonOf(key)}, "value": ${jsonOf(value)}${expiry}}`;
+}
 
 /** Escapes what a terminal would obey, or an editor might drop. */
 const jsonOf = (bytes: Uint8Array): string =>

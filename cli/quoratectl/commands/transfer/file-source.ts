@@ -64,10 +64,15 @@ function listOfEmpty(document: unknown): string {
 function quorateReader(): FormatReader {
   return {
     entryOf(item) {
-      refuseOtherFields(item, ['key', 'value', 'leased']);
+      refuseOtherFields(item, ['key', 'value', 'leased', 'ttl_ms']);
       const { leased = false } = item;
       if (typeof leased !== 'boolean') throw new BadFile('"leased" must be true or false');
-      return { key: readBytesField(item, 'key'), value: readBytesField(item, 'value'), isLeased: leased };
+      return {
+        key: readBytesField(item, 'key'),
+        value: readBytesField(item, 'value'),
+        isLeased: leased,
+        ttl_ms: ttlOf(item),
+      };
     },
     finish({ format }) {
       if (format === EXPORT_FORMAT) return [];
@@ -75,6 +80,11 @@ function quorateReader(): FormatReader {
       throw new BadFile(`"format" is ${given}; this version of quoratectl reads "${EXPORT_FORMAT}"`);
     },
   };
+}
+
+function ttlOf({ ttl_ms }: Fields): number | undefined {
+  if (ttl_ms === undefined || (typeof ttl_ms === 'number' && ttl_ms > 0)) return ttl_ms;
+  throw new BadFile(`"ttl_ms" is ${shown(ttl_ms)}; it must be a number of milliseconds above 0`);
 }
 
 /** etcdctl omits empty values. A lease ID may lose precision as a JSON number, but only zero or non-zero matters. */

@@ -10,6 +10,7 @@ import { compareBytes, EMPTY } from '../../../../common/base/bytes.js';
 import { counted, grouped, plural } from '../../../../common/text/amounts.js';
 import { shownBytes } from '../../../../common/text/escaping.js';
 import { loginOf } from '../../../../server/config/client-settings.js';
+import { realClock } from '../../../../server/system/clock.js';
 import type { CommandContext } from '../../command-context.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
 import type { Output } from '../../output/printer.js';
@@ -22,6 +23,7 @@ import { type Pair, Spool } from './spool.js';
 
 export interface ImportFlags {
   readonly fromJetstream: string;
+  readonly noDestPrefix: boolean;
   readonly dryRun: boolean;
   readonly overwrite: boolean;
   readonly includeLeased: boolean;
@@ -47,7 +49,9 @@ const REPORT_KEYS = 64;
 export async function importKeys(context: CommandContext, path: string | undefined, flags: ImportFlags): Promise<void> {
   const source =
     path === undefined
-      ? jetStreamSource(flags.fromJetstream, () => context.client())
+      ? jetStreamSource(flags.fromJetstream, flags.noDestPrefix ? '' : `${flags.fromJetstream}/`, () =>
+          context.client(),
+        )
       : fileSource(path === '-' ? 'standard input' : path, chunksOf(context, path));
   const job = new Import(context, flags);
   try {
@@ -99,9 +103,10 @@ class Import {
   }
 
   async #read(source: Source): Promise<void> {
-    const warnings = await source(({ key, value, isLeased }) => {
+    const warnings = await source(({ key, value, isLeased, ttl_ms }) => {
+      const expires_ms = ttl_ms === undefined ? undefined : realClock.now_ms() + ttl_ms;
       if (isLeased && !this.flags.includeLeased) this.#counts.leased += 1;
-      else this.#pairs.add({ key, value });
+      else this.#pairs.add({ key, value, expires_ms });
       if (this.#pairs.length % REPORT_KEYS === 0) this.#report(`read ${counted(this.#pairs.length, 'key')}`);
     });
     const duplicate = findDuplicate(this.#pairs, (done) => {
@@ -203,7 +208,7 @@ const countsOutput: Output<Counts & { readonly dry_run: boolean }> = {
     };
     skip(different, 'with a different value in the cluster');
     skip(changed_meanwhile, 'that changed during the import');
-    skip(leased, 'with a lease; --include-leased imports such keys without their lease');
+    skip(leased, 'with a lease; --include-leased imports such keys');
     return lines;
   },
 };

@@ -7,6 +7,9 @@
  */
 import { fromText } from '../../../../common/base/bytes.js';
 import { counted } from '../../../../common/text/amounts.js';
+import { SECOND_MS } from '../../../../common/text/durations.js';
+import { readDurationMs } from '../../../../server/config/spellings.js';
+import { realClock } from '../../../../server/system/clock.js';
 import type { StreamMessage } from '../../../../transport/nats/jetstream/consumer.js';
 import { LinkError } from '../../../../transport/ports/link.js';
 import type { Connection } from '../../cluster/connect.js';
@@ -21,7 +24,7 @@ const STREAM_NOT_FOUND = 10059;
 const MESSAGE_NOT_FOUND = 10037;
 /** A deleted, purged or expired key ends with a message that has one of these headers. */
 const IS_GONE = /^(KV-Operation: *(DEL|PURGE)|Nats-Marker-Reason:)/im;
-const HAS_TTL = /^Nats-TTL: *(?!never)\S/im;
+const OWN_TTL = /^Nats-TTL: *(\S+)/im;
 
 interface Answer {
   readonly error?: { readonly err_code?: number; readonly description?: string };
@@ -37,6 +40,9 @@ interface Upstream extends Answer {
 }
 
 interface StreamInfo extends Answer {
+  /** The server's time, since NATS 2.10. */
+  readonly ts?: string;
+  /** `max_age` is in nanoseconds. */
   readonly config: { readonly max_age?: number; readonly max_msgs_per_subject?: number };
   readonly state: {
     readonly messages: number;
@@ -50,32 +56,40 @@ interface StreamInfo extends Answer {
 
 interface StoredMessage extends Answer {
   /** Headers and data are in base64. */
-  readonly message?: { readonly subject: string; readonly seq: number; readonly hdrs?: string; readonly data?: string };
+  readonly message?: {
+    readonly subject: string;
+    readonly seq: number;
+    readonly time: string;
+    readonly hdrs?: string;
+    readonly data?: string;
+  };
 }
 
-export function jetStreamSource(name: string, connect: () => Promise<Connection>): Source {
+/** `prefix` is put before each key. */
+export function jetStreamSource(name: string, prefix: string, connect: () => Promise<Connection>): Source {
   if (!/^[\w-]+$/.test(name)) {
     throw badArguments(`${JSON.stringify(name)} is no bucket name; a name has only letters, digits, - and _`);
   }
   return async (add) => {
     const bucket = new Bucket(name, await connect());
     const before = await bucket.info();
+    const skew_ms = before.ts === undefined ? 0 : Date.parse(before.ts) - realClock.wall_ms();
     const problems = upstreamProblems(before);
     if (before.state.messages === 0 && problems.length > 0) throw bucket.failure(`${problems[0]}, and is empty`);
     const seen = new Set<string>();
-    let expiring = 0;
     let isChanged = false;
     let left = 2 * before.state.messages + EXTRA_MESSAGES_MAX;
-    for await (const { subject, headers, data } of bucket.messages(before)) {
+    for await (const { subject, time_ms, headers, data } of bucket.messages(before)) {
       left -= 1;
       if (left < 0) break;
       const isRepeated = seen.has(subject);
       seen.add(subject);
       isChanged ||= isRepeated;
       if (isRepeated || IS_GONE.test(headers)) continue;
-      if (before.config.max_age || HAS_TTL.test(headers)) expiring += 1;
+      const left_ms = time_ms + lifetimeOf(before, headers) - (realClock.wall_ms() + skew_ms);
       // In a mirror, the subjects have the name of the original bucket.
-      add({ key: fromText(subject.replace(/^\$KV\.[^.]+\./, '')), value: data, isLeased: false });
+      const key = fromText(prefix + subject.replace(/^\$KV\.[^.]+\./, ''));
+      add({ key, value: data, isLeased: false, ttl_ms: left_ms === Infinity ? undefined : left_ms });
     }
     const { last_seq, num_subjects = 0 } = (await bucket.info()).state;
     isChanged ||= last_seq !== before.state.last_seq;
@@ -83,12 +97,19 @@ export function jetStreamSource(name: string, connect: () => Promise<Connection>
       throw bucket.failure(`only ${seen.size} of its ${counted(num_subjects, 'key')} have arrived; try again`);
     }
     const warnings = problems.map((problem) => `${problem}, so keys may be missing or old`);
-    if (expiring > 0) warnings.push(`the TTL of ${counted(expiring, 'key')} is not imported: the copies never expire`);
     if (isChanged) {
       warnings.push('the bucket changed while it was read; stop its writers, and import it again with --overwrite');
     }
     return warnings;
   };
+}
+
+/** How long a message is kept, in milliseconds. Its own TTL is `never`, a number of seconds or a duration. */
+function lifetimeOf({ config }: StreamInfo, headers: string): number {
+  const own = OWN_TTL.exec(headers)?.[1] ?? '0';
+  if (own.toLowerCase() === 'never') return Infinity;
+  const own_ms = /^\d+$/.test(own) ? Number(own) * SECOND_MS : readDurationMs(own);
+  return Math.min(own_ms || Infinity, (config.max_age || Infinity) / 1e6);
 }
 
 /** Why a bucket that mirrors other streams may lack keys. */
@@ -154,9 +175,9 @@ class Bucket {
   async #get(request: object): Promise<readonly StreamMessage[]> {
     const { message } = await this.#request<StoredMessage>('STREAM.MSG.GET', request);
     if (message === undefined) return [];
-    const { subject, seq, hdrs = '', data = '' } = message;
+    const { subject, seq, time, hdrs = '', data = '' } = message;
     const headers = Buffer.from(hdrs, 'base64').toString();
-    return [{ subject, sequence: seq, headers, data: Buffer.from(data, 'base64') }];
+    return [{ subject, sequence: seq, time_ms: Date.parse(time), headers, data: Buffer.from(data, 'base64') }];
   }
 
   async #request<T extends Answer>(operation: string, request: object): Promise<T> {

@@ -14,6 +14,8 @@ const OVERHEAD_BYTES = 256;
 export interface Pair {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
+  /** When the key expires, by `realClock.now_ms`. */
+  readonly expires_ms?: number | undefined;
 }
 
 export class Spool<Item extends Pair> implements Iterable<Item> {

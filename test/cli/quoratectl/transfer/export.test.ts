@@ -29,6 +29,15 @@ test('an export has a line for each key, and leaves out the keys with a lease', 
   assert.match((await ctl('export out.json')).stderr, /No key starts with "out.json"/);
 });
 
+test('a key with a lease keeps the time that it has left', async (t) => {
+  const [from, to] = [await withStore(t), await withStore(t)];
+  await from.kv.put('code', '4711', { ttlMs: 600_000 });
+  await to.ctl('import - --include-leased', (await from.ctl('export --include-leased')).stdout);
+  const { kvs } = await to.kv.get('code');
+  const { grantedTtlMs } = await to.lease.timeToLive(kvs[0]?.lease ?? 0n);
+  assert.ok(grantedTtlMs > 300_000 && grantedTtlMs <= 600_000, `the TTL is ${grantedTtlMs} ms`);
+});
+
 test('every byte survives an export and an import, also above the size that stays in memory', async (t) => {
   const [from, to] = [await withStore(t), await withStore(t)];
   await to.ctl('import -', (await from.ctl('export')).stdout);

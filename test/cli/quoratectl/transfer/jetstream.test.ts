@@ -70,7 +70,7 @@ for (const [name, access] of Object.entries({ consumer: WITH_CONSUMER, requests:
     await bucket.put('a.b', 'new');
     await bucket.put('empty', '');
     await bucket.put('large', 'x'.repeat(MAX_PAYLOAD));
-    assert.doesNotMatch((await ctl(`import --from-jetstream ${name}`)).stderr, /warning/i);
+    assert.doesNotMatch((await ctl(`import --from-jetstream ${name} --no-dest-prefix`)).stderr, /warning/i);
     assert.deepEqual(await state(), { 'a.b': 'new', again: '\x00\xff', empty: '', large: 'x'.repeat(MAX_PAYLOAD) });
     assert.deepEqual(await consumers.list(`KV_${name}`).next(), []);
     const { stderr } = await ctl('import --from-jetstream none', '', 1);
@@ -78,7 +78,7 @@ for (const [name, access] of Object.entries({ consumer: WITH_CONSUMER, requests:
     await ctl('import --from-jetstream a.>', '', 128);
   });
 
-  test(`by ${name}: no key is missed when others expire or change, and TTLs and writes get a warning`, async (t) => {
+  test(`by ${name}: no key is missed when others expire or change, TTLs are kept, and writes get a warning`, async (t) => {
     const bucket = await nats.jetstream().views.kv(`${name}-live`, { ttl: 3_600_000 });
     const keys = numbered('k', 50);
     await Promise.all(keys.map((key) => bucket.put(key, 'v')));
@@ -86,10 +86,13 @@ for (const [name, access] of Object.entries({ consumer: WITH_CONSUMER, requests:
       await streams.purge(`KV_${name}-live`, { filter: `$KV.${name}-live.k1049` });
       await bucket.put('k1003', 'v');
     };
-    const { ctl, state } = await importer(t, access, [change]);
+    const { ctl, state, kv, lease } = await importer(t, access, [change]);
     const { stderr } = await ctl(`import --from-jetstream ${name}-live`);
-    assert.match(stderr, /TTL of 49 keys.*\n.*changed while it was read/);
-    assert.deepEqual(Object.keys(await state()), keys.slice(0, -1));
+    assert.match(stderr, /changed while it was read/);
+    assert.deepEqual(Object.keys(await state()), numbered(`${name}-live/k`, 49));
+    const { kvs } = await kv.get(`${name}-live/k1000`);
+    const { grantedTtlMs } = await lease.timeToLive(kvs[0]?.lease ?? 0n);
+    assert.ok(grantedTtlMs > 3_000_000 && grantedTtlMs <= 3_601_000, `the TTL is ${grantedTtlMs} ms`);
   });
 }
 
@@ -99,7 +102,7 @@ test('at a leaf node, neither many keys nor a large value make a response exceed
   await Promise.all(keys.map((key) => bucket.put(key, 'v')));
   await bucket.put('large', 'x'.repeat(0.9 * MAX_PAYLOAD));
   const { ctl, state } = await importer(t, AT_LEAF);
-  assert.doesNotMatch((await ctl('import --from-jetstream far')).stderr, /warning/i);
+  assert.doesNotMatch((await ctl('import --from-jetstream far --no-dest-prefix')).stderr, /warning/i);
   assert.deepEqual(Object.keys(await state()), [...keys, 'large']);
 });
 

@@ -29,7 +29,7 @@ export async function withStore(t: TestContext, parts: Partial<Connection> = {})
     const commit = builder.commit.bind(builder);
     return Object.assign(builder, { commit: () => Promise.resolve(beforeTxn.shift()?.()).then(() => commit()) });
   };
-  const connect = async () => ({ ...fakeCluster(), kv: { ...kv, get, txn }, ...parts });
+  const connect = async () => ({ ...fakeCluster(), kv: { ...kv, get, txn }, lease, ...parts });
   const ctl = async (line: string, stdin: string | Buffer = '', expectedCode = 0) => {
     const { code, stdout, stderr } = await runCtl(wordsOf(line), { stdin, connect });
     assert.equal(code, expectedCode, `${line}: ${stderr}`);
