@@ -1,6 +1,6 @@
 /** `archive list` and `archive status`, on the sample of archive format 1. */
 import assert from 'node:assert/strict';
-import { cp, readFile, writeFile } from 'node:fs/promises';
+import { cp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -76,8 +76,23 @@ test('status counts revisions as restorable only from a backup on', async () => 
   assert.match((await archive('status -w json', directory)).stdout, /"restorable":\[{"first":3,"last":5,/);
   const bytes = await readFile(backup);
   await writeFile(backup, bytes.fill(1, 5_000, 5_001));
-  const damaged = (await archive('status --verify', directory)).stdout;
-  assert.match(damaged, /^restorable: nothing, because there is no intact backup.*\ndamaged: .*-r3\.db$/m);
+  const damaged = await archive('status --verify', directory);
+  assert.equal(damaged.code, 1);
+  assert.match(damaged.stdout, /^restorable: nothing, because there is no intact backup.*\ndamaged: .*-r3\.db$/m);
+});
+
+test('a damaged archive file fails both commands, after their output', async () => {
+  const directory = temporaryDirectory();
+  await cp(sample, directory, { recursive: true });
+  assert.equal((await archive('status', directory)).code, 0);
+  const [name = ''] = await readdir(directory);
+  const bytes = await readFile(join(directory, name));
+  await writeFile(join(directory, name), bytes.fill(1, bytes.length - 8));
+  for (const command of ['list', 'status', 'status -w json']) {
+    const { code, stdout, stderr } = await archive(command, directory);
+    assert.deepEqual([code, stdout === ''], [1, false], command);
+    assert.match(stderr, /\.archive is damaged/);
+  }
 });
 
 test('wrong directories, times and cluster ids are refused', async () => {

@@ -16,7 +16,7 @@ import { quote } from '../../go-format/quote.js';
 import type { Output } from '../../output/printer.js';
 import type { Terminal } from '../../terminal/terminal.js';
 import { refuseNegative } from '../history/arguments.js';
-import { openArchive } from './open.js';
+import { openArchive, requireIntact } from './open.js';
 
 /** Small, because the archive already stores whatever a slow reader has not consumed yet. */
 const BACKLOG_BYTES_MAX = 1024 * 1024;
@@ -49,16 +49,22 @@ export const list: Run<ListFlags> = async (context, words, flags) => {
   terminal.exitWhenOutputCloses(exitCodes.success);
   let read = 0;
   let listed = 0;
+  let hasGap = false;
+  const onGap = (gap: RevisionRange): void => {
+    hasGap = true;
+    terminal.complain(`The archive lacks ${rangeText(gap)}\n`);
+  };
   for (const survey of surveys) {
     if (surveys.length > 1) terminal.complain(`Cluster ${hex16(survey.cluster)}:\n`);
-    for await (const change of changesOf(archive, survey, filter, terminal)) {
+    for await (const change of changesOf(archive, survey, filter, onGap)) {
       const { revision, time_ms } = change.stamp;
       read++;
       if (read % PROGRESS_REVISIONS === 0) progress('revision', revision, survey.archived.at(-1)?.last ?? revision);
       if (time_ms < filter.since_ms || time_ms > filter.until_ms) continue;
       if ((user !== '' && change.stamp.user !== user) || (filter.prefix !== '' && change.events.length === 0)) continue;
       if (limit > 0 && listed >= limit) {
-        return terminal.complain(`There are more changes: continue with --since ${revision}\n`);
+        terminal.complain(`There are more changes: continue with --since ${revision}\n`);
+        return requireIntact(surveys, hasGap);
       }
       print(change);
       terminal.flush();
@@ -67,6 +73,7 @@ export const list: Run<ListFlags> = async (context, words, flags) => {
     }
   }
   if (listed === 0) terminal.complain('No archived change matches\n');
+  requireIntact(surveys, hasGap);
 };
 
 function filterOf({ since, until, prefix }: ListFlags, terminal: Terminal): Filter {
@@ -94,13 +101,13 @@ async function* changesOf(
   archive: Archive,
   { cluster, archived }: ArchiveSurvey,
   filter: Filter,
-  terminal: Terminal,
+  onGap: (gap: RevisionRange) => void,
 ): AsyncGenerator<Listed> {
   const timed = await archive.rangeAround(cluster, filter.since_ms, filter.until_ms);
   const revisions = archive.revisions(cluster, {
     first: Math.max(filter.first, timed.first, archived[0]?.first ?? 1),
     last: Math.min(filter.last, timed.last, archived.at(-1)?.last ?? 0),
-    onGap: (gap) => terminal.complain(`Warning: the archive lacks ${rangeText(gap)}\n`),
+    onGap,
   });
   const auth = await archive.authChanges(cluster, filter.first, filter.last);
   const ofAuth = (stamp: AuthChange): Listed => ({ cluster, stamp, events: [], auth: stamp.text });

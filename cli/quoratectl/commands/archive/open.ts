@@ -5,7 +5,7 @@ import { Archive } from '../../../../store/archive/archive.js';
 import type { ArchiveSurvey } from '../../../../store/archive/types.js';
 import { FileDisk } from '../../../../store/engine/file-disk.js';
 import type { CommandContext } from '../../command-context.js';
-import { badArguments, usageWithExample } from '../../command-error.js';
+import { badArguments, CommandFailure, exitCodes, usageWithExample } from '../../command-error.js';
 import { quoteText } from '../../go-format/quote.js';
 import { unsupportedFormat } from '../../output/printer.js';
 import { progressLines } from '../../output/progress.js';
@@ -41,4 +41,15 @@ export async function openArchive(
     surveys.push(await archive.survey(cluster, { checksBackups, progress: (...done) => progress('file', ...done) }));
   }
   return { archive, surveys, progress };
+}
+
+/** Fails a command after its output, if a file is damaged or `isIncomplete` says that changes are missing. */
+export function requireIntact(surveys: readonly ArchiveSurvey[], isIncomplete: boolean): void {
+  const [first] = surveys.flatMap(({ damaged }) => damaged);
+  if (first !== undefined) {
+    const advice = "replace it from a copy, or move it away if other members' files cover its revisions";
+    throw new CommandFailure(exitCodes.error, `${first.path} is damaged; ${advice}`);
+  }
+  if (!isIncomplete) return;
+  throw new CommandFailure(exitCodes.error, "the archive lacks changes; add the other members' directories, if any");
 }

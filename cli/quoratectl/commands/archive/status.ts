@@ -7,7 +7,7 @@ import type { ArchiveSurvey, Span } from '../../../../store/archive/types.js';
 import { type Reach, reachOf } from '../../../../store/restore/reach.js';
 import type { Run } from '../../command-context.js';
 import type { Output } from '../../output/printer.js';
-import { openArchive } from './open.js';
+import { openArchive, requireIntact } from './open.js';
 
 export interface StatusFlags {
   readonly verify: boolean;
@@ -24,6 +24,8 @@ export const status: Run<StatusFlags> = async (context, words, { verify, cluster
   const reaches = [];
   for (const survey of surveys) reaches.push({ ...survey, ...(await reachOf(archive, survey)) });
   await context.print(output, reaches);
+  const isIncomplete = reaches.some(({ gaps, unknown_users }) => gaps.length + unknown_users.length > 0);
+  requireIntact(surveys, isIncomplete);
 };
 
 const membersOf = ({ files }: ArchiveSurvey): string[] => [...new Set(files.map(({ member }) => member))].sort();
