@@ -44,3 +44,7 @@ export class SilentFailure extends CommandFailure {
     super(exitCode, '');
   }
 }
+
+/** [safety] A shell variable that is not set must not widen a prefix to all keys. */
+export const emptyPrefix = (verb: string): CommandFailure =>
+  badArguments(`the prefix is empty, so it matches every key; to ${verb} all keys, use --from-key instead of --prefix`);

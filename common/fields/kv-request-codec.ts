@@ -14,7 +14,7 @@ import type { Compare, DeleteRequest, PutRequest, RangeRequest, TxnOperation, Tx
 import { badRequest, errorOf, QuorateError } from '../api/errors.js';
 import { always, field } from './field.js';
 import { keyRange, readKeyRange } from './key-range.js';
-import { requestedTtl } from './lease-fields.js';
+import { putTtl } from './lease-fields.js';
 import { type Field, listOf, message, propertiesOf, type RequestCodec, isZero } from './message.js';
 
 export const NESTED_MAX = 64;
@@ -60,7 +60,7 @@ const putFields = message('put', {
   prev_kv: flag,
   ignore_value: flag,
   ignore_lease: flag,
-  ttl_ms: requestedTtl,
+  ttl_ms: putTtl,
 });
 
 export const putRequest: RequestCodec<PutRequest> = { ...putFields, writeRequest: writePut };

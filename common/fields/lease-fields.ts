@@ -1,6 +1,6 @@
 /** Lease fields that have two forms on the wire: etcd's (seconds, one lease) and ours (milliseconds, many leases). */
 import type { Fields } from '../decoding/msgpack-decode.js';
-import { readBytes, readId, readInteger, readList, readMap } from '../decoding/read-fields.js';
+import { describe, readBytes, readFlag, readId, readInteger, readList, readMap } from '../decoding/read-fields.js';
 import { badRequest } from '../api/errors.js';
 import type { LeaseTimeToLiveResult } from '../api/leases.js';
 import { limits } from '../limits.js';
@@ -21,6 +21,20 @@ export const requestedTtl: Field<number> = {
   read: ({ what }, fields) => readTtl(what, fields),
   write: (ttl_ms) => ({ ttl_ms }),
   alwaysWritten: true,
+};
+
+/** [safety] A put's TTL that came to 0 or less must not store the key for ever. Beside a lease, 0 only fills the field. */
+export const putTtl: Field<number> = {
+  ...requestedTtl,
+  read: ({ what }, fields) => {
+    const ttl_ms = readTtl(what, fields);
+    const given = fields['ttl'] ?? fields['ttl_ms'] ?? null;
+    if (ttl_ms > 0 || given === null) return ttl_ms;
+    if (readId(what, fields, 'lease', 'signed') !== 0n || readFlag(what, fields, 'ignore_lease')) return 0;
+    throw badRequest(
+      `${what}: the TTL is ${describe(given)}; it must be above 0, or left out for a key that never expires`,
+    );
+  },
 };
 
 /** Rounded up, because 0 would mean that there is no such lease. */

@@ -29,7 +29,7 @@ const managing = [
     role grant-permission shop READ key
     role grant-permission shop write a c; role grant-permission shop read z --from-key
     role grant-permission shop readwrite shop/ --prefix; role grant-permission shop read a b --prefix
-    role grant-permission shop read a --prefix --from-key; role add all; role grant-permission all read '' --prefix
+    role grant-permission shop read a --prefix --from-key; role add all; role grant-permission all read '' --from-key
     role revoke-permission shop; role revoke-permission shop none; user revoke-role root shop`),
   line('user add alice', 'wonder\nwonder\n'),
   line('user add bob', 'one\ntwo\n'),

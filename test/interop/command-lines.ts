@@ -190,7 +190,7 @@ const leasing: readonly CommandLine[] = [
   line('lease', 'revoke', '--', '-12'),
   line('put', 'a', 'b', '--lease=1234'),
   ...inText('lease', 'list'),
-  line('lease', 'grant', '0'),
+  line('lease', 'grant', '1'),
   line('lease', 'grant', '--', '-5'),
   line('lease'),
   line('lease', 'nonsense'),
@@ -242,7 +242,6 @@ const watching: readonly CommandLine[] = [
 const holding: readonly CommandLine[] = [
   line('lock', 'l1', '--', 'sh', '-c', 'echo $ETCD_LOCK_KEY; exit 3'),
   line('lock', 'l1', '--ttl=5', '--', 'echo', 'hi'),
-  line('lock', 'l1', '--ttl', '-1', 'echo', 'hi'),
   line('lock', 'l1', '--', 'sh', '-c', 'kill -9 $$'),
   line('lock', 'l1', 'nonesuch'),
   line('lock', 'l1', '-w', 'table'),

@@ -5,6 +5,7 @@
 import type { Command, Option } from 'commander';
 import { findSubcommand, unknownCommandText } from './command-names.js';
 import { badArguments, CommandFailure, exitCodes } from '../command-error.js';
+import { refuseEmptyValue } from './empty-values.js';
 import { standsAlone, takesOf, whatIsWrong } from './flags.js';
 import { refusedFlags, refusedShorthands } from '../globals.js';
 import type { Settings } from '../../../server/config/client-settings.js';
@@ -38,6 +39,7 @@ export function readCommandLine(
   const flags: Found[] = [];
   const { others, dashAt } = readFlags(command, rest, flags);
   const helpWanted = flags.some(({ option, value }) => option === undefined && value === 'true');
+  for (const { option, value } of helpWanted ? [] : flags) if (option) refuseEmptyValue(command, option, value);
   const named = flags.flatMap(({ option, value }) => (option === undefined ? [] : [[option.name(), value] as const]));
   const settings = new Map([...(helpWanted ? [] : beside(command, new Map(named))), ...named]);
   const flagNames = new Set(named.map(([name]) => name));

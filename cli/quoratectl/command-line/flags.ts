@@ -9,6 +9,7 @@ import {
   withoutLineEnd,
 } from '../../../server/config/spellings.js';
 import { parseBool, parseDuration, parseInt64, ParseError, toCount } from '../go-format/numbers.js';
+import { badArguments } from '../command-error.js';
 import { listed } from '../../../common/base/suggestions.js';
 
 /** `flag` ends with its placeholder: `--prefix <prefix>`. */
@@ -52,6 +53,14 @@ export const timeFlag = (flag: string, unit_ms: number, help: string): Option =>
     },
     `a whole number of ${unit_ms === 1 ? 'milliseconds' : 'seconds'}, or a duration such as 2s`,
   );
+
+/** A TTL. Its default is undefined, so that a given 0 cannot pass for no TTL. */
+export const ttlFlag = (flag: string, unit_ms: number, help: string): Option =>
+  timeFlag(flag, unit_ms, help).default(undefined);
+
+export function refuseZeroTtl(what: string, ttl: number): void {
+  if (ttl <= 0) throw badArguments(`${what} is ${ttl}; it must be above 0`);
+}
 
 /** A flag whose value is read as milliseconds; `shown` is the default as Go writes it. */
 export const durationFlag = (flag: string, shown: string, help: string): Option =>

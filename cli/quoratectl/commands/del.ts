@@ -10,7 +10,7 @@ import type { Output } from '../output/printer.js';
 import { field, headerFields, headerShape, pairFields, pairLines, pairShape } from '../output/response-parts.js';
 import { defineCommand } from '../command-context.js';
 import type { Run, ToBytes } from '../command-context.js';
-import { usageWithExample } from '../command-error.js';
+import { emptyPrefix, usageWithExample } from '../command-error.js';
 import { boolFlag } from '../command-line/flags.js';
 import type { Terminal } from '../terminal/terminal.js';
 import { prefixAndFromKey, rangeOf } from './get.js';
@@ -53,6 +53,7 @@ export async function delOperation(words: readonly string[], flags: DelFlags, to
     );
   }
   if (flags.prefix && flags.fromKey) throw prefixAndFromKey();
+  if (flags.prefix && keyWord === '') throw emptyPrefix('delete');
   const { key, options } = rangeOf(keyWord, endWord, flags, toBytes);
   // A second argument may be meant as a second key, so without --range the user gets time to cancel.
   if (endWord !== undefined && !flags.range) {

@@ -28,7 +28,7 @@ import { field, headerFields, headerShape, idText } from '../output/response-par
 import { defineCommand, defineGroup } from '../command-context.js';
 import type { Run } from '../command-context.js';
 import { badArguments, CommandFailure, exitCodes, usageWithExample, lossWarning } from '../command-error.js';
-import { boolFlag, timeFlag } from '../command-line/flags.js';
+import { boolFlag, refuseZeroTtl, ttlFlag } from '../command-line/flags.js';
 import type { Terminal } from '../terminal/terminal.js';
 
 const grantExamples = `Examples:
@@ -41,7 +41,7 @@ export const leaseCommand = (): Command =>
       defineCommand('grant', 'Create a lease with a TTL in seconds', grant)
         .usage('<ttl>')
         .summary(grantExamples)
-        .addOption(timeFlag('--ttl-ms', 1, 'TTL in milliseconds, instead of <ttl>')),
+        .addOption(ttlFlag('--ttl-ms', 1, 'TTL in milliseconds, instead of <ttl>')),
     )
     .addCommand(defineCommand('revoke', 'End a lease, and delete its keys', revoke, ['leases']).usage('<lease-id>'))
     .addCommand(
@@ -56,18 +56,19 @@ export const leaseCommand = (): Command =>
         .addOption(boolFlag('--once', false, 'Renew once, then exit')),
     );
 
-const grant: Run<{ readonly ttlMs: number }> = async (context, words, flags) => {
+const grant: Run<{ readonly ttlMs: number | undefined }> = async (context, words, flags) => {
+  const given_ms = grantedTtlMs(words, flags.ttlMs);
+  if (flags.ttlMs === undefined) refuseZeroTtl('the TTL', given_ms / 1_000);
+  else refuseZeroTtl('--ttl-ms', given_ms);
   // The client would take a shorter TTL for seconds. The cluster raises either to its minimum.
-  const ttl_ms = Math.max(grantedTtlMs(words, flags.ttlMs), PLAUSIBLE_TTL_MS);
+  const ttl_ms = Math.max(given_ms, PLAUSIBLE_TTL_MS);
   const { lease } = await context.client();
   await context.print(grantOutput, await failingAs(exitCodes.error, 'failed to grant lease', lease.grant(ttl_ms)));
 };
 
-/** As in etcd, a TTL of 0 or less requests the shortest possible TTL. */
-function grantedTtlMs(words: readonly string[], flag_ms: number): number {
+function grantedTtlMs(words: readonly string[], flag_ms: number | undefined): number {
   const [word] = words;
-  if (flag_ms !== 0) {
-    if (flag_ms < 0) throw badArguments(`--ttl-ms is ${flag_ms}; it must be a number of milliseconds above 0`);
+  if (flag_ms !== undefined) {
     if (word !== undefined) throw badArguments('lease grant command takes a TTL argument or --ttl-ms, not both');
     return flag_ms;
   }

@@ -7,7 +7,7 @@ import type { Held } from '../cluster/lock-session.js';
 import { defineCommand } from '../command-context.js';
 import type { Run, CommandContext } from '../command-context.js';
 import { CommandFailure, exitCodes, lossWarning, usageWithExample } from '../command-error.js';
-import { timeFlag } from '../command-line/flags.js';
+import { refuseZeroTtl, timeFlag } from '../command-line/flags.js';
 import { getOutput } from './get.js';
 
 const description = `Without a command, this prints the lock's key and holds the lock until Ctrl-C or SIGTERM.
@@ -21,8 +21,6 @@ Examples:
   quoratectl lock nightly --ttl 30 -- ./backup.sh`;
 
 const DEFAULT_TTL_SECONDS = 10;
-/** Used if --ttl is 0 or less. */
-const SESSION_TTL_SECONDS = 60;
 const KILL_AFTER_SECONDS = 10;
 
 export const lockCommand = (): Command =>
@@ -40,12 +38,10 @@ const lock: Run<{ readonly ttl: number; readonly killAfter: number }> = async (c
     const needed = 'lock takes a lock name argument and an optional command to execute';
     throw usageWithExample(needed, 'a name', 'lock nightly -- ./backup.sh');
   }
+  refuseZeroTtl('--ttl', ttl);
   const signal = context.terminal.interruption();
   const client = await context.client();
-  const held = await unlessInterrupted(
-    signal,
-    client.lock(name, { ttlMs: (ttl > 0 ? ttl : SESSION_TTL_SECONDS) * 1_000, signal }),
-  );
+  const held = await unlessInterrupted(signal, client.lock(name, { ttlMs: ttl * 1_000, signal }));
   await whileHeld(held, async () => {
     if (program.length === 0) return show(context, held);
     const { runLocked } = await import('../job/locked-job.js');

@@ -12,15 +12,14 @@ import { defineCommand } from '../command-context.js';
 import type { Run, ToBytes } from '../command-context.js';
 import { badArguments, usageWithExample } from '../command-error.js';
 import type { CommandFailure } from '../command-error.js';
-import { boolFlag, textFlag, timeFlag } from '../command-line/flags.js';
+import { boolFlag, refuseZeroTtl, textFlag, ttlFlag } from '../command-line/flags.js';
 
 export interface PutFlags {
   readonly lease: string;
   readonly prevKv: boolean;
   readonly ignoreValue: boolean;
   readonly ignoreLease: boolean;
-  /** 0: none. */
-  readonly ttlMs: number;
+  readonly ttlMs: number | undefined;
 }
 
 const description = `A missing value is read from standard input. Write -- before a value that starts with a dash.
@@ -38,7 +37,7 @@ export const putCommand = (): Command =>
     .addOption(boolFlag('--prev-kv', false, 'Print the key and its old value'))
     .addOption(boolFlag('--ignore-value', false, 'Keep the existing value, for example to change only the lease'))
     .addOption(boolFlag('--ignore-lease', false, 'Keep the existing lease'))
-    .addOption(timeFlag('--ttl-ms', 1, 'Expire the key after this time, using a new lease'));
+    .addOption(ttlFlag('--ttl-ms', 1, 'Expire the key after this time, using a new lease'));
 
 const put: Run<PutFlags> = async (context, words, flags) => {
   const missing = words.length === 1 && !flags.ignoreValue;
@@ -69,15 +68,16 @@ export function putOperation(words: readonly string[], flags: PutFlags, toBytes:
       prevKv: flags.prevKv,
       ignoreValue: flags.ignoreValue,
       ignoreLease: flags.ignoreLease,
-      ...(flags.ttlMs === 0 ? {} : { ttlMs: flags.ttlMs }),
+      ...(flags.ttlMs === undefined ? {} : { ttlMs: flags.ttlMs }),
     },
   };
 }
 
 function checkTtl({ ttlMs, lease, ignoreLease }: PutFlags): void {
-  if (ttlMs < 0) throw badArguments(`--ttl-ms is ${ttlMs}; it must be a number of milliseconds above 0`);
-  if (ttlMs > 0 && leaseOf(lease) !== 0n) throw twoLeases('--lease');
-  if (ttlMs > 0 && ignoreLease) throw twoLeases('--ignore-lease');
+  if (ttlMs === undefined) return;
+  refuseZeroTtl('--ttl-ms', ttlMs);
+  if (leaseOf(lease) !== 0n) throw twoLeases('--lease');
+  if (ignoreLease) throw twoLeases('--ignore-lease');
 }
 
 const twoLeases = (flag: string): CommandFailure =>

@@ -66,13 +66,16 @@ const txn: Run<TxnFlags> = async (context, words, { interactive }) => {
   await context.print(txnOutput, await transaction.commit());
 };
 
+/** Only ASCII's white space counts, because each character of a line is a byte. */
+const BETWEEN_SPACES = /[^\t-\r ](?:.*[^\t-\r ])?/s;
+
 /** Parses lines up to an empty line. Input that ends before it is an error. */
 async function readLines<T>(terminal: Terminal, parse: (line: string) => T | Promise<T>): Promise<T[]> {
   const parsed: T[] = [];
   for (;;) {
     const line = await terminal.readLine();
     if (line === undefined) throw badInput('EOF; it takes an empty line at the end of each of the three lists');
-    const text = line.replace(/^[\t\n\v\f\r ]+|[\t\n\v\f\r ]+$/g, '');
+    const text = BETWEEN_SPACES.exec(line)?.[0] ?? '';
     if (text === '') return parsed;
     parsed.push(await parse(text));
   }

@@ -29,7 +29,8 @@ export function createInput(next: () => Promise<Buffer | undefined>): Input {
   let read_bytes = 0;
   let isBegun = false;
   const pending = (): Buffer => {
-    const joined = Buffer.concat(read);
+    const [only] = read;
+    const joined = only !== undefined && read.length === 1 ? only : Buffer.concat(read);
     read = [joined];
     return joined;
   };

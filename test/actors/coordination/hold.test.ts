@@ -162,6 +162,16 @@ test('a request without a TTL or with an empty name is refused, and changes noth
   assert.equal((await call('kv.range', { key: 'job/', prefix: true })).header.revision, 1);
 });
 
+test('[safety] a put whose TTL is 0 or less stores no key that never expires', async (t) => {
+  const { call, attempt } = await plainCluster(t);
+  for (const ttl of [{ ttl: 0 }, { ttl_ms: 0 }, { ttl: -5 }]) {
+    const put = { key: 'code', ...ttl };
+    assert.match((await attempt('kv.put', put)).error?.message ?? '', /it must be above 0/);
+    assert.match((await attempt('kv.txn', { success: [{ put }] })).error?.message ?? '', /it must be above 0/);
+  }
+  assert.deepEqual((await call('kv.range', { key: 'code' })).kvs, []);
+});
+
 test("unlocking by a lock's name deletes no data, and does not claim success", async (t) => {
   const { call, attempt } = await plainCluster(t);
   for (const [name, data] of [

@@ -183,3 +183,24 @@ test('as a process, it prints results on stdout and errors on stderr, and sets t
   assert.match(broken.stderr, /^Error: put command needs 1 argument and input from stdin or 2 arguments; it takes/);
   assert.equal(broken.code, 128);
 });
+
+test('[safety] a value that an unset variable has left empty, or a TTL of 0, is refused before any request', async () => {
+  const lines = [
+    ...['put k v --ttl-ms=', 'put k v --ttl-ms=0', 'put k v --ttl-ms=0s', 'put k v --lease=', 'lease grant 0'],
+    ...['lease grant 60 --ttl-ms=0', 'lock l --ttl=', 'lock l --ttl=0', 'get k --rev=', 'watch k --rev='],
+    ...['del  --prefix', 'role grant-permission r read  --prefix', 'export ', 'undo k --to 2 --lease='],
+    ...['del k --servers=', 'del k --cluster-name=', 'defrag --members=', 'member add n4 --learner='],
+    ...['--prefix= --prune', '--dest-prefix=', '--dest-servers='].map(
+      (flag) => `make-mirror --dest-cluster-name=b ${flag}`,
+    ),
+  ];
+  const connect = () => assert.fail('it connected');
+  for (const line of lines) {
+    const { code, stderr } = await runCtl(line.split(' '), { connect });
+    assert.equal(code, 128, `${line}: ${stderr}`);
+    assert.match(stderr, /is empty|is 0|not both/, line);
+  }
+  for (const request of ['put k v --ttl-ms=0', 'put k v --ttl-ms ""', 'del "" --prefix']) {
+    assert.equal((await runCtl(['txn'], { stdin: `\n${request}\n\n\n`, connect })).code, 128, request);
+  }
+});

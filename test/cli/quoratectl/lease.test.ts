@@ -11,7 +11,7 @@ import { only } from '../../model/replace.js';
 const id = 0x32695410dcc0ca06n;
 const withLease = (answers: Partial<Leases>) => ({ lease: only<Leases>(answers) });
 
-test('a TTL in seconds becomes milliseconds, and one of 0 or less the shortest', async () => {
+test('a TTL in seconds becomes milliseconds, and one of 0 is refused', async () => {
   const requests: number[] = [];
   const cluster = withLease({ grant: async (ttlMs) => (requests.push(ttlMs), { header, id, ttlMs }) });
   assert.equal(
@@ -22,7 +22,7 @@ test('a TTL in seconds becomes milliseconds, and one of 0 or less the shortest',
   await runCtl(['lease', 'grant', '--ttl-ms=1500'], { cluster });
   await runCtl(['lease', 'grant', '--ttl-ms=2s'], { cluster });
   await runCtl(['lease', 'grant', '1m30s'], { cluster });
-  assert.deepEqual(requests, [60_000, 100, 1_500, 2_000, 90_000]);
+  assert.deepEqual(requests, [60_000, 1_500, 2_000, 90_000]);
 });
 
 test('a TTL that whole seconds do not hold is shown exactly', async () => {
@@ -38,7 +38,7 @@ test('a TTL that is given twice, or makes no sense, is refused', async () => {
   const both = await runCtl(['lease', 'grant', '60', '--ttl-ms=5']);
   assert.equal(both.stderr, 'Error: lease grant command takes a TTL argument or --ttl-ms, not both\n');
   const negative = await runCtl(['lease', 'grant', '--ttl-ms=-5']);
-  assert.equal(negative.stderr, 'Error: --ttl-ms is -5; it must be a number of milliseconds above 0\n');
+  assert.equal(negative.stderr, 'Error: --ttl-ms is -5; it must be above 0\n');
   assert.equal(negative.code, 128);
   const twice = await runCtl(['put', 'a', 'b', '--ttl-ms=5', '--lease=7']);
   assert.equal(twice.stderr, 'Error: `--lease` and `--ttl-ms` cannot be set at the same time, choose one\n');

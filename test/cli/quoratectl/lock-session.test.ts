@@ -143,7 +143,7 @@ test('a TTL of a lock is in seconds, and none is that of a session', async () =>
   };
   for (const flag of ['--ttl=10', '--ttl=5', '--ttl=-1'])
     await runCtl(['lock', 'l', flag, 'true'], { cluster: { lock } });
-  assert.deepEqual(requests, [10_000, 5_000, 60_000]);
+  assert.deepEqual(requests, [10_000, 5_000]);
 });
 
 test('a leader is shown until a signal, and then resigns', async () => {

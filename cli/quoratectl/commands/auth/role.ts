@@ -6,7 +6,7 @@ import { omitEmpty } from '../../go-format/json.js';
 import { quoteText } from '../../go-format/quote.js';
 import { headerFields } from '../../output/response-parts.js';
 import { defineCommand, defineGroup, type Run } from '../../command-context.js';
-import { badArguments, usageWithExample } from '../../command-error.js';
+import { badArguments, emptyPrefix, usageWithExample } from '../../command-error.js';
 import { boolFlag } from '../../command-line/flags.js';
 import { lineFrom, rangeText, roleOutput } from './role-output.js';
 import { authOutput, changeOutput, expectWords } from './shared.js';
@@ -97,6 +97,7 @@ const grant: Run<RangeFlags> = async (context, [name = '', given = '', ...keys],
   const type = PERMISSION_TYPES.find((each) => each === given.toLowerCase());
   if (type === undefined) throw badArguments(`invalid permission type: ${given}; it must be read, write or readwrite`);
   const { key, rangeEnd } = rangeIn(keys, flags);
+  if (flags.prefix && keys[0] === '') throw emptyPrefix('grant');
   const response = await (await context.client()).auth.roleGrantPermission(name, key, type, { rangeEnd });
   await context.print(changeOutput('RoleGrantPermission', `Role ${name} updated`), response);
 };

@@ -69,12 +69,9 @@ function targetOf({ to, toTime }: UndoFlags): number | Date {
 }
 
 /** A variable that a script has left unset must not turn a guard off, or make the prefix match every key. */
-function refuseEmptyValues({ settings }: CommandContext, key: Uint8Array, { seen, dryRun, prefix }: UndoFlags): void {
+function refuseEmptyValues({ settings }: CommandContext, key: Uint8Array, { seen, prefix }: UndoFlags): void {
   if (seen === 0 && settings.has('seen')) {
-    throw usageWithExample('--seen is empty or 0', 'the newest revision that you saw', 'undo foo --to 42 --seen 45');
-  }
-  if (!dryRun && settings.get('dry-run')?.trim() === '') {
-    throw badArguments('--dry-run is empty; it takes true or false');
+    throw usageWithExample('--seen is 0', 'the newest revision that you saw', 'undo foo --to 42 --seen 45');
   }
   if (prefix && key.length === 0) {
     throw usageWithExample('the prefix is empty', 'at least one character', 'undo --prefix /app/ --to 42');
