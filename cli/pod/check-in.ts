@@ -11,7 +11,7 @@ import { RaftLog } from '../../store/log/raft-log.js';
 import { mayFound } from './founding.js';
 import type { PodValues } from './options.js';
 import { clusterIn, hasData, keepOwner, ownerOf, requireNoOtherMember } from './owner.js';
-import { NAMESPACE, readRecords, recordCluster, recordNamespace, recordPassword, type Records } from './records.js';
+import { NAMESPACE, readRecords, recordClientAccess, recordCluster, recordNamespace, type Records } from './records.js';
 import { StartBlocked } from './retry.js';
 import { credentialsOf, drawKeyForCopy, settlePeerKey } from './secrets.js';
 import { CLUSTER, FOUNDER, type Pod, podNames, waitingKey } from './stateful-set.js';
@@ -76,8 +76,7 @@ async function exchange(pod: Pod, values: PodValues, keyFile: string): Promise<P
   if (records.cluster === pod.replaces) await setReplacedAside(pod, values);
   const role = await enterAs(pod, records);
   const isKeyShared = !usesKeySecret || (await settlePeerKey(pod, keyFile, role));
-  const { natsPassword } = credentialsOf(values, keyFile);
-  if (isKeyShared) await recordPassword(pod, natsPassword);
+  if (isKeyShared) await recordClientAccess(pod, credentialsOf(pod, values, keyFile), true);
   return { names, isNew: role === 'founder', recorded: records.cluster };
 }
 

@@ -19,7 +19,7 @@ import { apiServer, kubernetesOf, ownNamespace } from './kubernetes.js';
 import { podOptions, type PodValues } from './options.js';
 import { clusterIn, ownerOf } from './owner.js';
 import { StartBlocked, untilDone } from './retry.js';
-import { credentialsOf } from './secrets.js';
+import { certificateFlags, credentialsOf } from './secrets.js';
 import { namespaceIn, type Pod, setOf } from './stateful-set.js';
 import { setAside } from './volume.js';
 
@@ -61,8 +61,10 @@ export async function runPod(given: Given): Promise<number> {
     'initial-cluster-state': isFounder ? 'new' : 'existing',
     ...(cluster !== undefined && cluster === ownerOf(pod).copy_of && { 'force-new-cluster': cluster }),
   };
-  const companion = companionOf(pod, values, credentialsOf(values, keyFile), isFounder ? names.length : 0);
-  return serve({ ...given, flags: { ...flags, ...entry } }, composeNode, companion);
+  const credentials = credentialsOf(pod, values, keyFile);
+  const companion = companionOf(pod, values, credentials, isFounder ? names.length : 0);
+  const tls = certificateFlags(pod, values, credentials);
+  return serve({ ...given, flags: { ...flags, ...entry, ...tls } }, composeNode, companion);
 }
 
 function podOf(values: PodValues, { environment }: Given): Pod {

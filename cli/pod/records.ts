@@ -5,13 +5,11 @@
 import type { Changes, Entries, Stored } from './kubernetes.js';
 import { UNKNOWN_CLUSTER } from './options.js';
 import { clusterIn, keepOwner, ownerOf } from './owner.js';
-import { type Credentials, NATS_PASSWORD, PEER_KEY } from './secrets.js';
+import { AUTHORITY, type Credentials, NATS_PASSWORD, PEER_KEY } from './secrets.js';
 import { CLUSTER, FOUNDER, type Pod } from './stateful-set.js';
 
 /** The namespace of the volumes. It is recorded before a peer key is generated. */
 export const NAMESPACE = 'namespace';
-/** Helm sets this entry if an installation finds no volume claims. The `kept` record then describes deleted data. */
-const NO_CLAIMS = 'installed-without-claims';
 
 export interface Records {
   /** The record of this installation. */
@@ -27,7 +25,6 @@ export async function readRecords(pod: Pod, usesKeySecret: boolean): Promise<Rec
   // [safety] The key is read first, so a key that another pod has just generated is seen with its namespace.
   const hasKey = usesKeySecret && Boolean((await kubernetes.peerKey.read())[PEER_KEY]);
   const state = await kubernetes.state.read();
-  if (state[NO_CLAIMS] !== undefined) return { state, kept: {}, cluster: state[CLUSTER] ?? ownerOf(pod).cluster };
   const kept = await kubernetes.kept.read();
   // Uninstalling the chart of 0.2.0 leaves only the key and the claims.
   const isKeyLeftOver = hasKey && state[FOUNDER] === undefined && kept[NAMESPACE] === undefined;
@@ -50,7 +47,6 @@ export async function recordCluster(pod: Pod, isLeader: boolean): Promise<void> 
     return isLeader || isFree ? { [CLUSTER]: cluster } : {};
   });
   const state = await put(pod.kubernetes.state, CLUSTER, cluster, isLeader);
-  if (state[NO_CLAIMS] !== undefined) await pod.kubernetes.state.update(() => ({ [NO_CLAIMS]: null }));
   await recordNamespace(pod);
   if (state[CLUSTER] === cluster) await keepOwner(pod, { cluster });
 }
@@ -59,12 +55,19 @@ export async function recordNamespace({ kubernetes, namespace }: Pod): Promise<v
   await kubernetes.kept.update(() => ({ [NAMESPACE]: namespace }));
 }
 
-export async function recordCredentials({ kubernetes }: Pod, own: Credentials, isLeader: boolean): Promise<void> {
-  if (own.key !== undefined) await put(kubernetes.peerKey, PEER_KEY, own.key, isLeader);
-  if (own.natsPassword !== undefined) await put(kubernetes.client, NATS_PASSWORD, own.natsPassword, isLeader);
+export async function recordCredentials(pod: Pod, own: Credentials, isLeader: boolean): Promise<void> {
+  if (own.key !== undefined) await put(pod.kubernetes.peerKey, PEER_KEY, own.key, isLeader);
+  await recordClientAccess(pod, own, isLeader);
 }
 
-/** Always overwrites: the caller has derived the password from the peer key that all members share. */
-export async function recordPassword({ kubernetes }: Pod, natsPassword: string | undefined): Promise<void> {
-  if (natsPassword !== undefined) await kubernetes.client.update(() => ({ [NATS_PASSWORD]: natsPassword }));
+/** `overwrites`: the caller has the peer key that all members share. Both entries are derived from that key. */
+export async function recordClientAccess({ kubernetes }: Pod, own: Credentials, overwrites: boolean): Promise<void> {
+  const { natsPassword, certificates } = own;
+  if (natsPassword === undefined) return;
+  const entries = { [NATS_PASSWORD]: natsPassword, [AUTHORITY]: certificates?.ca ?? null };
+  await kubernetes.client.update((found): Changes => {
+    // Each pod has another text of the same authority, so one that is there stays.
+    if (found[NATS_PASSWORD] === natsPassword) return found[AUTHORITY] ? {} : entries;
+    return found[NATS_PASSWORD] && !overwrites ? {} : entries;
+  });
 }

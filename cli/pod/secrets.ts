@@ -5,8 +5,11 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import type { Given } from '../../server/config/config.js';
 import { peerKeyIn } from '../../server/options/peer-key.js';
+import { writeTransient } from '../../server/own-nats/files.js';
 import { Secrets } from '../../server/own-nats/secrets.js';
+import { portCertificates } from '../../server/tls/certificate.js';
 import { replaceFileAt } from '../../store/engine/file-disk.js';
 import { ignoreMissing } from '../../store/engine/ignore-missing.js';
 import type { Entries, Stored } from './kubernetes.js';
@@ -16,6 +19,7 @@ import type { Pod } from './stateful-set.js';
 
 export const PEER_KEY = 'peer.key';
 export const NATS_PASSWORD = 'nats-password';
+export const AUTHORITY = 'ca.crt';
 const COPY_OF = 'copy-of';
 const draw = (): string => randomBytes(32).toString('hex');
 
@@ -23,14 +27,34 @@ const draw = (): string => randomBytes(32).toString('hex');
 export interface Credentials {
   readonly key: string | undefined;
   readonly natsPassword: string | undefined;
+  /** Of the port for NATS clients. Their authority is derived from the peer key. */
+  readonly certificates?: ReturnType<typeof portCertificates> | undefined;
 }
 
-export function credentialsOf(values: PodValues, keyFile: string): Credentials {
+export function credentialsOf(pod: Pod, values: PodValues, keyFile: string): Credentials {
+  const key = values['peer-key-file'] === undefined ? readFileSync(keyFile, 'utf8') : undefined;
+  if (values['listen-nats-urls'] === undefined) return { key, natsPassword: undefined };
   const cluster = values['cluster-name'];
-  return {
-    key: values['peer-key-file'] === undefined ? readFileSync(keyFile, 'utf8') : undefined,
-    natsPassword: values['listen-nats-urls'] && new Secrets(peerKeyIn(keyFile, cluster), keyFile, cluster).appPassword,
-  };
+  const { appPassword, portAuthoritySeed } = new Secrets(peerKeyIn(keyFile, cluster), keyFile, cluster);
+  const hasCertificate = values['cert-file'] !== undefined || values['auto-tls'];
+  const certificates = hasCertificate ? undefined : portCertificates(portAuthoritySeed, hostsOf(pod));
+  return { key, natsPassword: appPassword, certificates };
+}
+
+/** The names under which clients reach the pod: through either Service, directly, or by `kubectl port-forward`. */
+function hostsOf({ name, set, namespace }: Pod): readonly string[] {
+  const domains = ['', `.${namespace}`, `.${namespace}.svc`, `.${namespace}.svc.cluster.local`];
+  const hosts = [`${set}-client`, set, `${name}.${set}`].flatMap((host) => domains.map((domain) => host + domain));
+  return [...hosts, 'localhost', '127.0.0.1'];
+}
+
+/** Writes the certificate of a `tls://` port that was given none, and returns the flags that name it. */
+export function certificateFlags({ directory }: Pod, values: PodValues, { certificates }: Credentials): Given['flags'] {
+  if (certificates === undefined || !/^tls/i.test(values['listen-nats-urls'] ?? '')) return {};
+  const files = { 'cert-file': `${directory}.tls.crt`, 'key-file': `${directory}.tls.key` };
+  writeTransient(files['cert-file'], certificates.cert);
+  writeTransient(files['key-file'], certificates.key);
+  return files;
 }
 
 /**

@@ -1,5 +1,5 @@
 # Three members of Quorate, with their own NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest 017673037572.
+# Rendered by `npm run manifests` from sources with the digest 83d1df2b5d20.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1
@@ -210,8 +210,7 @@ spec:
             - --log-format=json
             - --peer-domain=quorate.$(POD_NAMESPACE).svc
             - --listen-peer-urls=https://0.0.0.0:2380
-            - --listen-nats-urls=nats://0.0.0.0:4222
-            - --insecure-listen
+            - --listen-nats-urls=tls://0.0.0.0:4222
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }

@@ -62,6 +62,11 @@ export class Secrets {
     return this.#derive(this.given, 'routes');
   }
 
+  /** The seed of the authority that signs the certificates of a pod's port for clients. */
+  get portAuthoritySeed(): Uint8Array {
+    return this.#derive(this.#key ?? this.#placeholder, 'client port');
+  }
+
   /** [safety] The key signs users' tokens, so it is random and derived from nothing. */
   draw(): Promise<void> {
     return this.keep(randomBytes(32).toString('hex'));

@@ -45,6 +45,10 @@ for (const file of ['quorate.yaml', 'quorate-own-nats.yaml']) {
     );
   });
 
+  test(`${file} serves no client without TLS`, () => {
+    assert.doesNotMatch(JSON.stringify(objects), /--insecure-listen|--listen-(nats|client)-urls=(nats|http):/);
+  });
+
   test(`${file} has the data directory of 0.1.0, and the fields that Kubernetes lets nobody change`, () => {
     const { spec } = objects.find(({ kind }) => kind === 'StatefulSet') ?? assert.fail('no StatefulSet');
     const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '8Gi' } } };

@@ -33,14 +33,18 @@ externalNats:
 
 etcdApi:
   enabled: false
-  # Serve it without tls.existingSecret.
+  # Serve it without tls.existingSecret. NATS clients may then leave TLS out too.
   allowPlaintext: false
   # Clients need a certificate that ca.crt has signed. Its common name is their user.
   clientCertAuth: false
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt, for the etcd API and for clients of the members' own NATS servers.
+  # Default: the pods make a certificate for NATS clients.
   existingSecret: ''
+
+# True serves NATS clients without TLS, and the etcd API without users. Default: false.
+insecureListen:
 
 auth:
   enabled: false

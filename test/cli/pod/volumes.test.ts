@@ -1,6 +1,6 @@
 /** A pod goes by its volume: whose it is, which cluster it is in, and which key it has. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { checkIn } from '../../../cli/pod/check-in.js';
@@ -127,8 +127,8 @@ test('a member of another cluster than the recorded one waits, unless it was for
   assert.equal((await kubernetes.state.read())['cluster'], OLD);
 });
 
-test('the record outlives the installation and either of its objects, but not the claims', async () => {
-  const { api, kubernetes, emptyPod } = installed();
+test('the record outlives the installation, either of its objects, and the volumes', async () => {
+  const { api, emptyPod } = installed();
   const member = withData(emptyPod('q-1'));
   for (const lost of [KEPT, STATE]) {
     await start(member);
@@ -138,11 +138,12 @@ test('the record outlives the installation and either of its objects, but not th
     assert.equal(await founds(emptyPod('q-0'), restoring), false);
     api.replicas = 3;
   }
-  await kubernetes.state.update(() => ({ 'installed-without-claims': 'true' }));
-  const first = emptyPod('q-0');
-  assert.equal(await founds(first), true);
-  await recordCluster(withData(first, NEW), true);
-  assert.deepEqual(Object.keys(await kubernetes.state.read()).sort(), ['cluster', 'founder']);
+  api.replicas = 1;
+  const only = withData(emptyPod('q-0'));
+  await start(only);
+  rmSync(only.directory, { recursive: true });
+  assert.equal(await founds(only), false, 'a data directory that was emptied');
+  assert.equal(await founds({ ...emptyPod('q-0'), replaces: OLD }), true);
 });
 
 test('the key that an uninstalled chart of 0.2.0 has left counts as a cluster', async () => {

@@ -138,10 +138,9 @@ async function restore(file: string): Promise<void> {
 async function beginEmpty(): Promise<void> {
   await helm('uninstall', '--wait');
   await kubectl('delete', 'pvc', '--selector=app.kubernetes.io/name=quorate');
-  await helm('install', chart, '--set=replicas=1,image.tag=mistyped');
-  await helm('upgrade', chart, '--set=replicas=1');
-  await kubectl('delete', 'pod', 'quorate-0');
-  await kubectl('rollout', 'status', 'statefulset/quorate', timeout);
+  await assert.rejects(install(), /its volume claims are gone/);
+  const replaces = atob(await field('data.cluster', 'secret/quorate-cluster'));
+  await install('--set=replicas=1', `--set-string=restore.replaces=${replaces}`);
   assert.equal(await kubectl('exec', 'quorate-0', '--', 'quoratectl', 'get', '--prefix', 'written/'), '');
 }
 
@@ -175,4 +174,4 @@ report('restored: each member has every key of the backup');
 await writer.during('a lost volume while restore.file is still set', loseFirstVolume);
 await writer.client.close();
 await beginEmpty();
-report('installed without any claim: the kept record does not count');
+report('installed without any claim: an empty cluster begins only on request');

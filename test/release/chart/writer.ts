@@ -62,8 +62,9 @@ export class Writer {
 }
 
 async function connectToService(): Promise<Client> {
-  const password = atob(await kubectl('get', 'secret/quorate-client', '--output=jsonpath={.data.nats-password}'));
-  return until('the Service takes a client', () =>
-    connect({ servers: 'nats://quorate-client:4222', user: 'app', password, inboxPrefix: '_INBOX.app' }),
-  );
+  const entry = async (key: string) =>
+    atob(await kubectl('get', 'secret/quorate-client', `--output=jsonpath={.data.${key}}`));
+  const login = { user: 'app', password: await entry('nats-password'), inboxPrefix: '_INBOX.app' };
+  const tls = { ca: await entry('ca\\.crt') };
+  return until('the Service takes a client', () => connect({ servers: 'tls://quorate-client:4222', tls, ...login }));
 }

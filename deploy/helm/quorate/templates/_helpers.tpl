@@ -65,8 +65,9 @@ securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
 {{ .Values.auth.existingSecret | default (printf "%s-users" (include "quorate.name" .)) }}
 {{- end }}
 
+{{/* Without a certificate from the values, the pods make their own. */}}
 {{- define "quorate.natsScheme" -}}
-{{ if .Values.tls.existingSecret }}tls{{ else }}nats{{ end }}
+{{ if and .Values.insecureListen (not .Values.tls.existingSecret) }}nats{{ else }}tls{{ end }}
 {{- end }}
 
 {{- define "quorate.etcdScheme" -}}

@@ -7,6 +7,9 @@
 {{- if and .etcdApi.enabled (not .tls.existingSecret) (not .etcdApi.allowPlaintext) }}
 {{- fail "etcdApi.enabled needs tls.existingSecret, or etcdApi.allowPlaintext=true" }}
 {{- end }}
+{{- if and .etcdApi.enabled .tls.existingSecret (not (or .auth.enabled .etcdApi.clientCertAuth .insecureListen)) }}
+{{- fail "anyone who reaches the etcd API could read and write: set auth.enabled=true or etcdApi.clientCertAuth=true. On a trusted network, set insecureListen=true" }}
+{{- end }}
 {{- if and .etcdApi.clientCertAuth (not (and .etcdApi.enabled .tls.existingSecret)) }}
 {{- fail "etcdApi.clientCertAuth needs etcdApi.enabled and tls.existingSecret" }}
 {{- end }}

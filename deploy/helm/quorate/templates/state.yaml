@@ -5,21 +5,17 @@ kind: ConfigMap
 metadata:
   name: {{ $name }}-state
   labels: {{- include "quorate.labels" $ | nindent 4 }}
-{{- /* What that Secret says is void once the claims are gone. `helm template` cannot tell, and finds no Secret. */}}
-{{- $isLeftOver := and .Release.IsInstall (or (lookup "v1" "Secret" .Release.Namespace (print $name "-cluster")) (lookup "v1" "Secret" .Release.Namespace (print $name "-peer-key"))) }}
-{{- $isVoid := $isLeftOver }}
-{{- if $isLeftOver }}
+{{- /* The pods would only wait. `helm template` finds no Secret, so there they do. */}}
+{{- $kept := and .Release.IsInstall (lookup "v1" "Secret" .Release.Namespace (print $name "-cluster")) }}
+{{- $recorded := dig "data" "cluster" "" ($kept | default dict) | b64dec }}
+{{- if and $recorded (ne $recorded .Values.restore.replaces) }}
+{{- $hasClaims := false }}
 {{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items }}
-{{- if regexMatch (printf "^data-%s-[0-9]+$" $name) .metadata.name }}
-{{- $isVoid = false }}
+{{- $hasClaims = or $hasClaims (regexMatch (printf "^data-%s-[0-9]+$" $name) .metadata.name) }}
 {{- end }}
+{{- if not $hasClaims }}
+{{- fail (printf "cluster %s has run here, and its volume claims are gone. Bring them back, or set restore.replaces to \"%s\", with a backup in restore.file. Without a file, that value begins an empty cluster" $recorded $recorded) }}
 {{- end }}
-{{- else if .Release.IsUpgrade }}
-{{- /* The pods remove the entry once they have a cluster. An upgrade that mends a failed installation must keep it. */}}
-{{- $isVoid = dig "data" "installed-without-claims" "" (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-state")) }}
-{{- end }}
-{{- if $isVoid }}
-data: { installed-without-claims: 'true' }
 {{- end }}
 {{- range include "quorate.drawnSecrets" . | fromYamlArray }}
 ---

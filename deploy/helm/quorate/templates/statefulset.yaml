@@ -80,7 +80,8 @@ spec:
             {{- if .tls.existingSecret }}
             - --cert-file=/etc/quorate/tls/tls.crt
             - --key-file=/etc/quorate/tls/tls.key
-            {{- else if $ports }}
+            {{- end }}
+            {{- if or .insecureListen (and .etcdApi.enabled (not .tls.existingSecret)) }}
             - --insecure-listen
             {{- end }}
             {{- if .etcdApi.clientCertAuth }}

@@ -34,7 +34,7 @@ spec:
         - { name: QUORATECTL_INBOX_PREFIX, value: _INBOX.app }
         - { name: QUORATECTL_NATS_USER, value: app }
         - { name: QUORATECTL_NATS_PASSWORD, valueFrom: { secretKeyRef: { name: {{ $name }}-client, key: nats-password } } }
-        {{- if .tls.existingSecret }}
+        {{- if eq (include "quorate.natsScheme" $) "tls" }}
         - { name: QUORATECTL_CACERT, value: /etc/quorate/nats/ca.crt }
         {{- end }}
         {{- end }}
@@ -45,7 +45,7 @@ spec:
       resources:
         requests: { cpu: 50m, memory: 128Mi }
         limits: { memory: 256Mi }
-  {{- with empty .externalNats.servers | ternary .tls.existingSecret .externalNats.filesSecret }}
+  {{- with empty .externalNats.servers | ternary (.tls.existingSecret | default (print $name "-client")) .externalNats.filesSecret }}
       volumeMounts:
         - { name: nats, mountPath: /etc/quorate/nats, readOnly: true }
   volumes:

@@ -71,8 +71,8 @@ export class Release {
     const args = [
       ...['deploy/bin/quorate', 'pod', `--name=q-${ordinal}`, `--data-dir=${this.directory(ordinal)}`],
       ...[`--peer-domain=q.${this.namespace}.svc`, `--listen-peer-urls=https://${address}:2380`],
-      ...[`--listen-nats-urls=nats://${address}:4222`, `--listen-metrics-urls=http://${address}:2381`],
-      ...['--insecure-listen', ...flags],
+      ...[`--listen-nats-urls=tls://${address}:4222`, `--listen-metrics-urls=http://${address}:2381`],
+      ...flags,
     ];
     const api = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: String(6440 + this.number) };
     const pod = new TestNode(`q-${ordinal}`, [process.execPath, ...args], { detached: true, env: api });
@@ -127,9 +127,12 @@ export class Release {
 
   /** Runs `use` with a client of one pod, which has the password in the Secret. */
   async at<T>(ordinal: number, use: (client: Client) => Promise<T>): Promise<T> {
-    const password = (await this.objects.kubernetes.client.read())['nats-password'] ?? '';
-    const servers = `nats://${this.address(ordinal)}:4222`;
-    const client = await connect({ servers, user: 'app', password, inboxPrefix: '_INBOX.app', timeoutMs: 30_000 });
+    const { 'nats-password': password, 'ca.crt': authority = '' } = await this.objects.kubernetes.client.read();
+    const ca = `${this.volume(ordinal)}.ca.crt`;
+    writeFileSync(ca, authority);
+    const servers = `tls://q-${ordinal}.q.${this.namespace}.svc:4222`;
+    const login = { user: 'app', password, inboxPrefix: '_INBOX.app' };
+    const client = await connect({ servers, tls: { ca }, ...login, timeoutMs: 30_000 });
     return use(client).finally(() => client.close());
   }
 

@@ -74,8 +74,12 @@ async function emptyObjects(): Promise<void> {
   const { api, kubernetes } = prod.objects;
   const cluster = await prod.cluster();
   await until('the cluster is recorded', async () => 'cluster' in (await kubernetes.kept.read()));
+  // Each pod has another text of the same authority.
   const secrets = () =>
-    Promise.all([kubernetes.peerKey, kubernetes.client, kubernetes.users, kubernetes.kept].map((each) => each.read()));
+    Promise.all([
+      ...[kubernetes.peerKey, kubernetes.users, kubernetes.kept].map((each) => each.read()),
+      kubernetes.client.read().then((found) => ({ ...found, 'ca.crt': 'ca.crt' in found })),
+    ]);
   const before = await secrets();
   api.objects.clear();
   await until('the Secrets are refilled', async () => isDeepStrictEqual(await secrets(), before));
