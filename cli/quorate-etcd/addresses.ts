@@ -3,12 +3,13 @@ import { hostname } from 'node:os';
 import { CLIENT_CHECK_FLAGS, origin } from '../../server/options/etcd-api-options.js';
 import { hasTls } from '../../server/listening/listen.js';
 import { ConfigError } from '../../server/config/config.js';
-import { bare } from '../../server/config/spellings.js';
+import { bare, readTruth } from '../../server/config/spellings.js';
 import { isOn } from './settings.js';
 import type { Draft } from './types.js';
 
 const WILDCARD = /(?<=^https?:\/\/)(0\.0\.0\.0|\[::\]|)(?=:)/i;
 const NO_EXPIRY = 'generated peer certificates never expire';
+const SHARE_KEY = 'give all members the same QUORATE_PEER_KEY_FILE';
 
 const urlsIn = (text = ''): string[] =>
   bare(text)
@@ -32,7 +33,6 @@ export function settleClients(draft: Draft): void {
   const isApart = (url: string): boolean => hasFreePort(url) || !listened.map(asGoListens).includes(url);
   if (http.length > 0) flags['listen-client-http-urls'] = joined(http.filter(isApart));
   if (metrics.length > 0) flags['listen-metrics-urls'] = joined(metrics.map(asGoListens));
-  flags['insecure-listen'] ??= 'true';
 
   // Only the node learns which port it gets for 0, and it then advertises that.
   const isLeftToNode = listened.some(hasFreePort) && !listened.some((url) => WILDCARD.test(url));
@@ -43,6 +43,7 @@ export function settleClients(draft: Draft): void {
 
   if (![...listened, ...http, ...metrics].some(hasTls)) {
     const certificate = /^tls/i.test(flags['listen-nats-urls'] ?? '') ? [] : ['cert-file', 'key-file', 'auto-tls'];
+    refuseUnenforced(draft, givenAmong(draft, CLIENT_CHECK_FLAGS), 'no client URL has TLS', 'use an https:// URL');
     drop(draft, [...certificate, 'trusted-ca-file', ...CLIENT_CHECK_FLAGS], 'no client URL has TLS');
   }
   if (flags['auto-tls'] !== 'true') drop(draft, ['self-signed-cert-validity'], `it is for --auto-tls: ${NO_EXPIRY}`);
@@ -68,8 +69,13 @@ const PEER_TLS = ['peer-cert-file', 'peer-cert-key-file', 'peer-trusted-ca-file'
 
 export function settlePeers(draft: Draft): void {
   const { etcd, flags } = draft;
+  const wantsCertificates = isOn(etcd, 'peer-client-cert-auth');
+  // A shared peer key keeps strangers out as well as certificates do.
+  const checks = wantsCertificates && flags['peer-key-file'] === undefined ? ['peer-client-cert-auth'] : [];
   if (flags['servers'] !== undefined) {
-    return drop(draft, ['listen-peer-urls', ...PEER_TLS], 'members talk through the NATS servers of QUORATE_SERVERS');
+    const because = 'members talk through the NATS servers of QUORATE_SERVERS';
+    refuseUnenforced(draft, checks, because, SHARE_KEY);
+    return drop(draft, ['listen-peer-urls', ...PEER_TLS], because);
   }
   const listened = urlsIn(flags['listen-peer-urls'] ?? 'http://localhost:2380');
   flags['listen-peer-urls'] = joined(listened.map(asGoListens));
@@ -77,11 +83,10 @@ export function settlePeers(draft: Draft): void {
   if (flags['initial-cluster'] === undefined && !listened.some((url) => WILDCARD.test(url) || hasFreePort(url))) {
     flags['initial-advertise-peer-urls'] ??= joined(listened);
   }
-  const wantsCertificates = isOn(etcd, 'peer-client-cert-auth');
   if (!listened.some(hasTls)) {
     const because = 'no peer URL begins with https://';
+    refuseUnenforced(draft, checks, because, `use one, or ${SHARE_KEY}`);
     drop(draft, PEER_TLS, because);
-    if (wantsCertificates) draft.notes.push(['warn', '--peer-client-cert-auth is ignored', { because }]);
   } else if (wantsCertificates && flags['peer-trusted-ca-file'] === undefined) {
     throw new ConfigError('--peer-client-cert-auth needs --peer-trusted-ca-file, --peer-cert-file and --peer-key-file');
   } else settlePeerCertificates(draft);
@@ -91,8 +96,8 @@ export function settlePeers(draft: Draft): void {
 function settlePeerCertificates({ etcd, flags, notes }: Draft): void {
   const certificate = flags['peer-cert-file'];
   if (certificate === undefined) {
-    if (!isOn(etcd, 'peer-auto-tls')) {
-      notes.push(['warn', 'the https:// peer URL has no --peer-cert-file, so a certificate is generated', {}]);
+    if (!isOn(etcd, 'peer-auto-tls') && flags['peer-key-file'] === undefined) {
+      throw new ConfigError(`an https:// peer URL needs --peer-cert-file or --peer-auto-tls. Or ${SHARE_KEY}`);
     }
     if (etcd.has('self-signed-cert-validity')) notes.push(['warn', NO_EXPIRY, {}]);
   } else if (flags['peer-trusted-ca-file'] === undefined) {
@@ -101,13 +106,26 @@ function settlePeerCertificates({ etcd, flags, notes }: Draft): void {
     const advice = 'if the members have different certificates, give --peer-trusted-ca-file';
     notes.push(['warn', 'only the certificates in --peer-cert-file are trusted for peers', { do: advice }]);
   } else if (!['', 'experimental-'].some((prefix) => isOn(etcd, `${prefix}peer-skip-client-san-verification`))) {
-    const advice = 'use a CA that signs only members, or give all members the same QUORATE_PEER_KEY_FILE';
+    const advice = `use a CA that signs only members, or ${SHARE_KEY}`;
     notes.push(['warn', "peer certificates are not checked against the peer's source address", { do: advice }]);
   }
 }
 
-function drop({ flags, notes }: Draft, names: readonly string[], because: string): void {
-  const given = names.filter((name) => flags[name] !== undefined && flags[name] !== 'false');
+const givenAmong = ({ flags }: Draft, names: readonly string[]): readonly string[] =>
+  names.filter((name) => flags[name] !== undefined && flags[name] !== 'false');
+
+/** [safety] etcd only warns that it skips these `checks`, and then serves everybody. */
+function refuseUnenforced({ flags }: Draft, checks: readonly string[], because: string, advice: string): void {
+  if (checks.length === 0 || readTruth(flags['insecure-listen'] ?? '') === true) return;
+  throw new ConfigError(
+    `${checks.map(etcdName).join(' and ')} cannot be enforced, because ${because}: ${advice}. ` +
+      'To serve without that check, set QUORATE_INSECURE_LISTEN=true',
+  );
+}
+
+function drop(draft: Draft, names: readonly string[], because: string): void {
+  const { flags, notes } = draft;
+  const given = givenAmong(draft, names);
   if (given.length > 0) notes.push(['warn', 'ignoring flags', { flags: given.map(etcdName), because }]);
   // An empty flag also hides a QUORATE_ variable.
   for (const name of given) flags[name] = '';

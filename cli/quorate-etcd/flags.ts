@@ -56,6 +56,7 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
   ...read('config-file', "etcd's YAML file; other flags and ETCD_ variables are then ignored"),
   ...read('peer-client-cert-auth?', 'Always on; setting it requires --peer-trusted-ca-file'),
   ...read('peer-auto-tls?', 'Always on: a member without a certificate generates one'),
+  ...read('wal-dir', 'Refused outside --data-dir, which holds the log'),
   ...read('debug?', 'Same as --log-level debug'),
   ...read('version?', 'Print the version'),
   ...read('help? h?', 'Show this help (also: -h)'),
@@ -65,10 +66,8 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
   ...ignored(
     "a peer's certificate is not checked against its source address",
     alsoExperimental('peer-skip-client-san-verification?'),
-    'warn',
   ),
   ...ignored('writes are always flushed', 'unsafe-no-fsync?'),
-  ...ignored('the log is kept in the data directory', 'wal-dir', 'warn'),
   ...ignored('connections have fixed limits: see docs/reference/limits.md', 'grpc-keepalive-min-time', 'warn'),
   ...ignored(
     "it tunes etcd's storage",

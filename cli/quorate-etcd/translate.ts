@@ -1,4 +1,5 @@
 /** Turns etcd's settings into the flags of `quorate serve`, which checks their values. */
+import { resolve, sep } from 'node:path';
 import { hex16 } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import type { StoredIdentity } from '../../store/identity-format.js';
@@ -29,8 +30,10 @@ export function translate(commandLine: Settings, variables: Given['environment']
   const draft: Draft = { etcd, flags: { ...inherited }, notes };
   const sources = passOn(draft);
   settleMember(draft);
+  refuseLogElsewhere(draft);
   settlePeers(draft);
   settleClients(draft);
+  draft.flags['insecure-listen'] ??= 'true';
   settleOrigins(draft);
   settleLimits(draft);
   settleLog(draft);
@@ -80,6 +83,17 @@ function settleMember(draft: Draft): void {
   flags['force-new-cluster'] = cluster === null ? 'false' : hex16(cluster);
   const advice = 'remove the flag after this start: each start with it drops all other members';
   notes.push(['warn', '--force-new-cluster is set', { do: advice }]);
+}
+
+/** The log cannot be put on a disk of its own, which may be the only one that is durable or fast enough. */
+function refuseLogElsewhere({ etcd, flags }: Draft): void {
+  const log = etcd.get('wal-dir');
+  const within = (path = ''): string => resolve(readPath(path)) + sep;
+  if (log === undefined || within(log.text).startsWith(within(flags['data-dir']))) return;
+  throw new ConfigError(
+    `${log.source} is not supported outside --data-dir, which holds the log: remove it, and put --data-dir on a ` +
+      'disk that is fit for the log',
+  );
 }
 
 const nameIn = (item: string): string => bare(item.replace(/=.*/s, ''));

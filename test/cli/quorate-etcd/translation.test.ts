@@ -206,6 +206,11 @@ describe('refused', () => {
     ['--tls-min-version=TLS1.1', /TLS1.2 or TLS1.3/],
     ['--discovery-srv=example.org', /--initial-cluster/],
     ['--peer-client-cert-auth --listen-peer-urls=https://127.0.0.1:1', /needs --peer-trusted-ca-file/],
+    ['--listen-peer-urls=https://127.0.0.1:1', /needs --peer-cert-file or --peer-auto-tls/],
+    ['--client-cert-auth --client-crl-file=a', /--client-cert-auth and --client-crl-file cannot be enforced/],
+    ['--client-cert-allowed-cn=a', /cannot be enforced, because no client URL has TLS/],
+    ['--peer-client-cert-auth', /cannot be enforced, because no peer URL begins with https/],
+    ['--data-dir=d --wal-dir=d-wal', /--wal-dir is not supported outside --data-dir/],
   ];
   for (const [text, error] of cases) test(text, () => assert.throws(() => outcome(line(text)), error));
 
@@ -226,6 +231,13 @@ describe('refused', () => {
     test(JSON.stringify(text), () => assert.throws(() => outcome(file(text)), error));
   }
 
+  test('unless the protection is given up, or comes from elsewhere', () => {
+    const open = { QUORATE_INSECURE_LISTEN: 'true' };
+    gives(line('--client-cert-auth --peer-client-cert-auth', open), { 'client-cert-auth': false });
+    gives(line('--peer-client-cert-auth', { QUORATE_PEER_KEY_FILE: 'k' }), { 'auto-peer-key': false });
+    gives(line('--data-dir=d --wal-dir=./d/member/wal'), { 'data-dir': 'd' });
+  });
+
   test('also in a variable or a file', () => {
     assert.throws(() => outcome(line('', { ETCD_PEER_CRL_FILE: 'a' })), /ETCD_PEER_CRL_FILE is not supported/);
     const start = file('peer-transport-security: {allowed-cn: [a]}');
@@ -240,11 +252,10 @@ test("--version and --help have etcd's forms", () => {
 
 test('TLS settings that work otherwise than in etcd cause a warning', () => {
   const warnings = {
-    '': /has no --peer-cert-file/,
     '--peer-auto-tls --self-signed-cert-validity=1': /never expire/,
     '--peer-cert-file=a': /only the certificates in --peer-cert-file are trusted/,
     '--peer-cert-file=a --peer-trusted-ca-file=b': /not checked against the peer's source address/,
-    '--auto-tls --client-crl-file=a': /--auto-tls.*--client-crl-file.*no client URL has TLS/,
+    '--peer-auto-tls --auto-tls': /--auto-tls.*no client URL has TLS/,
   };
   for (const [flags, warning] of Object.entries(warnings)) {
     const { notes } = translate(readCommandLine(line(`--listen-peer-urls=https://127.0.0.1:1 ${flags}`).words), {});
