@@ -27,7 +27,14 @@ import type { Output, Printer } from '../output/printer.js';
 import { field, headerFields, headerShape, idText } from '../output/response-parts.js';
 import { defineCommand, defineGroup } from '../command-context.js';
 import type { Run } from '../command-context.js';
-import { badArguments, CommandFailure, exitCodes, usageWithExample, lossWarning } from '../command-error.js';
+import {
+  badArguments,
+  CommandFailure,
+  exitCodes,
+  lossWarning,
+  SilentFailure,
+  usageWithExample,
+} from '../command-error.js';
 import { boolFlag, refuseZeroTtl, ttlFlag } from '../command-line/flags.js';
 import type { Terminal } from '../terminal/terminal.js';
 
@@ -112,16 +119,20 @@ const keepAlive: Run<{ readonly once: boolean }> = async (context, words, { once
     return context.print(keepAliveOutput, response);
   }
   const print = await context.printer(keepAliveOutput);
-  await untilLost(context.terminal, print, lease.keepAlive(id));
+  const reason = await untilLost(context.terminal, print, lease.keepAlive(id));
   if (format === 'simple') context.terminal.out(`lease ${leaseHex(id)} expired or revoked.\n`);
+  if (isError(reason, 'LeaseNotFound')) return;
+  // The renewals have failed, as when NATS is down.
+  context.terminal.complain(lossWarning(reason));
+  throw new SilentFailure(exitCodes.error);
 };
 
-/** Prints each renewal until the lease is lost. */
-async function untilLost(terminal: Terminal, print: Printer<KeepAliveResponse>, kept: KeepAlive): Promise<void> {
+/** Prints each renewal until the lease is lost, and returns why it is. */
+async function untilLost(terminal: Terminal, print: Printer<KeepAliveResponse>, kept: KeepAlive): Promise<Error> {
   // Exiting stops the renewals, so a closed output is an error here.
   terminal.exitWhenOutputCloses(exitCodes.io);
   try {
-    const reason = await new Promise<Error>((resolve, reject) => {
+    return await new Promise<Error>((resolve, reject) => {
       kept.onRenewed((response) => {
         if (terminal.isBacklogged()) return;
         try {
@@ -133,7 +144,6 @@ async function untilLost(terminal: Terminal, print: Printer<KeepAliveResponse>, 
       });
       void kept.lost.then(resolve);
     });
-    if (!isError(reason, 'LeaseNotFound')) terminal.complain(lossWarning(reason));
   } finally {
     kept.stop();
   }

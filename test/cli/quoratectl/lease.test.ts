@@ -114,3 +114,13 @@ test('keep-alive shows each renewal, and ends well when the lease is gone', asyn
   const table = await runCtl(['lease', 'keep-alive', '32695410dcc0ca06', '-w', 'table'], { cluster });
   assert.equal(table.code, 4);
 });
+
+test('keep-alive fails if the lease is lost because its renewals get no response', async () => {
+  const lost = Promise.resolve(errorOf('Timeout'));
+  const cluster = withLease({
+    keepAlive: (id) => ({ id, alive: true, lost, onRenewed: () => () => undefined, stop: () => undefined }),
+  });
+  const { stderr, code } = await runCtl(['lease', 'keep-alive', '32695410dcc0ca06'], { cluster });
+  assert.match(stderr, /request timed out/);
+  assert.equal(code, 1);
+});
