@@ -1,9 +1,9 @@
-# Three NATS servers that are a cluster, and three nodes of Quorate, each with a volume of its own:
+# Three nodes of Quorate, each with a NATS server and a volume of its own:
 #
 #   chmod 700 deploy    (the containers' user must read the key, so its folder keeps other users out)
 #   openssl rand -hex 32 > deploy/peer.key && chmod 644 deploy/peer.key
 #   docker compose -f deploy/compose.yaml up --build --detach --wait
-#   docker compose -f deploy/compose.yaml exec n1 quoratectl --servers nats://nats-1:4222 endpoint health
+#   docker compose -f deploy/compose.yaml exec n1 quoratectl endpoint health
 #   echo QUORATE_INITIAL_CLUSTER_STATE=existing >> deploy/.env
 #
 # After the last line, containers that are created found no cluster, even if n1, n2 and n3 have all lost their volumes.
@@ -14,21 +14,12 @@
 # A lost volume:  quoratectl member replace n2, as the node's log says
 # Backups:        docker compose -f deploy/compose.yaml cp n1:/backups .    (`down --volumes` removes them with the data)
 #
-# etcd clients find it at http://127.0.0.1:2379, :22379 and :32379, in this network at http://n1:2379 and so on (docs/etcd-api.md). Without TLS:
-# the network is this file's own, and its ports are open to this machine alone. Put nothing else into it, or give the nodes certificates.
+# NATS clients find it at nats://127.0.0.1:4222, :4223 and :4224, and in this network at nats://n1:4222 and so on.
+# They need no credentials, and cannot read each other's messages.
+# etcd clients find it at http://127.0.0.1:2379, :22379 and :32379, and in this network at http://n1:2379 and so on.
+# Clients have no TLS: the network is this file's own, and its ports are open to this machine alone. Put nothing else
+# into it, or give the nodes certificates.
 name: quorate
-
-x-nats: &nats
-  image: nats:2.15-alpine
-  command: ['-c', '/etc/nats/nats.conf']
-  volumes: ['./nats.conf:/etc/nats/nats.conf:ro']
-  restart: unless-stopped
-  healthcheck:
-    test: ['CMD', 'wget', '-q', '-O', '-', 'http://127.0.0.1:8222/healthz']
-    interval: 5s
-    timeout: 3s
-    retries: 3
-    start_period: 10s
 
 x-node: &node
   image: quorate
@@ -39,8 +30,6 @@ x-node: &node
   # or was removed (5) ends again at every start: `docker compose stop` it.
   restart: unless-stopped
   stop_grace_period: 60s
-  # Nodes wait for NATS by themselves. This stops them before NATS, so that they can hand leadership over.
-  depends_on: [nats-1, nats-2, nats-3]
   healthcheck:
     test:
       - CMD
@@ -53,17 +42,6 @@ x-node: &node
     start_period: 30s
 
 services:
-  nats-1:
-    <<: *nats
-    environment: { NATS_NAME: nats-1 }
-    ports: ['127.0.0.1:4222:4222']
-  nats-2:
-    <<: *nats
-    environment: { NATS_NAME: nats-2 }
-  nats-3:
-    <<: *nats
-    environment: { NATS_NAME: nats-3 }
-
   n1:
     <<: *node
     build:
@@ -72,61 +50,73 @@ services:
     command:
       - serve
       - --name=n1
-      - --initial-members=n1,n2,n3
       - --initial-cluster-state=${QUORATE_INITIAL_CLUSTER_STATE:-new}
       - --join
-      - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
+      - --initial-cluster=n1=https://n1:2380,n2=https://n2:2380,n3=https://n3:2380
       - --data-dir=/data/n1
       - --backup-dir=/backups
       - --auto-compaction-retention=1h
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n1:2379
+      - --listen-peer-urls=https://0.0.0.0:2380
+      - --initial-advertise-peer-urls=https://n1:2380
+      - --listen-nats-urls=nats://0.0.0.0:4222
+      - --nats-guests
       - --insecure-listen
       - --listen-metrics-urls=http://0.0.0.0:2381
       - --log-format=json
     volumes: ['n1:/data', 'backups:/backups']
-    ports: ['127.0.0.1:2379:2379', '127.0.0.1:2381:2381']
+    ports: ['127.0.0.1:2379:2379', '127.0.0.1:2381:2381', '127.0.0.1:4222:4222']
+    networks: { default: { aliases: [nats-1] } }
   n2:
     <<: *node
     command:
       - serve
       - --name=n2
-      - --initial-members=n1,n2,n3
       - --initial-cluster-state=${QUORATE_INITIAL_CLUSTER_STATE:-new}
       - --join
-      - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
+      - --initial-cluster=n1=https://n1:2380,n2=https://n2:2380,n3=https://n3:2380
       - --data-dir=/data/n2
       - --backup-dir=/backups
       - --auto-compaction-retention=1h
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n2:2379
+      - --listen-peer-urls=https://0.0.0.0:2380
+      - --initial-advertise-peer-urls=https://n2:2380
+      - --listen-nats-urls=nats://0.0.0.0:4222
+      - --nats-guests
       - --insecure-listen
       - --listen-metrics-urls=http://0.0.0.0:2381
       - --log-format=json
     volumes: ['n2:/data', 'backups:/backups']
-    ports: ['127.0.0.1:22379:2379', '127.0.0.1:2382:2381']
+    ports: ['127.0.0.1:22379:2379', '127.0.0.1:2382:2381', '127.0.0.1:4223:4222']
+    networks: { default: { aliases: [nats-2] } }
   n3:
     <<: *node
     command:
       - serve
       - --name=n3
-      - --initial-members=n1,n2,n3
       - --initial-cluster-state=${QUORATE_INITIAL_CLUSTER_STATE:-new}
       - --join
-      - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
+      - --initial-cluster=n1=https://n1:2380,n2=https://n2:2380,n3=https://n3:2380
       - --data-dir=/data/n3
       - --backup-dir=/backups
       - --auto-compaction-retention=1h
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n3:2379
+      - --listen-peer-urls=https://0.0.0.0:2380
+      - --initial-advertise-peer-urls=https://n3:2380
+      - --listen-nats-urls=nats://0.0.0.0:4222
+      - --nats-guests
       - --insecure-listen
       - --listen-metrics-urls=http://0.0.0.0:2381
       - --log-format=json
     volumes: ['n3:/data', 'backups:/backups']
-    ports: ['127.0.0.1:32379:2379', '127.0.0.1:2383:2381']
+    ports: ['127.0.0.1:32379:2379', '127.0.0.1:2383:2381', '127.0.0.1:4224:4222']
+    networks: { default: { aliases: [nats-3] } }
   n4:
     <<: *node
     profiles: [five]
@@ -134,18 +124,22 @@ services:
       - serve
       - --name=n4
       - --join
-      - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
+      - --initial-cluster=n1=https://n1:2380,n2=https://n2:2380,n3=https://n3:2380
       - --data-dir=/data/n4
       - --backup-dir=/backups
       - --auto-compaction-retention=1h
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n4:2379
+      - --listen-peer-urls=https://0.0.0.0:2380
+      - --initial-advertise-peer-urls=https://n4:2380
+      - --listen-nats-urls=nats://0.0.0.0:4222
+      - --nats-guests
       - --insecure-listen
       - --listen-metrics-urls=http://0.0.0.0:2381
       - --log-format=json
     volumes: ['n4:/data', 'backups:/backups']
-    ports: ['127.0.0.1:42379:2379', '127.0.0.1:2384:2381']
+    ports: ['127.0.0.1:42379:2379', '127.0.0.1:2384:2381', '127.0.0.1:4225:4222']
   n5:
     <<: *node
     profiles: [five]
@@ -153,18 +147,22 @@ services:
       - serve
       - --name=n5
       - --join
-      - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
+      - --initial-cluster=n1=https://n1:2380,n2=https://n2:2380,n3=https://n3:2380
       - --data-dir=/data/n5
       - --backup-dir=/backups
       - --auto-compaction-retention=1h
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n5:2379
+      - --listen-peer-urls=https://0.0.0.0:2380
+      - --initial-advertise-peer-urls=https://n5:2380
+      - --listen-nats-urls=nats://0.0.0.0:4222
+      - --nats-guests
       - --insecure-listen
       - --listen-metrics-urls=http://0.0.0.0:2381
       - --log-format=json
     volumes: ['n5:/data', 'backups:/backups']
-    ports: ['127.0.0.1:52379:2379', '127.0.0.1:2385:2381']
+    ports: ['127.0.0.1:52379:2379', '127.0.0.1:2385:2381', '127.0.0.1:4226:4222']
 
 volumes:
   n1:

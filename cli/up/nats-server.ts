@@ -1,7 +1,7 @@
 /** The NATS servers that `quorate up` starts on the loopback interface: a single server, or a cluster of three. */
 import type { ChildProcess } from 'node:child_process';
 import { appendFile, readFile, rm } from 'node:fs/promises';
-import { connect } from 'node:net';
+import { connect, type Server } from 'node:net';
 import { join } from 'node:path';
 import { limits } from '../../common/limits.js';
 import { ConfigError } from '../../server/config/config.js';
@@ -14,6 +14,7 @@ import { pause } from '../../server/system/clock.js';
 import { findFreePorts, freePorts, portsFrom, problemOf, whyNot } from '../../server/listening/free-ports.js';
 import { endChild } from '../../server/process/process-control.js';
 import { makeDirectories } from '../../store/engine/file-disk.js';
+import type { Guard } from './guard.js';
 
 /** Where NATS servers usually listen, and clients look for them first. */
 export const NATS_PORT = 4222;
@@ -21,7 +22,10 @@ const start_max_ms = 10_000;
 
 export interface NatsServer {
   readonly name: string;
+  /** Where clients connect. */
   readonly url: string;
+  /** Where the server itself listens. It differs from `url` if the server has a guard. */
+  readonly directUrl: string;
   /** The command that restarts it by hand. */
   readonly command: string;
   readonly log: string;
@@ -32,7 +36,8 @@ export interface NatsServer {
 
 /**
  * Starts `count` servers on consecutive ports, with their files in `directory`. The first port is `port`. Without it,
- * the search for free ports begins at `NATS_PORT`. Throws ConfigError if a server cannot start.
+ * the search for free ports begins at `NATS_PORT`. Without a `guard`, every client may do everything. Throws
+ * ConfigError if a server cannot start.
  */
 export async function startNatsServers(
   directory: string,
@@ -40,6 +45,7 @@ export async function startNatsServers(
   port: number | undefined,
   request_bytes_max: number | null = limits.request_bytes_max,
   program = findNatsServer().path,
+  guard: Guard | null = null,
 ): Promise<readonly NatsServer[]> {
   await makeDirectories(directory);
   for (let index = 0; index < count; index++) {
@@ -49,10 +55,11 @@ export async function startNatsServers(
     await rm(files.pid, { force: true });
     await appendFile(files.log, '', { mode: 0o640 });
   }
+  const setup = { program, directory, request_bytes_max, guard };
   if (port !== undefined) {
     const ports = portsFrom(port, count);
     for (const each of ports) await refuseUsedPort(each);
-    return launchServers(program, directory, ports, request_bytes_max);
+    return launchServers(setup, ports);
   }
   for (;;) {
     // Searches upwards from the default port, so that the next start gets the same ports.
@@ -62,7 +69,7 @@ export async function startNatsServers(
       return first;
     });
     try {
-      return await launchServers(program, directory, ports, request_bytes_max);
+      return await launchServers(setup, ports);
     } catch (error) {
       // Another process took the port first, such as a `quorate up` that began at the same moment.
       if ((await whyNot(ports)) === undefined) throw error;
@@ -70,35 +77,55 @@ export async function startNatsServers(
   }
 }
 
-async function launchServers(
-  program: string,
-  directory: string,
-  ports: readonly number[],
-  request_bytes_max: number | null,
-): Promise<readonly NatsServer[]> {
-  const count = ports.length;
-  const routePorts = count === 1 ? [] : await freePorts(count, ports);
-  const servers: NatsServer[] = [];
-  for (const [index, each] of ports.entries()) {
-    const files = filesOf(directory, index);
-    writeTransient(files.config, configuration(files, each, routePorts, index, request_bytes_max));
-    const launch = () => launchNatsServer(program, files.config);
-    servers.push({
-      name: files.name,
-      url: `nats://${host}:${each}`,
-      command: `${quoted(program)} -c ${quoted(files.config)}`,
-      log: files.log,
-      process: launch(),
-      launch,
-    });
-  }
+interface Setup {
+  readonly program: string;
+  readonly directory: string;
+  readonly request_bytes_max: number | null;
+  readonly guard: Guard | null;
+}
+
+interface Ports {
+  readonly clients: number;
+  readonly direct: number;
+  /** Undefined for a single server. */
+  readonly routes: number | undefined;
+}
+
+async function launchServers(setup: Setup, clientPorts: readonly number[]): Promise<readonly NatsServer[]> {
+  const count = clientPorts.length;
+  const free = await freePorts(2 * count, clientPorts);
+  const all = clientPorts.map((clients, index) => ({
+    clients,
+    direct: setup.guard === null ? clients : (free[index] as number),
+    routes: count === 1 ? undefined : free[count + index],
+  }));
+  const servers = all.map((ports, index) => launchServer(setup, filesOf(setup.directory, index), ports, all));
+  const guarded: Server[] = [];
   try {
-    for (const [index, server] of servers.entries()) await untilListening(server, ports[index] as number);
+    for (const [index, { clients, direct }] of all.entries()) {
+      await untilListening(servers[index] as NatsServer, direct);
+      if (setup.guard !== null) guarded.push(await setup.guard.open({ host, port: clients }, { host, port: direct }));
+    }
   } catch (error) {
+    for (const port of guarded) port.close();
     await Promise.all(servers.map((server) => endChild(server.process, start_max_ms)));
     throw error;
   }
   return servers;
+}
+
+function launchServer(setup: Setup, files: ServerFiles, ports: Ports, all: readonly Ports[]): NatsServer {
+  writeTransient(files.config, configuration(setup, files, ports, all));
+  const launch = () => launchNatsServer(setup.program, files.config);
+  return {
+    name: files.name,
+    url: `nats://${host}:${ports.clients}`,
+    directUrl: `nats://${host}:${ports.direct}`,
+    command: `${quoted(setup.program)} -c ${quoted(files.config)}`,
+    log: files.log,
+    process: launch(),
+    launch,
+  };
 }
 
 async function refuseUsedPort(port: number): Promise<void> {
@@ -166,26 +193,33 @@ const filesOf = (directory: string, index: number): ServerFiles => {
   return { name, config: file('conf'), log: file('log'), pid: file('pid') };
 };
 
-function configuration(
-  files: ServerFiles,
-  port: number,
-  routePorts: readonly number[],
-  index: number,
-  whole_request_bytes: number | null,
-): string {
+function configuration(setup: Setup, files: ServerFiles, ports: Ports, all: readonly Ports[]): string {
+  const { guard } = setup;
   const lines = [
     '# Written by quorate up at each start.',
     `server_name: "${serverName(files.name)}"`,
-    `listen: "${host}:${port}"`,
+    `listen: "${host}:${ports.direct}"`,
     `log_file: ${natsString(files.log)}`,
     `pid_file: ${natsString(files.pid)}`,
-    ...commonSettings(whole_request_bytes),
+    ...commonSettings(setup.request_bytes_max),
+    ...(guard === null ? [] : [`client_advertise: "${host}:${ports.clients}"`, guard.users]),
+    ...(ports.routes === undefined ? [] : clusterBlock(ports, all, guard?.login)),
   ];
-  if (routePorts.length > 0) {
-    const routes = routePorts.filter((_, other) => other !== index).map((each) => `"nats-route://${host}:${each}"`);
-    lines.push(
-      `cluster { name: "quorate-up", listen: "${host}:${routePorts[index]}", routes: [${routes.join(', ')}] }`,
-    );
-  }
   return `${lines.join('\n')}\n`;
+}
+
+/** [safety] A route receives all messages, so it needs the login too. */
+function clusterBlock(own: Ports, all: readonly Ports[], login: Guard['login'] | undefined): readonly string[] {
+  const credentials = login === undefined ? '' : `${login.user}:${login.password}@`;
+  const routes = all
+    .filter((each) => each !== own)
+    .map((each) => `"nats-route://${credentials}${host}:${each.routes}"`);
+  return [
+    'cluster {',
+    '  name: "quorate-up"',
+    `  listen: "${host}:${own.routes}"`,
+    ...(login === undefined ? [] : [`  authorization { user: "${login.user}", password: "${login.password}" }`]),
+    `  routes: [${routes.join(', ')}]`,
+    '}',
+  ];
 }

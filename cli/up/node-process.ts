@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { environmentName } from '../../server/config/config.js';
 import { quoted } from '../../server/config/spellings.js';
 import type { Option, Options } from '../../server/config/config.js';
+import { etcdApiAccessOptions } from '../../server/options/etcd-api-options.js';
 import { clusterOptions } from '../../server/options/node-options.js';
 
 export const program = fileURLToPath(new URL('../../../deploy/bin/quorate', import.meta.url));
@@ -51,8 +52,9 @@ function isSecret(flag: string, text: string): boolean {
 /** Secrets travel in the environment: a command line can be read by everyone on the machine. */
 function childEnvironment(secrets: readonly (readonly [string, string])[]): NodeJS.ProcessEnv {
   const inherited = { ...process.env };
-  // Our configuration file reaches the nodes as flags; it may hold keys that only `up` knows.
-  delete inherited[environmentName('config-file')];
+  // These reach the nodes as flags. Our configuration file may hold keys that only `up` knows.
+  for (const flag of ['config-file', ...Object.keys({ ...clusterOptions, ...etcdApiAccessOptions })])
+    delete inherited[environmentName(flag)];
   return { ...inherited, ...Object.fromEntries(secrets.map(([flag, text]) => [environmentName(flag), text])) };
 }
 

@@ -11,15 +11,15 @@ import { ignoreMissing } from '../../store/engine/ignore-missing.js';
 import { interruption } from '../../server/process/command-signals.js';
 import { checkListenable } from '../../server/listening/listen.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
-import { ownNatsOptions } from '../../server/options/own-nats-options.js';
+import { LOGIN_FLAGS, ownNatsOptions } from '../../server/options/own-nats-options.js';
 import { greets, NATS_PORT, startNatsServers } from './nats-server.js';
 import type { NatsServer } from './nats-server.js';
 import { natsAccess } from '../../server/options/nats-options.js';
-import { hasCredentials } from '../../transport/nats/credentials/credentials.js';
 import { clusterOptions, serveOptions } from '../../server/options/node-options.js';
 import type { NodeFlags } from './node-process.js';
 import { etcdApiOptions, etcdApiAccessOptions } from '../../server/options/etcd-api-options.js';
 import { advertisedUrls, etcdApiListeners } from '../../server/options/listeners.js';
+import { Guard } from './guard.js';
 import { report, UpCluster } from './cluster.js';
 import { awaitLeftNodes, claimDirectory } from './directory-lock.js';
 import { readNodes, requireReadable, writeList } from './node-directories.js';
@@ -67,7 +67,7 @@ export async function up(given: Given): Promise<number> {
   const values = resolveOptions(upOptions, given);
   // An invalid file is rejected once here, instead of by every node.
   if (values['limits-file']) readLimitsFile(values['limits-file']);
-  checkAccess(values);
+  checkAccess(values, given);
   const directory = resolve(values['data-dir']);
   return run(given, values, directory).catch((error: unknown) => {
     throw explainOwner(error, directory);
@@ -88,9 +88,9 @@ async function run(given: Given, values: UpValues, directory: string): Promise<n
   const cluster = new UpCluster({ restart: values.restart ?? !values.drill, logs, showLogs });
   interruption('never').addEventListener('abort', () => void cluster.stop());
   try {
-    const servers = values.servers ?? (await startNats(cluster, directory, values));
+    const { servers, ofNodes } = await natsOf(cluster, directory, values);
     const peerKeyFile = await makePeerKey(directory);
-    const nodes = nodeFlags(plan, directory, { ...values, servers }, peerKeyFile);
+    const nodes = nodeFlags(plan, directory, values, { ...ofNodes, 'peer-key-file': peerKeyFile });
     const shared = forwardedTexts(given);
     const running: Running = {
       names,
@@ -115,18 +115,23 @@ async function run(given: Given, values: UpValues, directory: string): Promise<n
   }
 }
 
-/** The NATS servers that `up` starts take no credentials, and only local connections. */
-function checkAccess(values: UpValues): void {
-  const access = natsAccess(values, values.servers ?? []);
-  if (values.servers !== undefined) return;
-  const tls = (['cacert', 'cert', 'key'] as const).find((flag) => values[flag] !== undefined);
-  if (tls !== undefined) {
+/** Refuses the flags that would have no effect on the NATS servers in use. */
+function checkAccess(values: UpValues, given: Given): void {
+  natsAccess(values, values.servers ?? []);
+  const isGiven = (flag: string): boolean => Boolean(collectTexts(upOptions, given).get(flag)?.text);
+  if (values.servers !== undefined) {
+    const own = ['nats-port', 'nats-nodes'].find(isGiven);
+    if (own === undefined) return;
     throw new ConfigError(
-      `--${tls}: the NATS server that quorate up starts has no TLS: remove the flag, or use your own with --servers`,
+      `--${own} is for the NATS server that quorate up starts, but --servers names others: use only one`,
     );
   }
-  if (hasCredentials(access))
-    report('the NATS credentials apply only to --servers: the local NATS server accepts any client on this machine');
+  const login = LOGIN_FLAGS.find(isGiven);
+  if (login === undefined) return;
+  throw new ConfigError(
+    `--${login}: the NATS server that quorate up starts has no TLS and needs no credentials: ` +
+      'remove this setting, or use your own server with --servers',
+  );
 }
 
 const urlFlags = ['listen-metrics-urls', 'listen-client-urls', 'advertise-client-urls'] as const;
@@ -150,7 +155,10 @@ async function checkUrls(values: UpValues, nodes: number): Promise<void> {
   await checkListenable(listening);
 }
 
-async function startNats(cluster: UpCluster, directory: string, values: UpValues): Promise<readonly string[]> {
+/** Starts NATS unless `--servers` is given. Returns the servers for clients, and the nodes' flags for NATS. */
+async function natsOf(cluster: UpCluster, directory: string, values: UpValues) {
+  if (values.servers !== undefined) return { servers: values.servers, ofNodes: { servers: values.servers.join() } };
+  const guard = new Guard(values['cluster-name']);
   const program = findNatsServer(values['nats-server-path']);
   const servers = await startNatsServers(
     join(directory, 'nats'),
@@ -158,11 +166,16 @@ async function startNats(cluster: UpCluster, directory: string, values: UpValues
     values['nats-port'],
     values['max-request-bytes'],
     program.path,
+    guard,
   );
   for (const server of servers) cluster.keepNats(server);
   report(`using NATS server ${program.version} at ${program.path}`);
   if (values['nats-port'] === undefined) await reportOtherPort(servers);
-  return servers.map((server) => server.url);
+  const ofNodes = {
+    servers: servers.map((server) => server.directUrl).join(),
+    'config-file': guard.writeLogin(join(directory, 'nats')),
+  };
+  return { servers: servers.map((server) => server.url), ofNodes };
 }
 
 /** Another program has the default port, where clients will look first. */
@@ -179,15 +192,14 @@ async function reportOtherPort([first, ...others]: readonly NatsServer[]): Promi
 function nodeFlags(
   plan: NodePlan,
   directory: string,
-  values: UpValues & { readonly servers: readonly string[] },
-  peerKeyFile: string,
+  values: UpValues,
+  access: Readonly<Record<string, string>>,
 ): readonly NodeFlags[] {
   return plan.names.map((name, index) => ({
     name,
     ...membershipFlags(plan, name),
     'data-dir': join(directory, name),
-    'peer-key-file': peerKeyFile,
-    servers: values.servers.join(','),
+    ...access,
     ...ownUrls(values, index),
   }));
 }
@@ -202,10 +214,12 @@ const ownUrls = (values: UpValues, index: number): Readonly<Record<string, strin
     }),
   );
 
-/** The given flags that are the same for every node, as they were written. */
+/** The given flags that are the same for every node, as they were written. An empty one stands for the default. */
 function forwardedTexts(given: Given): ReadonlyMap<string, string> {
   const shared = { ...clusterOptions, ...etcdApiAccessOptions };
-  const texts = [...collectTexts(upOptions, given)].filter(([flag]) => flag in shared && flag !== 'servers');
+  const texts = [...collectTexts(upOptions, given)].filter(
+    ([flag, { text }]) => flag in shared && flag !== 'servers' && text !== '',
+  );
   return new Map(texts.map(([flag, { text }]) => [flag, text]));
 }
 

@@ -161,10 +161,12 @@ const oneServer: Rule = (view) => {
   });
 };
 
-const openToAll: Rule = ({ nats, reports, servers }) => {
+const openToAll: Rule = ({ answers, nats, reports, servers }) => {
   if (reports.length === 0) return [];
   const openNats = nats.is_open && !nats.is_local ? [`NATS at ${servers} requires no credentials.`] : [];
   if (reports.some(({ report }) => report.auth_enabled)) {
+    // A node's own server keeps its clients apart.
+    if (answers.some(({ status }) => status.own_nats)) return [];
     return openNats.flatMap((line) =>
       warning('open-to-everybody', 'Anyone on the network can read passwords, tokens and responses.', {
         evidence: [line],

@@ -31,6 +31,11 @@ export const ownNatsOptions = {
     help: 'Where to accept remote NATS clients; tls:// uses --cert-file',
     kind: urlOf('nats|tls', 'tls://0.0.0.0:4222'),
   },
+  'nats-guests': {
+    help: 'Also accept NATS clients without credentials; they cannot read the messages of others',
+    kind: yesOrNo,
+    preset: false,
+  },
   'peer-cert-file': { help: 'Certificate for peer connections (default: generated from the peer key)', kind: path },
   'peer-cert-key-file': { help: 'Private key for --peer-cert-file', kind: path },
   'peer-trusted-ca-file': { help: 'CA file for verifying other members', kind: path },
@@ -56,6 +61,7 @@ export interface OwnNatsPlan {
   readonly routes: ListenAddress;
   /** Null: a free port on loopback. */
   readonly clients: (ListenAddress & { readonly tls: TlsFiles | null }) | null;
+  readonly admitsGuests: boolean;
   /** The address at which the other members reach this member. */
   readonly advertised: readonly string[];
   /** The operator's certificates for routes; null: the node makes its own. */
@@ -68,8 +74,9 @@ export interface OwnNatsPlan {
 }
 
 const PEER_TLS_FLAGS = ['peer-cert-file', 'peer-cert-key-file', 'peer-trusted-ca-file'] as const;
-const OWN_ONLY = [...PEER_TLS_FLAGS, 'listen-nats-urls', 'auto-peer-key'] as const;
-const OUTSIDE_ONLY = [
+const OWN_ONLY = [...PEER_TLS_FLAGS, 'listen-nats-urls', 'nats-guests', 'auto-peer-key'] as const;
+/** These apply only to external NATS servers. */
+export const LOGIN_FLAGS = [
   'nats-user',
   'nats-password',
   'nats-token',
@@ -82,7 +89,7 @@ const OUTSIDE_ONLY = [
 
 type ServeValues = Values<typeof ownNatsOptions & typeof memberOptions> &
   EtcdApiValues &
-  Readonly<Record<(typeof OUTSIDE_ONLY)[number] | 'peer-key-file', string | undefined>>;
+  Readonly<Record<(typeof LOGIN_FLAGS)[number] | 'peer-key-file', string | undefined>>;
 
 /** Null for a node that uses external NATS servers. `hasServers`: `--servers` was given. Throws ConfigError. */
 export function planOwnNats(
@@ -96,7 +103,7 @@ export function planOwnNats(
     if (needless === undefined) return null;
     throw new ConfigError(`--${needless} needs the built-in NATS server: add --listen-peer-urls`);
   }
-  const outside = hasServers ? 'servers' : OUTSIDE_ONLY.find((flag) => values[flag] !== undefined);
+  const outside = hasServers ? 'servers' : LOGIN_FLAGS.find((flag) => values[flag] !== undefined);
   if (outside !== undefined) {
     throw new ConfigError(
       `--${outside} is for external NATS servers, but --listen-peer-urls starts the built-in one: use only one`,
@@ -116,6 +123,7 @@ export function planOwnNats(
   return {
     routes,
     clients: clientListener(values),
+    admitsGuests: values['nats-guests'],
     advertised,
     ...routeTls(values),
     requiresPeerTls,

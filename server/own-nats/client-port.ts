@@ -1,5 +1,6 @@
 /** The port for the clients of a node's embedded NATS server. It terminates TLS, and forwards through the filter. */
 import { createServer, type Server, type Socket } from 'node:net';
+import type { Transform } from 'node:stream';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import type { Logger } from '../../actors/shared/ports.js';
 import { descriptorsMax } from '../../transport/http2/acceptor.js';
@@ -7,7 +8,7 @@ import type { RenewTls } from '../../transport/http2/tls-server.js';
 import { keepTlsCurrent, readTlsFiles, tlsOptions } from '../tls/tls-files.js';
 import { type ListenAddress, listenAt } from '../listening/listen.js';
 import type { TlsProtocol } from '../tls/protocol.js';
-import { clientFilter, type Passwords } from './client-filter.js';
+import { clientFilter } from './client-filter.js';
 import type { Secrets } from './secrets.js';
 import { hostAndPort } from '../options/own-nats-options.js';
 import type { ServerConfig } from './server-config.js';
@@ -20,7 +21,7 @@ const DESCRIPTORS_PER_CLIENT = 2;
 
 /** Throws ConfigError. There are no timeouts here, because the NATS server drops silent and slow clients itself. */
 export async function openClientPort(
-  { clients, direct, direct_password, replica_password }: ServerConfig,
+  { clients, direct, direct_password, replica_password, guests }: ServerConfig,
   secrets: Pick<Secrets, 'appPassword' | 'replicaPassword'>,
   logger: Logger,
   { protocol, onRenewed }: { readonly protocol: TlsProtocol; readonly onRenewed: () => void },
@@ -40,16 +41,12 @@ export async function openClientPort(
     };
     keepTlsCurrent(tls, renew, logger);
   }
+  const passwords = [
+    { shared: () => secrets.appPassword, direct: direct_password },
+    { shared: () => secrets.replicaPassword, direct: replica_password },
+  ];
   const listener = createServer({ noDelay: true }, (client) =>
-    passOn(
-      client,
-      direct,
-      [
-        { shared: () => secrets.appPassword, direct: direct_password },
-        { shared: () => secrets.replicaPassword, direct: replica_password },
-      ],
-      secureContext,
-    ),
+    passOn(client, direct, clientFilter(passwords, guests), secureContext),
   );
   const descriptors = Math.max(descriptorsMax() - RESERVED_DESCRIPTORS, (descriptorsMax() * 3) / 4);
   listener.maxConnections = Math.floor(descriptors / DESCRIPTORS_PER_CLIENT);
@@ -64,16 +61,12 @@ export async function openClientPort(
   return listener.on('error', (error) => logger.warn('failed to accept a NATS client connection', { error }));
 }
 
-function passOn(
-  socket: Socket,
-  address: ListenAddress,
-  passwords: readonly Passwords[],
-  secureContext?: SecureContext,
-): void {
+/** Connects a client to the server at `address`, through `filter`. */
+export function passOn(socket: Socket, address: ListenAddress, filter: Transform, secureContext?: SecureContext): void {
   let client = socket;
   let isShakingHands = false;
-  const abort = (): void => [client, link].forEach((each) => each.destroy());
-  const filter = clientFilter(...passwords).on('error', abort);
+  const abort = (): void => [client, link, filter].forEach((each) => each.destroy());
+  filter.on('error', abort);
   // NATS greets in plain text, and the client's first byte then shows whether it wants TLS.
   const begin = (first: Buffer): void => {
     socket.pause().unshift(first);
@@ -89,7 +82,11 @@ function passOn(
     client: () => client,
     onGreeted: () => secureContext && socket.once('data', begin),
     // The server's last bytes say why it has closed. They cannot be sent if the client never finishes its handshake.
-    onClosed: () => (isShakingHands ? abort() : client.destroySoon()),
+    onClosed: () => {
+ filter.destroy();
+ if (isShakingHands) abort();
+ else client.destroySoon();
+},
   });
   // The client's last bytes still go to the server, whose responses are discarded.
   socket.on('error', abort).on('close', () => (filter.writableEnded ? link.stopAnswers() : abort()));

@@ -21,6 +21,7 @@ import { routeCertificates } from '../tls/certificate.js';
 import { keepTlsCurrent } from '../tls/tls-files.js';
 import { openClientPort } from './client-port.js';
 import { type ClientAccess, filesIn, type OwnNatsFiles, readDirectPassword, writeTransient } from './files.js';
+import { Guests } from './guests.js';
 import type { RouteLogin } from './route-login.js';
 import { Routes } from './routes.js';
 import { type Routing, startRouting } from './routing.js';
@@ -153,6 +154,7 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
     routeTls: plan.routeTls ?? files.tls,
     tlsLimits: tlsLimits(plan, natsVersion, logger),
     replica_password: randomBytes(32).toString('hex'),
+    guests: plan.admitsGuests ? new Guests(settings.cluster_name, ['node', 'app', 'replica']) : null,
     node_password: randomBytes(32).toString('hex'),
     // This password survives a restart, so that a running inspector can reconnect.
     direct_password: readDirectPassword(files) ?? randomBytes(32).toString('hex'),

@@ -4,6 +4,7 @@ import { etcdApiInbox, LEADER_ENDPOINTS, MEMBER_ENDPOINTS } from '../../transpor
 import { type ListenAddress, listenAddressOf } from '../listening/listen.js';
 import { commonSettings, natsString as quoted } from '../nats-server/config.js';
 import { hostAndPort, type TlsFiles } from '../options/own-nats-options.js';
+import { GUEST, type Guests } from './guests.js';
 import type { RouteLogin } from './route-login.js';
 
 export interface ServerConfig {
@@ -22,10 +23,12 @@ export interface ServerConfig {
   readonly node_password: string;
   readonly direct_password: string;
   readonly replica_password: string;
+  /** Null: every client needs a password. */
+  readonly guests: Guests | null;
 }
 
 export const APP_INBOX = '_INBOX.app';
-/** `app` may not subscribe in this queue group. The server names it in its refusal. */
+/** Clients may not subscribe in this queue group. The server names it in its refusal. */
 export const DENIED_QUEUE = 'no-wildcards-over-inboxes-of-others';
 
 /** Covers every endpoint, such as `kv.>`, and leaves a replica its status and its probes. */
@@ -33,7 +36,7 @@ const REQUEST_SUBJECTS = [
   ...new Set([...LEADER_ENDPOINTS, ...MEMBER_ENDPOINTS].map((each) => each.replace(/\..*/, '.>'))),
 ];
 
-const listed = (texts: readonly string[]): string => `[${texts.map(quoted).join(', ')}]`;
+export const listed = (texts: readonly string[]): string => `[${texts.map(quoted).join(', ')}]`;
 
 const tlsBlock = (files: TlsFiles, limits: readonly string[]): string =>
   `tls { ${Object.entries<string>({ ...files })
@@ -42,7 +45,8 @@ const tlsBlock = (files: TlsFiles, limits: readonly string[]): string =>
     .join(', ')} }`;
 
 /** The users of docs/access.md. [safety] Also on loopback, nobody gets in without a password. */
-function users({ cluster_name: cluster, node_password, direct_password, replica_password }: ServerConfig): string {
+function users(config: ServerConfig): string {
+  const { cluster_name: cluster, node_password, direct_password, replica_password, guests } = config;
   const feed = [`${cluster}.events.>`, `${cluster}.beat`];
   const shared = [`_quorate.${cluster}.>`, `${cluster}.>`];
   const replicas = [`${cluster}.replica.>`, `${cluster}.replicas`];
@@ -50,6 +54,13 @@ function users({ cluster_name: cluster, node_password, direct_password, replica_
   // replica.
   const unpublished = [...feed, ...REQUEST_SUBJECTS.map((subject) => `${cluster}.replica.*.${subject}`)];
   const answers = ['_INBOX.>', `${etcdApiInbox(cluster)}.>`];
+  const client = (user: string, password: string, inbox: string): string => `{
+      user: "${user}", password: ${quoted(password)}
+      permissions: {
+        publish: { allow: ${listed([`${cluster}.>`, '$SRV.>'])}, deny: ${listed(unpublished)} }
+        subscribe: { allow: ${listed([`${inbox}.>`, ...feed])}, deny: ["${inbox}.> ${DENIED_QUEUE}"] }
+      }
+    }`;
   return `authorization {
   users: [
     {
@@ -59,13 +70,8 @@ function users({ cluster_name: cluster, node_password, direct_password, replica_
         subscribe: ${listed([...shared, '$SRV.>'])}
       }
     }
-    {
-      user: "app", password: ${quoted(direct_password)}
-      permissions: {
-        publish: { allow: ${listed([`${cluster}.>`, '$SRV.>'])}, deny: ${listed(unpublished)} }
-        subscribe: { allow: ${listed([`${APP_INBOX}.>`, ...feed])}, deny: ["${APP_INBOX}.> ${DENIED_QUEUE}"] }
-      }
-    }
+    ${client('app', direct_password, APP_INBOX)}
+    ${guests === null ? '' : client(GUEST, guests.password, '_INBOX')}
     {
       user: "replica", password: ${quoted(replica_password)}
       permissions: {

@@ -7,7 +7,7 @@ import { clientFilter } from '../../server/own-nats/client-filter.js';
 import { DENIED_QUEUE } from '../../server/own-nats/server-config.js';
 
 const through = (chunks: readonly Buffer[]): Promise<string> =>
-  text(Readable.from(chunks).pipe(clientFilter({ shared: () => 'shared', direct: 'direct' })));
+  text(Readable.from(chunks).pipe(clientFilter([{ shared: () => 'shared', direct: 'direct' }])));
 
 /** Whole, and byte by byte. */
 async function expectPassed(sent: string, expected = sent): Promise<void> {

@@ -155,14 +155,18 @@ test('a node stopped by a drill stays down until the printed command starts it, 
 });
 
 test("a node's first warnings are shown although up is held up until the node serves", async (t) => {
-  const get = [quoratectlPath, 'get', 'a', `--servers=nats://127.0.0.1:${port}`, '--command-timeout=60s'];
+  const get = [quoratectlPath, 'get', 'a', '--command-timeout=60s', '--nats-user=node'];
   const holdUp = temporaryFile(
     'hold-up.cjs',
     `const processes = require('node:child_process');
     const { spawn } = processes;
     processes.spawn = (file, words, options) => {
       const child = spawn(file, words, options);
-      if (words.includes('serve')) processes.execFileSync(file, ${JSON.stringify(get)});
+      if (!words.includes('serve')) return child;
+      // The port for clients is held up too.
+      const servers = words.find((word) => word.startsWith('--servers='));
+      const login = require('node:fs').readFileSync(${JSON.stringify(join(directory, 'held/nats/login.yaml'))}, 'utf8');
+      processes.execFileSync(file, [...${JSON.stringify(get)}, servers, '--nats-password=' + login.split(' ').at(-1)]);
       return child;
     };
     require('node:module').syncBuiltinESMExports();`,

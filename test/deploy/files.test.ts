@@ -1,6 +1,5 @@
 /** The deployment and monitoring files match this build's flags, metrics and behaviour. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
@@ -15,7 +14,6 @@ import { replicaMetrics } from '../../replica/pages.js';
 import { RequestQueue } from '../../common/overload/request-queue.js';
 import { realClock } from '../../server/system/clock.js';
 import { createExposition, allMetrics } from '../../server/metrics/exposition.js';
-import { findNatsServer } from '../../server/nats-server/program.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
 import { stillSigns } from '../../test-kit/testing/simulated/still-vitals.js';
 
@@ -46,13 +44,11 @@ const unmarked = (text: string): string => text.replace(/#: /g, '');
 describe('compose.yaml', () => {
   interface Service {
     readonly command: readonly string[];
-    readonly environment?: Readonly<Record<string, string>>;
     readonly volumes: readonly string[];
     readonly ports?: readonly string[];
     readonly secrets?: readonly string[];
     readonly profiles?: readonly string[];
     readonly restart: string;
-    readonly depends_on?: readonly string[];
     readonly healthcheck: { readonly test: readonly string[] };
     readonly pull_policy?: string;
     readonly build?: { readonly context: string; readonly dockerfile: string };
@@ -62,14 +58,7 @@ describe('compose.yaml', () => {
     readonly volumes: Readonly<Record<string, unknown>>;
     readonly secrets: Readonly<Record<string, unknown>>;
   };
-  const services = Object.entries(compose.services);
-  const servers = services.filter(([, { environment }]) => environment !== undefined);
-  const nodes = services.filter(([, { command }]) => command[0] === 'serve');
-
-  test('three NATS servers and up to five nodes, each of which has health checks', () => {
-    assert.deepEqual([servers.length, nodes.length, services.length], [3, 5, 8]);
-    for (const [name, { healthcheck }] of services) assert.ok(healthcheck.test.length > 2, name);
-  });
+  const nodes = Object.entries(compose.services);
 
   for (const [name, service] of nodes) {
     test(`${name} takes its flags, has its volume and its key, and is checked where it listens`, () => {
@@ -77,10 +66,7 @@ describe('compose.yaml', () => {
       assert.equal(settings.name, name);
       const first = nodes.filter(([, { profiles }]) => profiles === undefined).map(([each]) => each);
       assert.deepEqual([settings.initial_members, settings.join], [first.includes(name) ? first : [], true]);
-      assert.deepEqual(
-        values.servers,
-        servers.map(([each]) => `nats://${each}:4222`),
-      );
+      assert.deepEqual(settings.peer_urls, [`https://${name}:2380`]);
       assert.deepEqual(service.volumes, [`${name}:/data`, `backups:${values['backup-dir']}`]);
       assert.ok(name in compose.volumes && values['data-dir']?.startsWith('/data/') === true);
       assert.deepEqual(service.secrets, Object.keys(compose.secrets));
@@ -94,12 +80,8 @@ describe('compose.yaml', () => {
       );
       assert.deepEqual(settings.client_urls, [`http://${name}:2379`]);
       const published = service.ports?.map((each) => /^127\.0\.0\.1:\d+:(\d+)$/.exec(each)?.[1]);
-      assert.deepEqual(published, ['2379', String(port)]);
+      assert.deepEqual(published, ['2379', String(port), '4222']);
       assert.match(service.healthcheck.test.join(' '), new RegExp(`http://127.0.0.1:${port}/readyz`));
-      assert.deepEqual(
-        service.depends_on,
-        servers.map(([each]) => each),
-      );
     });
   }
 
@@ -110,17 +92,6 @@ describe('compose.yaml', () => {
       [true],
     );
     for (const [name, { pull_policy }] of nodes) assert.equal(pull_policy, 'never', name);
-  });
-
-  test('the NATS servers are named, and are routed to each other; their configuration is one', () => {
-    const config = read('nats.conf');
-    for (const [name, { environment }] of servers) {
-      assert.equal(environment?.['NATS_NAME'], name);
-      assert.ok(config.includes(`nats-route://${name}:6222`), name);
-    }
-    const environment = { ...process.env, NATS_NAME: 'nats-1' };
-    const checked = spawnSync(findNatsServer().path, ['-t', '-c', join(folder, 'nats.conf')], { env: environment });
-    assert.equal(checked.status, 0, checked.stderr.toString());
   });
 });
 

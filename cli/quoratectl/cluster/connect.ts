@@ -8,11 +8,7 @@ import { observeLeader } from '../../../client/index.js';
 import type { Client, Cluster, ConnectOptions, KeyValue } from '../../../client/types.js';
 import { principalOf } from '../../../common/api/principal.js';
 import type { Clock } from '../../../common/base/clock.js';
-import {
-  type ConnectionOptions,
-  hasCredentials,
-  wrongAccess,
-} from '../../../transport/nats/credentials/credentials.js';
+import { type ConnectionOptions, wrongAccess } from '../../../transport/nats/credentials/credentials.js';
 import { poolOf } from '../../../transport/nats/dial/server-pool.js';
 import { consumeLatest, type Reading, type StreamMessage } from '../../../transport/nats/jetstream/consumer.js';
 import { connectLink } from '../../../transport/nats/link.js';
@@ -91,7 +87,7 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
   return {
     ...client,
     absence,
-    isOpenToAll: link?.isOpenToAll === true || !hasCredentials(accessOf(options)),
+    isOpenToAll: link?.isOpenToAll === true,
     runningMembers: () => runningMembers(connection.state.link, globals.clusterName, connection.state.cluster),
     isGone: (member) => isGone(connection.state.link, connection.state.cluster, member),
     top: (members, timeout_ms) => fetchTop(connection, members, timeout_ms),

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { chmodSync, chownSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterEach, test } from 'node:test';
 import { parse } from 'yaml';
 import { until } from '../../kubernetes/processes.js';
@@ -78,7 +78,7 @@ interface Service {
 
 test('the nodes of compose.yaml become healthy and back up, on volumes that belong to uid 1000', limited, async () => {
   const text = readFileSync('deploy/compose.yaml', 'utf8').replace(/\$\{\w+:-(\w+)\}/g, '$1');
-  const names = ['nats-1', 'nats-2', 'nats-3', 'n1', 'n2', 'n3'] as const;
+  const names = ['n1', 'n2', 'n3'] as const;
   const { services } = parse(text, { merge: true }) as { services: Record<(typeof names)[number], Service> };
   const [files, backups] = [newFolder(), privateVolume()];
   writeFileSync(join(files, 'hosts'), names.map((name, at) => `10.0.0.${at + 1} ${name}\n`).join(''));
@@ -86,21 +86,17 @@ test('the nodes of compose.yaml become healthy and back up, on volumes that belo
   const mounts = [
     bind(join(files, 'hosts'), '/etc/hosts', 'ro'),
     bind(join(files, 'key'), '/run/secrets/peer-key', 'ro'),
-    bind(resolve('deploy/nats.conf'), '/etc/nats/nats.conf', 'ro'),
     bind(backups, '/backups', 'rw'),
   ];
-  const containers = names.map((name, at) => {
-    const options = name.startsWith('nats')
-      ? { entrypoint: 'nats-server', env: [`NATS_NAME=${name}`] }
-      : { data: privateVolume(), env: ['QUORATE_BACKUP_INTERVAL=5s'] };
-    return runImage(services[name].command, { ...options, mounts, host: at + 1 });
+  const nodes = names.map((name, at) => {
+    const options = { data: privateVolume(), env: ['QUORATE_BACKUP_INTERVAL=5s'], mounts, host: at + 1 };
+    return runImage(services[name].command, options);
   });
-  const nodes = containers.slice(3);
   const healthcheck = services.n1.healthcheck.test.slice(1).map((word) => JSON.stringify(word));
   for (const node of nodes) {
     await ready(node);
     await until('it is healthy', () => node.sh(healthcheck.join(' ')));
-    node.sh('quoratectl --servers nats://nats-1:4222 put greeting hello');
+    node.sh('quoratectl put greeting hello');
   }
   await until('there is a backup', () => readdirSync(backups).some((name) => !name.endsWith('.part')));
   for (const node of nodes) assert.equal(await node.stop('SIGTERM'), 0, node.output());

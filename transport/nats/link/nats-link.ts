@@ -281,6 +281,11 @@ export class NatsLink extends BaseLink {
   /** [safety] NATS does not report which message on a subject it refused, so any of them may have arrived. */
   private handleRefusal(refusal: Refusal | undefined): void {
     if (refusal?.subscription === '') return this.handleSubscriptionLimit();
+    // A client port refuses in the name of a queue group, so nats.js does not end the subscription itself.
+    if (refusal?.subscription === `${this.inbox}.*` && this.answers !== null) {
+      this.answers.unsubscribe();
+      return this.onDenied(new Error(refusal.text));
+    }
     if (refusal === undefined || refusal.subscription !== undefined) return;
     const { publish, text } = refusal;
     const denied = publish !== undefined;
