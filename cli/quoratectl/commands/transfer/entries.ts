@@ -12,5 +12,13 @@ export interface Entry {
   readonly ttl_ms?: number | undefined;
 }
 
-/** Passes each entry to `add`. Resolves with warnings about what the entries do not hold. */
-export type Source = (add: (entry: Entry) => void) => Promise<readonly string[]>;
+/** What a source says about its entries. */
+export interface SourceNotes {
+  /** What the source holds, and the entries cannot. */
+  readonly warnings?: readonly string[];
+  /** Why entries may be missing or old. The import then writes them, but fails. */
+  readonly doubts?: readonly string[];
+}
+
+/** Passes each entry to `add`. */
+export type Source = (add: (entry: Entry) => void) => Promise<SourceNotes>;

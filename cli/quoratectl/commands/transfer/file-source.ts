@@ -49,7 +49,7 @@ async function readEntries(chunks: AsyncIterable<Uint8Array>, add: (entry: Entry
   });
   const reader = readers.get(usedList ?? listOfEmpty(document));
   if (reader === undefined) throw new BadFile(UNKNOWN_FORMAT);
-  return reader.finish(document as Fields);
+  return { warnings: reader.finish(document as Fields) };
 }
 
 /** The list that a document without entries would have. etcdctl leaves out an empty list. */

@@ -84,7 +84,7 @@ class Import {
 
   async run(source: Source): Promise<void> {
     const { context, flags } = this;
-    await this.#read(source);
+    const doubts = await this.#read(source);
     const destination = new Destination(await context.client(), this.#report);
     try {
       await this.#compare(destination);
@@ -94,6 +94,7 @@ class Import {
     }
     if (!flags.dryRun) await this.#write(destination);
     await context.print(countsOutput, { dry_run: flags.dryRun, ...this.#counts });
+    if (doubts.length > 0) throw new CommandFailure(exitCodes.error, doubts.join('; '));
     if (!flags.dryRun) refuseSkipped(this.#counts);
   }
 
@@ -102,8 +103,9 @@ class Import {
     this.#changes.close();
   }
 
-  async #read(source: Source): Promise<void> {
-    const warnings = await source(({ key, value, isLeased, ttl_ms }) => {
+  /** Resolves with the source's doubts. */
+  async #read(source: Source): Promise<readonly string[]> {
+    const { warnings = [], doubts = [] } = await source(({ key, value, isLeased, ttl_ms }) => {
       const expires_ms = ttl_ms === undefined ? undefined : realClock.now_ms() + ttl_ms;
       if (isLeased && !this.flags.includeLeased) this.#counts.leased += 1;
       else this.#pairs.add({ key, value, expires_ms });
@@ -117,6 +119,7 @@ class Import {
       throw new CommandFailure(exitCodes.invalidInput, `${problem}; keep only one of its entries`);
     }
     for (const warning of warnings) this.context.terminal.complain(`Warning: ${warning}\n`);
+    return doubts;
   }
 
   async #compare(destination: Destination): Promise<void> {

@@ -96,11 +96,11 @@ export function jetStreamSource(name: string, prefix: string, connect: () => Pro
     if (!isChanged && seen.size < num_subjects) {
       throw bucket.failure(`only ${seen.size} of its ${counted(num_subjects, 'key')} have arrived; try again`);
     }
-    const warnings = problems.map((problem) => `${problem}, so keys may be missing or old`);
+    const doubts = problems.map((problem) => `${problem}, so keys may be missing or old`);
     if (isChanged) {
-      warnings.push('the bucket changed while it was read; stop its writers, and import it again with --overwrite');
+      doubts.push('the bucket changed while it was read; stop its writers, and import it again with --overwrite');
     }
-    return warnings;
+    return { doubts };
   };
 }
 

@@ -78,7 +78,7 @@ for (const [name, access] of Object.entries({ consumer: WITH_CONSUMER, requests:
     await ctl('import --from-jetstream a.>', '', 128);
   });
 
-  test(`by ${name}: no key is missed when others expire or change, TTLs are kept, and writes get a warning`, async (t) => {
+  test(`by ${name}: no key is missed when others expire or change, TTLs are kept, and a write fails the command`, async (t) => {
     const bucket = await nats.jetstream().views.kv(`${name}-live`, { ttl: 3_600_000 });
     const keys = numbered('k', 50);
     await Promise.all(keys.map((key) => bucket.put(key, 'v')));
@@ -87,7 +87,7 @@ for (const [name, access] of Object.entries({ consumer: WITH_CONSUMER, requests:
       await bucket.put('k1003', 'v');
     };
     const { ctl, state, kv, lease } = await importer(t, access, [change]);
-    const { stderr } = await ctl(`import --from-jetstream ${name}-live`);
+    const { stderr } = await ctl(`import --from-jetstream ${name}-live`, '', 1);
     assert.match(stderr, /changed while it was read/);
     assert.deepEqual(Object.keys(await state()), numbered(`${name}-live/k`, 49));
     const { kvs } = await kv.get(`${name}-live/k1000`);
