@@ -39,6 +39,8 @@ export const limits = {
   /** Fields and list items of one message, at any depth. Decoded, each takes far more than its few bytes. */
   request_values_max: 450_000,
   txn_ops_max: 128,
+  /** The highest `--max-txn-ops`. */
+  txn_ops_setting_max: 10_000,
   /** Transactions within transactions. */
   txn_depth_max: 64,
   /** Entries that are applied together. A member that has more to apply has a backlog. */

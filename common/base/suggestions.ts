@@ -24,9 +24,12 @@ export function nearest(typed: string, names: readonly string[]): readonly strin
   if (word === '') return [];
   const begun = names.filter((name) => name.toLowerCase().startsWith(word));
   if (begun.length > 0) return begun.slice(0, SHOWN_MAX);
-  const slips = names.map((name) => editDistance(word, name.toLowerCase()));
-  const fewest = Math.min(...slips);
   const most = Math.min(word.length <= 3 ? 1 : 2, word.length - 1);
+  // The typed word may be very long, and is then far from every name.
+  const slips = names.map((name) =>
+    word.length > name.length + most ? Infinity : editDistance(word, name.toLowerCase()),
+  );
+  const fewest = Math.min(...slips);
   return fewest > most ? [] : names.filter((_, at) => slips[at] === fewest).slice(0, SHOWN_MAX);
 }
 

@@ -15,18 +15,16 @@ import { badInput, textOfLine } from './txn-compare.js';
 /** Words are a character for each byte. */
 export const fromLatin1: ToBytes = (word) => Buffer.from(word, 'latin1');
 
+/** The commands that a transaction can hold. */
+export const txnProgram = (): Command => programWith('txn', [putCommand(), getCommand(), delCommand()]);
+
 /** `latin1` is the line, a character for each byte. */
-export async function parseOperation(latin1: string, terminal: Terminal): Promise<Op> {
+export async function parseOperation(program: Command, latin1: string, terminal: Terminal): Promise<Op> {
   const line = Buffer.from(latin1, 'latin1').toString();
   const given = splitWords(latin1);
   if (given.length < 2) throw badInput(`invalid txn compare request: ${line}`);
   const invalid = (): CommandFailure => badInput(`invalid txn request: ${line}`);
-  const { command, words, flags, helpWanted } = readLine(
-    'txn',
-    [putCommand(), getCommand(), delCommand()],
-    given,
-    invalid,
-  );
+  const { command, words, flags, helpWanted } = readLine(program, given, invalid);
   if (helpWanted) throw invalid();
   switch (command.name()) {
     case 'put': {
@@ -46,15 +44,18 @@ export async function parseOperation(latin1: string, terminal: Terminal): Promis
   }
 }
 
-/** Reads a line of input as a command line of a program that has only these commands. */
+export function programWith(name: string, commands: readonly Command[]): Command {
+  const program = new Command(name);
+  for (const command of commands) program.addCommand(command);
+  return program;
+}
+
+/** Reads a line of input as a command line of `program`. */
 export function readLine(
-  name: string,
-  commands: readonly Command[],
+  program: Command,
   words: readonly string[],
   unreadable: (message: string) => CommandFailure,
 ): CommandLine {
-  const program = new Command(name);
-  for (const command of commands) program.addCommand(command);
   try {
     return readCommandLine(program, words);
   } catch (error) {
@@ -62,7 +63,7 @@ export function readLine(
   }
 }
 
-const word = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*[^'"\t\n\f\r ]?/g;
+const word = /"[^"\\]*(?:\\.[^"\\]*)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*[^'"\t\n\f\r ]?/g;
 
 /**
  * Splits a line into words, with one character for each byte. Words end at white space. Text in double quotes may have

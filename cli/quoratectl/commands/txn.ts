@@ -1,6 +1,8 @@
 /** `txn`: comparisons, operations if all of them hold, operations if not; each part ends at an empty line. */
 import type { Command } from 'commander';
 import type { OpResponse, TxnResponse } from '../../../client/types.js';
+import { errorOf } from '../../../common/api/errors.js';
+import { limits } from '../../../common/limits.js';
 import { omitEmpty } from '../go-format/json.js';
 import type { Json, JsonObject } from '../go-format/json.js';
 import type { Output } from '../output/printer.js';
@@ -14,7 +16,7 @@ import { delOutput } from './del.js';
 import { getOutput } from './get.js';
 import { putOutput } from './put.js';
 import { badInput, parseCompare } from './txn-compare.js';
-import { parseOperation } from './txn-operation.js';
+import { parseOperation, txnProgram } from './txn-operation.js';
 
 interface TxnFlags {
   readonly interactive: boolean;
@@ -51,12 +53,13 @@ const txn: Run<TxnFlags> = async (context, words, { interactive }) => {
   const prompt = (text: string): void => {
     if (interactive) terminal.out(`${text}\n`);
   };
+  const program = txnProgram();
   prompt('compares:');
   const comparisons = await readLines(terminal, parseCompare);
   prompt('success requests (get, put, del):');
-  const success = await readLines(terminal, (line) => parseOperation(line, terminal));
+  const success = await readLines(terminal, (line) => parseOperation(program, line, terminal));
   prompt('failure requests (get, put, del):');
-  const failure = await readLines(terminal, (line) => parseOperation(line, terminal));
+  const failure = await readLines(terminal, (line) => parseOperation(program, line, terminal));
   const { kv } = await context.client();
   const transaction = kv
     .txn()
@@ -77,6 +80,7 @@ async function readLines<T>(terminal: Terminal, parse: (line: string) => T | Pro
     if (line === undefined) throw badInput('EOF; it takes an empty line at the end of each of the three lists');
     const text = BETWEEN_SPACES.exec(line)?.[0] ?? '';
     if (text === '') return parsed;
+    if (parsed.length === limits.txn_ops_setting_max) throw errorOf('TooManyOps');
     parsed.push(await parse(text));
   }
 }

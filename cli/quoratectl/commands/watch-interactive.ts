@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import type { Watcher } from '../../../client/watch-types.js';
 import type { CommandContext } from '../command-context.js';
 import { badArguments, CommandFailure, exitCodes } from '../command-error.js';
-import { fromLatin1, readLine, splitWords } from './txn-operation.js';
+import { fromLatin1, programWith, readLine, splitWords } from './txn-operation.js';
 import { watchFlags, watchArguments } from './watch-arguments.js';
 import type { WatchFlags, WatchTarget } from './watch-arguments.js';
 import { type BegunWatch, optionsOf, showWatch } from './watch-run.js';
@@ -53,7 +53,8 @@ async function followLine(
   }
   if (word !== 'watch') return refuse('only support watch');
   if (words.length === 0 && target.key === '') return refuse('command type or key is not provided');
-  const read = readLine('quoratectl', [watchFlags(new Command('watch'))], [word, ...words], badArguments);
+  const commands = programWith('quoratectl', [watchFlags(new Command('watch'))]);
+  const read = readLine(commands, [word, ...words], badArguments);
   if (read.helpWanted) throw badArguments('pflag: help requested');
   const named = watchArguments(read.words, read.dashAt, targetInLatin1(target));
   const flags = read.flags as WithTime<WatchFlags>;

@@ -72,17 +72,17 @@ function characterAt(bytes: Uint8Array, at: number): string | undefined {
 export function unquotePrefix(text: string): { readonly bytes: Uint8Array; readonly length: number } | undefined {
   const raw = /^`([^`]*)`/.exec(text);
   if (raw !== null) return { bytes: fromText((raw[1] ?? '').replaceAll('\r', '')), length: raw[0].length };
-  const quoted = /^"((?:[^"\\\n]|\\[^\n])*)"/.exec(text);
+  const quoted = /^"([^"\\\n]*(?:\\[^\n][^"\\\n]*)*)"/.exec(text);
   const bytes = quoted === null ? undefined : unescape(quoted[1] ?? '');
   return quoted === null || bytes === undefined ? undefined : { bytes, length: quoted[0].length };
 }
 
-const escape = /\\(?:x([0-9a-fA-F]{2})|([0-7]{3})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([abfnrtv\\"]))|([^\\])|(\\)/gsu;
+const escape = /\\(?:x([0-9a-fA-F]{2})|([0-7]{3})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([abfnrtv\\"]))|([^\\]+)|(\\)/gsu;
 
 function unescape(inner: string): Uint8Array | undefined {
   const bytes: number[] = [];
   for (const [, hex, octal, unicode, long, character, plain] of inner.matchAll(escape)) {
-    if (plain !== undefined) bytes.push(...fromText(plain));
+    if (plain !== undefined) for (const byte of fromText(plain)) bytes.push(byte);
     else if (hex !== undefined) bytes.push(Number.parseInt(hex, 16));
     else if (character !== undefined) bytes.push(short[character] ?? 0);
     else if (octal !== undefined && Number.parseInt(octal, 8) < 256) bytes.push(Number.parseInt(octal, 8));

@@ -204,3 +204,11 @@ test('[safety] a value that an unset variable has left empty, or a TTL of 0, is 
     assert.equal((await runCtl(['txn'], { stdin: `\n${request}\n\n\n`, connect })).code, 128, request);
   }
 });
+
+test('a long transaction is read in linear time, and one of too many lines is refused', async () => {
+  const connect = () => assert.fail('it connected');
+  const run = (request: string) => runCtl(['txn'], { stdin: `\n${request}\n\n\n`, connect });
+  // In quadratic time, this would take an hour.
+  assert.equal((await run(`put k "a${' '.repeat(1_500_000)}b" --${'h'.repeat(1_500_000)}`)).code, 3);
+  assert.match((await run('get k\n'.repeat(200_000))).stderr, /too many operations in txn request/);
+});
