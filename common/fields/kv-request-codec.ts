@@ -88,7 +88,7 @@ const TXN_FIELDS = new Set(Object.keys(txnRequest.properties));
 const COMPARE_FIELDS = new Set(Object.keys(compareProperties));
 
 function readTxn(value: Value | undefined, nested: number): TxnRequest {
-  if (nested > NESTED_MAX) throw badRequest(`txn: nested deeper than ${NESTED_MAX}`);
+  if (nested > NESTED_MAX) throw errorOf('TooManyOps');
   const body = readFields('txn', value, TXN_FIELDS);
   return {
     compare: readEach('txn: compare', readList('txn', body, 'compare'), readCompare),

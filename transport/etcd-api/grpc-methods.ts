@@ -146,7 +146,10 @@ export function decodeMessage(type: protobuf.Type, bytes: Buffer): Message {
   try {
     if (bytes.length <= most || countValues(type, bytes) <= most) return type.decode(bytes);
   } catch (error) {
-    throw new StatusError(Status.Internal, `grpc: error unmarshalling request: ${(error as Error).message}`);
+    const { message } = error as Error;
+    const isTooDeep = message === 'max depth exceeded' && type.name === 'TxnRequest';
+    if (isTooDeep) throw new StatusError(Status.InvalidArgument, errors.TooManyOps.message);
+    throw new StatusError(Status.Internal, `grpc: error unmarshalling request: ${message}`);
   }
   throw new StatusError(Status.InvalidArgument, errors.RequestTooLarge.message);
 }

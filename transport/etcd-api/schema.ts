@@ -1,17 +1,23 @@
 /** etcd's services and messages, read from the .proto files: how each goes over gRPC, and over HTTP as JSON. */
 import { fileURLToPath } from 'node:url';
 import protobuf from 'protobufjs';
+import { limits } from '../../common/limits.js';
 
 const folder = fileURLToPath(new URL('../../../transport/etcd-api/proto/', import.meta.url));
 
 /** A message before it is written, or after it was read: fields by etcd's names. */
 export type Message = Readonly<Record<string, unknown>>;
 
+/** Each level of a transaction takes two messages, and the response of its innermost operation holds another. */
+const MESSAGE_DEPTH_MAX = 2 * limits.txn_depth_max + 1;
+
 let loaded: protobuf.Root | undefined;
 
 /** Loaded once per process, on first use. */
 function root(): protobuf.Root {
   if (loaded !== undefined) return loaded;
+  protobuf.util.recursionLimit = Math.max(protobuf.util.recursionLimit, MESSAGE_DEPTH_MAX);
+  protobuf.Reader.recursionLimit = protobuf.util.recursionLimit;
   const made = new protobuf.Root();
   made.resolvePath = (_, target) => folder + target;
   made.loadSync(['rpc.proto', 'lock.proto', 'election.proto', 'health.proto'], { keepCase: true });

@@ -9,6 +9,8 @@ import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
+import { isWrite } from '../../common/operations/registry.js';
+import { tooLarge } from '../ports/message-size.js';
 import type { MethodMeters } from '../grpc/metrics.js';
 import { createGrpcServer, isGrpc } from '../grpc/server.js';
 import { type Acceptor, type AcceptorOptions, createAcceptor } from '../http2/acceptor.js';
@@ -110,7 +112,12 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const message_bytes_max = options.request_bytes_max + OVERHEAD_BYTES;
   const { member, version, started, clock, otherwise, onError, intercept = (service) => service } = options;
   const waiters = createLockWaiters(options.cluster, clock);
-  const cluster = { ...options.cluster, contend: waiters.contend };
+  const request: ClusterPort['request'] = (given, how) => {
+    // The leader checks the size of a write. A read may be served without it.
+    const refusal = isWrite(given) ? null : tooLarge(given, options.request_bytes_max);
+    return refusal === null ? options.cluster.request(given, how) : Promise.reject(refusal);
+  };
+  const cluster = { ...options.cluster, request, contend: waiters.contend };
   const logins = createLogins(options.clusterClock ?? clock, renewalsOver(options.cluster, member));
   const { transactions, answers } = options.budgets ?? createMessageBudgets();
   const pacer = new Pacer(clock, answers);
@@ -228,6 +235,7 @@ function createLockWaiters(cluster: Pick<ClusterPort, 'contend'>, clock: Clock):
     contend: (name, lease, value, { principal, origin, signal }) =>
       new Promise((resolve, reject) => {
         if (isEnded) return reject(errorOf('Stopped'));
+        if (waiting.size >= limits.contenders_max) return reject(errorOf('RequestTooManyRequests'));
         const controller = new AbortController();
         if (signal.aborted) controller.abort();
         signal.addEventListener('abort', () => controller.abort(), { once: true });

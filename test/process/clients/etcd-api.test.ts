@@ -11,6 +11,7 @@ import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { Client, credentials, status } from '@grpc/grpc-js';
 import { Etcd3 } from 'etcd3';
 import { connect } from '../../../client/index.js';
+import { limits } from '../../../common/limits.js';
 import { freePorts, freeUrl } from '../support/ports.js';
 import { newAuthority } from '../../access/certificates.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
@@ -256,6 +257,37 @@ describe('the only node', () => {
   const WATCH = '/etcdserverpb.Watch/Watch';
   const asked = { create_request: { key: Buffer.from('k') } };
   const create = framed(Buffer.from(messageType('etcdserverpb.WatchRequest').encode(asked).finish()));
+
+  /** Makes a call over gRPC, and resolves with its error's text, which is empty for a success. */
+  async function call(path: string, type: string, request: object): Promise<string> {
+    const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
+    const same = (bytes: Buffer): Buffer => bytes;
+    const bytes = Buffer.from(messageType(type).encode(request).finish());
+    return new Promise<string>((resolve) =>
+      client.makeUnaryRequest(path, same, same, bytes, (error) => resolve(error?.details ?? '')),
+    ).finally(() => client.close());
+  }
+
+  test('has the same limits over gRPC as over NATS', async () => {
+    const key = Buffer.from('deep');
+    const nested = (depth: number): object => ({
+      success: [depth === 1 ? { request_put: { key, prev_kv: true } } : { request_txn: nested(depth - 1) }],
+    });
+    const txn = (depth: number) => call('/etcdserverpb.KV/Txn', 'etcdserverpb.TxnRequest', nested(depth));
+    assert.deepEqual([await txn(64), await txn(64)], ['', '']);
+    const range = { key: Buffer.alloc(limits.request_bytes_max + 1, 'k') };
+    assert.match(await call('/etcdserverpb.KV/Range', 'etcdserverpb.RangeRequest', range), /request is too large/);
+  });
+
+  test("[safety] unlocks only a lock's key", async () => {
+    await using client = await connect({ servers: only.servers, clusterName: only.clusterName });
+    const { text } = client;
+    await text.put('orders/42', 'data');
+    const unlock = (key: string) => call('/v3lockpb.Lock/Unlock', 'v3lockpb.UnlockRequest', { key: Buffer.from(key) });
+    assert.match(await unlock('orders/42'), /nothing was deleted/);
+    assert.equal(await unlock('orders/43'), '');
+    assert.equal(await text.get('orders/42'), 'data');
+  });
 
   test('ends what is open as Unavailable when it stops: clients come back from that alone', async () => {
     const session = await openSession(port);

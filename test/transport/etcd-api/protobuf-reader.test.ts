@@ -29,6 +29,17 @@ test('too many nested values are refused, and as many brackets in a text are not
   });
 });
 
+test('a transaction that is nested too deeply gets the error of every other interface', () => {
+  const within = (tag: number, inner: Uint8Array) =>
+    protobuf.Writer.create()
+      .uint32((tag << 3) | 2)
+      .bytes(inner)
+      .finish();
+  let bytes: Uint8Array = new Uint8Array();
+  for (let depth = 0; depth < 200; depth++) bytes = within(2, within(4, bytes));
+  assert.throws(() => decodeMessage(type, Buffer.from(bytes)), /too many operations in txn request/);
+});
+
 test('a field of the wrong wire type hides no values from the count', () => {
   const compare = Array<object>(limits.request_values_max).fill({});
   const many = type.encode({ compare }).finish();

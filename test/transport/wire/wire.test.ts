@@ -338,7 +338,7 @@ const refusals: readonly (readonly [Operation, string | Uint8Array, RegExp])[] =
     /^quorate: txn: success\[0\]: unknown operation "putt"; known: range, put, delete, txn$/,
   ],
   ['kv.txn', '{"success":[{}]}', /success\[0\]: a map with 0 fields given/],
-  ['kv.txn', `${'{"success":[{"txn":'.repeat(200)}{}${'}]}'.repeat(200)}`, /nested deeper than 64/],
+  ['kv.txn', `${'{"success":[{"txn":'.repeat(200)}{}${'}]}'.repeat(200)}`, /too many operations in txn request/],
   ['maintenance.status', '{"x":1}', /^quorate: status: unknown field "x"; known: none$/],
 ];
 

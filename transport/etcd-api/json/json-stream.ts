@@ -14,18 +14,17 @@ export interface JsonCutter {
 }
 
 export function createJsonCutter(bytes_max: number): JsonCutter {
+  /** The incomplete object so far. It is only appended to: reading it for each piece would take quadratic time. */
   let held = '';
-  /** The scan position, the nesting depth there, and whether it is inside a string. */
-  let at = 0;
+  /** The nesting depth at its end, whether that is inside a string, and whether it follows a backslash there. */
   let depth = 0;
   let quoted = false;
-  /** Advances one character; true if that ends an object. */
-  const step = (): boolean => {
-    const character = held[at];
-    at++;
+  let escaped = false;
+  /** Takes one character; true if that ends an object. */
+  const step = (character: string): boolean => {
     if (quoted) {
-      if (character === '\\') at++;
-      else if (character === '"') quoted = false;
+      quoted = escaped || character !== '"';
+      escaped = !escaped && character === '\\';
       return false;
     }
     const closes = character === '}' || character === ']';
@@ -34,21 +33,25 @@ export function createJsonCutter(bytes_max: number): JsonCutter {
     else if (closes) depth--;
     return closes && depth <= 0;
   };
-  const cut = (): unknown => {
-    const text = held.slice(0, at);
-    held = held.slice(at).trimStart();
-    at = 0;
-    depth = 0;
-    return parse(text);
+  /** Takes text up to the end of an object, and returns the rest. Undefined if the object does not end in it. */
+  const take = (given: string): string | undefined => {
+    const text = held === '' ? given.trimStart() : given;
+    if (held === '' && text !== '' && !text.startsWith('{')) {
+      throw badRequest(`${JSON.stringify(text.slice(0, 32))} is not a JSON object`);
+    }
+    let length = 0;
+    while (length < text.length && !step(text[length] as string)) length++;
+    held += text.slice(0, length + 1);
+    if (held.length > bytes_max) throw badRequest(`JSON object is too long (limit ${bytes_max} characters)`);
+    return length < text.length ? text.slice(length + 1) : undefined;
   };
   return {
     add: (text) => {
-      held = at === 0 ? (held + text).trimStart() : held + text;
       const values: unknown[] = [];
-      while (at < held.length) if (step()) values.push(cut());
-      if (held !== '' && !held.startsWith('{'))
-        throw badRequest(`${JSON.stringify(held.slice(0, 32))} is not a JSON object`);
-      if (held.length > bytes_max) throw badRequest(`JSON object is too long (limit ${bytes_max} characters)`);
+      for (let rest = take(text); rest !== undefined; rest = take(rest)) {
+        values.push(parse(held));
+        held = '';
+      }
       return values;
     },
     heldLength: () => held.length,
