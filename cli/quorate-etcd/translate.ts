@@ -33,13 +33,14 @@ export function translate(commandLine: Settings, variables: Given['environment']
   refuseLogElsewhere(draft);
   settlePeers(draft);
   settleClients(draft);
+  const isInsecureImplied = draft.flags['insecure-listen'] === undefined;
   draft.flags['insecure-listen'] ??= 'true';
   settleOrigins(draft);
   settleLimits(draft);
   settleLog(draft);
   // A value from a QUORATE_ variable stays in that variable, so that errors name it.
   const flags = Object.fromEntries(Object.entries(draft.flags).filter(([flag, text]) => text !== inherited[flag]));
-  return { given: { flags, environment }, notes, sources };
+  return { given: { flags, environment, isInsecureImplied }, notes, sources };
 }
 
 function passOn({ etcd, flags, notes }: Draft): Translation['sources'] {

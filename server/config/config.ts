@@ -32,6 +32,8 @@ export type Values<O extends Options> = {
 export interface Given {
   readonly flags: Readonly<Record<string, string | undefined>>;
   readonly environment: Readonly<Record<string, string | undefined>>;
+  /** `quorate-etcd` has added `--insecure-listen` by itself, so the flag opens only the ports that etcd has. */
+  readonly isInsecureImplied?: boolean;
 }
 
 export const environmentName = (flag: string): string => `QUORATE_${flag.toUpperCase().replaceAll('-', '_')}`;

@@ -56,11 +56,17 @@ export interface TlsFiles {
   readonly ca_file?: string;
 }
 
+export interface ClientPort extends ListenAddress {
+  readonly tls: TlsFiles | null;
+  /** Clients without TLS are served too. */
+  readonly isTlsOptional?: boolean;
+}
+
 export interface OwnNatsPlan {
   /** Port 0 means any free port. */
   readonly routes: ListenAddress;
   /** Null: a free port on loopback. */
-  readonly clients: (ListenAddress & { readonly tls: TlsFiles | null }) | null;
+  readonly clients: ClientPort | null;
   readonly admitsGuests: boolean;
   /** The address at which the other members reach this member. */
   readonly advertised: readonly string[];
@@ -91,11 +97,15 @@ type ServeValues = Values<typeof ownNatsOptions & typeof memberOptions> &
   EtcdApiValues &
   Readonly<Record<(typeof LOGIN_FLAGS)[number] | 'peer-key-file', string | undefined>>;
 
-/** Null for a node that uses external NATS servers. `hasServers`: `--servers` was given. Throws ConfigError. */
+/**
+ * Null for a node that uses external NATS servers. `hasServers`: `--servers` was given. `isInsecureImplied` is as in
+ * `Given`. Throws ConfigError.
+ */
 export function planOwnNats(
   values: ServeValues,
   advertised: readonly string[],
   hasServers: boolean,
+  isInsecureImplied = false,
 ): OwnNatsPlan | null {
   const urls = values['listen-peer-urls'];
   if (urls === undefined) {
@@ -119,10 +129,17 @@ export function planOwnNats(
   // A NATS server has one listener for routes.
   const addresses = urls.map(listenAddressOf);
   const routes = addresses.find(({ host }) => !isLoopback(host)) ?? listenAddressOf(urls[0] ?? '');
+  const isUnprotected = values['peer-key-file'] === undefined && values['peer-cert-file'] === undefined;
+  if (isUnprotected && !isLoopback(routes.host) && !values['insecure-listen']) {
+    throw new ConfigError(
+      `--auto-peer-key: anyone who reaches ${hostAndPort(routes)} could get the peer key, and read and write. Give ` +
+        'all members the same --peer-key-file, or peer certificates. On a trusted network, add --insecure-listen',
+    );
+  }
   const requiresPeerTls = values['peer-cert-file'] !== undefined || urls.some((url) => /^https/i.test(url));
   return {
     routes,
-    clients: clientListener(values),
+    clients: clientListener(values, values['insecure-listen'] && !isInsecureImplied),
     admitsGuests: values['nats-guests'],
     advertised,
     ...routeTls(values),
@@ -159,7 +176,7 @@ function routeTls(values: ServeValues): Pick<OwnNatsPlan, 'routeTls' | 'routeTls
   );
 }
 
-function clientListener(values: ServeValues): OwnNatsPlan['clients'] {
+function clientListener(values: ServeValues, isInsecure: boolean): OwnNatsPlan['clients'] {
   const { 'listen-nats-urls': url, 'cert-file': cert_file, 'key-file': key_file } = values;
   if (url === undefined) return null;
   const address = listenAddressOf(url.replace(/^\w+/, 'http'));
@@ -168,9 +185,9 @@ function clientListener(values: ServeValues): OwnNatsPlan['clients'] {
       throw new ConfigError(`--listen-nats-urls: ${url} needs --cert-file and --key-file`);
     }
     readTlsFiles({ certFile: cert_file, keyFile: key_file, caFile: undefined });
-    return { ...address, tls: { cert_file, key_file } };
+    return { ...address, tls: { cert_file, key_file }, isTlsOptional: isInsecure };
   }
-  if (isLoopback(address.host) || values['insecure-listen']) return { ...address, tls: null };
+  if (isLoopback(address.host) || isInsecure) return { ...address, tls: null };
   throw new ConfigError(
     `--listen-nats-urls: ${url} would expose passwords on the network: use tls://, or add --insecure-listen`,
   );

@@ -15,12 +15,19 @@ import { explainOwner } from '../options/file-owners.js';
 import { defaultPeerUrl, hostAndPort, type OwnNatsPlan } from '../options/own-nats-options.js';
 import { within } from '../system/clock.js';
 import { errorText } from '../errors/error-text.js';
-import { freePorts } from '../listening/free-ports.js';
+import { freePorts, problemOf } from '../listening/free-ports.js';
 import { checkListenable, type ListenAddress, listenAddressOf } from '../listening/listen.js';
 import { routeCertificates } from '../tls/certificate.js';
 import { keepTlsCurrent } from '../tls/tls-files.js';
 import { openClientPort } from './client-port.js';
-import { type ClientAccess, filesIn, type OwnNatsFiles, readDirectPassword, writeTransient } from './files.js';
+import {
+  type ClientAccess,
+  filesIn,
+  type OwnNatsFiles,
+  readDirectPassword,
+  readJson,
+  writeTransient,
+} from './files.js';
 import { Guests } from './guests.js';
 import type { RouteLogin } from './route-login.js';
 import { Routes } from './routes.js';
@@ -89,11 +96,15 @@ async function start(setup: OwnNatsSetup): Promise<OwnNats> {
   // The server reloads all of its files or none. So it also reloads when the client port's certificate is renewed: the
   // old certificate may have made an earlier reload fail, and so kept a renewed peer certificate out.
   const onRenewed = (): void => routing.reload();
-  const clientPort = await openClientPort(config, secrets, logger, { protocol, onRenewed });
+  const clientPorts = await Promise.all(
+    [...new Set([config.clients, config.local])].map((port) =>
+      openClientPort(port, config, secrets, logger, { protocol, onRenewed }),
+    ),
+  );
   logger.info('starting the NATS server', {
     ...program,
     peers: hostAndPort(config.listen),
-    clients: localUrl(config.clients),
+    clients: localUrl(config.local),
   });
   const routing = startRouting({ program: program.path, files, access, settings, logger, routes, secrets, write });
   if (routeTlsRead !== null) keepTlsCurrent(routeTlsRead, onRenewed, logger);
@@ -104,7 +115,7 @@ async function start(setup: OwnNatsSetup): Promise<OwnNats> {
     ...routing,
     access,
     settings: isJoining ? settings : { ...settings, peer_urls },
-    stop: () => routing.stop().finally(() => clientPort.close()),
+    stop: () => routing.stop().finally(() => clientPorts.forEach((port) => port.close())),
   };
 }
 
@@ -123,9 +134,11 @@ async function takeOver(files: OwnNatsFiles): Promise<void> {
 async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets, natsVersion: string) {
   const { plan, settings, peerKey, logger } = setup;
   const givenPorts = [plan.routes.port, plan.clients?.port ?? 0, ...setup.nodePorts];
-  const [clientPort = 0, routePort = 0, directPort = 0] = await freePorts(3, givenPorts);
+  const lastPort = await lastLocalPort(files, givenPorts);
+  const [clientPort = 0, routePort = 0, directPort = 0, localPort = 0] = await freePorts(4, [...givenPorts, lastPort]);
+  const loopback = { host: '127.0.0.1', port: lastPort || localPort, tls: null };
   const listen = { ...plan.routes, port: plan.routes.port || routePort };
-  const clients = { host: '127.0.0.1', tls: null, ...plan.clients, port: plan.clients?.port || clientPort };
+  const clients = plan.clients === null ? loopback : { ...plan.clients, port: plan.clients.port || clientPort };
   await checkListenable([
     ['listen-peer-urls', `https://${hostAndPort(listen)}`],
     ['listen-nats-urls', `${clients.tls === null ? 'nats' : 'tls'}://${hostAndPort(clients)}`],
@@ -148,6 +161,7 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
     cluster_name: settings.cluster_name,
     request_bytes_max: settings.request_bytes_max,
     clients,
+    local: clients.tls === null ? clients : loopback,
     direct: { host: '127.0.0.1', port: directPort },
     listen,
     advertised,
@@ -160,6 +174,13 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
     direct_password: readDirectPassword(files) ?? randomBytes(32).toString('hex'),
   };
   return { config, peer_urls };
+}
+
+/** The port in the last `client.json` if it is still free, so that running programs can reconnect. Otherwise 0. */
+async function lastLocalPort(files: OwnNatsFiles, taken: readonly number[]): Promise<number> {
+  const { url } = Object(readJson(files.client)) as Partial<ClientAccess>;
+  const port = Number(URL.parse(url ?? '')?.port ?? 0);
+  return port === 0 || taken.includes(port) || (await problemOf(port)) ? 0 : port;
 }
 
 function writeRouteCertificates(files: OwnNatsFiles, secrets: Secrets, urls: readonly string[]): void {
@@ -181,7 +202,7 @@ function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secret
     if (text === written) return false;
     const { cluster_name } = config;
     const client: ClientAccess = {
-      url: localUrl(config.clients),
+      url: localUrl(config.local),
       cluster_name,
       user: 'app',
       password: secrets.appPassword,

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { etcdApiInbox, LEADER_ENDPOINTS, MEMBER_ENDPOINTS } from '../../transport/subjects.js';
 import { type ListenAddress, listenAddressOf } from '../listening/listen.js';
 import { commonSettings, natsString as quoted } from '../nats-server/config.js';
-import { hostAndPort, type TlsFiles } from '../options/own-nats-options.js';
+import { type ClientPort, hostAndPort, type TlsFiles } from '../options/own-nats-options.js';
 import { GUEST, type Guests } from './guests.js';
 import type { RouteLogin } from './route-login.js';
 
@@ -12,7 +12,9 @@ export interface ServerConfig {
   readonly cluster_name: string;
   readonly request_bytes_max: number;
   /** Where the node takes NATS clients. */
-  readonly clients: ListenAddress & { readonly tls: TlsFiles | null };
+  readonly clients: ClientPort;
+  /** The port of `client.json`. If `clients` has TLS, this is a second port on loopback, which needs no certificate. */
+  readonly local: ClientPort;
   /** The loopback address at which the server itself accepts clients. */
   readonly direct: ListenAddress;
   readonly listen: ListenAddress;

@@ -15,6 +15,8 @@ const RETRIES = 2;
 interface ClientSide {
   /** The socket to the client. It is replaced when TLS begins. */
   client(): Socket;
+  /** The field by which the greeting tells of the TLS of the client's port, if that has any. */
+  readonly tls: 'tls_required' | 'tls_available' | undefined;
   onGreeted(): void;
   onClosed(): void;
 }
@@ -22,6 +24,10 @@ interface ClientSide {
 /** The server tells each client its address, but sees only that of the node. */
 const withClientIp = (greeting: string, { remoteAddress = '' }: Socket): string =>
   greeting.replace(/"client_ip":"[^"]*"/, `"client_ip":"${remoteAddress.replace(/^::ffff:(?=\d+\.)|%.*/, '')}"`);
+
+/** [safety] A client sends its password without TLS unless the greeting requires TLS. The server only offers it. */
+const withTls = (greeting: string, field: ClientSide['tls']): string =>
+  greeting.replace('"tls_available":true', field === undefined ? '"tls_available":false' : `"${field}":true`);
 
 export function linkToServer(address: ListenAddress, requests: Duplex, side: ClientSide) {
   /** All that the client has sent, for as long as its login may have to be repeated. */
@@ -51,7 +57,8 @@ export function linkToServer(address: ListenAddress, requests: Duplex, side: Cli
       if (end < CRLF.length) return;
       if (!isGreeted) {
         isGreeted = true;
-        side.client().write(withClientIp(received.slice(0, end), side.client()), 'latin1');
+        const greeting = withTls(received.slice(0, end), side.tls);
+        side.client().write(withClientIp(greeting, side.client()), 'latin1');
         side.onGreeted();
       }
       answers = received.slice(end);

@@ -69,7 +69,8 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   const flagged = nodeSettings(values);
   let logger = openLogger(flagged.name, values['log-level'], values['log-format'], values['log-outputs']);
   reportCrashes(logger);
-  const plan = planOwnNats(values, flagged.peer_urls, collectTexts(serveOptions, given).has('servers'));
+  const hasServers = collectTexts(serveOptions, given).has('servers');
+  const plan = planOwnNats(values, flagged.peer_urls, hasServers, given.isInsecureImplied);
   const outside = followedNatsAccess(values, () => resolveOptions(serveOptions, given), logger);
   const jwt = openJwt(values['auth-token'], logger);
   const limits = values['limits-file'] ? new LimitsFile(values['limits-file'], logger).follow() : undefined;

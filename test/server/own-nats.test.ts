@@ -44,7 +44,10 @@ test('flags that would leave the server open or unusable are rejected with an er
   };
   assert.equal(plan(tls)?.routeTls?.ca_file, tls['peer-trusted-ca-file']);
   assert.equal(plan({ 'listen-nats-urls': 'nats://0.0.0.0:4222', 'insecure-listen': 'true' })?.clients?.port, 4222);
+  const drawing = { 'peer-key-file': undefined, 'auto-peer-key': 'true' };
+  for (const more of [tls, { 'insecure-listen': 'true' }]) assert.ok(plan({ ...drawing, ...more }));
   for (const [flags, error] of [
+    [drawing, /could get the peer key.*--insecure-listen/],
     [{ 'peer-key-file': undefined }, /needs --peer-key-file/],
     [{ servers: 'nats://a:4222' }, /--servers is for external NATS servers/],
     [{ 'listen-peer-urls': undefined, 'auto-peer-key': 'true' }, /add --listen-peer-urls/],

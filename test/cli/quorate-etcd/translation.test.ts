@@ -24,7 +24,12 @@ function outcome({ words, variables = {} }: users.Start) {
   const values = resolveOptions(serveOptions, given);
   const settings = nodeSettings(values);
   etcdApiListeners(values);
-  const plan = planOwnNats(values, settings.peer_urls, collectTexts(serveOptions, given).has('servers'));
+  const plan = planOwnNats(
+    values,
+    settings.peer_urls,
+    collectTexts(serveOptions, given).has('servers'),
+    given.isInsecureImplied,
+  );
   return { ...values, ...settings, routes: plan?.routes, log: JSON.stringify(notes) };
 }
 type Outcome = ReturnType<typeof outcome>;
@@ -236,6 +241,12 @@ describe('refused', () => {
     gives(line('--client-cert-auth --peer-client-cert-auth', open), { 'client-cert-auth': false });
     gives(line('--peer-client-cert-auth', { QUORATE_PEER_KEY_FILE: 'k' }), { 'auto-peer-key': false });
     gives(line('--data-dir=d --wal-dir=./d/member/wal'), { 'data-dir': 'd' });
+  });
+
+  test('a port for NATS clients without TLS, which etcd does not have', () => {
+    const plain = { QUORATE_LISTEN_NATS_URLS: 'nats://0.0.0.0:4222' };
+    assert.throws(() => outcome(line('', plain)), /would expose passwords/);
+    outcome(line('', { ...plain, QUORATE_INSECURE_LISTEN: 'true' }));
   });
 
   test('also in a variable or a file', () => {

@@ -153,6 +153,6 @@ test("the operator's certificates are enforced, and renewed ones are loaded with
   await n1.logged(/^(?=.*clients\.pem).*TLS certificates reloaded/m);
   const tls = { ca: forClients['peer-trusted-ca-file'] };
   await (await nodes.connect(n1, { servers, tls })).kv.put('large', 'x'.repeat(200_000));
-  assert.equal((await (await nodes.connect(n1)).kv.get('large')).count, 1, 'also without TLS');
+  assert.equal((await (await nodes.connect(n1)).kv.get('large')).count, 1, 'at the port of client.json');
   await assert.rejects(nodes.connect(n1, { servers, tls, password: 'wrong' }), /Authorization Violation/);
 });
