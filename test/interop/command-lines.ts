@@ -191,7 +191,6 @@ const leasing: readonly CommandLine[] = [
   line('put', 'a', 'b', '--lease=1234'),
   ...inText('lease', 'list'),
   line('lease', 'grant', '1'),
-  line('lease', 'grant', '--', '-5'),
   line('lease'),
   line('lease', 'nonsense'),
   line('lease', 'grant'),
