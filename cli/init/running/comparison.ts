@@ -4,7 +4,7 @@
  * A rejected login does not show whether the folder or NATS is outdated, so the cluster decides. The folder is outdated
  * if NATS rejects its node password but accepts the installed password, or if the cluster has users that the folder
  * lacks. It is also outdated if it has an application that NATS and the cluster have both removed, which a reload of
- * NATS would let back in. An unreachable cluster proves nothing, because this folder may be what repairs it.
+ * NATS would let back in. Where nothing shows which side is outdated, a reload is a risk.
  */
 import type { Connection } from '../../../client/connection/connection.js';
 import { createReader, send } from '../../../client/operation-call.js';
@@ -17,7 +17,7 @@ import type { ExistingCluster } from '../existing.js';
 import { entryOf, readState } from '../folder/state.js';
 import { natsUserOf, NODE, ownerOf, stampOf } from '../logins.js';
 import { usersPath } from '../nats-users.js';
-import { accessOfOwner, asRoot, type Auth } from './connecting.js';
+import { accessOfOwner, asRoot, type Auth, logIn } from './connecting.js';
 import { MANAGED_ROLE } from './users.js';
 
 /** Short, because an operator without a network has to wait this long. */
@@ -26,7 +26,7 @@ const TIMEOUT_MS = 5_000;
 interface Comparison {
   /** Each conflict describes a login that the folder would lock out, or a revoked login that it would restore. */
   readonly conflicts: string[];
-  /** The folder may be right, but a reload of NATS with it could do harm now. */
+  /** The folder may be right, but a reload of NATS with it could do harm now, or restore a revoked login. */
   readonly risks: string[];
   readonly warnings: string[];
 }
@@ -52,18 +52,23 @@ export async function compare(cluster: ExistingCluster, revoked: readonly string
       loginOf(cluster, owner).catch((error: unknown): Login => ({ owner, isRefused: false, reason: errorText(error) })),
     ),
   );
-  const refused = logins.filter(({ owner, isRefused }) => isRefused && !isPending(cluster, owner));
-  const owners = refused.map(({ owner }) => owner).filter((owner) => !revoked.includes(owner));
+  const refusedOwners = logins.flatMap(({ owner, isRefused }) =>
+    isRefused && !revoked.includes(owner) ? [owner] : [],
+  );
+  const owners = refusedOwners.filter((owner) => !isPending(cluster, owner));
+  const withOldPasswords = [ROOT, ...cluster.appsInNats].filter(
+    (owner) => cluster.natsUsersOf(owner).length > 1 && !revoked.includes(owner),
+  );
   const access = logins.find(({ working }) => working)?.working;
-  const refusal = `NATS refuses the folder's password of ${listed(owners)}`;
+  const refusal = () => `NATS refuses the folder's password of ${listed(owners)}`;
   const unchecked = (why: string) => `cannot check that ${cluster.folder} is the current copy: ${why}`;
   if (access === undefined) {
     const causes = 'either the folder is outdated, or NATS has lost its users';
-    if (owners.length > 0 && !cluster.isNew) found.risks.push(`${refusal}: ${causes}`);
-    else found.warnings.push(unchecked(logins[0]?.reason ?? ''));
+    if (cluster.isNew) found.warnings.push(unchecked(logins[0]?.reason ?? ''));
+    else found.risks.push(owners.length > 0 ? `${refusal()}: ${causes}` : unchecked(logins[0]?.reason ?? ''));
     return found;
   }
-  const work = async (auth: Auth, _isEnabled: boolean, connection: Connection): Promise<void> => {
+  const work = async (auth: Auth, isEnabled: boolean, connection: Connection): Promise<void> => {
     const inNats = logins.find(({ owner }) => owner === NODE)?.working;
     if (owners.includes(NODE)) {
       const installed = await tryInstalledLogins(cluster, connection);
@@ -74,13 +79,22 @@ export async function compare(cluster: ExistingCluster, revoked: readonly string
       const risk = `the nodes' new password is not installed on ${listed(accepted)}: run install.sh there first`;
       if (accepted.length > 0) found.risks.push(risk);
     }
+    // Another copy has set the cluster up, so this copy's logins are not new to NATS.
+    if (isEnabled && cluster.isNew) owners.push(...refusedOwners.filter((owner) => !owners.includes(owner)));
     await compareUsers(cluster, auth, { refused: owners, revoked }, found);
+    for (const owner of withOldPasswords.filter((each) => !isPending(cluster, each))) {
+      if (!(await hasDroppedPassword(cluster, auth, owner))) continue;
+      found.risks.push(
+        `only ${usersPath(cluster)} still has an old password of ${owner}: use --drop-old-password ${owner}`,
+      );
+    }
   };
   await asRoot(cluster, work, access, TIMEOUT_MS).catch((error: unknown) => {
-    found.warnings.push(unchecked(errorText(error)));
+    // NATS has answered for all passwords but the old ones.
+    (withOldPasswords.length > 0 && !cluster.isNew ? found.risks : found.warnings).push(unchecked(errorText(error)));
   });
   if (owners.length > 0)
-    found.warnings.push(`${refusal}: either the folder or NATS's ${usersPath(cluster)} is outdated`);
+    found.risks.push(`${refusal()}: either the folder or NATS's ${usersPath(cluster)} is outdated`);
   return found;
 }
 
@@ -141,11 +155,17 @@ async function compareUsers(
     if (own.length === 0 && refused.includes(app)) {
       conflicts.push(`${app} was removed from NATS and the cluster (to record that here, use --remove-app ${app})`);
     }
-    // The folder has only the hash of an old password, so it cannot try whether NATS has revoked it too.
-    if (own.length === 1 && cluster.natsUsersOf(app).length > 1) {
-      warnings.push(`only ${usersPath(cluster)} still has an old password of ${app}: use --drop-old-password ${app}`);
-    }
   }
+}
+
+/** The folder has only the hash of an old password, so it cannot try it at NATS. But the cluster drops it too. */
+async function hasDroppedPassword(cluster: ExistingCluster, auth: Auth, owner: string): Promise<boolean> {
+  const oldest = owner + stampOf(cluster.natsUsersOf(owner)[0] ?? '');
+  // The user `root` is never deleted. It gets the current password instead.
+  if (oldest === ROOT) return (await logIn(auth, ROOT, cluster.loginOf(ROOT)?.password ?? '')) !== undefined;
+  const { users } = await auth.userList();
+  const own = users.filter((user) => ownerOf(user) === owner && user !== ROOT);
+  return own.length > 0 && own.every((user) => user > oldest);
 }
 
 /** Whether the folder has this user of the cluster, or has replaced or removed it. */

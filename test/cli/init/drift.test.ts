@@ -84,23 +84,24 @@ test('an outdated copy of the folder is stopped, but the current one and a repai
 
   await shell('sh prod/setup.sh');
   await restartNats('copy');
-  assert.match((await shell('quorate init prod --check')).stderr, /Warning: NATS refuses .* password of node/);
+  await assert.rejects(shell('quorate init prod --check'), /NATS refuses .* password of .*node[^]*--skip-check/);
   await shell(`quorate init other --initial-members n1 --servers ${DEAD_SERVER}`);
   await restartNats('other');
   assert.match((await shell('quorate init prod --new-password orders')).stderr, /Warning: .* NATS has lost its users/);
   await assert.rejects(shell('quorate init prod --check'), /NATS has lost its users/);
   await stopNats();
   assert.match((await shell('quorate init other --check')).stderr, /Warning: cannot check/);
+  await assert.rejects(shell('quorate init prod --check'), /cannot check[^]*--skip-check/);
   assert.match((await shell('quorate init prod --add-app stock')).stderr, /Warning: cannot check/);
 });
 
-test('the current folder repairs an outdated NATS, in which a node lives on with its earlier password', async (t) => {
+test('a node that lives on with its earlier password is found', async (t) => {
   const { shell, read, write, startNode, doctorSays } = await withNats(t);
   await startNode();
   await shell('sh prod/setup.sh');
   for (const file of ['n1.yaml', 'prod/nodes/n1/n1.yaml']) write(file, read(file).replace('nats-password: ', '$&x'));
   await doctorSays(/needs attention\. n1 could not connect to NATS again/);
-  assert.match((await shell('quorate init prod --check')).stderr, /Warning: NATS refuses .* password of node/);
+  await assert.rejects(shell('quorate init prod --check'), /NATS refuses .* password of node[^]*--skip-check/);
   write('n1.yaml', `${read('n1.yaml')}cacert: mistyped.crt\n`);
   await doctorSays(/needs attention\. n1 could not connect[^]*mistyped\.crt/);
 });
@@ -129,14 +130,33 @@ test('changes by hand in an emergency can be recorded in the folder', async (t) 
   await shell('quorate init prod --new-password node');
 });
 
-test('an old password that the cluster lacks causes only a warning, because it may never have had it', async (t) => {
-  const { shell, startNode, restartNats } = await withNats(t);
-  await shell('quorate init prod --new-password orders');
-  await restartNats();
+test('--check fails for a copy whose users file would let a revoked login back in', async (t) => {
+  const { shell, read, write, startNode, restartNats } = await withNats(t);
+  const apply = async (flags: string): Promise<void> => {
+    await shell(`quorate init prod ${flags}; quorate init prod --check`);
+    await restartNats();
+    await eventually('the users are set up', () => shell('sh prod/setup.sh'));
+  };
   await startNode();
-  const { stderr } = await shell('sh prod/setup.sh; quorate init prod --check');
-  assert.match(stderr, /Warning: .* still has an old password of orders/);
-  await shell('quorate init prod --add-app stock');
+  await shell('sh prod/setup.sh');
+  await apply('--new-password orders,root');
+  await shell('cp -a prod copy; quorate init copy --check');
+  await apply('--drop-old-password orders,root');
+  await assert.rejects(shell('quorate init copy --check'), /old password of root.*old password of orders/);
+  await shell('quorate init copy --check --skip-check; quorate init prod --check');
+
+  await shell('mkdir nats');
+  write('nats/quorate-users.conf', read('prod/quorate-users.conf').replace('quorate-orders', 'revoked-by-hand'));
+  await restartNats('nats');
+  await assert.rejects(shell('quorate init prod --check'), /NATS refuses the folder's password of orders/);
+});
+
+test('--check fails for a copy from before the set-up, which still has a removed application', async (t) => {
+  const { shell, startNode, restartNats } = await withNats(t);
+  await startNode();
+  await shell('cp -a prod early; sh prod/setup.sh; quorate init prod --remove-app orders; sh prod/setup.sh');
+  await restartNats();
+  await assert.rejects(shell('quorate init early --check'), /NATS refuses the folder's password of orders/);
 });
 
 test('a login that NATS refuses replaces no working one', async (t) => {
