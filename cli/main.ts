@@ -1,8 +1,10 @@
 /** The entry point of `quorate`: its command line, help and exit codes. */
 import { Command, CommanderError, type Option } from 'commander';
+import { flagIn, redacted } from '../common/text/secrets.js';
 import type { Options } from '../server/config/config.js';
 import { flagSections } from '../server/config/flag-help.js';
 import { examplesOf, helpPage, section } from '../server/config/help-page.js';
+import { hideSecretArguments } from '../server/process/command-line.js';
 import { exit, handleSignals, onOutputFailure } from '../server/process/command-signals.js';
 import { shareStandardStreams } from '../server/log/command-streams.js';
 import { errorText } from '../server/errors/error-text.js';
@@ -20,7 +22,7 @@ const DAEMONS = ['serve', 'pod', 'replica', 'gateway'];
 async function runProgram(given: readonly string[]): Promise<void> {
   let words = given;
   const quorate = new Command('quorate').version(version).configureHelp({ formatHelp: overview }).exitOverride();
-  quorate.configureOutput({ outputError: (text, write) => write(withoutStrayWords(text)) });
+  quorate.configureOutput({ outputError: (text, write) => write(withoutValues(text)) });
   for (const [name, subcommand] of Object.entries(commands)) {
     const command = quorate.command(name).showHelpAfterError(`(quorate ${name} --help lists the flags)`);
     if (!words.includes(name)) continue;
@@ -39,9 +41,11 @@ async function runProgram(given: readonly string[]): Promise<void> {
   await quorate.parseAsync(words, { from: 'user' });
 }
 
-/** [safety] They may be the rest of a password that lacks its quotes. */
-const withoutStrayWords = (error: string): string =>
-  error.replace(/^(error: too many arguments.*? but got \d+): .*/s, '$1.\n');
+/** [safety] A stray word may be the rest of a password that lacks its quotes, and a misspelled flag may have one. */
+const withoutValues = (error: string): string =>
+  redacted(error)
+    .replace(/^(error: too many arguments.*? but got \d+): .*/s, '$1.\n')
+    .replace(/(?<=^error: unknown option ').*(?=')/s, flagIn);
 
 const overview = (): string =>
   helpPage(
@@ -95,6 +99,7 @@ function takeOptions(command: Command, { options, run }: Program): void {
 async function main(): Promise<void> {
   const name = process.argv[2] ?? '';
   if (['serve', 'pod', 'replica'].includes(name)) growHeap();
+  hideSecretArguments();
   if (!DAEMONS.includes(name)) handleSignals();
   if (SERVERS.includes(name)) bufferStandardStreams();
   else shareStandardStreams();
@@ -111,7 +116,11 @@ async function main(): Promise<void> {
     process.exitCode = code;
     if (name === 'serve' && code !== exitCodes.stopped) {
       const { recordFailure } = await import('../server/serve/run-record.js');
-      await recordFailure({ words: process.argv, variable: process.env['QUORATE_DATA_DIR'] }, code, errorText(error));
+      await recordFailure(
+        { words: process.argv, variable: process.env['QUORATE_DATA_DIR'] },
+        code,
+        redacted(errorText(error)),
+      );
     }
   }
   // Leftover timers and sockets must not keep the process alive.
@@ -121,7 +130,7 @@ async function main(): Promise<void> {
 
 function report(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.stopped : exitCodes.badConfiguration;
-  process.stderr.write(`quorate ${process.argv[2] ?? ''}: ${failureText(error)}\n`);
+  process.stderr.write(`quorate ${process.argv[2] ?? ''}: ${redacted(failureText(error))}\n`);
   return exitCodeOf(error);
 }
 

@@ -1,9 +1,11 @@
 /** The entry point of `quorate-etcd`: `quorate serve` behind etcd's command line. */
-import { writeFileSync, writeSync } from 'node:fs';
+import { writeSync } from 'node:fs';
 import { basename } from 'node:path';
+import { redacted } from '../../common/text/secrets.js';
 import { errorText } from '../../server/errors/error-text.js';
 import { exitCodeOf, exitCodes, failureText } from '../../server/errors/exit-codes.js';
 import { growHeap } from '../../server/memory/heap.js';
+import { setCommandLine, shownWords } from '../../server/process/command-line.js';
 import { reportCrashes } from '../../server/process/crash-report.js';
 import { bufferStandardStreams } from '../../server/log/log-outputs.js';
 import { openLogger } from '../../server/log/logger.js';
@@ -25,10 +27,11 @@ async function run(words: readonly string[]): Promise<number> {
     return exitCodes.stopped;
   }
   growHeap();
+  // Scripts find etcd by the start of its command line or by its process name, and both would be `node`.
+  setCommandLine([program, ...shownWords(words)], program);
   bufferStandardStreams();
   const { given, notes, ...rest } = translate(commandLine, process.env);
   sources = rest.sources;
-  nameProcess(words);
   const values = resolveOptions(serveOptions, given);
   const logger = openLogger(
     nodeSettings(values).name,
@@ -42,19 +45,9 @@ async function run(words: readonly string[]): Promise<number> {
   return serve(given);
 }
 
-/** Scripts find etcd by the start of its command line or by its process name, and both would be `node`. */
-function nameProcess(words: readonly string[]): void {
-  process.title = [program, ...words].join(' ');
-  try {
-    writeFileSync('/proc/self/comm', program);
-  } catch {
-    // Only Linux has a name apart from the title.
-  }
-}
-
 /** An error begins with a flag of `quorate serve`, which the user may have written in another way. */
 const inUsersWords = (text: string): string =>
-  text
+  redacted(text)
     .replace(/^--([\w-]+)(?=[: ])/gm, (flag, name: string) =>
       name === 'peer-key-file' ? 'QUORATE_PEER_KEY_FILE' : (sources.get(name) ?? flag),
     )

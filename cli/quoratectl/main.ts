@@ -1,8 +1,11 @@
 /** The entry point of quoratectl. */
+import { hideSecretArguments } from '../../server/process/command-line.js';
 import { exit } from '../../server/process/command-signals.js';
 import { exitCodes } from './command-error.js';
 import { runCommandLine } from './run.js';
 import { processTerminal } from './terminal/terminal.js';
+
+hideSecretArguments();
 
 /* A command that is left with nothing to wait for, and so never finishes, must not report success. */
 process.exitCode = exitCodes.error;

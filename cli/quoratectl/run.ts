@@ -1,6 +1,7 @@
 /** Runs one command line from its words to an exit code. */
 import type { Command } from 'commander';
 import { isError } from '../../common/api/errors.js';
+import { redacted } from '../../common/text/secrets.js';
 import { within } from '../../server/system/clock.js';
 import { readCommandLine } from './command-line/arguments.js';
 import type { CommandLine } from './command-line/arguments.js';
@@ -160,7 +161,7 @@ function report(
   let reason = '';
   if (absent === undefined) reason = explanationOf(error, firstGlobals);
   else if (message !== absent) reason = `: ${absent}`;
-  terminal.complain(`Error: ${message}${reason}\n`);
+  terminal.complain(`Error: ${redacted(message + reason)}\n`);
   // etcdctl logs in while it connects.
   if (isError(error, 'AuthFailed')) return exitCodes.badConnection;
   return error instanceof CommandFailure ? error.exitCode : exitCodes.error;

@@ -25,8 +25,9 @@ export function openJwt(setting: string | undefined, logger: Pick<Logger, 'warn'
   if (type !== 'simple' && type !== 'jwt') refuse('expected simple, or jwt,sign-method=METHOD,priv-key=FILE');
   const options = readOptions(pairs);
   const known = type === 'jwt' ? OPTIONS : [];
-  const unknown = [...options.keys()].filter((name) => !known.includes(name));
-  if (unknown.length > 0) logger.warn('ignoring unknown options in --auth-token', { unknown, known });
+  // The name is not shown: it may be a part of a secret.
+  const unknown = [...options.keys()].findIndex((name) => !known.includes(name));
+  if (unknown >= 0) refuse(`option ${unknown + 1} is unknown: ${type} takes ${known.join(', ') || 'no options'}`);
   if (type === 'simple') return undefined;
   const method = options.get('sign-method') ?? '';
   if (!METHOD.test(method)) {

@@ -4,6 +4,7 @@ import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import type { Document, ParseOptions } from 'yaml';
 import { textOfFile } from '../../common/base/file-text.js';
+import { nearest } from '../../common/base/suggestions.js';
 import { readPath } from './spellings.js';
 
 type Refusal = (text: string) => Error;
@@ -25,7 +26,7 @@ export function readConfigFile(
   for (const [key, value] of Object.entries(content)) {
     const flag = flagOf(key);
     if (!flags.includes(flag)) {
-      throw refusal(`${fileName}: unknown key ${JSON.stringify(key)}; valid keys: ${flags.join(', ')}`);
+      throw refusal(`${fileName}: unknown key ${shownKey(key, value, flags)}; valid keys: ${flags.join(', ')}`);
     }
     if (found.has(flag)) throw refusal(`${fileName}: ${flag} is set twice, the second time as ${key}: remove one`);
     const text = textOf(value);
@@ -41,6 +42,13 @@ export function readConfigFile(
   const other = found.get('config-file') ?? '';
   if (other === '' || resolve(readPath(other)) === resolve(fileName)) return found;
   throw refusal(`${fileName}: config-file: cannot include ${JSON.stringify(other)}: move its keys into this file`);
+}
+
+/** [safety] YAML takes a line without a space after its colon, or the rest of a password after a comma, for a key. */
+function shownKey(key: string, value: unknown, flags: readonly string[]): string {
+  const name = key.replace(/[=:\s].*/s, '…');
+  const isName = value !== null || nearest(flagOf(name.replace('…', '')), flags).length > 0;
+  return isName ? JSON.stringify(name) : '(without a value; hidden, as it may be a secret)';
 }
 
 /** [safety] YAML takes a password such as `!secret` for a tag, and `&secret` for an anchor. */

@@ -1,5 +1,6 @@
 /** Parses NATS server URLs, and separates the credentials in them. */
 import { isLoopback } from '../../common/base/hosts.js';
+import { redacted } from '../../common/text/secrets.js';
 
 interface Address {
   /** The address without credentials, for nats.js and for messages. */
@@ -39,7 +40,7 @@ export const isAddress = (server: string): boolean => readAddress(server) !== un
 
 /** `nats://user:secret@host:4222` → `nats://host:4222`; works on invalid URLs too. */
 export const withoutSecrets = (server: string): string =>
-  readAddress(server)?.bare ?? server.replace(/^([a-z]+:\/\/)?.*@/is, '$1').replace(/\?.+/s, '?…');
+  readAddress(server)?.bare ?? redacted(server.replace(/^([a-z]+:\/\/)?.*@/is, '$1').replace(/\?.+/s, '?…'));
 
 /** Says so if a list of addresses is invalid only because a sign in its credentials is not percent-encoded. */
 export function unencodedSecretIn(servers: readonly string[]): string | undefined {

@@ -3,6 +3,7 @@
  * only holds the tree of commands and flags.
  */
 import type { Command, Option } from 'commander';
+import { flagIn } from '../../../common/text/secrets.js';
 import { findSubcommand, unknownCommandText } from './command-names.js';
 import { badArguments, CommandFailure, exitCodes } from '../command-error.js';
 import { refuseEmptyValue } from './empty-values.js';
@@ -76,7 +77,9 @@ function findCommand(program: Command, words: readonly string[]): { command: Com
 /** An unknown flag may have consumed the command as its value; then the flag is reported. */
 function unknownCommand(program: Command, word: string, upToIt: readonly string[]): CommandFailure {
   readFlags(program, upToIt, []);
-  return new CommandFailure(exitCodes.error, unknownCommandText(program, word));
+  // [safety] The word may be a password that lacks its colon or its quotes.
+  const followsLogin = upToIt.slice(-3, -1).some((each) => /^--[\w-]*(user|password|token)(=|$)/.test(each));
+  return new CommandFailure(exitCodes.error, unknownCommandText(program, word, followsLogin));
 }
 
 /** The index of the first word that is neither a flag nor a flag's value. Out of range if there is none. */
@@ -129,7 +132,7 @@ function readFlags(
 /** Returns how many of the following words it consumed. */
 function readLong(command: Command, word: string, next: string | undefined, found: Found[]): 0 | 1 {
   const [, name = '', value] = /^--([^=]*)(?:=(.*))?$/s.exec(word) ?? [];
-  if (name === '' || name.startsWith('-')) throw unreadable(`bad flag syntax: ${word}`);
+  if (name === '' || name.startsWith('-')) throw unreadable(`bad flag syntax: ${flagIn(word)}`);
   if (name === 'help') return add(found, undefined, value ?? 'true', 0);
   const option = optionsOf(command).find(({ long }) => long === `--${name}`);
   if (option === undefined) throw refusal(name) ?? unreadable(unknownFlagText(command, name));
@@ -142,7 +145,7 @@ function readLong(command: Command, word: string, next: string | undefined, foun
 /** `-h`, `-w json`, `-wjson`, `-w=json`, `-hi`. */
 function readShort(command: Command, word: string, next: string | undefined, found: Found[]): 0 | 1 {
   const long = longFlagIn(command, word);
-  if (long !== undefined) throw unreadable(`bad flag syntax: ${word}; did you mean --${long}?`);
+  if (long !== undefined) throw unreadable(`bad flag syntax: -${long}; did you mean --${long}?`);
   for (let characters = word.slice(1); characters !== ''; characters = characters.slice(1)) {
     const character = characters[0] ?? '';
     const option = optionsOf(command).find(({ short }) => short === `-${character}`);

@@ -52,8 +52,8 @@ export const lineOf = (command: Command): string =>
 export const programOf = (command: Command): Command => (command.parent === null ? command : programOf(command.parent));
 
 /** cobra's text for a word that is not a command of `parent`, with the commands that may have been meant. */
-export function unknownCommandText(parent: Command, word: string): string {
-  const unknown = `unknown command "${word}" for "${lineOf(parent)}"`;
+export function unknownCommandText(parent: Command, word: string, mayBeSecret = false): string {
+  const unknown = `unknown command "${word.replace(/:.*/s, ':***')}" for "${lineOf(parent)}"`;
   const later = parent.parent === null ? laterCommands : [];
   if (later.includes(word)) return `${unknown}; Quorate does not support this etcdctl command`;
   const ours = parent.parent === null ? otherNames.get(word.toLowerCase()) : undefined;
@@ -61,5 +61,7 @@ export function unknownCommandText(parent: Command, word: string): string {
   const names = parent.commands.map((command) => command.name());
   const meant = didYouMean(word, names);
   if (meant !== '') return `${unknown}${meant}`;
+  if (mayBeSecret)
+    return 'unknown command after the login; write it as --user NAME:PASSWORD, in quotes if it has spaces';
   return `${unknown}; ${parent.parent === null ? 'quoratectl help lists them' : `expected ${listed(names)}`}`;
 }

@@ -3,6 +3,7 @@ import type { Command, Option } from 'commander';
 import { lineOf, pathOf, programOf } from './command-names.js';
 import { refusedFlags } from '../globals.js';
 import { listed, nearest } from '../../../common/base/suggestions.js';
+import { flagIn } from '../../../common/text/secrets.js';
 
 /** The flags of a command and of its parents. */
 export const optionsOf = (command: Command | null): readonly Option[] =>
@@ -11,7 +12,7 @@ export const optionsOf = (command: Command | null): readonly Option[] =>
 const namesOf = (command: Command): readonly string[] => [...optionsOf(command).map((option) => option.name()), 'help'];
 
 export function unknownFlagText(command: Command, name: string): string {
-  return `unknown flag: --${name}${hintFor(command, name)}`;
+  return `unknown flag: ${flagIn(`--${name}`)}${hintFor(command, name)}`;
 }
 
 function hintFor(command: Command, name: string): string {
@@ -46,5 +47,5 @@ export function unknownShorthandText(command: Command, character: string, word: 
   const name = word.slice(1).replace(/=.*$/s, '');
   const meant = name.length > 2 ? nearest(name, namesOf(command)) : [];
   const hint = meant.length > 0 ? `did you mean ${dashed(meant)}?` : 'if it is not a flag, put -- before it';
-  return `unknown shorthand flag: '${character}' in ${word}; ${hint}`;
+  return `unknown shorthand flag: '${character}' in ${meant.length > 0 ? `-${name}` : flagIn(word)}; ${hint}`;
 }

@@ -30,7 +30,7 @@ const mistakes: Readonly<Record<string, readonly Mistake[]>> = {
   ],
   'single dashes': [
     ['get foo -prefix', 'bad flag syntax: -prefix; did you mean --prefix?'],
-    ['get foo -write-out=json', 'bad flag syntax: -write-out=json; did you mean --write-out?'],
+    ['get foo -write-out=json', 'bad flag syntax: -write-out; did you mean --write-out?'],
     ['get foo -debug', 'bad flag syntax: -debug; did you mean --debug?'],
     ['get -help', 'bad flag syntax: -help; did you mean --help?'],
     ['get foo -prefx', "unknown shorthand flag: 'p' in -prefx; did you mean --prefix?"],
