@@ -27,6 +27,8 @@ const LOG_CODES = {
   /** Logged by the new leader, and by each member that follows it. */
   'leader-elected': 'event',
   'leader-lost': 'passing',
+  /** The member may have lost the end of its log, and waits for the members in the field `waiting_for`. */
+  'vote-withheld': 'lasting',
   /** The leader hands over, or was replaced, while it is still reachable. Also its report of a planned change. */
   'leader-handover': 'event',
   /** The former leader's report of the fault that made it step down. The other members log it. */
@@ -143,6 +145,7 @@ const ENDINGS = new Map<Topic, readonly Topic[]>([
   ['fetching-entries', ['caught-up']],
   ['fetching-snapshot', ['caught-up', 'snapshot-received']],
   ['nats-unreachable', []],
+  ['vote-withheld', []],
   ['disk-slow', []],
   ['overloaded', []],
   ['requests-expiring', []],

@@ -95,6 +95,8 @@ export interface HardState {
   readonly currentTerm: Term;
   readonly votedFor: MemberId | null;
   readonly commitIndex: Index;
+  /** The log may have lost acknowledged entries at its end (machines/raft/extensions/lost-tail.ts). */
+  readonly mayLackEntries?: true;
 }
 
 /** Where a state ends and the log may begin: the state's applied index, that entry's term, and the membership there. */
@@ -214,6 +216,18 @@ export interface ReadIndexResponse extends FromPeer {
 export interface TimeoutNow extends FromPeer {
   readonly type: 'timeoutNow';
 }
+/** A member that may have lost the end of its log asks where the receiver's log ends. */
+export interface LogEnd extends FromPeer {
+  readonly type: 'logEnd';
+  /** Identifies the sender's run. An answer repeats it. */
+  readonly boot: number;
+}
+export interface LogEndResponse extends FromPeer {
+  readonly type: 'logEndResponse';
+  readonly boot: number;
+  readonly lastLog: LogPosition;
+  readonly isLeader: boolean;
+}
 
 export type PeerMessage =
   | PreVote
@@ -229,7 +243,9 @@ export type PeerMessage =
   | InstallSnapshotRejection
   | ReadIndex
   | ReadIndexResponse
-  | TimeoutNow;
+  | TimeoutNow
+  | LogEnd
+  | LogEndResponse;
 
 /**
  * The log writer's report: everything up to `lastLog` is persisted, and so is the hard state of `term`. [safety] Raft

@@ -122,9 +122,11 @@ function raftInputOf(
   { self, hardState, configurations }: Entered,
   applied: Index,
 ): RaftInput {
+  const { mayLackEntries: _doubt, ...trusted } = hardState;
+  const stored = settings.trust_log_end ? trusted : hardState;
   return {
     self: self.member.id,
-    hardState: { ...hardState, commitIndex: index(Math.max(hardState.commitIndex, applied)) },
+    hardState: { ...stored, commitIndex: index(Math.max(hardState.commitIndex, applied)) },
     log: ports.log,
     configurations,
     flushedIndex: applied,

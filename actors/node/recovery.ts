@@ -65,6 +65,7 @@ export async function recover(ports: NodePorts, settings: NodeSettings, damage: 
   };
   const { applied, replacement, unreadable } = await open();
   const opened = await log.open();
+  if (opened.hardState.mayLackEntries) ports.logger.info('the Raft log ends with an unfinished or erased write');
   if (replacement !== undefined && state.cluster !== null) await log.install(log.start, replacement, state.cluster);
   const member = { id: identity.member_id, name: identity.name };
   return {

@@ -17,9 +17,11 @@ import { post, type System } from '../shared/messages/dispatch.js';
 import type { PeerEvent, PeersMessage } from '../shared/messages/peers.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import type { NodeServices } from '../shared/services/services.js';
+import { raftNow } from '../shared/views/raft.js';
 import type { PeersView } from '../shared/views/views.js';
 import { ClientUrls } from './client-urls.js';
 import { CommitNotices, reportsWatching, WaitingReports } from './commit-notices.js';
+import { DoubtLog } from './doubt-log.js';
 import { LeaderProbe } from './leader-probe.js';
 import { Observer } from './observer.js';
 import { ProgressReports } from './progress-reports.js';
@@ -41,6 +43,7 @@ class Peers implements Actor<PeersMessage> {
   readonly #notices: CommitNotices;
   readonly #waitingReports: WaitingReports;
   readonly #leaderProbe: LeaderProbe;
+  readonly #doubtLog: DoubtLog;
   readonly #logDropped;
   readonly #logUnknown;
   #configuration: Configuration;
@@ -59,6 +62,7 @@ class Peers implements Actor<PeersMessage> {
     this.#notices = new CommitNotices(ports.clock, (envelopes) => ports.peers.send(envelopes));
     this.#waitingReports = new WaitingReports(self.member.id, ports.clock);
     this.#leaderProbe = new LeaderProbe(ports.clock, ports.peers, settings, (event) => post(system, 'raft', event));
+    this.#doubtLog = new DoubtLog(ports.logger);
     this.#logDropped = logDroppedFrames(ports, self.member.name);
     this.#logUnknown = logUnknownMembers(ports);
   }
@@ -163,6 +167,8 @@ class Peers implements Actor<PeersMessage> {
     this.#clientUrls.tick(now_ms);
     this.input.ports.peers.sendEchoes();
     this.#observer.tick();
+    const raft = raftNow(this.system);
+    if (raft) this.#doubtLog.check(raft.context);
     // Until it has known a leader, a member looks for one at each heartbeat.
     if (!this.#hadLeader) post(this.system, 'raft', { type: 'discoverLeader' });
   }

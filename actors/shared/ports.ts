@@ -208,6 +208,8 @@ export interface NodeSettings {
   readonly join: boolean;
   /** The id, as typed, of the cluster to replace with this member alone. Empty if the flag was given without an id. */
   readonly force_new_cluster?: string | undefined;
+  /** The member votes as usual, even if it may have lost the end of its log. */
+  readonly trust_log_end?: boolean;
   /** These URLs identify this node among the announced members when it joins. */
   readonly peer_urls: readonly string[];
   /** The node runs its own NATS server. Shown in the status, and turns off the checks for a shared NATS. */

@@ -31,6 +31,7 @@ const index = counter<Index>();
 const round = counter<Round>();
 const id = counter<ReadId>();
 const campaign = counter<number>();
+const boot = counter<number>();
 const yesOrNo: Field<boolean> = { read: flag };
 const indexOrNull: Field<Index | null> = { read: (value, what) => (value === null ? null : indexOf(value, what)) };
 
@@ -82,6 +83,8 @@ const formats: { readonly [Message in PeerMessage as Message['type']]: readonly 
   readIndex: [12, { id }],
   readIndexResponse: [13, { id, index: indexOrNull }],
   timeoutNow: [14, {}],
+  logEnd: [15, { boot }],
+  logEndResponse: [16, { boot, lastLog: position, isLeader: yesOrNo }],
 };
 
 const byKind = new Map<unknown, { readonly type: string; readonly fields: readonly [string, Field<unknown>][] }>(

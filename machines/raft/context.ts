@@ -16,7 +16,7 @@ import type {
   Round,
   Term,
 } from '../../common/raft-types.js';
-import { index } from '../../common/raft-types.js';
+import { index, term } from '../../common/raft-types.js';
 import type { Progress } from './progress.js';
 import { drawTimeout } from './election-timeout.js';
 
@@ -107,6 +107,16 @@ export interface GoneLeader {
   readonly hints: number;
 }
 
+/** What a member that may have lost the end of its log has learned since its start. */
+export interface Doubt {
+  /** Differs at each start. */
+  readonly boot: number;
+  /** A log that reaches this position has every committed entry that the member may have lost. */
+  readonly floor: LogPosition;
+  /** The latest answer of each member. */
+  readonly logEnds: ReadonlyMap<MemberId, LogPosition>;
+}
+
 export interface RaftContext {
   /* ---- the Raft paper -------------------------------------------------------------------------------------------- */
 
@@ -159,6 +169,9 @@ export interface RaftContext {
   /** The last log position of each member that requested a pre-vote since this member last knew a leader. */
   readonly preCandidates: ReadonlyMap<MemberId, LogPosition>;
   readonly lastGone: GoneLeader | null;
+
+  /** Set while `hardState.mayLackEntries` is. */
+  readonly doubt: Doubt | null;
 
   readonly needsSnapshot: boolean;
   /** The tick at which a leader, this member included, was last known to be alive. */
@@ -253,6 +266,7 @@ export function initialContext(input: RaftInput): RaftContext {
     campaign: input.campaign ?? 0,
     preCandidates: new Map(),
     lastGone: null,
+    doubt: initialDoubt(input),
     needsSnapshot,
     leader_contact_tick: 0,
     stallCheck: { persistedIndex: index(0), persisted_tick: 0, matchSum: 0, match_tick: 0 },
@@ -266,6 +280,12 @@ export function initialContext(input: RaftInput): RaftContext {
     reportedStatus: null,
     cause: because('started'),
   };
+}
+
+function initialDoubt({ hardState, campaign = 0 }: RaftInput): Doubt | null {
+  if (!hardState.mayLackEntries) return null;
+  const nextTerm = { index: index(0), term: term(hardState.currentTerm + 1) };
+  return { boot: campaign, floor: nextTerm, logEnds: new Map() };
 }
 
 /** The approximate size of an entry on the wire. */

@@ -7,7 +7,7 @@ import type { GoneLeader, Handler, Step, RaftContext } from './context.js';
 import { because, followedBy, nothing, send, updated } from './context.js';
 import { persist } from './commit.js';
 import { activeConfiguration, isVoter, hasOtherVoters } from './membership.js';
-import { isUpToDate, lastPosition } from './unstable-log.js';
+import { isUpToDate, lastPosition, reaches } from './unstable-log.js';
 
 /* ---- time -------------------------------------------------------------------------------------------------------- */
 
@@ -17,9 +17,12 @@ export const electionElapsed = (c: RaftContext): number => c.ticks - c.election_
 /** Guards run before the tick is counted, hence the + 1. */
 export const electionTimeoutElapsed = (c: RaftContext): boolean => electionElapsed(c) + 1 >= c.timeout_ticks;
 
-/** A voter campaigns unless a connection that a leader needs is down: it would only have to step down again. */
+/**
+ * A voter campaigns unless a connection that a leader needs is down: it would only have to step down again.
+ * [safety] Nor does it while it may lack entries that it has acknowledged (extensions/lost-tail.ts).
+ */
 export const mayCampaign = (c: RaftContext): boolean =>
-  isVoter(c, c.self) && (c.linksDown.size === 0 || !hasOtherVoters(c));
+  isVoter(c, c.self) && c.doubt === null && (c.linksDown.size === 0 || !hasOtherVoters(c));
 
 /** The leader was in contact within an election timeout, so a vote request would only disrupt it (thesis §4.2.3). */
 export const hasLeaderContact = (c: RaftContext): boolean =>
@@ -210,7 +213,7 @@ export const hasVoteFor = (c: RaftContext, event: EventOf<'requestVote'>): boole
 
 /** [safety] The election restriction: no vote for a log that may lack a committed entry (Raft §5.4.1). */
 export const candidateUpToDate = (c: RaftContext, event: EventOf<'requestVote'> | EventOf<'preVote'>): boolean =>
-  isUpToDate(c, event.lastLog);
+  isUpToDate(c, event.lastLog) && (c.doubt === null || reaches(event.lastLog, c.doubt.floor));
 
 export const mayVote = (c: RaftContext, event: EventOf<'requestVote'>): boolean =>
   hasVoteFor(c, event) && candidateUpToDate(c, event);

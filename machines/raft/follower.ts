@@ -32,6 +32,7 @@ export const follower = raft.createStateConfig({
     ...lateForCandidate,
     ...notInstalling,
     preVote: onPreVote,
+    logEndResponse: { actions: 'recordLogEnd' },
   },
   states: {
     leaderless: {

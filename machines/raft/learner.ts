@@ -17,7 +17,7 @@ export const learner = raft.createStateConfig({
   description: 'Accepts entries like a follower, but is not counted in any quorum and does not campaign.',
   initial: 'replicating',
   always: { guard: 'statusChanged', actions: 'reportLearner' },
-  on: { ...notLeading, preVote: onPreVote },
+  on: { ...notLeading, preVote: onPreVote, logEndResponse: { actions: 'recordLogEnd' } },
   states: {
     replicating: {
       description:

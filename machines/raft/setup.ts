@@ -3,7 +3,7 @@ import { assign, setup } from 'xstate';
 import { invariant } from '../../common/base/invariant.js';
 import type { Effect, EventOf, HardState, RaftEvent, RaftEventType, Role } from '../../common/raft-types.js';
 import type { Handler, Step, RaftContext, RaftInput } from './context.js';
-import { because, nothing } from './context.js';
+import { because, followedBy, nothing } from './context.js';
 import * as status from './status.js';
 import * as election from './election.js';
 import * as appendEntries from './append-entries.js';
@@ -17,6 +17,7 @@ import * as snapshots from './snapshots.js';
 import * as early from './extensions/early-election.js';
 import * as lastResort from './extensions/last-resort.js';
 import * as logTrimming from './extensions/log-trimming.js';
+import * as lostTail from './extensions/lost-tail.js';
 import * as stallCheck from './extensions/stall-check.js';
 
 function notProvided(name: string): never {
@@ -96,7 +97,7 @@ export const raft = base.extend({
     reportLeader: reportAs('leader'),
     reportRemoved: reportAs('removed'),
     markStatusChanged: step(status.markStatusChanged),
-    tickElection: step(election.tickElection),
+    tickElection: step((c) => followedBy(c, election.tickElection(c), lostTail.askForLogEnds)),
     updateTerm: step(election.updateTerm),
     rejectOlderTerm: step<election.PeerRequest['type']>(election.rejectRequest),
     advancePersistedIndex: step<'log.persisted'>(commit.advancePersistedIndex),
@@ -104,6 +105,8 @@ export const raft = base.extend({
     applyCommitted: step(commit.applyCommitted),
     markLinkDown: step<'link.down'>(stallCheck.markLinkDown),
     markLinkUp: step<'link.up'>(stallCheck.markLinkUp),
+    answerLogEnd: step<'logEnd'>(lostTail.answerLogEnd),
+    recordLogEnd: step<'logEndResponse'>(lostTail.recordLogEnd),
     discardSnapshot: step<'snapshot.prepared'>(snapshots.discardSnapshot),
     leaveCluster: step(leaveCluster),
     recordConfChange: step(recordConfChange),

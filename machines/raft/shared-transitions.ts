@@ -38,6 +38,8 @@ export const anyRole = {
   'state.flushed': { actions: 'advanceFlushedIndex' },
   'link.down': { actions: 'markLinkDown' },
   'link.up': { actions: 'markLinkUp' },
+  logEnd: { actions: 'answerLogEnd' },
+  logEndResponse: { actions: 'ignored' },
   discoverLeader: { actions: 'ignored' },
   'leader.gone': { actions: 'ignored' },
 } as const;

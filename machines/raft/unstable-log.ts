@@ -73,7 +73,11 @@ export function stableTo(unstable: Unstable, upTo: Index): Unstable {
 
 /** Whether a log that ends at `theirs` is at least as up-to-date as this one (Raft §5.4.1). */
 export function isUpToDate(c: Parameters<typeof lastPosition>[0], theirs: LogPosition): boolean {
-  const own = lastPosition(c);
+  return reaches(theirs, lastPosition(c));
+}
+
+/** Whether a log that ends at `theirs` is at least as up-to-date as one that ends at `own`. */
+export function reaches(theirs: LogPosition, own: LogPosition): boolean {
   return theirs.term > own.term || (theirs.term === own.term && theirs.index >= own.index);
 }
 

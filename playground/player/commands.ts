@@ -257,6 +257,13 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
   damage({ cluster }, { plain }) {
     for (const id of plain) cluster.loseState(asId(id));
   },
+  /** The node crashes, and its disk zeroes the last entry of its log, unless that is applied. It restarts at once. */
+  zero(scene, { plain: [id = ''] }) {
+    runCommand(scene, `crash ${id}`);
+    const { log, state } = scene.cluster.node(asId(id));
+    if (log.last > Math.max(1, state.index)) log.loseLast();
+    runCommand(scene, `restart ${id}`);
+  },
   restart({ cluster }, { plain }) {
     for (const id of plain) {
       cluster.start(asId(id));

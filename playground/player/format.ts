@@ -71,6 +71,9 @@ export function messageWords(message: PeerMessage | LogPersisted): string {
       return `${head} read ${message.id}`;
     case 'readIndexResponse':
       return `${head} read ${message.id} ${message.index === null ? 'no index' : `index ${message.index}`}`;
+    case 'logEndResponse':
+      return `${head} last ${mark(message.lastLog)}${message.isLeader ? ', leads' : ''}`;
+    case 'logEnd':
     case 'timeoutNow':
       return head;
     default:

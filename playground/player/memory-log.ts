@@ -70,6 +70,13 @@ export class MemoryLog implements LogView {
     for (const entry of batch.entries) this.entries.push(entry);
   }
 
+  /** The disk zeroes the last entry. The term and the vote have a second copy. */
+  loseLast(): void {
+    this.entries.pop();
+    const commitIndex = index(Math.min(this.hardState.commitIndex, this.last));
+    this.hardState = { ...this.hardState, commitIndex, mayLackEntries: true };
+  }
+
   trim(mark: SnapshotMark): void {
     this.entries = this.entries.slice(mark.index - this.start.index);
     this.start = mark;

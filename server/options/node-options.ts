@@ -165,6 +165,11 @@ export const serveOptions = {
     help: 'Recover from a permanently lost majority by dropping all other members of this cluster ID',
     kind: { ...textSuchAs('id', "the old cluster's ID; leave it out, and the node prints it"), alone: 'true' },
   },
+  'trust-log-end': {
+    help: 'After a crash, vote without waiting for a lost member; a faulty disk can then lose the last writes',
+    kind: yesOrNo,
+    preset: false,
+  },
   'data-dir': { help: 'Where this node stores its data (default: NAME.quorate)', kind: path },
   'peer-key-file': { help: 'Shared secret that authenticates members to each other', kind: path },
   'listen-metrics-urls': {
@@ -196,6 +201,7 @@ export function nodeSettings(values: ServeValues): NodeSettings {
     initial_members: firstMembers(name, values),
     join: values.join,
     ...forcedCluster(values['force-new-cluster']),
+    trust_log_end: values['trust-log-end'],
     peer_urls: ownPeerUrls(name, values),
     ...(values['listen-peer-urls'] && { own_nats: true }),
     learners_max: values['max-learners'],

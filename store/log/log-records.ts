@@ -45,10 +45,11 @@ const kinds = { hardState: 1, entry: 2, bootstrap: 3, install: 4, trim: 5 } as c
 /** kind (1), length (4) */
 const RECORD_HEAD = 5;
 
-/** Encodes the records in order, leaving space for the frame's head before them. */
-export function encodeRecords(records: readonly LogRecord[]): Buffer {
+/** Encodes the records in order, leaving space for the frame's head before them, and `spare_bytes` after them. */
+export function encodeRecords(records: readonly LogRecord[], spare_bytes = 0): Buffer {
   const bodies = records.map(bodyOf);
-  const bytes = Buffer.allocUnsafe(bodies.reduce((sum, body) => sum + RECORD_HEAD + lengthOf(body), FRAME_HEAD));
+  const frame_bytes = bodies.reduce((sum, body) => sum + RECORD_HEAD + lengthOf(body), FRAME_HEAD);
+  const bytes = Buffer.allocUnsafe(frame_bytes + spare_bytes);
   let at = FRAME_HEAD;
   bodies.forEach((body, i) => {
     const length = lengthOf(body);

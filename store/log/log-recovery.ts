@@ -4,14 +4,16 @@
  *
  * A crash may interrupt the last write. That batch is *torn*: it was never acknowledged, so it is cut off. Any other
  * broken batch is *damage*, which stops the node, because it may have held entries that the member has acknowledged.
+ * log-tail.ts tells the two apart, as far as that is possible.
  */
 import { decodeEntry, encodeEntry } from '../../common/formats/codec.js';
 import { DecodeError, UnknownVersionError } from '../../common/decoding/decode-checks.js';
-import { applyRecord, emptyContent, type LogContent, requireWhole } from './log-state.js';
+import { applyRecord, emptyContent, lastIndex, type LogContent, requireWhole } from './log-state.js';
 import { findFrame, type Frame, FRAME_HEAD, frameAt, isZero, payloadOf, type FramePosition } from './log-frames.js';
 import { decodeRecords, type LogRecord } from './log-records.js';
 import { decodeSegmentHead, LOG_DIRECTORY, type SegmentHead, segmentNumber, segmentPath } from './log-segments.js';
-import { endOfTorn, isCutShort, mayBeTorn, writerGrowsFirst } from './log-tail.js';
+import { afterTerminator, endOfTorn, isCutShort, mayBeTorn, TERMINATORS, writerGrowsFirst } from './log-tail.js';
+import { VOTE_PATH, withLaterVote } from './vote-file.js';
 import { DamagedError, DirectoryError } from '../errors.js';
 import type { Disk } from '../engine/ports.js';
 
@@ -38,6 +40,8 @@ interface LastSegment {
   readonly unmade: boolean;
   /** The end of the partial frame that follows `position`, or null if there is none. */
   readonly tornEnd: number | null;
+  /** The byte at `position`. */
+  readonly terminator: number | undefined;
   /** The offset and the bytes of the last write. */
   readonly lastWrite: { readonly at: number; readonly bytes: Uint8Array };
 }
@@ -46,6 +50,7 @@ const UNMADE: LastSegment = {
   position: 0,
   unmade: true,
   tornEnd: null,
+  terminator: undefined,
   lastWrite: { at: 0, bytes: new Uint8Array(0) },
 };
 
@@ -85,8 +90,21 @@ async function readSegments(disk: Disk): Promise<LogReading> {
     last = readSegment(cursor, bytes, number, { first: i === 0, last: i === run.length - 1 });
   }
   requireWhole(cursor.content);
-  releaseFiles(cursor.content);
+  const { content } = cursor;
+  releaseFiles(content);
+  const vote = await disk.read(VOTE_PATH);
+  const isEmpty = content.cluster === null && lastIndex(content) === 0;
+  if (!isEmpty && mayLackEnd(last, vote !== undefined)) {
+    content.hardState = { ...withLaterVote(content.hardState, vote ?? new Uint8Array()), mayLackEntries: true };
+  }
   return { ...cursor, ...last, leftOver: numbers.slice(0, Math.max(0, begin)) };
+}
+
+/** 0.11.0 and earlier wrote no terminators. Their logs have no `vote` file beside them, or end with the empty batch of a stop. */
+function mayLackEnd({ terminator, unmade, tornEnd, lastWrite }: LastSegment, hasVoteFile: boolean): boolean {
+  if (terminator === TERMINATORS.whole) return false;
+  if (terminator === TERMINATORS.doubtful || unmade || tornEnd !== null) return true;
+  return hasVoteFile && lastWrite.bytes.length !== FRAME_HEAD;
 }
 
 function readSegment(
@@ -140,12 +158,13 @@ function readFrames(cursor: Cursor, bytes: Buffer, head: SegmentHead, isLast: bo
     const frame = frameAt(bytes, position);
     const payload = frame === undefined ? undefined : wholePayload(cursor, bytes, position, frame);
     if (frame === undefined || payload === undefined) {
-      const torn = !isZero(bytes, position);
+      const torn = !isZero(bytes, afterTerminator(bytes, position));
       if (torn || isLast) requireTorn(cursor, bytes, position, frame, isLast);
       if (isLast && growsFirst && isCutShort(bytes, position, frame)) {
         throw new DamagedError(`${path}: the file is cut off at byte ${bytes.length}, so batches may be missing`);
       }
-      return { position, unmade: false, tornEnd: torn ? endOfTorn(bytes, position, frame) : null, lastWrite };
+      const tornEnd = torn ? endOfTorn(bytes, position, frame) : null;
+      return { position, unmade: false, tornEnd, terminator: bytes[position], lastWrite };
     }
     const records = replay(cursor, payload, `${path}: batch ${frame.sequence}`);
     growsFirst = writerGrowsFirst(records) ?? growsFirst;

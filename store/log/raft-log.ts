@@ -5,7 +5,8 @@
  * A *batch* is the records of one call: entries, the hard state (term, vote and commit index), or a note of a trim or a
  * snapshot. It takes one write and one sync, as a checksummed *frame* (log-frames.ts) at the end of the newest
  * *segment* file. Zeros are written ahead of the frames, so that most syncs change no file metadata. A batch is *torn*
- * if a crash has interrupted its write (log-recovery.ts).
+ * if a crash has interrupted its write (log-recovery.ts). One byte after the last frame, the *terminator*, shows that the log
+ * really ends there (log-tail.ts).
  */
 import { invariant, InvariantError } from '../../common/base/invariant.js';
 import type { ClusterId, Entry, HardState, Index, Member, SnapshotMark, Term } from '../../common/raft-types.js';
@@ -17,6 +18,8 @@ import { type LogReading, noteRecord, readLog, type SegmentInfo } from './log-re
 import { encodeRecords, type LogRecord } from './log-records.js';
 import { holeAhead, type LogOptions, RESERVE_SHARE, spaceAhead } from './log-options.js';
 import { encodeSegmentHead, LOG_DIRECTORY, segmentPath } from './log-segments.js';
+import { terminatorOf } from './log-tail.js';
+import { openVoteFile, writeVote } from './vote-file.js';
 import type { Bootstrap, LogState, LogStore } from '../ports.js';
 import { DamagedError, DirectoryError, DiskError } from '../errors.js';
 import type { Disk, DiskFile } from '../engine/ports.js';
@@ -29,6 +32,7 @@ export class RaftLog implements LogStore {
   /** The file is filled with zeros up to here. The rest of it is a hole. */
   #allocated = 0;
   #file: DiskFile | null = null;
+  #voteFile: DiskFile | null = null;
   /** The result of `read`, kept until the log is opened. */
   #reading: LogReading | null = null;
   #failure: Error | null = null;
@@ -72,6 +76,7 @@ export class RaftLog implements LogStore {
       this.#reading = null;
       await this.disk.makeDirectory(LOG_DIRECTORY);
       await (reading.unmade ? this.#makeSegment() : this.#continueSegment(reading));
+      this.#voteFile ??= await openVoteFile(this.disk, this.#content.hardState);
       for (const number of reading.leftOver) await this.disk.remove(segmentPath(number));
       await this.#removeOldSegments();
       return logStateOf(this.#content);
@@ -131,9 +136,23 @@ export class RaftLog implements LogStore {
         records.push({ type: 'entry', entry });
       }
       // [safety] The hard state goes last, since a command may end in zeros and look torn. log-tail.ts relies on this.
-      records.push({ type: 'hardState', hardState: batch.hardState });
-      return this.#append(records);
+      const { hardState } = batch;
+      records.push({ type: 'hardState', hardState });
+      const { currentTerm, votedFor } = this.#content.hardState;
+      if (hardState.currentTerm === currentTerm && hardState.votedFor === votedFor) {
+        return this.#append(records, hardState);
+      }
+      return this.#appendWithVote(records, hardState);
     });
+  }
+
+  /** [safety] Both copies of a new term or vote are durable before it is sent. They are written at the same time. */
+  async #appendWithVote(records: readonly LogRecord[], hardState: HardState): Promise<void> {
+    invariant(this.#voteFile !== null, 'the log is open');
+    const writes = [writeVote(this.#voteFile, hardState), this.#append(records, hardState)];
+    // Even after a failure, no write may be left running.
+    await Promise.allSettled(writes);
+    await Promise.all(writes);
   }
 
   trim(mark: SnapshotMark): Promise<void> {
@@ -165,10 +184,11 @@ export class RaftLog implements LogStore {
     try {
       if (this.#failure === null && this.#file !== null) await this.#inTurn('close', () => this.#append([]));
     } finally {
-      const file = this.#file;
+      const files = [this.#file, this.#voteFile];
       this.#file = null;
+      this.#voteFile = null;
       this.#reading = null;
-      await file?.close();
+      for (const file of files) await file?.close();
     }
   }
 
@@ -195,18 +215,20 @@ export class RaftLog implements LogStore {
   }
 
   /** [safety] One synced write; the view changes only when it has succeeded. */
-  async #append(records: readonly LogRecord[]): Promise<void> {
+  async #append(records: readonly LogRecord[], hardState = this.#content.hardState): Promise<void> {
     if (this.#position >= this.options.segment_bytes) await this.#nextSegment();
     const file = this.#requireFile();
-    const bytes = encodeRecords(records);
-    const chain = sealFrame(bytes, this.#nextFrame);
-    const end = this.#position + bytes.length;
+    const bytes = encodeRecords(records, 1);
+    const frame_bytes = bytes.length - 1;
+    const chain = sealFrame(bytes.subarray(0, frame_bytes), this.#nextFrame);
+    bytes[frame_bytes] = terminatorOf(hardState);
+    const end = this.#position + frame_bytes;
     const ahead_bytes = spaceAhead(bytes.length, this.options);
     if (end + FRAME_HEAD + RESERVE_SHARE * ahead_bytes <= this.#allocated)
       await file.writeSynced(bytes, this.#position);
     else await this.#writeAndGrow(file, bytes, ahead_bytes);
     this.#position = end;
-    this.written_bytes += bytes.length;
+    this.written_bytes += frame_bytes;
     this.#nextFrame = { ...this.#nextFrame, sequence: this.#nextFrame.sequence + 1, chain };
     for (const record of records) {
       applyRecord(this.#content, record);
@@ -232,6 +254,8 @@ export class RaftLog implements LogStore {
 
   async #nextSegment(): Promise<void> {
     const file = this.#requireFile();
+    // [safety] Without its terminator, this file cannot pass for the end of the log if the next one is lost.
+    await file.writeSynced(Uint8Array.of(0), this.#position);
     // The hole moves to the new segment.
     const hole_bytes = file.size - this.#allocated;
     if (hole_bytes > 0) await file.truncate(this.#allocated);
@@ -247,7 +271,7 @@ export class RaftLog implements LogStore {
     this.#file = file;
     if (file.size > 0) await file.truncate(0);
     const head = encodeSegmentHead(this.#nextFrame, this.#content);
-    await file.write(head, 0);
+    await file.write(Buffer.concat([head, this.#terminator()]), 0);
     await file.allocate(head.length + spaceAhead(0, this.options));
     this.#allocated = file.size;
     if (hole_bytes > 0) await addHole(file, this.#allocated + hole_bytes);
@@ -266,7 +290,7 @@ export class RaftLog implements LogStore {
     this.#file = file;
     this.#position = reading.position;
     if (reading.tornEnd !== null) await this.#eraseTail(file, reading.position, reading.tornEnd);
-    await file.write(reading.lastWrite.bytes, reading.lastWrite.at);
+    await file.write(Buffer.concat([reading.lastWrite.bytes, this.#terminator()]), reading.lastWrite.at);
     await file.allocate(reading.position + spaceAhead(0, this.options));
     this.#allocated = file.size;
     await file.sync();
@@ -281,7 +305,11 @@ export class RaftLog implements LogStore {
     const headEnd = Math.min(end, position + FRAME_HEAD);
     await file.write(new Uint8Array(end - headEnd), headEnd);
     await file.sync();
-    await file.write(new Uint8Array(headEnd - position), position);
+    await file.write(Buffer.concat([this.#terminator()], Math.max(1, headEnd - position)), position);
+  }
+
+  #terminator(): Uint8Array {
+    return Uint8Array.of(terminatorOf(this.#content.hardState));
   }
 
   /** [safety] Runs only once the record that moved the log's start is durable. Removes the oldest first. */

@@ -9,6 +9,7 @@ import type { Entry } from '../../common/raft-types.js';
 import { FileDisk } from '../engine/file-disk.js';
 import { findFrame, FRAME_HEAD, frameAt, isZero, payloadOf } from '../log/log-frames.js';
 import { decodeRecords, type LogRecord } from '../log/log-records.js';
+import { afterTerminator } from '../log/log-tail.js';
 import { decodeSegmentHead, LOG_DIRECTORY, segmentNumber, segmentPath } from '../log/log-segments.js';
 import { readSurviving } from './read-file.js';
 
@@ -59,7 +60,7 @@ function readSegment(log: FoundLog, file: Buffer, number: number): boolean {
   let isIntact = head !== undefined;
   let sequence = 0;
   let at = head?.end ?? 0;
-  while (!isZero(file, at)) {
+  while (!isZero(file, afterTerminator(file, at))) {
     const frame = frameAt(file, at);
     if (frame === undefined || frame.segment !== number || frame.sequence < sequence) {
       isIntact = false;

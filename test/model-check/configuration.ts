@@ -19,6 +19,13 @@ export interface Configuration {
   readonly bounds?: Partial<Bounds>;
 }
 
+/** How most starts begin. */
+export const firstLeader = `
+  # Member 1 leads term 2, and every member has committed its first entry.
+  campaign 1
+  stabilize
+`;
+
 /** Repeated messages could raise these without end. A step that takes a member beyond one of them is not explored. */
 export interface Bounds {
   readonly term: number;

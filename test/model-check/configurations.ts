@@ -4,13 +4,8 @@
  * Each event multiplies the states, so a configuration allows only a few, and a prepared start leads to its case. A
  * follower votes only once it has lost its leader, so a change of leader takes a `timeout` beside the `nominate`.
  */
-import type { Configuration } from './configuration.js';
-
-const firstLeader = `
-  # Member 1 leads term 2, and every member has committed its first entry.
-  campaign 1
-  stabilize
-`;
+import { type Configuration, firstLeader } from './configuration.js';
+import { zeroedLogs } from './zeroed-logs.js';
 
 const elections: readonly Configuration[] = [
   {
@@ -581,4 +576,4 @@ const snapshots: readonly Configuration[] = [
   },
 ];
 
-export const configurations = [...elections, ...replication, ...reads, ...membership, ...snapshots];
+export const configurations = [...elections, ...replication, ...reads, ...membership, ...snapshots, ...zeroedLogs];

@@ -14,6 +14,38 @@ export interface PlantedBug {
 
 export const plantedBugs: readonly PlantedBug[] = [
   {
+    name: 'vote-in-doubt',
+    file: 'election.ts',
+    right: ' && (c.doubt === null || reaches(event.lastLog, c.doubt.floor))',
+    wrong: '',
+    foundIn: 'zeroed-log',
+    violates: 'Leader Completeness',
+  },
+  {
+    name: 'campaign-in-doubt',
+    file: 'election.ts',
+    right: ' && c.doubt === null && ',
+    wrong: ' && ',
+    foundIn: 'zeroed-log',
+    violates: 'Leader Completeness',
+  },
+  {
+    name: 'doubt-ended-by-some-voters',
+    file: 'extensions/lost-tail.ts',
+    right: 'if (end === undefined) return null;',
+    wrong: 'if (end === undefined) continue;',
+    foundIn: 'zeroed-log-of-five',
+    violates: 'Durability',
+  },
+  {
+    name: 'doubt-ended-by-old-leader',
+    file: 'extensions/lost-tail.ts',
+    right: ' && event.term >= c.hardState.currentTerm',
+    wrong: '',
+    foundIn: 'zeroed-log-and-old-leader',
+    violates: 'Durability',
+  },
+  {
     name: 'figure-8',
     file: 'commit.ts',
     right: ' || termAt(c, held) !== c.hardState.currentTerm',

@@ -161,9 +161,10 @@ function checkCommitted({ committed }: History, { id, commitIndex, log }: Member
   throw new Violation('State Machine Safety', `member ${id} commits ${own} in place of ${missing.text}`);
 }
 
-/** Durability: a committed entry is on the disks of a majority of the voters, and stays there. */
+/** Durability: a committed entry is on the disks of a majority of the voters, or they know that they may have lost it. */
 function checkDurability(entry: Committed, members: readonly Member[]): void {
-  const holders = members.filter(({ id, disk }) => entry.voters.includes(id) && holds(disk, entry));
+  const keeps = ({ disk, node }: Member): boolean => holds(disk, entry) || node.log.hardState.mayLackEntries === true;
+  const holders = members.filter((member) => entry.voters.includes(member.id) && keeps(member));
   if (2 * holders.length > entry.voters.length) return;
   const share = `${holders.length} of ${entry.voters.length} voters`;
   throw new Violation('Durability', `${entry.text} is committed, but is on the disks of only ${share}`);

@@ -102,6 +102,8 @@ export const everyEvent: Readonly<Record<RaftEventType, true>> = {
   readIndex: true,
   readIndexResponse: true,
   timeoutNow: true,
+  logEnd: true,
+  logEndResponse: true,
   'log.persisted': true,
   tick: true,
   propose: true,

@@ -107,7 +107,7 @@ export const stagesByState: Readonly<Record<string, (stages: Stages) => Stage>> 
 };
 
 /** A message of a kind, as it might come from another member in term `t`. */
-export type Kind = PeerMessage['type'];
+export type Kind = Exclude<PeerMessage['type'], 'logEnd' | 'logEndResponse'>;
 type Messages = { readonly [K in Kind]: (stage: Stage, from: MemberId, t: number) => EventOf<K> };
 
 export const messages: Messages = {

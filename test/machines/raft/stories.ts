@@ -5,6 +5,7 @@ import { electionStories } from './election.stories.js';
 import { everywhereStories } from './everywhere.stories.js';
 import { earlyElectionStories } from './early-election.stories.js';
 import { lastResortStories } from './last-resort.stories.js';
+import { lostTailStories } from './lost-tail.stories.js';
 import { leaderStories } from './leader.stories.js';
 import { logStories } from './log.stories.js';
 import { rolesStories } from './roles.stories.js';
@@ -22,6 +23,7 @@ export const allStories: Stories = new Map([
   ...logStories,
   ...leaderStories,
   ...lastResortStories,
+  ...lostTailStories,
   ...everywhereStories,
   ...rolesStories,
   ...cornersStories,

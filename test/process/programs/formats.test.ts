@@ -24,6 +24,7 @@ const archives = {
   '3-auth.tgz': original,
   '4-timelines.tgz': original,
   '4-grows-first.tgz': original,
+  '4-terminated.tgz': original,
 };
 const root = { username: 'root', userPassword: 'of root' };
 /** Name, state, announced peer URLs, and the position in this list of the member that it replaces. */

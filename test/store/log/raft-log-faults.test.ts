@@ -20,7 +20,7 @@ async function stepsOfTwoWrites(bytes: number): Promise<(string | undefined)[]> 
   disk.journal.length = 0;
   await log.write({ hardState: hardState(1), entries: [entry(1, 1, 'x'.repeat(bytes - 40))] });
   await log.write({ hardState: hardState(1), entries: [entry(2, 1)] });
-  return disk.journal.map((line) => line.split(' ')[0]);
+  return disk.journal.filter((line) => line.endsWith(PATH)).map((line) => line.split(' ')[0]);
 }
 
 test('a large batch is written although a limit on the file size leaves no room for a hole after it', async () => {
@@ -62,7 +62,7 @@ describe('segments', () => {
     let segments = 1;
     for (let i = 1; segments < 3; i++) {
       await log.write({ hardState: hardState(1), entries: [entry(i, 1)] });
-      segments = whole.files.size;
+      segments = (await whole.list('log')).length;
     }
     const path = segmentPath(3);
     const expected = held(log).split(' ').slice(0, -1).join(' ');
@@ -98,10 +98,11 @@ describe('segments', () => {
   test('[safety] file, head and name are synced before the first batch', async () => {
     const disk = memoryDisk();
     const { log } = await openLog(disk);
-    assert.deepEqual(disk.journal, [`write ${PATH}`, `allocate ${PATH}`, `sync ${PATH}`, 'syncDirectory log']);
+    const journal = () => disk.journal.filter((line) => line.includes(' log'));
+    assert.deepEqual(journal(), [`write ${PATH}`, `allocate ${PATH}`, `sync ${PATH}`, 'syncDirectory log']);
     disk.journal.length = 0;
     await log.write({ hardState: hardState(1), entries: [entry(1, 1)] });
-    assert.deepEqual(disk.journal, [`write ${PATH}`, `sync ${PATH}`]);
+    assert.deepEqual(journal(), [`write ${PATH}`, `sync ${PATH}`]);
   });
 
   test('a batch that nearly fills the file is synced once, with the space for the next ones', async () => {
@@ -131,8 +132,11 @@ describe('segments', () => {
       });
     };
     await openLog(disk, large);
-    assert.deepEqual(seen, [last.at, last.end - last.at]);
-    assert.equal(disk.journal.at(-2), `sync ${PATH}`);
+    assert.deepEqual(seen, [last.at, last.end + 1 - last.at]);
+    assert.equal(
+      disk.journal.findLast((line) => line.endsWith(PATH)),
+      `sync ${PATH}`,
+    );
   });
 });
 

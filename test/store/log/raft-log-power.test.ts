@@ -141,7 +141,8 @@ async function live(world: World, disk: SimulatedDisk, log: RaftLog, state: LogS
     const outcome = await settle(world, operation.run(log), count <= 0 ? chance.below(0, 8) : Infinity);
     if (outcome === null || 'error' in outcome) {
       disk.broken = false;
-      return { allowed: [before, expected], written };
+      // The second copy of a new term may have reached the disk alone.
+      return { allowed: [before, expected, remembered(log, { ...shown, hardState: after.hardState })], written };
     }
     const entries = log.slice(index(log.start.index + 1), log.last, Infinity);
     assert.equal(

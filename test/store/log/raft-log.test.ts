@@ -5,17 +5,18 @@ import { UnknownVersionError } from '../../../common/formats/codec.js';
 import { frameAt, sealFrame } from '../../../store/log/log-frames.js';
 import { encodeRecords } from '../../../store/log/log-records.js';
 import { segmentPath } from '../../../store/log/log-segments.js';
+import { TERMINATORS } from '../../../store/log/log-tail.js';
 import { DamagedError, DirectoryError } from '../../../store/errors.js';
 import { RaftLog } from '../../../store/log/raft-log.js';
 import { bytesOf, framesOf, large, PATH, threeBatches } from './log-bytes.js';
-import { entries, entry, hardState, held, openLog, small } from './log-support.js';
+import { entries, entry, hardState, held, mark, openLog, small } from './log-support.js';
 import { memoryDisk, type MemoryDisk } from '../engine/memory-disk.js';
 
 /** Opens what is left, writes on, and opens once more: what was cut must never come back. */
 async function cutAndContinue(disk: MemoryDisk, what: string): Promise<void> {
   const { log, state } = await openLog(disk, large);
   assert.equal(held(log), '1@1 2@1 3@2 4@2', what);
-  assert.equal(state.hardState.currentTerm, 2, what);
+  assert.ok(state.hardState.currentTerm >= 2, what);
   await log.write({ hardState: hardState(4), entries: [entry(5, 4, 'x')] });
   const { log: again } = await openLog(disk, large);
   assert.equal(held(again), '1@1 2@1 3@2 4@2 5@4', what);
@@ -45,7 +46,7 @@ describe('a torn last batch is cut', () => {
         const disk = whole.copy();
         for (let n = 0; n < count; n++) {
           const from = (first + n) * SECTOR;
-          if (lost & (1 << n)) bytesOf(disk).fill(0, Math.max(from, last.at), Math.min(from + SECTOR, last.end));
+          if (lost & (1 << n)) bytesOf(disk).fill(0, Math.max(from, last.at), from + SECTOR);
         }
         await cutAndContinue(disk, `shift ${shift}, lost sectors ${lost.toString(2)}`);
       }
@@ -117,6 +118,66 @@ describe('a torn last batch is cut', () => {
     bytesOf(disk).fill(0, second.end - 50, second.end);
     const { log: again } = await openLog(disk, large);
     assert.equal(held(again), '1@1 2@1');
+  });
+});
+
+describe('a log knows that it may have lost its end', () => {
+  const hardStateOn = async (disk: MemoryDisk) => (await openLog(disk, large)).state.hardState;
+
+  test('[safety] wherever the zeros begin, and it keeps its term and vote', async () => {
+    const whole = await threeBatches();
+    const [first, , last] = framesOf(whole);
+    assert.ok(first && last);
+    for (let from = 0; from <= last.end; from++) {
+      const disk = whole.copy();
+      bytesOf(disk).fill(0, from);
+      const log = new RaftLog(disk, large);
+      const state = await log.open().catch((error: unknown) => assert.ok(error instanceof DamagedError));
+      // Without its first batch, the log is in no cluster, which identity.json contradicts.
+      if (state === undefined || log.last === 0) continue;
+      assert.deepEqual(state.hardState, { ...hardState(3), mayLackEntries: true }, `zeros from byte ${from}`);
+    }
+  });
+
+  test('[safety] if its last segment is missing or zeroed', async () => {
+    const whole = memoryDisk();
+    const { log } = await openLog(whole);
+    for (let i = 1; !whole.files.has(segmentPath(3)); i++) {
+      await log.write({ hardState: hardState(i), entries: [entry(i, 1)] });
+    }
+    const [missing, zeroed] = [whole.copy(), whole.copy()];
+    missing.files.delete(segmentPath(3));
+    bytesOf(zeroed, segmentPath(3)).fill(0);
+    for (const disk of [missing, zeroed]) {
+      assert.deepEqual(await hardStateOn(disk), { ...hardState(log.last), mayLackEntries: true });
+    }
+  });
+
+  test('[safety] through restarts and writes, until Raft writes that it has not', async () => {
+    const { whole: disk, last } = await withLongLastBatch();
+    bytesOf(disk).fill(0, last.end - 100);
+    const doubtful = await hardStateOn(disk);
+    const { log } = await openLog(disk, large);
+    await log.write({ hardState: doubtful, entries: [entry(5, 3)] });
+    await log.trim(mark(2, 1));
+    await log.close();
+    assert.equal((await hardStateOn(disk)).mayLackEntries, true);
+    await (await openLog(disk, large)).log.write({ hardState: hardState(3), entries: [] });
+    assert.deepEqual(await hardStateOn(disk), hardState(3, 2));
+  });
+
+  test('but not after a kill, or a write of which the first sector never reached the disk', async () => {
+    const { whole: disk, last } = await withLongLastBatch();
+    assert.deepEqual(await hardStateOn(disk), hardState(3, 4));
+    bytesOf(disk).fill(0, last.at, SECTOR * Math.ceil((last.at + 1) / SECTOR))[last.at] = TERMINATORS.whole;
+    assert.deepEqual(await hardStateOn(disk), hardState(2));
+  });
+
+  test('nor if 0.11.0 has written it, which knew no terminator', async () => {
+    const disk = await threeBatches();
+    bytesOf(disk).fill(0, framesOf(disk).at(-1)?.end);
+    disk.files.delete('vote');
+    assert.deepEqual(await hardStateOn(disk), hardState(3));
   });
 });
 
@@ -237,7 +298,7 @@ describe('damage is refused', () => {
     const whole = memoryDisk();
     const { log } = await openLog(whole);
     for (let i = 1; i <= 60; i++) await log.write({ hardState: hardState(1), entries: [entry(i, 1)] });
-    const paths = [...whole.files.keys()].sort();
+    const paths = [...whole.files.keys()].filter((path) => path.startsWith('log/')).sort();
     assert.ok(paths.length > 4);
     for (const path of paths.slice(0, -1)) {
       const missing = whole.copy();
