@@ -34,6 +34,10 @@ export const successorOf = (cluster: ClusterId, lineage: Lineage, now_ms: number
   predecessors: [...lineage.predecessors, cluster].slice(-PREDECESSORS_MAX),
 });
 
+/** Whether a cluster of this lineage has replaced the one with this decimal id, as far as it knows. */
+export const hasReplaced = ({ restored, predecessors }: Lineage, cluster: string): boolean =>
+  restored === true || predecessors.some((each) => String(each) === cluster);
+
 /** What a member reports of its cluster to other clusters of the same name. */
 export interface NameClaim {
   readonly cluster: ClusterId;

@@ -75,7 +75,8 @@ export async function inspect(given: Given): Promise<number> {
   warnOfVariables(given.environment, known, logger);
   const access = { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] };
   const options = { clusterName: values['cluster-name'], ...credentialsIn(values) };
-  const connection = await openConnection(options, () => connectLink(access, realClock)).catch((error: unknown) => {
+  const dial = () => connectLink(access, realClock);
+  const connection = await openConnection(options, dial, { followsAnyHistory: true }).catch((error: unknown) => {
     throw isError(error, 'AuthFailed') ? new ConfigError(`--user: ${(error as Error).message}`) : error;
   });
   const client = createClient(connection);

@@ -23,6 +23,7 @@ import {
   respond,
 } from '../../transport/ports/client-api.js';
 import { answerCost, requestBytes, resultBytes } from '../../transport/ports/message-size.js';
+import { hasReplaced } from '../../common/lineage.js';
 import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { NodePorts } from '../shared/ports.js';
 import { isHousekeeping } from '../shared/services/housekeeping.js';
@@ -38,7 +39,7 @@ const SHOWN_MAX = 128;
 
 export function clientHandlers(
   system: System,
-  { kv, clock, drill: faults }: Pick<NodePorts, 'kv' | 'clock' | 'drill'>,
+  { kv, clock, identity, drill: faults }: Pick<NodePorts, 'kv' | 'clock' | 'identity' | 'drill'>,
   services: Pick<NodeServices, 'tokens' | 'traffic' | 'nats' | 'logs' | 'requestLog'>,
 ): ClientApiHandlers {
   const { tokens, nats, logs, requestLog } = services;
@@ -70,6 +71,7 @@ export function clientHandlers(
       if (system.get('requests') === undefined) write.run();
       else post(system, 'requests', { type: 'arrivedUndecoded', write });
     },
+    successorAt: (cluster) => (hasReplaced(identity.lineage, cluster) ? kv.status.revision : 0),
     rejected: (finished) => requestLog.note(finished),
     watching: (stream, opening, opener) => {
       if (system.get('watchHub') === undefined) throw errorOf('NoLeader');

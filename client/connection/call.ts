@@ -98,6 +98,7 @@ export class Call {
   /** The call's timeout. */
   readonly budget_ms: number;
   readonly untilOutcome: boolean;
+  readonly isInternal: boolean;
   /** The number of its `Round`. */
   readonly round: number | undefined;
 
@@ -125,6 +126,7 @@ export class Call {
     this.passedId = options?.passedId;
     this.request = submission.request;
     this.write = submission.write;
+    this.isInternal = submission.isInternal === true;
     this.principal = terms.principal;
     this.origin = options?.origin;
     this.bytes = terms.bytes;

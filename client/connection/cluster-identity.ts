@@ -3,6 +3,7 @@
  * [safety] The first response fixes the id. Every later request names it, so that the other cluster rejects the
  * request.
  */
+import type { QuorateError } from '../../common/api/errors.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { formatClusterId, headerNames } from '../../transport/wire/codec.js';
 
@@ -14,6 +15,7 @@ export class ClusterIdentity {
   #header = '';
   /** When another cluster first and last rejected a request, since ours last responded. */
   #rejections: { readonly first_ms: number; readonly last_ms: number } | null = null;
+  #objection: QuorateError | undefined;
 
   /** Null before the first response. */
   get id(): bigint | null {
@@ -23,6 +25,11 @@ export class ClusterIdentity {
   /** The id as the value of the header `Quorate-Cluster-Id`, or empty. */
   get header(): string {
     return this.#header;
+  }
+
+  /** Why the client must not follow the cluster that has last rejected a request, if it must not. */
+  get objection(): QuorateError | undefined {
+    return this.#objection;
   }
 
   /** Adopts this id unless the client has one already. Returns whether it is the id of the client's cluster. */
@@ -45,8 +52,14 @@ export class ClusterIdentity {
   }
 
   /** Another cluster has received a request that was meant for the client's. */
-  noteRejection(now_ms: number): void {
+  noteRejection(now_ms: number, objection: QuorateError | undefined): void {
+    this.#objection = objection;
     this.#rejections = { first_ms: this.#rejections?.first_ms ?? now_ms, last_ms: now_ms };
+  }
+
+  /** The calls have failed for these rejections, and the client stays with its cluster. */
+  forgetRejections(): void {
+    this.#rejections = null;
   }
 
   /** Whether only another cluster has responded for a long time, and has also done so recently. */

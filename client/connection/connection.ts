@@ -39,7 +39,7 @@ import { ClusterIdentity } from './cluster-identity.js';
 import type { Destination } from './destination.js';
 import { Lifecycle } from './lifecycle.js';
 import { type Credentials, Login } from './login.js';
-import { forgetHistory } from './lost-history.js';
+import { loseHistory } from './lost-history.js';
 import { MemberDiscovery } from './members/discovery.js';
 import { KnownMembers } from './members/known.js';
 import { nearDestination } from './members/nearby.js';
@@ -167,7 +167,7 @@ function createState(settings: ConnectionSettings, credentials: Credentials | un
       clock,
       isInsideMember: localMember !== undefined,
       judge: (position) => judgePosition(state, position),
-      onLost: (reason) => forgetHistory(state, reason),
+      onLost: (reason, keepsRevisions) => loseHistory(state, reason, keepsRevisions),
     }),
     members,
     discovery: new MemberDiscovery({ ...settings, members, lifecycle, submit: submitCall, link: () => state.link }),

@@ -118,4 +118,14 @@ export const denialIn = ({ cause }: QuorateError): LinkError | undefined =>
 export const isWithdrawn = (error: unknown): boolean =>
   (error instanceof QuorateError ? error.cause : error) instanceof WithdrawnError;
 
+/** The cause of a login's rejection by a cluster that has just replaced the client's. */
+export class OutdatedUsersError extends Error {
+  constructor() {
+    super('quorate: the cluster was restored with the users and passwords of its backup: set this password again');
+  }
+}
+
+export const awaitsPassword = (error: unknown): boolean =>
+  error instanceof QuorateError && error.cause instanceof OutdatedUsersError;
+
 export const closedClient = (): QuorateError => new QuorateError('Canceled', 'quorate: the client is closed');

@@ -4,7 +4,7 @@ import { ANONYMOUS, type Principal } from '../../common/api/principal.js';
 import { isJwt, isOwnToken } from '../../common/auth/tokens.js';
 import type { Call, Submit, Succeeded } from './call.js';
 import type { OpenCalls } from './open-calls.js';
-import { isForeign, isOutcome, noOutcomeError } from './errors.js';
+import { causedBy, isForeign, isOutcome, noOutcomeError, OutdatedUsersError } from './errors.js';
 import type { ServerOptions } from './server-options.js';
 
 /** The calls' timeout may be shorter than bcrypt takes. */
@@ -31,6 +31,8 @@ export class Login {
   #pending: Promise<QuorateError | null> | null = null;
   #call: Call | undefined;
   #completed = 0;
+  /** The cluster was replaced, and has not accepted a login yet. */
+  #isAfterRestore = false;
 
   constructor(credentials: Credentials, parts: LoginParts) {
     this.#credentials = credentials;
@@ -84,8 +86,10 @@ export class Login {
     return loginsBefore < 0 || this.#completed - loginsBefore < LOGINS_MAX;
   }
 
-  forgetToken(): void {
+  /** A backup may have an earlier password, or lack the user. Recipes then wait until an operator has mended that. */
+  noteReplacement(): void {
     this.#principal.token = '';
+    this.#isAfterRestore = true;
   }
 
   /** Resolves with the cluster's rejection of the credentials, or with null. */
@@ -94,13 +98,15 @@ export class Login {
       const answer = await this.#authenticate();
       if (!('result' in answer) || answer.result.op !== 'auth.authenticate') return null;
       this.#principal.token = answer.result.body.token;
+      this.#isAfterRestore = false;
     } catch (thrown) {
       const error = thrown as QuorateError;
       if (!isError(error, 'AuthNotEnabled')) {
         const isRejected = isOutcome(error) && !isForeign(error);
-        return isRejected ? error : null;
+        if (!isRejected) return null;
+        return this.#isAfterRestore ? causedBy(error, new OutdatedUsersError()) : error;
       }
-      this.forgetToken();
+      this.#principal.token = '';
     }
     this.#completed++;
     return null;

@@ -4,6 +4,7 @@
  */
 import { asQuorateError, errorOf, isError, isOverRate } from '../../common/api/errors.js';
 import type { Header } from '../../common/api/store-types.js';
+import { orTimeout } from '../../common/base/clock.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import type { LinkMessage } from '../../transport/ports/link.js';
 import { decodeBatchAnswers } from '../../transport/wire/batch.js';
@@ -12,7 +13,7 @@ import type { Attempt } from './attempt.js';
 import type { Call, Succeeded } from './call.js';
 import { isViaReplica } from './destination.js';
 import { isForeign } from './errors.js';
-import { followReplacement } from './lost-history.js';
+import { followReplacement, mismatchError } from './lost-history.js';
 import type { OpenCalls } from './open-calls.js';
 import { handleFailure } from './resend.js';
 import type { ConnectionState } from './state.js';
@@ -20,12 +21,15 @@ import type { ConnectionState } from './state.js';
 /** A call that a member holds back for a rate limit is not resent for this long: over twice the longest hold. */
 const HELD_MS = 2_000;
 
+/** A result from a new timeline waits this long for the check of the history, which takes one round trip. */
+const CHECK_WAIT_MS = 500;
+
 /** Handles one response. An attempt may get several, and late responses still count. */
 export function receive(state: ConnectionState, attempt: Attempt, message: LinkMessage): 'more' | 'done' {
   attempt.noteResponse(state.clock.now_ms(), 'whole');
   if (attempt.queue.waiting.size > 0) state.wake();
   try {
-    if (message.headers.has(headerNames.error)) return receiveRejection(state, attempt, message.body);
+    if (message.headers.has(headerNames.error)) return receiveRejection(state, attempt, message);
     if (attempt.queue.destination.type !== 'single') return receiveBatch(state, attempt, message.body);
     for (const call of attempt.calls) handleAnswer(state, attempt, call, decodeAnswer(call.request.op, message.body));
     return 'done';
@@ -48,13 +52,13 @@ export function receiveChunk({ clock, attempts }: Pick<ConnectionState, 'clock' 
 }
 
 /** The message as a whole was rejected. */
-function receiveRejection(state: ConnectionState, attempt: Attempt, body: Uint8Array): 'more' | 'done' {
+function receiveRejection(state: ConnectionState, attempt: Attempt, { body, headers }: LinkMessage): 'more' | 'done' {
   // An error is decoded in the same way for every operation.
   const answer = decodeAnswer('kv.compact', body);
   if (!answer.ok && isForeign(answer.error)) {
     // Another cluster of the same name received the request too. Ours may still respond, unless it was replaced.
-    for (const call of attempt.calls) call.noteError(errorOf('ClusterIDMismatch'));
-    const isReplaced = followReplacement(state);
+    const isReplaced = followReplacement(state, headers);
+    for (const call of attempt.calls) call.noteError(mismatchError(state.identity.objection));
     return isReplaced ? 'done' : 'more';
   }
   for (const call of attempt.calls) handleAnswer(state, attempt, call, answer);
@@ -112,8 +116,7 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
   // The leader's log is shorter than the client has seen, so the history may have gone back. At a replica that is
   // normal.
   if (isFromLeader && header.raft_index < call.since && state.replica === undefined) history.verify();
-  // This may begin a check of the history. The result does not wait: only watchers and leases depend on that.
-  history.accepts(header);
+  const isKnownHistory = history.accepts(header);
   noteHeader(state, header, isFromLeader || call === attempt.queue.indexRead);
   if (isFromLeader) members.noteLeader(header.member_id);
   if (attempt.member !== undefined) {
@@ -121,7 +124,11 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
   }
   attempt.queue.backoff.reset();
   attempt.queue.reach.note('served');
-  call.succeed(answer);
+  const isCurrent = isFromLeader || attempt.queue.destination.type === 'near';
+  const check = isKnownHistory || !isCurrent || call.isInternal || state.replica !== undefined ? null : history.check;
+  if (check === null) return call.succeed(answer);
+  // [safety] If the check finds that the history went back, it fails the call.
+  void orTimeout(state.clock, CHECK_WAIT_MS, check).then(() => call.succeed(answer));
 }
 
 type TermParts = Pick<ConnectionState, 'log' | 'attempts' | 'uplink'>;

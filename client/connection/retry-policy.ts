@@ -177,7 +177,7 @@ interface DeadlineFacts {
 /** [safety] A write is certainly unapplied only if it was never sent, or no attempt was delivered. */
 export function deadlineError(call: Call, { isConnected, isUnserved, cause }: DeadlineFacts): QuorateError {
   const { write, sends, possibleDeliveries, destination } = call;
-  if (isForeign(cause)) return noOutcomeError(call, errorOf('ClusterIDMismatch'));
+  if (isForeign(cause)) return noOutcomeError(call, errorOf('ClusterIDMismatch'), cause?.cause);
   // Only one attempt of the read did not get "no responders". Retries are quick, so it is probably just still open.
   const isUnservedRead = !write && isUnserved && sends > 1 && possibleDeliveries === 1;
   if (possibleDeliveries > 0 && !isUnservedRead) return withMaybeApplied(call, errorOf('Timeout'), true, cause);

@@ -25,6 +25,8 @@ export interface ServerOptions {
    * reach. [safety] Only for a connection that makes no write and no serializable read.
    */
   readonly ignoresSeenIndex?: boolean;
+  /** The connection follows any cluster of its name, and one that went back. It only observes, or judges by itself. */
+  readonly followsAnyHistory?: boolean;
   /** How much longer responses and heartbeats may take now, on a slow network. */
   readonly slack_ms?: () => number;
   /** Gives the password for each login, in place of the password in the credentials. */

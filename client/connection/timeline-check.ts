@@ -10,7 +10,7 @@ import { defaultRange } from '../../common/api/default-requests.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { NUL } from '../../common/base/bytes.js';
 import { orTimeout } from '../../common/base/clock.js';
-import type { Position, Verdict } from '../../common/operations/timeline.js';
+import type { Position } from '../../common/operations/timeline.js';
 import type { Request, Result } from '../../transport/ports/client-api.js';
 import { clusterSubject } from '../../transport/subjects.js';
 import { decodeAnswer } from '../../transport/wire/codec.js';
@@ -20,6 +20,7 @@ import { subjectPrefixOf, TO_LEADER } from './destination.js';
 import { isWithdrawn } from './errors.js';
 import type { ConnectionState } from './state.js';
 import { submit } from './submit.js';
+import type { Finding } from './timelines.js';
 import { isFinal, pause } from './wait.js';
 
 /** The timeout of the ordinary request. On a slow network, its response may wait behind a whole window of events. */
@@ -36,15 +37,17 @@ const REVISION_READ: Request = { op: 'kv.range', body: { ...defaultRange(NUL), k
 type AskParts = Pick<ConnectionState, 'link' | 'identity' | 'history' | 'cluster' | 'replica'>;
 
 /** Asks linearizably. Without timelines, only a lower revision shows that the history went back. */
-export async function judgePosition(state: ConnectionState, position: Position): Promise<Verdict> {
+export async function judgePosition(state: ConnectionState, position: Position): Promise<Finding> {
   const seenIndex = state.log.index;
   const answer = await firstAnswer(state, position);
   // Only the result of a write can be truncated.
   const { result } = answer as { result: Result };
   if (result.op !== 'kv.timeline') return answer.header.revision < position.revision ? 'lost' : 'valid';
   // The log may have lost only entries without a revision, such as grants. A replica's log indexes are not in order.
-  if (state.replica === undefined && answer.header.raft_index < seenIndex) return 'lost';
-  return result.body.verdict;
+  const { verdict } = result.body;
+  const isShorter = state.replica === undefined && answer.header.raft_index < seenIndex;
+  if (!isShorter) return verdict;
+  return verdict === 'valid' ? 'shorter' : 'lost';
 }
 
 /** Races the ordinary request against the questions on the watch subject. */

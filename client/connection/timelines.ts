@@ -15,15 +15,16 @@
  * - `verify` starts a check. Callers also use it to cast doubt on the history without a new timeline, when a member
  *   seems to be behind. After a check without a response, the first header after a pause starts another.
  * - A check ends with a verdict: `valid`, `lost`, or `compacted` if the position is too old to tell. After `compacted`
- *   the client goes on, but its earlier watchers cannot resume.
+ *   the client goes on, but its earlier watchers cannot resume. After `lost` it has an `objection` to every call, and
+ *   checks the same position again, until that is `valid` or a successor takes over (lost-history.ts).
  *
  * Invariants:
  * - The revision of `furthest` never falls, until `forget` starts over.
  * - `furthest` leaves its timeline only after a check. Timeline 0 is the exception: it stands for headers without one,
  *   from before the first timeline, and there only a lower revision shows a loss.
  * - One check runs at a time. The verdict of a check that began before `forget` is dropped.
- * - Watch messages wait for the check, except at a replica that is cut off (watch/history-gate.ts). Results of calls do
- *   not wait, because they rest on no earlier revision.
+ * - Watch messages wait for the check, except at a replica that is cut off (watch/history-gate.ts). Results from the
+ *   leader wait briefly (receive.ts).
  *
  * Example: a watcher has seen revision 90 of timeline A. The cluster is restored to revision 70, its leader begins
  * timeline B, and other clients write up to 95. The watcher resumes at 91, and its first message is at (B, 95).
@@ -31,6 +32,7 @@
  * is `lost`, and all watchers and leases end with an error. After a mere election A would have ended at 90 or later:
  * then (B, 95) becomes `furthest`, A joins `earlier`, and the message is delivered.
  */
+import type { QuorateError } from '../../common/api/errors.js';
 import type { Header } from '../../common/api/store-types.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { Position, Verdict } from '../../common/operations/timeline.js';
@@ -41,14 +43,17 @@ const RETRY_MS = 500;
 /** A timeline that is dropped from `earlier` costs another check. */
 const EARLIER_MAX = 16;
 
+/** `shorter`: the position is valid, but the log has lost later entries without a revision, such as grants. */
+export type Finding = Verdict | 'shorter';
+
 interface HistoryParts {
   readonly clock: Clock;
   /** A client inside a member stops with that member, so it checks nothing. */
   readonly isInsideMember: boolean;
   /** Asks the cluster whether the position is part of its history. */
-  readonly judge: (position: Position) => Promise<Verdict>;
-  /** Must call `forget`. */
-  readonly onLost: (reason: string) => void;
+  readonly judge: (position: Position) => Promise<Finding>;
+  /** Must call `forget` or `awaitReturn`. */
+  readonly onLost: (reason: string, keepsRevisions: boolean) => void;
 }
 
 /** What the client knows of one history. `forget` replaces it as a whole. */
@@ -61,6 +66,7 @@ interface SeenHistory {
   /** When the last check failed, or -Infinity if it did not. */
   failed_ms: number;
   isWatched: boolean;
+  objection: QuorateError | undefined;
 }
 
 const newSeenHistory = (): SeenHistory => ({
@@ -70,6 +76,7 @@ const newSeenHistory = (): SeenHistory => ({
   check: null,
   failed_ms: -Infinity,
   isWatched: false,
+  objection: undefined,
 });
 
 export class HistoryTracker {
@@ -89,6 +96,11 @@ export class HistoryTracker {
   /** The check that is under way. */
   get check(): Promise<void> | null {
     return this.#seen.check;
+  }
+
+  /** Set while the cluster is known to have lost the furthest position. */
+  get objection(): QuorateError | undefined {
+    return this.#seen.objection;
   }
 
   /** A watch stream was opened, so a check may use the watch subjects. */
@@ -117,6 +129,7 @@ export class HistoryTracker {
     const seen = this.#seen;
     const { furthest } = seen;
     if (seen.failed_ms > -Infinity) this.verify();
+    if (seen.objection !== undefined) return false;
     if (timeline === furthest.timeline || (furthest.timeline === 0 && revision >= furthest.revision)) {
       furthest.timeline = timeline;
       furthest.revision = Math.max(furthest.revision, revision);
@@ -151,11 +164,17 @@ export class HistoryTracker {
     this.#seen = newSeenHistory();
   }
 
+  /** Keeps what the client has seen, in case the cluster gets that history back. */
+  awaitReturn(objection: QuorateError): void {
+    this.#losses++;
+    Object.assign(this.#seen, { objection, unchecked: null, failed_ms: this.#parts.clock.now_ms() });
+  }
+
   async #runCheck(seen: SeenHistory): Promise<void> {
     const { clock, judge, onLost } = this.#parts;
     const position = { ...seen.furthest };
     // Where no member can ever be asked, the client goes on as if the position were valid.
-    let verdict: Verdict = 'valid';
+    let verdict: Finding = 'valid';
     try {
       verdict = await judge(position);
       seen.failed_ms = -Infinity;
@@ -166,7 +185,9 @@ export class HistoryTracker {
       }
     }
     if (this.#seen !== seen) return;
-    if (verdict === 'lost') return onLost(describeLoss(position));
+    const isLost = verdict === 'lost' || (verdict === 'compacted' && seen.objection !== undefined);
+    if (isLost || verdict === 'shorter') return onLost(describeLoss(position), !isLost);
+    seen.objection = undefined;
     if (verdict === 'compacted') this.#expiries++;
     acceptUnchecked(seen);
   }

@@ -8,7 +8,7 @@ import { isOneResponseError } from '../../common/api/one-response.js';
 import type { OptionKinds } from '../arguments/options.js';
 import { rejectAtCaller } from './caller-stack.js';
 import { clockOf, setAwaitedTimeout } from '../clock.js';
-import { causedBy, isForeign, isWithdrawn } from './errors.js';
+import { awaitsPassword, causedBy, isForeign, isWithdrawn } from './errors.js';
 import { stallOfWait } from './stalls.js';
 
 /* ---- aborts ------------------------------------------------------------------------------------------------------ */
@@ -69,7 +69,7 @@ const OVERLOAD_PAUSE_MAX_MS = 4_000;
  * multiplicative hash of the clock's microseconds varies it: they differ between processes, and repeat in a simulation.
  */
 function pauseAfter(error: unknown, failures: number, clock: Clock): number {
-  if (!isOverload(error) && !isWithdrawn(error)) return PAUSE_MS;
+  if (!isOverload(error) && !isWithdrawn(error) && !awaitsPassword(error)) return PAUSE_MS;
   const spread = (Math.imul(clock.now_ms() * 1_000, 0x9e3779b1) >>> 0) / 2 ** 32;
   return (Math.min(OVERLOAD_PAUSE_MAX_MS, PAUSE_MS * 2 ** failures) * (1 + spread)) / 2;
 }
@@ -171,7 +171,10 @@ const transient: ReadonlySet<string> = new Set(['Unavailable', 'Aborted']);
 
 /** Whether the same request may succeed later. */
 const isTemporary = (error: unknown): boolean =>
-  (error instanceof QuorateError && transient.has(error.code)) || isLimitedForNow(error) || isWithdrawn(error);
+  (error instanceof QuorateError && transient.has(error.code)) ||
+  isLimitedForNow(error) ||
+  isWithdrawn(error) ||
+  awaitsPassword(error);
 
 /** Whether asking again is of no use, even in a cluster that replaces this one. */
 export const isFinal = (error: unknown): boolean => !isTemporary(error) && !isForeign(error);

@@ -116,7 +116,7 @@ export function receiveEncoded(stream: StreamState, { reply, body, headers }: Li
     message = decodeWatchMessage(body);
   } catch (error) {
     // Without the error header, the message came from another program and is not a rejection.
-    if (headers.has(headerNames.error)) handleRejectedOpening(stream, error);
+    if (headers.has(headerNames.error)) handleRejectedOpening(stream, error, headers);
     return;
   }
   const sender = session ?? (reply === undefined ? null : sessionAt(connection, reply));
@@ -183,9 +183,13 @@ export function deliver(stream: StreamState, message: WatchMessage, bytes: numbe
  * The member has rejected the opening request, so the stream tries another member. The request also creates the first
  * watcher, which fails if the error is about that watcher.
  */
-export function handleRejectedOpening(stream: StreamState, error: unknown): void {
+export function handleRejectedOpening(
+  stream: StreamState,
+  error: unknown,
+  headers?: ReadonlyMap<string, string>,
+): void {
   if (isForeign(error)) {
-    const isReplaced = followReplacement(stream.connection);
+    const isReplaced = followReplacement(stream.connection, headers);
     if (isReplaced) return;
   }
   const isFinal = error instanceof QuorateError && FINAL_CODES.has(error.code);

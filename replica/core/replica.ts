@@ -95,6 +95,7 @@ export class Replica {
       unordered: true,
       sendsAtOnce: true,
       ignoresSeenIndex: true,
+      followsAnyHistory: true,
       slack_ms: () => replica.#tracker.probes.slack_ms,
     });
     const hub: Parameters<typeof ownWatches>[1] = {

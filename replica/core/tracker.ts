@@ -231,7 +231,8 @@ export class Tracker {
     const position = { timeline: this.options.store.timeline, revision: this.revision };
     // Without a timeline, the probe's revision is all that can be compared.
     const isKnown = position.revision > 0 && position.timeline !== 0;
-    const verdict = isKnown ? await judgePosition(upstream.connection.state, position) : 'valid';
+    const finding = isKnown ? await judgePosition(upstream.connection.state, position) : 'valid';
+    const verdict = finding === 'shorter' ? 'lost' : finding;
     // [safety] The verdict says nothing about later revisions, which clients may have seen in passed-on answers.
     const checked = isKnown && verdict === 'valid' ? position.revision : 0;
     if (verdict !== 'lost') await this.options.store.file.forgetPositionsAfter(checked);

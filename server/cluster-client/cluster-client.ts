@@ -38,8 +38,8 @@ const forwardingClock = { ...realClock, ...clientClock };
 export interface ClusterClient extends ClusterPort {
   /** The request queue of a gateway or a replica. A node has its own. */
   readonly queue: RequestQueue;
-  /** Calls back whenever the cluster is replaced by a new one of the same name. */
-  onReplaced(listener: () => void): void;
+  /** Calls back whenever the cluster is replaced by a new one of the same name, or goes back. `cause` says why it is not followed. */
+  onReplaced(listener: (cause: unknown) => void): void;
   /** Uses this cluster from now on, without waiting for the previous cluster to fall silent. */
   adopt(cluster: bigint): void;
   close(): Promise<void>;
@@ -138,8 +138,8 @@ export function clusterClientOn(connection: Connection, client: Client, options:
     contend: (name, lease, value, by) => contend(clientOf(by), name, lease, value, by.signal),
     adopt: (cluster) => adoptCluster(state, cluster),
     onReplaced: (listener) => {
-      state.lifecycle.onCutOff(() => {
-        if (!state.lifecycle.isClosed) listener();
+      state.lifecycle.onCutOff(({ cause }) => {
+        if (!state.lifecycle.isClosed) listener(cause);
       });
     },
     close: () => {

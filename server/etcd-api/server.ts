@@ -72,9 +72,11 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi & 
   const link = member === null ? await connectLink(...dial) : await connectLinkOrWait(...dial, { refused });
   const client = await openClusterClient(link, clusterName, own);
   const cluster = settings.wrap?.(client) ?? client;
-  cluster.onReplaced(() =>
-    logger.warn('cluster ID mismatch: switching to the new cluster with this name', { cluster: clusterName }),
-  );
+  cluster.onReplaced((cause) => {
+    const fields = { cluster: clusterName };
+    if (cause instanceof Error) logger.error('cluster ID mismatch', { ...fields, reason: cause.message });
+    else logger.warn('cluster ID mismatch: switching to the new cluster with this name', fields);
+  });
   // A node logs its own overload.
   const logOverload = overloadWarning(logger, client.queue);
   if (own === null) every(OVERLOAD_CHECK_MS, () => logOverload(realClock.now_ms()));

@@ -8,7 +8,7 @@
  * messages about an open request, such as a watch (sessions.ts).
  */
 import { endOf } from '../../common/api/deadline.js';
-import { badRequest, errorOf, type QuorateError } from '../../common/api/errors.js';
+import { badRequest, errorOf, isError, type QuorateError } from '../../common/api/errors.js';
 import { txnSize } from '../../common/api/sizes.js';
 import { changesNothing } from '../../common/api/transactions.js';
 import { EMPTY, fromText } from '../../common/base/bytes.js';
@@ -169,7 +169,16 @@ export class RequestHandler {
 
   #refuse(message: RequestMessage, thrown: unknown, known?: Omit<RejectedRequest, 'origin'>): void {
     const rejected = { ...known, origin: claimedClientOf(message) };
-    this.#reject(message, failure(this.options.handlers, thrown), encodingOf(message.body), rejected);
+    const target = isError(thrown, 'ClusterIDMismatch') ? this.#withSuccession(message) : message;
+    this.#reject(target, failure(this.options.handlers, thrown), encodingOf(message.body), rejected);
+  }
+
+  /** The rejection of another cluster's client tells that client whether it may follow this cluster. */
+  #withSuccession(message: RequestMessage): ReplyTarget {
+    const revision = this.options.handlers.successorAt?.(message.header(headerNames.clusterId));
+    if (revision === undefined) return message;
+    const header = [headerNames.successorAt, String(revision)] as const;
+    return { ...message, reply: (body, headers = new Map()) => message.reply(body, new Map([...headers, header])) };
   }
 
   #reject(target: ReplyTarget, error: QuorateError, encoding: Encoding, known: RejectedRequest): void {

@@ -227,6 +227,8 @@ export interface ClientApiHandlers {
   receivedUndecoded?(write: UndecodedWrite): void;
   /** A request was shed or found invalid before `received`, or its response could not be sent. */
   rejected?(finished: FinishedRequest): void;
+  /** This cluster's revision if it has replaced the cluster with this decimal id, or else 0. */
+  successorAt?(cluster: string): number;
   link(state: 'silent' | 'heard'): void;
   /** The data that `$SRV.STATS` shows beside the counters. */
   stats(): Record<string, unknown>;

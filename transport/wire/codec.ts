@@ -23,6 +23,8 @@ export const headerNames = {
   /** The log index that the client had seen when it first sent the request. */
   since: 'Quorate-Since',
   clusterId: 'Quorate-Cluster-Id',
+  /** With `cluster ID mismatch`: the revision of the rejecting cluster if it has replaced the named one, or else 0. */
+  successorAt: 'Quorate-Successor-At',
   timeoutMs: 'Quorate-Timeout-Ms',
   token: 'Quorate-Token',
   traceparent: 'traceparent',

@@ -79,7 +79,7 @@ export function explanationOf(error: unknown, globals: Globals | undefined): str
   const answer = answerIn(error);
   if (answer === undefined || globals === undefined) return '';
   const notes = [
-    meanings.get(answer.message)?.(globals),
+    objectionIn(answer) ?? meanings.get(answer.message)?.(globals),
     answer.maybe_applied ? 'it may have been applied' : undefined,
   ];
   return notes
@@ -87,6 +87,10 @@ export function explanationOf(error: unknown, globals: Globals | undefined): str
     .map((each) => `; ${each}`)
     .join('');
 }
+
+/** Why the client does not follow the cluster that has rejected it. */
+const objectionIn = ({ message, cause }: QuorateError): string | undefined =>
+  message === errors.ClusterIDMismatch.message && cause instanceof Error ? cause.message : undefined;
 
 /** Finds the cluster's error, which a command may have wrapped in its own. */
 function answerIn(error: unknown): QuorateError | undefined {

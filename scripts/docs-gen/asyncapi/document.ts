@@ -25,6 +25,7 @@ const ofAnswers = {
   errorCode: text("The HTTP status for the error's code.", '^[0-9]{3}$'),
   pieceSerial: text('SENDER-N: N counts all the pieces that answer one request.', '^[0-9A-Za-z]+-[0-9]+$'),
   server: text("With a probe: the id of the member's NATS server."),
+  successorAt: text("With `cluster ID mismatch`: this cluster's revision if it replaced yours, or else 0.", '^[0-9]+$'),
   delayed: yes('With a mark: a heartbeat waits at the member behind events.'),
   session: text("The subject that controls the stream, without the cluster's name."),
 };
