@@ -17,6 +17,8 @@ export interface RestoredState {
   /** Identifies the file and the jump of revisions. */
   readonly digest: string;
   readonly revision: number;
+  /** The cluster begins at the revision of the clock if that is higher than this, and else at `revision`. */
+  readonly clock_above?: number;
   readonly keys: number;
   /** The names of all members that restore it. */
   readonly members: readonly string[];

@@ -1,6 +1,7 @@
 /**
  * The text of identity.json. Format 2 is written once a cluster has a predecessor, and format 3 if it was restored:
- * a build that knows only an earlier format would drop that record.
+ * a build that knows only an earlier format would drop that record. Format 4 is for a restored directory before its first
+ * start, whose revision such a build would not raise.
  *
  * A *predecessor* is an earlier cluster that this cluster has replaced (common/lineage.ts).
  */
@@ -15,7 +16,7 @@ export const PATH = 'identity.json';
 export const REPLICA_PATH = 'replica.json';
 /** This file takes the place of identity.json while a restore is in progress. */
 export const RESTORING = 'RESTORING';
-const FORMAT = 3;
+const FORMAT = 4;
 
 export interface StoredIdentity extends Omit<Identity, 'format'> {
   readonly lineage: Lineage;
@@ -38,8 +39,9 @@ export function formatIdentity({
   const isRestored = restored !== undefined || lineage.restored === true || next?.lineage.restored === true;
   const hasPredecessor = next !== null || lineage.predecessors.length > 0;
   const unrestoredFormat = hasPredecessor ? 2 : 1;
+  const restoredFormat = cluster === null && restored?.clock_above !== undefined ? 4 : 3;
   const fields = {
-    format: isRestored ? FORMAT : unrestoredFormat,
+    format: isRestored ? restoredFormat : unrestoredFormat,
     member_id: hex16(member_id),
     name,
     cluster_name,
@@ -69,7 +71,7 @@ export function parseIdentity(bytes: Uint8Array): StoredIdentity {
   const own = value['cluster_id'] === undefined ? { cluster: null, lineage: foundedAt(0) } : parseCluster(value);
   const next = value['next'] === undefined ? null : parseCluster(Object(value['next']) as Fields);
   const whole =
-    (format === 1 || format === 2 || format === FORMAT) &&
+    (format === 1 || format === 2 || format === 3 || format === FORMAT) &&
     (restored === undefined || isRestoredState(restored)) &&
     isId(member_id) &&
     own !== undefined &&
@@ -104,9 +106,9 @@ function parseCluster({ cluster_id, founded_ms = 0, succeeded_ms = 0, predecesso
 }
 
 function isRestoredState(value: unknown): value is RestoredState {
-  const { digest, revision, keys, members } = Object(value) as Fields;
+  const { digest, revision, clock_above = 0, keys, members } = Object(value) as Fields;
   const hasNames = Array.isArray(members) && members.every((name) => typeof name === 'string');
-  return typeof digest === 'string' && isCount(revision) && isCount(keys) && hasNames;
+  return typeof digest === 'string' && isCount(revision) && isCount(clock_above) && isCount(keys) && hasNames;
 }
 
 const isId = (value: unknown): value is string => typeof value === 'string' && /^[0-9a-f]{16}$/.test(value);

@@ -8,6 +8,7 @@
 import type { Random } from '../common/base/clock.js';
 import { hex16, toText } from '../common/base/bytes.js';
 import { type ClusterId, type Epoch, EPOCH_CHANCE, type MemberId } from '../common/raft-types.js';
+import { idWithTime } from '../common/revision-clock.js';
 import { invariant } from '../common/base/invariant.js';
 import type { DirectoryLock } from './engine/directory-lock.js';
 import { foundedAt, type Lineage } from '../common/lineage.js';
@@ -48,7 +49,7 @@ export class FileIdentity implements IdentityStore {
     private readonly draw: DrawId,
   ) {}
 
-  async open(name: string, cluster_name: string): Promise<Identity> {
+  async open(name: string, cluster_name: string, wall_ms = 0): Promise<Identity> {
     // On a reopen, read first, so that nothing is created in a directory that was deleted.
     if (this.#kept !== null) await this.#read();
     await this.disk.makeDirectory('.').catch((error: unknown) => {
@@ -66,7 +67,7 @@ export class FileIdentity implements IdentityStore {
       const starts = (found?.epoch ?? 0) + 1;
       const identity = {
         format: 1,
-        member_id: found !== undefined && found.member_id !== 0n ? found.member_id : this.#drawn(),
+        member_id: found !== undefined && found.member_id !== 0n ? found.member_id : this.#newId(found, wall_ms),
         name,
         cluster_name,
         epoch: starts as Epoch,
@@ -193,9 +194,9 @@ export class FileIdentity implements IdentityStore {
     );
   }
 
-  #drawn(): MemberId {
+  #newId(found: StoredIdentity | undefined, wall_ms: number): MemberId {
     for (;;) {
-      const id = this.draw();
+      const id = found?.restored?.clock_above === undefined ? this.draw() : idWithTime(this.draw(), wall_ms);
       if (id !== 0n) return id;
     }
   }

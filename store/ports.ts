@@ -111,9 +111,9 @@ export interface Identity {
 export interface IdentityStore {
   /**
    * Reads or creates the identity, and raises and syncs its boot epoch. Throws when the directory belongs to another
-   * name or cluster name, or its format is newer.
+   * name or cluster name, or its format is newer. `wall_ms` goes into the id of a restored member.
    */
-  open(name: string, cluster_name: string): Promise<Identity>;
+  open(name: string, cluster_name: string, wall_ms?: number): Promise<Identity>;
   /**
    * Records the cluster, durably. [safety] Call it before the member first votes or acknowledges: from then on the
    * directory does not open without its log. `founded_ms` counts only at the first call, and without `prepare`.
@@ -489,6 +489,8 @@ export interface Rebase {
   readonly mark: SnapshotMark;
   /** Added to the revision. Unless it is 0, older revisions count as compacted and leases get new ids. */
   readonly revision_jump: number;
+  /** The leases have new ids already. The state is then rewritten atomically. */
+  readonly keepsLeases?: boolean;
 }
 
 export interface SnapshotStore {

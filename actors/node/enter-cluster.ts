@@ -38,7 +38,7 @@ export async function enterCluster(node: Node, recovered: Recovered, signal: Abo
   const stores = oldCluster === null ? recovered : await forceNewCluster(input, oldCluster, signal);
   const joined = await join({ ...input, state: stores.state }, signal);
   const { self, cluster } = joined;
-  const applied = restored ? await foundOnRestored(ports, joined, stores.applied, signal) : stores.applied;
+  const applied = restored ? await foundOnRestored(ports, joined, restored, stores.applied, signal) : stores.applied;
   await recordCluster(ports, cluster);
   await serveUnderName(input, cluster, signal);
 

@@ -51,7 +51,7 @@ interface Opened {
 /** `damage` is the error that has just stopped the member's actors, if any. */
 export async function recover(ports: NodePorts, settings: NodeSettings, damage: unknown): Promise<Recovered> {
   const { log } = ports;
-  const identity = await ports.identity.open(settings.name, settings.cluster_name);
+  const identity = await ports.identity.open(settings.name, settings.cluster_name, ports.clock.wall_ms());
   const state = await log.read();
   if (state.cluster === null && identity.cluster !== null) {
     throw new DamagedError('the Raft log is empty, but identity.json says that this node is a member of a cluster');

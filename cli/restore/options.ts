@@ -1,6 +1,6 @@
 /** The flags of `quorate restore`. */
-import { REVISION_JUMP } from '../../actors/node/succession/successor.js';
 import type { ClusterId } from '../../common/raft-types.js';
+import { REVISION_JUMP } from '../../common/revision-clock.js';
 import type { Options, Values } from '../../server/config/config.js';
 import { type Kind, path, textSuchAs, wholeNumber, yesOrNo } from '../../server/config/flag-types.js';
 import { serveOptions } from '../../server/options/node-options.js';
@@ -31,7 +31,7 @@ export const restoreOptions = {
   'cluster-name': serveOptions['cluster-name'],
   ...targetOptions,
   'bump-revision': {
-    help: "Add this to the revision; use 0 only for a stopped cluster's final state, to keep history and lease IDs",
+    help: 'Added to the revision unless the clock raises it; 0 keeps the history and lease IDs of a stopped cluster',
     kind: wholeNumber(0, 10 ** 15),
     preset: REVISION_JUMP,
   },

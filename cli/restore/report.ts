@@ -74,6 +74,7 @@ export function printReport(
     `restored ${name} in ${directory}`,
     ...(origin ?? []),
     `  revision  ${revision}${jumped ? ` (${before}; older revisions count as compacted)` : ''}`,
+    ...(jumped ? ['            the first start raises it by the clock, above all earlier fencing tokens'] : []),
     `  keys      ${keys}`,
     `  leases    ${leases}${jumped && leases > 0 ? ' (with new ids)' : ''}`,
     ...authLines(auth),

@@ -25,7 +25,6 @@ import { loadRocksdb } from '../../server/serve/rocksdb-package.js';
 import { readArchiveInto } from './from-archive.js';
 import { salvageInto } from './from-data-directory.js';
 import { restoreOptions, type RestoreValues, targetOptions } from './options.js';
-import { warnOfLowerRevision } from './replaced-data.js';
 import { printReport, type RestoreReport } from './report.js';
 import { checkSource } from './source-checks.js';
 import { explainOwner } from '../../server/options/file-owners.js';
@@ -60,12 +59,7 @@ export async function restore(given: Given, paths: readonly string[]): Promise<n
       const directories = paths.map((path) => resolve(path));
       return readArchiveInto(engine, directories, values, signal);
     };
-    const fill = async (engine: Engine) => {
-      const report = await read(engine);
-      await warnOfLowerRevision(report, { directory, salvaged: old }, target, signal);
-      return report;
-    };
-    printReport(await whileLocked(directory, target, () => restoreDirectory(target, fill)), directory, target, values);
+    printReport(await whileLocked(directory, target, () => restoreDirectory(target, read)), directory, target, values);
     return exitCodes.stopped;
   } catch (error) {
     const [code, text] = describeFailure(explainOwner(error, directory), directory);

@@ -39,7 +39,7 @@ import { ClusterIdentity } from './cluster-identity.js';
 import type { Destination } from './destination.js';
 import { Lifecycle } from './lifecycle.js';
 import { type Credentials, Login } from './login.js';
-import { loseHistory } from './lost-history.js';
+import { loseHistory, refuseCall } from './lost-history.js';
 import { MemberDiscovery } from './members/discovery.js';
 import { KnownMembers } from './members/known.js';
 import { nearDestination } from './members/nearby.js';
@@ -200,6 +200,7 @@ function createRequester(state: ConnectionState): Connection['request'] {
           fail(asQuorateError(error, 'Internal'));
         }
       };
+      if (state.history.objection !== undefined) return refuseCall(state, state.history.objection, fail);
       const near = requested.type === 'leader' ? nearDestination(state, request) : undefined;
       const destination = near ?? state.queues.permitted(request.op, requested);
       submit(state, { request, write, destination, options, attempted, succeed, fail });

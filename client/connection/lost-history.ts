@@ -9,6 +9,7 @@
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { warnOnce } from '../arguments/warnings.js';
+import { setAwaitedTimeout } from '../clock.js';
 import { causedBy, noOutcomeError } from './errors.js';
 import type { ConnectionState } from './state.js';
 
@@ -19,6 +20,7 @@ type HistoryParts = Pick<
 /** The parts that remember something of the cluster. */
 type ClusterParts = HistoryParts & Pick<ConnectionState, 'identity' | 'login' | 'members'>;
 
+const REFUSAL_MS = 200;
 const REMEDY = 'Give the members their data directories back, or restore a backup. Otherwise restart this program';
 
 /** `cluster ID mismatch`, with the reason why the client does not follow the cluster that answers. */
@@ -108,6 +110,16 @@ function refuse(parts: HistoryParts, objection: QuorateError): void {
   if (parts.forwardsErrors !== true) warnOnce('lost history', objection.message.replace('quorate: ', ''));
   failCalls(parts, objection);
   parts.lifecycle.cutOff(() => mismatchError(objection));
+}
+
+/** Fails a new call unsent, and checks whether the history is back. The pause keeps callers' loops from spinning. */
+export function refuseCall(
+  { history, clock }: Pick<ConnectionState, 'history' | 'clock'>,
+  objection: QuorateError,
+  fail: (error: QuorateError) => void,
+): void {
+  history.verify();
+  setAwaitedTimeout(clock, () => fail(mismatchError(objection)), REFUSAL_MS);
 }
 
 function failCalls({ calls }: HistoryParts, objection: QuorateError | undefined): void {

@@ -125,7 +125,7 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
   attempt.queue.backoff.reset();
   attempt.queue.reach.note('served');
   const isCurrent = isFromLeader || attempt.queue.destination.type === 'near';
-  const check = isKnownHistory || !isCurrent || call.isInternal || state.replica !== undefined ? null : history.check;
+  const check = isKnownHistory || !isCurrent || call.isInternal ? null : history.check;
   if (check === null) return call.succeed(answer);
   // [safety] If the check finds that the history went back, it fails the call.
   void orTimeout(state.clock, CHECK_WAIT_MS, check).then(() => call.succeed(answer));

@@ -32,10 +32,6 @@ export function submit(state: ConnectionState, submission: Submission): Call {
   if (signal?.aborted) throw abortError(call, signal.reason);
   if (!submission.isInternal) calls.requireCapacity(call);
   if (lifecycle.isClosed) throw noOutcomeError(call, lifecycle.closedBy ?? closedClient());
-  if (state.history.objection !== undefined && !submission.isInternal) {
-    state.history.verify();
-    throw noOutcomeError(call, errorOf('ClusterIDMismatch'), state.history.objection);
-  }
   calls.add(call);
   queues.add(call);
   state.wake();

@@ -1,7 +1,7 @@
 /** Runs a replica's chart: probes the cluster, and has the store filled by a copier and kept up to date by a feed. */
 import { type Actor, createActor, fromCallback } from 'xstate';
 import type { Logger } from '../../actors/shared/ports.js';
-import { REVISION_JUMP } from '../../actors/node/succession/successor.js';
+import { REVISION_JUMP } from '../../common/revision-clock.js';
 import { type Connection, isCompacted, judgePosition, describeLoss, pause } from '../../client/internal.js';
 import { errorOf, isAboutRights, isError, QuorateError } from '../../common/api/errors.js';
 import type { CopyProgress, ReplicaState } from '../../common/api/replica-status.js';

@@ -9,6 +9,7 @@
 import { createHash } from 'node:crypto';
 import type { Lease } from '../../common/api/leases.js';
 import type { KeyValue } from '../../common/api/store-types.js';
+import { REVISION_JUMP } from '../../common/revision-clock.js';
 import type { FileAccounts } from '../etcd-file/accounts.js';
 import type { EtcdFile } from '../etcd-file/etcd-file.js';
 import type { HistoryCursor } from '../etcd-file/history-cursor.js';
@@ -36,6 +37,8 @@ export interface Imported {
   /** Equal for equal files, jumps, users and roles, which give equal states. */
   readonly digest: string;
   readonly revision: number;
+  /** Set unless the jump is 0 (see `RestoredState`). */
+  readonly clock_above?: number;
   readonly keys: number;
   readonly leases: number;
   /** Keys that name a lease which the file lacks. They are kept without a lease. */
@@ -62,7 +65,7 @@ export async function importState(
 ): Promise<Imported> {
   const { auth = null } = file;
   // The file's hash covers its users and roles, but they may be discarded.
-  const restored = `${file.sha256} ${revision_jump}${auth === null ? '' : ' with users and roles'}`;
+  const restored = `${file.sha256} ${revision_jump}${revision_jump > 0 ? ' or the clock' : ''}${auth === null ? '' : ' with users and roles'}`;
   const digest = createHash('sha256').update(restored).digest('hex').slice(0, 32);
   const stored = new Map(Array.from(file.leases(), (lease) => [lease.id, lease]));
   const leases = revision_jump > 0 ? withNewIds(stored.values(), digest) : stored;
@@ -90,7 +93,9 @@ export async function importState(
     const base: Base = { ...EMPTY_BASE, ...pages, mark, ...(auth !== null && { format: FORMAT_WITH_AUTH }) };
     await writer.drain();
     await engine.write([{ type: 'put', key: baseKey, value: encodeJson(base) }], true);
-    return { digest, revision, keys, leases: leases.size, detached };
+    // An ordinary jump gives way to the clock, or two restores of one file in quick succession would begin alike.
+    const clock_above = Math.max(file.revision, revision - 2 * REVISION_JUMP);
+    return { digest, revision, ...(revision_jump > 0 && { clock_above }), keys, leases: leases.size, detached };
   } finally {
     await writer.idle();
   }

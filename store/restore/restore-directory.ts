@@ -81,7 +81,10 @@ async function fillAndClose<T>(engine: Engine, fill: (engine: Engine) => Promise
 }
 
 /** The member id is generated at the first start, so that copies of the directory form different clusters. */
-const identityText = ({ name, cluster_name, members }: RestoreTarget, { digest, revision, keys }: Imported): string =>
+const identityText = (
+  { name, cluster_name, members }: RestoreTarget,
+  { digest, revision, clock_above, keys }: Imported,
+): string =>
   formatIdentity({
     member_id: 0n as MemberId,
     name,
@@ -90,7 +93,7 @@ const identityText = ({ name, cluster_name, members }: RestoreTarget, { digest, 
     cluster: null,
     lineage: foundedAt(0),
     next: null,
-    restored: { digest, revision, keys, members },
+    restored: { digest, revision, ...(clock_above !== undefined && { clock_above }), keys, members },
   });
 
 /** Leaves store/ itself, which may be a mount point or a link to another disk. */

@@ -16,7 +16,7 @@ import { PAGE_BYTES } from '../tables/replicated-table.js';
 
 export async function rebaseState(
   engine: Engine,
-  { cluster, mark, revision_jump }: Rebase,
+  { cluster, mark, revision_jump, keepsLeases = false }: Rebase,
   clock: Clock,
 ): Promise<void> {
   const state = await recoverState(engine, clock);
@@ -25,7 +25,7 @@ export async function rebaseState(
   const { index, term, configuration } = mark;
   const revision = flushed.revision + revision_jump;
   // [safety] Clients may have seen revisions that this state lacks, so those revisions are never reused.
-  const compact_revision = revision_jump > 0 ? revision : flushed.compact_revision;
+  const compact_revision = revision_jump !== 0 ? revision : flushed.compact_revision;
   const pending = {
     ...emptyPending(),
     index,
@@ -34,7 +34,7 @@ export async function rebaseState(
     compact_revision,
     configuration: { index, configuration },
   };
-  if (revision_jump > 0 && state.leases.size > 0) {
+  if (revision_jump > 0 && !keepsLeases && state.leases.size > 0) {
     const renamed = withNewIds(state.leases.all(), String(cluster));
     await reattachKeys(state, renamed);
     for (const [id, lease] of renamed) {

@@ -3,12 +3,13 @@ import { hex16 } from '../../../common/base/bytes.js';
 import { successorOf } from '../../../common/lineage.js';
 import { findMember, membersOf, removedIds } from '../../../common/api/members.js';
 import { type ClusterId, type Configuration, index, term } from '../../../common/raft-types.js';
+import { REVISION_JUMP, revisionAt } from '../../../common/revision-clock.js';
 import { DirectoryError } from '../../../store/errors.js';
 import type { JoinInput } from '../join-input.js';
 import type { NodePorts } from '../../shared/ports.js';
 import type { Recovered } from '../recovery.js';
 import { findRunningMember } from './name-search.js';
-import { foundSuccessor, isToBeForced, namesCluster, REVISION_JUMP } from './successor.js';
+import { foundSuccessor, isToBeForced, namesCluster } from './successor.js';
 
 type ForceInput = JoinInput & Recovered;
 
@@ -71,7 +72,8 @@ export async function forceNewCluster(input: ForceInput, old: ClusterId, signal:
     configuration: soleMembership(input),
   };
   const lineage = successorOf(old, identity.lineage, Math.floor(clock.wall_ms()));
-  const successor = { cluster, mark, lineage, directory, revision_jump: REVISION_JUMP };
+  const toClock = revisionAt(clock.wall_ms()) - ports.kv.status.revision;
+  const successor = { cluster, mark, lineage, directory, revision_jump: toClock > 0 ? toClock : REVISION_JUMP };
   const founded = await foundSuccessor(ports, state, successor, signal);
   const { revision, keys } = ports.kv.status;
   logger.warn('new cluster forced: start the other nodes with --join on empty directories', {

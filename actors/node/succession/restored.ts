@@ -3,6 +3,7 @@ import { hex16 } from '../../../common/base/bytes.js';
 import { invariant } from '../../../common/base/invariant.js';
 import { restoredAt, type RestoredState } from '../../../common/lineage.js';
 import { type ClusterId, type Index, index, term } from '../../../common/raft-types.js';
+import { revisionAt, timeOfIds } from '../../../common/revision-clock.js';
 import type { LogState, StateCheck } from '../../../store/ports.js';
 import { DamagedError, DamagedStateError } from '../../../store/errors.js';
 import type { NodePorts } from '../../shared/ports.js';
@@ -19,7 +20,8 @@ export async function openRestored(
   const damaged = (reason: string): DamagedError =>
     new DamagedError(`the restored state is damaged (${reason}): run \`quorate restore\` again, into a new directory`);
   const isWhole: StateCheck = (mark, findings) => {
-    if (mark.revision !== restored.revision) {
+    // With its first entry, the state has got the cluster's revision.
+    if (mark.index === 0 && mark.revision !== restored.revision) {
       throw damaged([...findings, `it is at revision ${mark.revision}, not at ${restored.revision}`].join('; '));
     }
     check(mark, findings);
@@ -38,8 +40,9 @@ export async function openRestored(
  * different state by applying the log to an empty store.
  */
 export async function foundOnRestored(
-  { kv, log, identity, clock, logger }: NodePorts,
+  { kv, log, snapshots, identity, clock, logger }: NodePorts,
   { cluster, stateDirectory }: LogState & { readonly cluster: ClusterId },
+  restored: RestoredState,
   applied: Index,
   signal: AbortSignal,
 ): Promise<Index> {
@@ -47,10 +50,17 @@ export async function foundOnRestored(
   invariant(voters !== null && log.last === 1, "a restored member's log has only the bootstrap entry", {
     last: log.last,
   });
+  const mark = { ...FIRST, configuration: { voters, learners: [] } };
+  const ofClock = revisionAt(timeOfIds(voters.map(({ id }) => id)));
+  const revision_jump = ofClock > (restored.clock_above ?? Infinity) ? ofClock - restored.revision : 0;
+  const rebase = [
+    () => kv.close(),
+    () => snapshots.rebase(stateDirectory, { cluster, mark, revision_jump, keepsLeases: true }, clock),
+    () => kv.open(stateDirectory),
+  ];
   const steps = [
-    () => kv.apply(applied === 0 ? log.slice(FIRST.index, FIRST.index, Infinity) : []),
-    () => kv.flush(),
-    () => log.install({ ...FIRST, configuration: { voters, learners: [] } }, stateDirectory, cluster),
+    ...(applied === 0 ? rebase : []),
+    () => log.install(mark, stateDirectory, cluster),
     () => identity.prepare(cluster, restoredAt(Math.floor(clock.wall_ms()))),
     () => identity.join(cluster),
   ];

@@ -4,9 +4,6 @@ import type { ClusterId } from '../../../common/raft-types.js';
 import type { LogState, Rebase } from '../../../store/ports.js';
 import type { NodePorts, NodeSettings } from '../../shared/ports.js';
 
-/** More revisions than the old cluster can plausibly have made beyond the state that is kept. */
-export const REVISION_JUMP = 1_000_000_000;
-
 /** Logs and identity.json show an id in hexadecimal, responses to clients in decimal. */
 export const namesCluster = (text: string, cluster: ClusterId): boolean =>
   text === cluster.toString() || text.toLowerCase().replace(/^(0x)?0*/, '') === cluster.toString(16);

@@ -1,6 +1,6 @@
 /** Other data directories for members in memory: empty ones, or ones that are restored from a backup. */
 import { createHash } from 'node:crypto';
-import { REVISION_JUMP } from '../../../actors/node/succession/successor.js';
+import { REVISION_JUMP } from '../../../common/revision-clock.js';
 import type { MemberId } from '../../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { FileIdentity } from '../../../store/identity.js';

@@ -6,7 +6,6 @@ import { type ErrorName, errors } from '../../../common/api/errors.js';
 import { watchResponse } from '../../../common/api/watch-types.js';
 import { toText } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
-import { mirror } from '../../../client/values/mirror.js';
 import { MvccStore } from '../../../store/mvcc.js';
 import type { Answer, Request, Result } from '../../../transport/ports/client-api.js';
 import { LinkError } from '../../../transport/ports/link.js';
@@ -209,25 +208,34 @@ test('where the check is refused for good, the revision is compared instead', as
   assert.deepEqual(seen, ['later', MISMATCH]);
 });
 
-test('[safety] a view gives up a lost overwrite, although its last change only deleted a lock', async (t) => {
-  const { client, clock, accept, resumeAfter } = await clusterAfter(t, SEEN);
+test('[safety] a view does not follow a history that went back, and goes on when its own returns', async (t) => {
+  const { client, clock, cluster, accept, resumeAfter } = await clusterAfter(t, SEEN);
   const opening = openView(client, 'f/');
   await accept();
   await using view = await opening;
-  assert.equal(view.get('f/a'), 'new');
   await resumeAfter(PUT_BACK);
-  await clock.pass(100);
-  assert.deepEqual(Object.fromEntries(view), { 'f/a': 'old', 'f/b': 'other' });
+  await clock.pass(3_000);
+  assert.deepEqual(Object.fromEntries(view), { 'f/a': 'new' });
+  cluster.kv = await storeAfter(ELECTED);
+  await clock.pass(3_000);
+  assert.deepEqual(Object.fromEntries(view), { 'f/a': 'new', 'f/b': 'later' });
 });
 
-test("[safety] a history that is lost between a view's read and its watcher is read again", async (t) => {
+test('[safety] no call gets a result from a history that went back, not even the first', async (t) => {
   const { client, clock, cluster } = await clusterAfter(t, SEEN);
-  const steps = mirror(client, { key: 'f/', prefix: true, decode: (bytes) => ({ value: toText(bytes) }) });
-  await Promise.all([steps.next(), clock.pass(100)]);
-  // The same key at the same revision has another value.
-  cluster.kv = await storeAfter([...COPIED, beginTimeline(3), put('f/a', 'other'), put('z'), put('z')]);
-  await Promise.all([client.kv.get('z'), clock.pass(100)]);
-  const [{ value: step }] = await Promise.all([steps.next(), clock.pass(100)]);
-  assert.deepEqual([step?.isNewHistory, step?.changes.map(({ key }) => key)], [true, ['f/a']]);
-  await steps.return();
+  const get = async () => {
+    const outcome = client.text.get('f/a').catch((error: Error) => `${error.message}: ${String(error.cause)}`);
+    await clock.pass(1_000);
+    return outcome;
+  };
+  assert.equal(await get(), 'new');
+  cluster.kv = await storeAfter(PUT_BACK);
+  for (const _ of [1, 2, 3]) assert.match(String(await get()), /ID mismatch: .*history went back.*restore a backup/);
+  // After many elections, the cluster can no longer tell. That does not bring the history back.
+  const elections = Array.from({ length: limits.timelines_max }, (_, at) => beginTimeline(at + 4));
+  cluster.kv = await storeAfter([...PUT_BACK, ...elections]);
+  for (const _ of [1, 2]) assert.match(String(await get()), /history went back/);
+  cluster.kv = await storeAfter(ELECTED);
+  await get();
+  assert.equal(await get(), 'new');
 });

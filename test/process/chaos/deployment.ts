@@ -238,6 +238,12 @@ export class Deployment {
     return this.connect('app', site, library);
   }
 
+  /** A client does not follow a cluster that went back. */
+  async reconnectOperator(): Promise<void> {
+    await this.disconnect(this.operator);
+    this.#operator = await this.connect('root');
+  }
+
   async disconnect(client: Client): Promise<void> {
     this.#clients.delete(client);
     await client.close();

@@ -1,4 +1,4 @@
-/** What is meant to run for ever goes on in a restored cluster: with users on, and with revisions that go back. */
+/** What is meant to run for ever goes on in a restored cluster: even if its password was changed after the backup. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -19,7 +19,7 @@ const cluster = await withCluster({
 const keyFile: string = join(cluster.directory, 'peer.key');
 writeFileSync(keyFile, 'k'.repeat(64), { mode: 0o600 });
 await cluster.start('old');
-const login = () => cluster.connect({ username: 'root', userPassword: 'secret', timeoutMs: 30_000 });
+const login = (userPassword = 'changed') => cluster.connect({ username: 'root', userPassword, timeoutMs: 30_000 });
 
 async function prepareRestore(client: quorate.Client): Promise<void> {
   await enableAuthWithRoot(client.auth, 'secret');
@@ -28,20 +28,14 @@ async function prepareRestore(client: quorate.Client): Promise<void> {
   const file = join(cluster.directory, 'backup.db');
   await writeFile(file, await client.maintenance.snapshot());
   const target = ['--name=new', '--cluster-name=test', `--data-dir=${cluster.dataDirectory('new')}`];
-  execFileSync(process.execPath, [
-    program,
-    'restore',
-    file,
-    ...target,
-    `--peer-key-file=${keyFile}`,
-    '--bump-revision=0',
-  ]);
+  execFileSync(process.execPath, [program, 'restore', file, ...target, `--peer-key-file=${keyFile}`]);
+  await client.auth.userChangePassword('root', 'changed');
 }
 
 test('views, configurations, observers, consumers and jobs outlast a restore', { timeout: 120_000 }, async () => {
   // The reader learns of the restore from its watches alone.
+  await prepareRestore(await login('secret'));
   const [client, reader] = [await login(), await login()];
-  await prepareRestore(client);
   const view = await quorate.openView(reader, 'v/', { as: 'json' });
   const config = await quorate.openConfig(reader, 'v/settings', String);
   await config.save('undone');
@@ -70,6 +64,11 @@ test('views, configurations, observers, consumers and jobs outlast a restore', {
   await cluster.start('new');
   counts.ticks = 0;
 
+  for (const each of [client, reader]) {
+    const refusal = () => each.kv.get('key').then(String, (error: Error) => error.message);
+    await until('the new password is refused', async () => /authentication failed/.test(await refusal()));
+  }
+  await (await login('secret')).auth.userChangePassword('root', 'changed');
   const writer = await login();
   await writer.json().put('v/settings', 'afterwards');
   const areWorking = () => config.current === 'afterwards' && counts.leads > 0 && counts.ticks > 0 && registration.here;

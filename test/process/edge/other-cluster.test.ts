@@ -92,15 +92,17 @@ test('it follows a cluster that is restored to a lower revision, and cancels wat
   await replica.until('the view has the new value', () => view.get('key') === 'new');
 });
 
-test('after a halted replica is reset, the views of its clients give up the abandoned history', async (t) => {
+test('after a halted replica is reset, its clients do not follow the history that went back', async (t) => {
   const { sites, replica, replace } = await startWithBackups(t);
-  await using view = await openView(await sites.connect({ replica: 'shop' }), 'key');
+  const client = await sites.connect({ replica: 'shop' });
+  await using view = await openView(client, 'key');
   await replace(olderDisk);
   await replica.logged('replica-halted');
   await replica.kill();
   rmSync(replica.directory, { recursive: true });
   await replica.start();
-  await replica.until('the view has the older value', () => view.get('key') === 'saved');
+  await assert.rejects(client.kv.get('key'), /cluster ID mismatch/);
+  assert.equal(view.get('key'), 'kept');
 });
 
 test('[safety] a replica that is reset while it is cut off delivers no event of the other history', async (t) => {

@@ -1,8 +1,19 @@
-/** A data directory is put back from a copy: clients that can tell end their work, or start over. */
+/** A data directory is put back from a copy, or is missing: clients that have seen more refuse to go on. */
 import assert from 'node:assert/strict';
-import { cpSync, rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { cpSync, renameSync, rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { type Client, createMutex, openConfig, openSession, openView, type Watcher } from '../../../client/index.js';
+import { program } from '../../../cli/up/node-process.js';
+import {
+  type Client,
+  createMutex,
+  exclusively,
+  openConfig,
+  openSession,
+  openView,
+  type Watcher,
+} from '../../../client/index.js';
 import { SiteLink } from '../edge/link.js';
 import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
@@ -27,6 +38,18 @@ function putBack(): void {
   rmSync(directory, { recursive: true });
   cpSync(`${directory}.copy`, directory, { recursive: true });
 }
+
+const backup = `${directory}.db`;
+
+function restore(...flags: string[]): void {
+  rmSync(directory, { recursive: true });
+  const node = [`--name=${name}`, '--cluster-name=test', `--data-dir=${directory}`];
+  execFileSync(process.execPath, [program, 'restore', backup, ...node, ...flags]);
+}
+
+const token = (client: Client) => exclusively(client, 'job', ({ fencingToken }) => fencingToken);
+
+const refusal = (reason: RegExp) => (error: Error) => error.message === MISMATCH && reason.test(String(error.cause));
 
 async function putAll(client: Client, pairs: Record<string, string>): Promise<void> {
   for (const [key, value] of Object.entries(pairs)) await client.kv.put(key, value);
@@ -74,6 +97,49 @@ test('[safety] watchers, views and locks notice a history that went back', { tim
   await until('the watchers and the lock have ended', haveEnded);
   assert.deepEqual([busy.error, idleSeen.error], [MISMATCH, MISMATCH]);
   assert.deepEqual(busy.keys, ['v/a', 'v/b'], 'no event of the other history is delivered');
+  await assert.rejects(writer.kv.get('v/a'), refusal(/history went back/));
+  assert.deepEqual([Object.fromEntries(view), config.current], [{ a: 'abandoned', b: '1' }, '1']);
+
+  await writeFile(backup, await later.maintenance.snapshot());
+  await restart(restore);
   await until('the view and the configuration are current', () => view.has('c') && config.current === '2');
   assert.deepEqual(Object.fromEntries(view), { a: 'real', b: '2', c: 'real' });
+});
+
+test('[safety] a client does not follow an empty cluster, and goes on when its data is back', async () => {
+  const client = await cluster.connect({ timeoutMs: 30_000 });
+  await client.kv.put('order', 'paid');
+  const watcher = (await cluster.connect()).watch('order');
+  const seen = follow(watcher);
+  await watcher.created;
+  await restart(() => renameSync(directory, `${directory}.unmounted`));
+  await assert.rejects(client.kv.get('order'), refusal(/lacks the data of the earlier one/));
+  await assert.rejects(client.kv.put('order', 'new'), refusal(/lacks the data of the earlier one/));
+  await until('the watcher has ended', () => seen.error === MISMATCH);
+  assert.equal(await (await cluster.connect()).text.get('order'), undefined);
+  await restart(() => {
+    rmSync(directory, { recursive: true });
+    renameSync(`${directory}.unmounted`, directory);
+  });
+  assert.equal(await client.text.get('order'), 'paid');
+});
+
+test('[safety] fencing tokens rise with each restore, whichever backup it takes', { timeout: 180_000 }, async () => {
+  const tokens = [];
+  for (const savesBackup of [true, false, true, false]) {
+    await using client = await cluster.connect({ timeoutMs: 30_000 });
+    if (savesBackup) await writeFile(backup, await client.maintenance.snapshot());
+    const first = await token(client);
+    tokens.push(first, await token(client));
+    await restart(restore);
+  }
+  const client = await cluster.connect({ timeoutMs: 30_000 });
+  tokens.push(await token(client));
+  assert.deepEqual(
+    tokens,
+    [...new Set(tokens)].sort((a, b) => a - b),
+  );
+  // Without its jump, a restore is no successor for a client that has seen more.
+  await restart(() => restore('--bump-revision=0'));
+  await assert.rejects(client.kv.get('order'), refusal(/was seen before/));
 });

@@ -23,7 +23,7 @@ async function startWithoutLeader(t: TestContext) {
   writeFileSync(path, bytes.fill(0, bytes.lastIndexOf('QRB1', bytes.lastIndexOf('acknowledged'))));
   cluster.launch(damaged);
   cluster.launch(behind);
-  await cluster.logged(damaged, new RegExp(`withholding its vote.*"waiting_for":\\["${absent}"\\].*--trust-log-end`));
+  await cluster.logged(damaged, new RegExp(`"vote-withheld","waiting_for":\\["${absent}"\\].*--trust-log-end`));
   return { cluster, client, absent, damaged };
 }
 

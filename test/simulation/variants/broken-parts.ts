@@ -6,6 +6,7 @@ import type { ClusterId, Revision, SnapshotMark } from '../../../common/raft-typ
 import type { NodePorts } from '../../../actors/shared/ports.js';
 import { wholeBatch } from '../../../store/engine/batch-pages.js';
 import { journalPrefix, requestsPrefix } from '../../../store/rows/keys.js';
+import { TERMINATORS } from '../../../store/log/log-tail.js';
 import { FRAME_HEAD, frameAt, payloadOf } from '../../../store/log/log-frames.js';
 import { decodeSegmentHead, LOG_DIRECTORY } from '../../../store/log/log-segments.js';
 import type { AppliedEntry, KvStore, LogStore } from '../../../store/ports.js';
@@ -107,7 +108,7 @@ export const installInTwoSteps = (log: LogStore): LogStore =>
     },
   });
 
-/** From the first broken batch on the log's files read as zeros: what was written after it is not looked for. */
+/** From the first broken batch on the log's files read as if they ended there: what was written after it is not looked for. */
 export const holesAreTorn = (disk: Disk): Disk =>
   replace(disk, {
     read: async (path) => {
@@ -119,7 +120,8 @@ export const holesAreTorn = (disk: Disk): Disk =>
         if (payloadOf(bytes, at, frame) === undefined) break;
         at += FRAME_HEAD + frame.length;
       }
-      return Uint8Array.from(bytes.fill(0, at));
+      bytes.fill(0, at)[at] = TERMINATORS.whole;
+      return Uint8Array.from(bytes);
     },
   });
 

@@ -1,6 +1,7 @@
 /** What happens between two rounds, while no caller writes. Each recovery records the keys that it ends with. */
 import { execFile } from 'node:child_process';
 import { readdirSync, rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { program } from '../../../../cli/up/node-process.js';
@@ -26,7 +27,7 @@ const REHEARSAL = 'rehearsal';
 /** Both replicas have this key. */
 const PROBE = `${DOCUMENTS}0/0`;
 /** A restored cluster begins at a multiple of this revision. */
-const BUMP = 1_000_000_000;
+const BUMP = 1_000;
 /** Targets are well within the time for which the archive is kept. */
 const TARGET_AGE_MS_MAX = 45_000;
 const COMPARED_AGE_MS_MAX = 90_000;
@@ -50,19 +51,22 @@ export type RecoveryName = keyof typeof recoveries;
 
 /** All members are lost. The replicas and the views follow the new cluster by themselves, and local reads go on. */
 async function restoreCluster(round: Round): Promise<void> {
-  const { deployment } = round;
   const restored = new AbortController();
   const reading = readAtReplicas({ ...round, signal: restored.signal });
   try {
     await restoreMembers(round);
-    const value = `history ${deployment.history}`;
-    await insist(() => deployment.operator.kv.put(PROBE, value));
-    for (const { replica } of deployment.sites) await replica.follows(PROBE, value);
-    await round.witnesses.read();
+    await untilFollowed(round);
   } finally {
     restored.abort();
     await reading;
   }
+}
+
+async function untilFollowed({ deployment, witnesses }: Round): Promise<void> {
+  const value = `history ${deployment.history}`;
+  await insist(() => deployment.operator.kv.put(PROBE, value));
+  for (const { replica } of deployment.sites) await replica.follows(PROBE, value);
+  await witnesses.read();
 }
 
 async function restoreMembers(round: Round): Promise<void> {
@@ -134,8 +138,10 @@ async function readRehearsal({ deployment, record }: Round, target: Target): Pro
 /**
  * The members go back to copies of their directories, as after a snapshot of their volumes. The replicas and the
  * witnesses have seen later writes, so they must notice it. The halted replicas are reset, as the manual advises.
+ * The clients that have noticed it follow only a restore, so one ends this.
  */
-async function putDirectoriesBack({ deployment, record, chance, witnesses }: Round): Promise<void> {
+async function putDirectoriesBack(round: Round): Promise<void> {
+  const { deployment, record, chance, witnesses } = round;
   const { cluster, members, sites } = deployment;
   const directories = members.map((name) => cluster.dataDirectory(name));
   const writeOften = async (value: string): Promise<void> => {
@@ -159,6 +165,7 @@ async function putDirectoriesBack({ deployment, record, chance, witnesses }: Rou
     rmSync(`${directory}.copy`, { recursive: true });
   }
   await deployment.startMembers();
+  await deployment.reconnectOperator();
   const { kvs } = await readAll(deployment.operator, record.last.revision);
   record.recovered.push({ how: 'the directories that were put back', target: { revision: record.last.revision }, kvs });
   // With timelines, the revision need not show that the cluster went back, nor the keys after a compaction.
@@ -176,7 +183,21 @@ async function putDirectoriesBack({ deployment, record, chance, witnesses }: Rou
     await site.replica.start();
   }
   await witnesses.untilAlarmed();
-  beginHistory(deployment, 'abandoned-');
+  await restoreSnapshot(deployment);
+  await untilFollowed(round);
+}
+
+async function restoreSnapshot(deployment: Deployment): Promise<void> {
+  const { cluster, operator, backups } = deployment;
+  const file = join(cluster.directory, 'snapshot.db');
+  await insist(async () => writeFile(file, await operator.maintenance.snapshot()));
+  await deployment.killMembers();
+  deployment.members = [...FOUNDERS];
+  const flags = [`--cluster-name=${cluster.clusterName}`, `--initial-members=${FOUNDERS.join()}`];
+  await Promise.all(FOUNDERS.map((name) => runRestore(deployment, name, [file, ...flags])));
+  for (const name of readdirSync(backups)) rmSync(join(backups, name), { recursive: true });
+  await deployment.startMembers();
+  deployment.history++;
 }
 
 /** The archive compares keys, so it must have noticed the loss before they are compacted. */
@@ -231,12 +252,15 @@ function flagOf(target: Target): string {
 }
 
 async function restore({ deployment, log }: Round, name: string, target: Target, flags: string[]): Promise<void> {
-  const { cluster, backups } = deployment;
   log(`restoring ${name} with ${flagOf(target)}`);
+  await runRestore(deployment, name, [deployment.backups, flagOf(target), ...flags]);
+}
+
+async function runRestore({ cluster }: Deployment, name: string, words: string[]): Promise<void> {
   const directory = cluster.dataDirectory(name);
   emptyDirectory(directory);
   const node = [`--name=${name}`, `--data-dir=${directory}`, `--peer-key-file=${join(cluster.directory, 'peer.key')}`];
-  await promisify(execFile)(process.execPath, [program, 'restore', backups, flagOf(target), ...node, ...flags]);
+  await promisify(execFile)(process.execPath, [program, 'restore', ...words, ...node]);
 }
 
 /** Reads the first revision of a restored cluster, because the keys of restored leases soon expire. */
