@@ -6,7 +6,7 @@
 #   docker compose -f deploy/compose.yaml exec n1 quoratectl endpoint health
 #   echo QUORATE_INITIAL_CLUSTER_STATE=existing >> deploy/.env
 #
-# After the last line, containers that are created found no cluster, even if n1, n2 and n3 have all lost their volumes.
+# Nodes that lose their data volumes create no second cluster. After the last line, that holds without the backups' too.
 #
 # Five members:   docker compose -f deploy/compose.yaml up --detach --wait n4 n5
 # One fewer:      quoratectl member remove n5
@@ -54,6 +54,7 @@ services:
       - --join
       - --initial-cluster=n1=https://n1:2380,n2=https://n2:2380,n3=https://n3:2380
       - --data-dir=/data/n1
+      - --cluster-record=/backups/.n1.cluster
       - --backup-dir=/backups
       - --auto-compaction-retention=1h
       - --peer-key-file=/run/secrets/peer-key
@@ -78,6 +79,7 @@ services:
       - --join
       - --initial-cluster=n1=https://n1:2380,n2=https://n2:2380,n3=https://n3:2380
       - --data-dir=/data/n2
+      - --cluster-record=/backups/.n2.cluster
       - --backup-dir=/backups
       - --auto-compaction-retention=1h
       - --peer-key-file=/run/secrets/peer-key
@@ -102,6 +104,7 @@ services:
       - --join
       - --initial-cluster=n1=https://n1:2380,n2=https://n2:2380,n3=https://n3:2380
       - --data-dir=/data/n3
+      - --cluster-record=/backups/.n3.cluster
       - --backup-dir=/backups
       - --auto-compaction-retention=1h
       - --peer-key-file=/run/secrets/peer-key

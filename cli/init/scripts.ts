@@ -51,6 +51,7 @@ PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin
 etc=${directories.config}
 data=${directories.data}/$name
 config=$etc/$name.yaml
+records=${directories.data}-records
 has_systemd() { [ -d /run/systemd/system ]; }
 is_running() { has_systemd && systemctl show --value -p ActiveState "quorate@$name" | grep -qvx -e inactive -e failed; }
 # This also finds a node that systemd has not started.
@@ -122,7 +123,9 @@ if has_steps && is_installed "$name.yaml"; then step check; fi
 const INSTALL = `id quorate >/dev/null 2>&1 ||
   useradd --system --user-group --home-dir ${directories.data} --shell /usr/sbin/nologin quorate
 for directory in "$etc" ${directories.data}; do [ -d "$directory" ] || install -d -m 755 "$directory"; done
-install -d -o quorate -m 700 "$data" ${directories.backups}
+install -d -o quorate -m 700 "$data" "$records" ${directories.backups}
+# Without its configuration, the node of an earlier cluster was removed on purpose.
+is_installed "$name.yaml" || rm -f "$records/$name"
 
 # A running node never sees half a file.
 put() { cat >"$1.new"; chown quorate "$1.new"; sync "$1.new"; mv "$1.new" "$1"; }
@@ -176,8 +179,7 @@ fi
 
 const START = `if ! has_systemd; then
   echo "The files are installed, but systemd is not running. Unless the node runs, start this as the user quorate:"
-  echo "  quorate serve --config-file $config"
-  echo "When it prints ready:, set initial-cluster-state to existing in that file."
+  echo "  quorate serve --config-file $config --cluster-record $records/$name"
   exit
 fi
 unfinished() { fail "the installation of $name is not finished. Run this script again, even if the node starts later"; }

@@ -1,7 +1,7 @@
 /** Reads etcd's configuration file. Its keys are the names of the flags, except in a few sections. */
 import type { YAMLMap } from 'yaml';
 import { flagOf, loadYaml, parseConfigFile, textOf } from '../../server/config/config-file.js';
-import { ConfigError } from '../../server/config/config.js';
+import { ConfigError, refuseEmptyFile } from '../../server/config/config.js';
 import { readPath, readTruth } from '../../server/config/spellings.js';
 import { etcdFlags } from './flags.js';
 import type { Note, Setting, Settings } from './types.js';
@@ -58,7 +58,7 @@ export function readEtcdFile(given: string, notes: Note[]): Settings {
     settings.set(name, { text: DURATION.test(name) && /^\d+$/.test(text) ? `${text}ns` : text, source });
   }
   if (unknown.length > 0) notes.push(['warn', 'ignoring unknown keys in --config-file', { file, keys: unknown }]);
-  if (settings.size === 0) notes.push(['warn', '--config-file has no settings', { file }]);
+  if (settings.size === 0) refuseEmptyFile(file);
   return settings;
 }
 

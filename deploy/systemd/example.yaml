@@ -2,8 +2,6 @@
 initial-members: [n1, n2, n3]
 # A node that is not listed above joins the running cluster.
 join: true
-# Change to `existing` once the cluster runs, so that nodes which lost their disks never found another.
-initial-cluster-state: new
 servers:
   - nats://10.0.0.1:4222
   - nats://10.0.0.2:4222

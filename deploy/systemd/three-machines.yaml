@@ -1,8 +1,6 @@
 # Three machines, on which each node runs a NATS server of its own. Put in your addresses, and save the same file as
 # /etc/quorate/n1.yaml on the first, n2.yaml on the second and n3.yaml on the third. quorate init writes such files.
 initial-cluster: n1=https://10.0.0.1:2380,n2=https://10.0.0.2:2380,n3=https://10.0.0.3:2380
-# Change to `existing` once the cluster runs, so that nodes which lost their disks never found another.
-initial-cluster-state: new
 # With TLS, for the holders of the key only.
 listen-peer-urls: https://0.0.0.0:2380
 # Only the node's user may read it: install -o quorate -m 600 peer.key /etc/quorate/

@@ -2,6 +2,7 @@
  * Where a value comes from: the flag, else QUORATE_… in the environment, else the file of --config-file, else the
  * default. An empty value is unset. The error for an invalid value has the flag, the value and the valid values.
  */
+import { statSync } from 'node:fs';
 import { readConfigFile } from './config-file.js';
 import { bare, readPath } from './spellings.js';
 import type { Kind } from './flag-types.js';
@@ -47,6 +48,7 @@ export function collectTexts(options: Options, given: Given): ReadonlyMap<string
   const file = isNothing(fileName)
     ? new Map<string, string>()
     : readConfigFile(readPath(fileName), Object.keys(options), (text) => new ConfigError(text));
+  if (!isNothing(fileName) && [...file.values()].every(isNothing)) refuseEmptyFile(readPath(fileName));
   const texts = new Map<string, Sourced>();
   for (const flag of Object.keys(options)) {
     const inFile = file.get(flag) ?? '';
@@ -55,6 +57,13 @@ export function collectTexts(options: Options, given: Given): ReadonlyMap<string
     if (found !== undefined) texts.set(flag, found);
   }
   return texts;
+}
+
+/** [safety] A file that was emptied would leave everything at its default, such as the cluster and its servers. */
+export function refuseEmptyFile(file: string): void {
+  // /dev/null is meant to be empty, and a pipe is empty once it has been read.
+  if (!statSync(file).isFile()) return;
+  throw new ConfigError(`--config-file: ${file} has no settings: put its content back, or leave the flag out`);
 }
 
 /** Compose files and systemd leave variables empty, also with quotes that `docker run --env-file` keeps. */

@@ -9,7 +9,7 @@ import { openLogger } from '../log/logger.js';
 import { onStop } from '../process/process-control.js';
 import { surviveHangup } from '../system/reload.js';
 import { notifyReady } from '../process/systemd.js';
-import { warnOfEmptyConfig, warnOfUnprotectedAccess } from '../options/startup-warnings.js';
+import { warnOfUnprotectedAccess } from '../options/startup-warnings.js';
 import { warnOfVariables } from '../options/variables.js';
 import { ExpiryWatch } from '../tls/expiry-watch.js';
 import { gatewayUrls, nameGateway } from './gateway-members.js';
@@ -52,7 +52,6 @@ export async function gateway(given: Given): Promise<number> {
       { urls },
     );
   }
-  warnOfEmptyConfig(values['config-file'], Object.keys(gatewayOptions), logger);
   warnOfVariables(given.environment, Object.keys(gatewayOptions), logger);
   const access = followedNatsAccess(values, () => resolveOptions(gatewayOptions, given), logger);
   new ExpiryWatch(values, access, logger).follow();

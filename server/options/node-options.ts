@@ -171,6 +171,10 @@ export const serveOptions = {
     preset: false,
   },
   'data-dir': { help: 'Where this node stores its data (default: NAME.quorate)', kind: path },
+  'cluster-record': {
+    help: 'File on another disk that this node writes once it is in a cluster; from then on it creates no other',
+    kind: path,
+  },
   'peer-key-file': { help: 'Shared secret that authenticates members to each other', kind: path },
   'listen-metrics-urls': {
     help: 'Where to serve /metrics and health checks; https:// uses --cert-file',

@@ -1,8 +1,6 @@
 /** Warnings about settings that are allowed, but that the operator may not have meant. */
-import { statfsSync, statSync } from 'node:fs';
+import { statfsSync } from 'node:fs';
 import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
-import { readConfigFile } from '../config/config-file.js';
-import { ConfigError } from '../config/config.js';
 import { missingHeapFlag } from '../memory/heap.js';
 import { openToOthers } from './listeners.js';
 import type { EtcdApiListener } from './listeners.js';
@@ -30,11 +28,4 @@ export function warnOfUnprotectedAccess(apiListeners: readonly EtcdApiListener[]
     'no client certificate required: unless auth is enabled, anyone who reaches these URLs can read and write',
     { urls },
   );
-}
-
-/** A file that was emptied would leave everything at its default, such as the cluster and its servers. */
-export function warnOfEmptyConfig(file: string | undefined, flags: readonly string[], logger: Logger): void {
-  if (file === undefined || !statSync(file).isFile()) return;
-  const values = readConfigFile(file, flags, (text) => new ConfigError(text)).values();
-  if ([...values].every((text) => text === '')) logger.warn('--config-file has no settings', { file });
 }

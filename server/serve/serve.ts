@@ -9,6 +9,7 @@ import { withoutSecrets } from '../../transport/nats/server-urls.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { openJwt } from '../auth/jwt.js';
 import { collectTexts, type Given, resolveOptions } from '../config/config.js';
+import { logMissingData, withClusterRecord, writeClusterRecord } from '../options/cluster-record.js';
 import { openNodeEtcdApi } from '../etcd-api/node-server.js';
 import type { Checks } from '../metrics/health.js';
 import { listen } from '../metrics/listener.js';
@@ -21,7 +22,7 @@ import { isOpenToOthers } from '../options/nats-options.js';
 import { nodeSettings, serveOptions, type ServeValues } from '../options/node-options.js';
 import { planOwnNats } from '../options/own-nats-options.js';
 import { readPeerKey } from '../options/peer-key.js';
-import { warnOfEmptyConfig, warnOfSetting, warnOfUnprotectedAccess } from '../options/startup-warnings.js';
+import { warnOfSetting, warnOfUnprotectedAccess } from '../options/startup-warnings.js';
 import { warnOfVariables } from '../options/variables.js';
 import { type OwnNats, startOwnNats } from '../own-nats/own-nats.js';
 import { pause, within } from '../system/clock.js';
@@ -64,7 +65,7 @@ export interface Companion {
 export async function serve(given: Given, compose = composeNode, companion?: Companion): Promise<number> {
   surviveHangup();
   limitGarbage();
-  const values = await withAutoTls(resolveOptions(serveOptions, given));
+  const values = await withAutoTls(withClusterRecord(resolveOptions(serveOptions, given)));
   const apiListeners = etcdApiListeners(withoutNatsCertificate(values));
   const flagged = nodeSettings(values);
   let logger = openLogger(flagged.name, values['log-level'], values['log-format'], values['log-outputs']);
@@ -86,7 +87,7 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   if (values.drill) logger.warn('--drill: anyone who reaches NATS can pause, isolate and stop this node');
   warnOfUnprotectedAccess(apiListeners ?? [], logger);
   warnOfSetting(flagged, directory, logger);
-  warnOfEmptyConfig(values['config-file'], Object.keys(serveOptions), logger);
+  logMissingData(values['cluster-record'], directory, logger);
   warnOfVariables(given.environment, [...Object.keys(serveOptions), ...upOnly], logger);
   const servers = plan === null ? outside.servers.map(withoutSecrets).join() : '';
   const node = { name: flagged.name, cluster_name: flagged.cluster_name, servers };
@@ -181,8 +182,9 @@ async function runNode(
     else void within(API_DRAIN_MS, api.close()).then(() => node.stop());
   });
   let isReady = false;
-  void untilCaughtUp(node, ports, settings).then(() => {
+  void untilCaughtUp(node, ports, settings).then(async () => {
     isReady = true;
+    await writeClusterRecord(values['cluster-record'], logger);
     companion?.caughtUp();
     // Tools that start etcd wait for these words.
     logger.info('ready to serve client requests');

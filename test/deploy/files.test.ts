@@ -105,7 +105,7 @@ describe('systemd and Docker', () => {
     assert.ok(words.includes('--config-file=/etc/quorate/n1.yaml'));
     const { settings, values } = settingsOf(words, join(folder, 'systemd', 'example.yaml'));
     assert.equal(settings.initial_members.length, 3);
-    assert.equal(values['data-dir'], `/var/lib/${valueOf('StateDirectory').replace('%i', 'n1')}`);
+    assert.equal(values['data-dir'], `/var/lib/${valueOf('StateDirectory').replace(/%i .*/, 'n1')}`);
     assert.equal(valueOf('RestartPreventExitStatus'), `${exitCodes.damaged} ${exitCodes.removed}`);
     assert.deepEqual([valueOf('Restart'), valueOf('StartLimitIntervalSec')], ['always', '0']);
     assert.equal(valueOf('ReadWritePaths'), `-${values['backup-dir']}`);

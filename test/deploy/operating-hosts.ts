@@ -50,7 +50,7 @@ const running = new Set<number>();
 async function run(command: string): Promise<void> {
   const output = await shell(command);
   if (command.includes('systemctl stop')) running.clear();
-  const starts = [...output.matchAll(/quorate serve --config-file \/etc\/quorate\/n(\d)\.yaml$/gm)];
+  const starts = [...output.matchAll(/quorate serve --config-file \/etc\/quorate\/n(\d)\.yaml\b/gm)];
   const stopped = starts.filter(([, number]) => !running.has(Number(number)) && !command.includes('backup.db'));
   await Promise.all(
     stopped.map(([serve, number]) => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Logger } from '../../actors/shared/ports.js';
 import { serveOptions } from '../../server/options/node-options.js';
-import { warnOfEmptyConfig } from '../../server/options/startup-warnings.js';
+import { resolveOptions } from '../../server/config/config.js';
 import { warnOfVariables } from '../../server/options/variables.js';
 import { silentLogger } from '../actors/test-ports.js';
 import { temporaryDirectory } from '../support/directories.js';
@@ -40,15 +40,13 @@ test("a warning names etcd's variables and their replacements, but not their val
   );
 });
 
-test('a configuration file without settings causes a warning', () => {
-  const directory = temporaryDirectory();
-  const file = join(directory, 'n1.yaml');
-  for (const [text, count] of [
-    ['', 1],
-    ['# n1\nservers:', 1],
-    ['name: n1', 0],
-  ] as const) {
+test('a configuration file without settings is refused', () => {
+  const file = join(temporaryDirectory(), 'n1.yaml');
+  const read = (name = file) => resolveOptions(serveOptions, { flags: { 'config-file': name }, environment: {} });
+  for (const text of ['', '\uFEFF\r\n', '# n1\nservers:', '---\n', '{}', 'name: ""']) {
     writeFileSync(file, text);
-    assert.equal(warningsOf((logger) => warnOfEmptyConfig(file, flags, logger)).length, count, text);
+    assert.throws(read, /n1\.yaml has no settings/, JSON.stringify(text));
   }
+  writeFileSync(file, 'name: n1');
+  assert.deepEqual([read().name, read('/dev/null').name], ['n1', undefined]);
 });

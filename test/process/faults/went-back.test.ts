@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { program } from '../../../cli/up/node-process.js';
 import {
@@ -17,6 +18,7 @@ import {
 import { SiteLink } from '../edge/link.js';
 import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
+import { temporaryDirectory } from '../../support/directories.js';
 import { until } from '../../support/until.js';
 
 const MISMATCH = 'etcdserver: cluster ID mismatch';
@@ -142,4 +144,17 @@ test('[safety] fencing tokens rise with each restore, whichever backup it takes'
   // Without its jump, a restore is no successor for a client that has seen more.
   await restart(() => restore('--bump-revision=0'));
   await assert.rejects(client.kv.get('order'), refusal(/was seen before/));
+});
+
+test('[safety] with --cluster-record, a node without its data creates no second cluster', async (t) => {
+  const record = join(temporaryDirectory(), 'record');
+  const lone = await withCluster({ nodes: 1, flags: { 'cluster-record': record } }, t);
+  await lone.kill('n1');
+  rmSync(lone.dataDirectory('n1'), { recursive: true });
+  lone.launch('n1');
+  await lone.logged('n1', /has been in a cluster/);
+  await lone.logged('n1', /waiting to join the cluster/);
+  await lone.kill('n1');
+  rmSync(record);
+  await lone.start('n1');
 });

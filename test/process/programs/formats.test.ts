@@ -9,6 +9,7 @@ import { gunzipSync } from 'node:zlib';
 import type { Client } from '../../../client/index.js';
 import { drawing, OwnNodes } from '../../server/own-nats/nodes.js';
 import { outputOf, quorate } from '../../support/programs.js';
+import { revisionAt } from '../../../common/revision-clock.js';
 import { withCluster } from '../support/with-cluster.js';
 
 const formats = fileURLToPath(new URL('../../../../test/formats/', import.meta.url));
@@ -93,6 +94,18 @@ for (const [archive, expected] of Object.entries(archives)) {
     assert.equal(seen.at(-1), 'delete key/45 211');
   });
 }
+
+test('a restored directory of identity format 4 begins at the revision of the clock', async (t) => {
+  const cluster = await withCluster({ nodes: 0, clusterName: 'kept', flags: { 'initial-members': 'n1' } }, t);
+  const directory = cluster.dataDirectory('n1');
+  mkdirSync(directory);
+  execFileSync('tar', ['xzf', join(formats, '2-restored-by-clock.tgz'), '-C', directory]);
+  const [stored, before] = [identityIn(directory), revisionAt(Date.now())];
+  await cluster.start('n1');
+  const { count, header } = await (await cluster.connect({ timeoutMs: 20_000 })).kv.get('key/', { prefix: true });
+  assert.ok(before <= header.revision && header.revision <= revisionAt(Date.now()), `revision ${header.revision}`);
+  assert.deepEqual([count, stored['format'], identityIn(directory)['format']], [40, 4, 3]);
+});
 
 test('a backup of 0.1.0 is restored with its keys, history, lease and users', async (t) => {
   const cluster = await withCluster({ nodes: 0, flags: { 'initial-members': 'n1' } }, t);
