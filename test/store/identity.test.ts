@@ -55,8 +55,8 @@ test('another name, another cluster and a newer format are refused with what wou
   await assert.rejects(identityOn(disk).open('n2', 'quorate'), DirectoryError);
   await assert.rejects(identityOn(disk).open('n1', 'other'), /belongs to cluster quorate, not to other/);
   const content = (disk.files.get('identity.json') as Buffer).toString();
-  disk.files.set('identity.json', Buffer.from(content.replace('"format": 1', '"format": 4')));
-  await assert.rejects(identityOn(disk).open('n1', 'quorate'), /format 4 is not known to this build/);
+  disk.files.set('identity.json', Buffer.from(content.replace('"format": 1', '"format": 5')));
+  await assert.rejects(identityOn(disk).open('n1', 'quorate'), /format 5 is not known to this build/);
 });
 
 test('what is no identity is damage', async () => {

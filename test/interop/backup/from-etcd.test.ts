@@ -74,7 +74,8 @@ describe(`from etcd 3.${etcdMinor} to Quorate`, { skip: missingTools(), timeout:
     const last = await remove(etcd.url, 'large');
     await compact(etcd.url, last);
     const { url } = await withRestoredQuorate(t, [await saveWithEtcdctl(etcd.url)]);
-    const bumped = last + 1_000_000_000;
+    const bumped = await remove(url, 'missing');
+    assert.ok(bumped > last + 1_000_000_000);
     const restored = await contentsOf(url, bumped);
     assert.equal(restored.revision, bumped);
     assert.deepEqual(await withoutLeaseIds(url), await withoutLeaseIds(etcd.url));

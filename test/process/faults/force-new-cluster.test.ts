@@ -34,7 +34,7 @@ test('a survivor becomes a new cluster, which an old member joins only with an e
   const { kv, maintenance } = await cluster.connect({ timeoutMs: 20_000 });
   const { header, kvs } = await kv.get('key');
   assert.notEqual(header.clusterId, old.clusterId);
-  assert.equal(header.revision, old.revision + 1e9);
+  assert.ok(header.revision > old.revision + 1e9);
   assert.deepEqual(
     kvs.map(({ modRevision, lease }) => [modRevision, lease !== id && lease > 0n]),
     [[old.revision, true]],

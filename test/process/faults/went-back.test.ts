@@ -88,7 +88,7 @@ test('[safety] watchers, views and locks notice a history that went back', { tim
 
   link.cut();
   await restart(putBack);
-  await unread.lease.keepAliveOnce(plainSession.lease);
+  await assert.rejects(unread.lease.keepAliveOnce(plainSession.lease), refusal(/history went back/));
   assert.equal((await plainSession.lost).message, MISMATCH);
   assert.equal(plain.held, false);
 

@@ -34,9 +34,11 @@ test('[safety] the others wait for that leader, and the write is kept', async (t
   await cluster.logged(damaged, /"ends":"vote-withheld"/);
 });
 
-test('with --trust-log-end, they go on without it', async (t) => {
+test('with --trust-log-end, they go on without it, and its client notices the loss', async (t) => {
   const { cluster, client, damaged } = await startWithoutLeader(t);
   await cluster.kill(damaged);
   cluster.launch(damaged, damaged, { 'trust-log-end': 'true' });
-  await client.kv.put('next', 'written');
+  await cluster.logged(damaged, /"leader-elected"[^]*"vote-withheld"[^]*"leader-elected"/);
+  assert.equal(await (await cluster.connect({ timeoutMs: 20_000 })).text.get('last'), undefined);
+  await assert.rejects(client.kv.get('last'), /cluster ID mismatch/);
 });
