@@ -49,6 +49,7 @@ export const inspectOptions = {
     kind: shownAs('host', anyText),
     preset: '127.0.0.1',
   },
+  'insecure-listen': serveOptions['insecure-listen'],
   port: { help: 'Port of the page; 0 picks a free port', kind: wholeNumber(0, 65_535), preset: 4280 },
   keys: {
     help: 'What anyone who reaches the page may do with keys (default: on loopback, the printed link can read them)',
@@ -69,6 +70,13 @@ export const inspectOptions = {
 export async function inspect(given: Given): Promise<number> {
   const completed = withOwnServer(inspectOptions, given);
   const values = resolveOptions(inspectOptions, completed);
+  const onLoopback = isLoopback(values.host);
+  if (!onLoopback && !values['insecure-listen']) {
+    throw new ConfigError(
+      `--host: ${values.host} is not a loopback address, and the page has neither TLS nor a login. Use 127.0.0.1 ` +
+        'behind an SSH tunnel or a proxy. On a trusted network, add --insecure-listen',
+    );
+  }
   const known = Object.keys({ ...serveOptions, ...inspectOptions });
   const logger = openLogger('inspect', 'warn', undefined);
   reportCrashes(logger);
@@ -82,19 +90,9 @@ export async function inspect(given: Given): Promise<number> {
   const client = createClient(connection);
   const { login } = connection.state;
   const readable = new Readable(client, () => (login?.principal.token ? login.name : undefined));
-  const onLoopback = isLoopback(values.host);
   // `withOwnServer` returns a new object only if it has found an embedded server.
   const identity = identityOf(values, completed !== given);
   const keys = await keyAccess({ mode: values.keys, onLoopback, hasUser: login !== null, identity }, given.environment);
-  if (!onLoopback && login !== null) {
-    logger.warn('--host is not loopback: anyone who reaches it can use the Cluster view as --user, without a login', {
-      host: values.host,
-    });
-  } else if (!onLoopback && keys.mode !== 'off') {
-    logger.warn(`--host is not loopback: anyone who reaches it can ${keys.mode} all keys, without a login`, {
-      host: values.host,
-    });
-  }
   const cluster = values['cluster-name'];
   // The page is created below, before anything is broadcast.
   const broadcast = (message: FeedMessage): void => page.broadcast(message);

@@ -125,7 +125,10 @@ test('without --keys, reading takes the printed token, and nothing can be writte
     await assert.rejects(call(plain, name, {}, headers), /--keys edit/);
   assert.equal(statSync(join(cluster.directory, 'quorate', 'inspector-token')).mode & 0o777, 0o600);
   // This spelling of 127.0.0.1 counts as any other host, so the test opens no port to the network.
-  await assert.rejects(call(await inspector('--host', '2130706433'), 'status', {}, headers), /Key browsing is off/);
+  await assert.rejects(
+    call(await inspector('--host', '2130706433', '--insecure-listen'), 'status', {}, headers),
+    /Key browsing is off/,
+  );
 });
 
 test('the page comes with the licences of its libraries', async () => {
