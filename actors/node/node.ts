@@ -146,6 +146,7 @@ function ownNodeOf(system: System, parts: NodeParts, handlers: ClientApiHandlers
     },
     vouchFor: tokens.vouchFor,
     identify: tokens.identify,
+    isAuthEnabled: () => statusNow(system) !== undefined && parts.ports.kv.auth.enabled,
   };
 }
 

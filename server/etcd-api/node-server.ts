@@ -43,6 +43,7 @@ export async function openNodeEtcdApi(
     request: (pending) => node?.own.request(pending),
     watch: (...opening) => (node as RunningNode).own.watch(...opening),
     vouchFor: (user) => node?.own.vouchFor(user) ?? null,
+    isAuthEnabled: () => node?.own.isAuthEnabled?.() ?? false,
     identify: (principal) => node?.own.identify(principal) ?? principal,
     onStepDown: (listener) => {
       steppedDown = listener;

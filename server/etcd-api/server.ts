@@ -101,6 +101,7 @@ export async function serveEtcdApi(
     intercept: (service) => withLoggedCalls(service, requestLog),
     member: own?.name ?? null,
     isLearner: settings.isLearner,
+    isAuthEnabled: own?.node.isAuthEnabled,
     hasCertifiedUsers: own !== null && listeners.some(({ namesUser }) => namesUser),
     version: etcdVersion,
     request_bytes_max: settings.request_bytes_max,

@@ -76,11 +76,13 @@ test('`auth enable` opens it to users, and `auth disable` closes it, also for a 
   await post(localPort, 'auth/role/add', { name: 'root' });
   await post(localPort, 'auth/user/grant', { user: 'root', role: 'root' });
   await post(localPort, 'auth/enable');
-  const streams = [];
   let token = '';
   for (const port of guarded) {
     ({ token } = JSON.parse(await post(port, 'auth/authenticate', root)) as { token: string });
     assert.match(await post(port, 'kv/range', secret, token), /"count":"1"/);
+  }
+  const streams = [];
+  for (const port of guarded) {
     assert.match(await post(port, 'kv/range', secret), /user name is empty/);
     const stream = open(port, 'watch');
     stream.call.write(JSON.stringify({ create_request: secret }));

@@ -64,6 +64,8 @@ export interface EtcdServerOptions extends Pick<AcceptorOptions, 'onRefusal'> {
   readonly member: string | null;
   /** Whether that member is a learner that waits for `member promote`. */
   readonly isLearner?: (() => boolean) | undefined;
+  /** Whether auth is enabled in that member's state. */
+  readonly isAuthEnabled?: (() => boolean) | undefined;
   /** The common name of a client's certificate is its user. Only a node can vouch for that. */
   readonly hasCertifiedUsers?: boolean | undefined;
   /** The etcd version that is reported to clients. */
@@ -123,7 +125,7 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const pacer = new Pacer(clock, answers);
   const context = createServiceContext({ cluster, member, version, message_bytes_max, started, clock });
   const guard = guardLeader(context, options.clusterClock ?? clock, started ?? Promise.resolve());
-  const ifUsers = guardUsers(context);
+  const ifUsers = guardUsers(options);
   const streams = createOpenStreams();
   const services = servicesOf(context, pacer, transactions, options.isLearner).map((service) =>
     streams.follow(intercept(guard(ifUsers(guardLogins(service, started))))),

@@ -28,6 +28,8 @@ export interface OwnNode {
    * while the node's actors are not running.
    */
   vouchFor(user: UserPrincipal): string | null;
+  /** False until the node has a state. */
+  readonly isAuthEnabled?: () => boolean;
   /** Replaces a valid token by its user. Any other principal stays as it is. */
   identify(principal: Principal): Principal;
   /** Calls back whenever the node stops accepting writes. */

@@ -2,10 +2,10 @@
  * [safety] Keeps a listener closed while the cluster has auth disabled, if other machines reach it without a client
  * certificate. Enabling auth is refused there too, because whoever came first would become root.
  */
-import { isError, QuorateError } from '../../../common/api/errors.js';
+import { QuorateError } from '../../../common/api/errors.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import { limits } from '../../../common/limits.js';
-import type { ServiceContextOptions } from '../service-context.js';
+import { resultOf, type ServiceContextOptions } from '../service-context.js';
 import { type Caller, type Service, type StreamMethod, type UnaryMethod, wrapMethods } from '../service-types.js';
 import { startLater } from '../start-later.js';
 import { asQuorateError } from '../status-codes.js';
@@ -15,51 +15,47 @@ const CLOSED =
   'URL, or require client certificates with --trusted-ca-file. To serve everybody, start the server with ' +
   '--insecure-listen';
 
-/** For this long, calls with a token rely on the last check. */
+/** At a gateway, calls with a token rely on the last check for this long. */
 const VALID_MS = 500;
+const STATUS = { op: 'auth.status', body: {} } as const;
+
+interface Parts extends Pick<ServiceContextOptions, 'cluster' | 'clock'> {
+  /** By the state of the server's own node. A gateway has none. */
+  readonly isAuthEnabled?: (() => boolean) | undefined;
+}
 
 /** Null: the call may go on at once. Otherwise it may once the promise resolves. */
 type Check = (caller: Caller) => Promise<void> | null;
 
-function usersCheck({ cluster, member, clock }: Pick<ServiceContextOptions, 'cluster' | 'member' | 'clock'>): Check {
-  let isEnabled = false;
-  let checked_ms = -Infinity;
+function usersCheck({ cluster, clock, isAuthEnabled }: Parts): Check {
+  /** When a gateway last took auth for enabled. Null if it does not. */
+  let enabled_ms: number | null = null;
   let running: Promise<void> | null = null;
-  const list = (linearizable: boolean) =>
-    cluster.request(
-      { op: 'cluster.list', body: { linearizable } },
-      {
-        principal: ANONYMOUS,
-        member: member ?? undefined,
-        timeout_ms: isEnabled ? VALID_MS : limits.request_timeout_ms,
+  const ask = async (): Promise<void> => {
+    const timeout_ms = enabled_ms === null ? limits.request_timeout_ms : VALID_MS;
+    const isEnabled = await cluster.request(STATUS, { principal: ANONYMOUS, timeout_ms }).then(
+      (answered) => resultOf(answered, STATUS.op).enabled,
+      (error: unknown) => {
+        // Without a quorum, the last verdict stays in effect.
+        if (enabled_ms === null) throw error;
+        return true;
       },
     );
-  const ask = async (): Promise<void> => {
-    try {
-      await list(false);
-      isEnabled = false;
-      // The member that has answered may lag behind `auth enable`.
-      await list(true);
-    } catch (error) {
-      // While no member answers, the last verdict stays in effect.
-      if (!isEnabled && !isError(error, 'UserEmpty')) throw error;
-      isEnabled = true;
-      checked_ms = clock.now_ms();
-      return;
-    }
-    throw new QuorateError('FailedPrecondition', CLOSED);
+    enabled_ms = isEnabled && isAuthEnabled === undefined ? clock.now_ms() : null;
+    if (!isEnabled) throw new QuorateError('FailedPrecondition', CLOSED);
   };
   return ({ connection, principal }) => {
-    if (!connection.needsUsers) return null;
-    if (isEnabled && principal.type === 'token' && clock.now_ms() - checked_ms < VALID_MS) return null;
+    // A node that says no may be starting, or lag behind `auth enable`.
+    if (!connection.needsUsers || isAuthEnabled?.()) return null;
+    if (principal.type === 'token' && clock.now_ms() - (enabled_ms ?? -Infinity) < VALID_MS) return null;
     running ??= ask().finally(() => (running = null));
     return running;
   };
 }
 
 /** Returns the function that guards a service. A member's status and the health service stay open, for probes. */
-export function guardUsers(context: Parameters<typeof usersCheck>[0]): (service: Service) => Service {
-  const check = usersCheck(context);
+export function guardUsers(parts: Parts): (service: Service) => Service {
+  const check = usersCheck(parts);
   const guardedCall = (method: UnaryMethod, name: string): UnaryMethod =>
     name === 'Status'
       ? method
