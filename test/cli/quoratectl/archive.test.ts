@@ -93,6 +93,10 @@ test('a damaged archive file fails both commands, after their output', async () 
     assert.deepEqual([code, stdout === ''], [1, false], command);
     assert.match(stderr, /\.archive is damaged/);
   }
+  // As after a power cut, the member writes these revisions again.
+  await cp(join(sample, name), join(directory, name.replace(/^2026/, '2027')));
+  const { code, stdout } = await archive('status', directory);
+  assert.deepEqual([code, stdout.includes('damaged: ')], [0, true]);
 });
 
 test('wrong directories, times and cluster ids are refused', async () => {

@@ -43,9 +43,24 @@ export async function openArchive(
   return { archive, surveys, progress };
 }
 
+/**
+ * Whether the damage with this number has cost nothing: its member has begun another file, and the revisions up to that
+ * are archived elsewhere. A power cut leaves such damage at the end of a file.
+ */
+function isMadeGood({ damaged, damaged_after, files, archived }: ArchiveSurvey, number: number): boolean {
+  const file = files.find(({ path }) => path === damaged[number]?.path);
+  const after = damaged_after[number];
+  if (file === undefined || after === undefined) return false;
+  const next = files.find(({ member, stamp_ms }) => member === file.member && stamp_ms > file.stamp_ms);
+  if (next === undefined) return false;
+  return (
+    next.revision <= after + 1 || archived.some(({ first, last }) => first <= after + 1 && last >= next.revision - 1)
+  );
+}
+
 /** Fails a command after its output, if a file is damaged or `isIncomplete` says that changes are missing. */
 export function requireIntact(surveys: readonly ArchiveSurvey[], isIncomplete: boolean): void {
-  const [first] = surveys.flatMap(({ damaged }) => damaged);
+  const [first] = surveys.flatMap((survey) => survey.damaged.filter((_, at) => !isMadeGood(survey, at)));
   if (first !== undefined) {
     const advice = "replace it from a copy, or move it away if other members' files cover its revisions";
     throw new CommandFailure(exitCodes.error, `${first.path} is damaged; ${advice}`);
