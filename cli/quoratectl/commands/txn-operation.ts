@@ -63,7 +63,7 @@ export function readLine(
   }
 }
 
-const word = /"[^"\\]*(?:\\.[^"\\]*)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*[^'"\t\n\f\r ]?/g;
+const word = /"[^]*?(?<!\\)(?:\\\\)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*[^'"\t\n\f\r ]?/g;
 
 /**
  * Splits a line into words, with one character for each byte. Words end at white space. Text in double quotes may have

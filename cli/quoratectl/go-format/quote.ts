@@ -72,7 +72,8 @@ function characterAt(bytes: Uint8Array, at: number): string | undefined {
 export function unquotePrefix(text: string): { readonly bytes: Uint8Array; readonly length: number } | undefined {
   const raw = /^`([^`]*)`/.exec(text);
   if (raw !== null) return { bytes: fromText((raw[1] ?? '').replaceAll('\r', '')), length: raw[0].length };
-  const quoted = /^"([^"\\\n]*(?:\\[^\n][^"\\\n]*)*)"/.exec(text);
+  // The end is the first quote after an even number of backslashes. A group for each escape would overflow the stack.
+  const quoted = /^"([^\n]*?(?<!\\)(?:\\\\)*)"/.exec(text);
   const bytes = quoted === null ? undefined : unescape(quoted[1] ?? '');
   return quoted === null || bytes === undefined ? undefined : { bytes, length: quoted[0].length };
 }
