@@ -31,6 +31,9 @@ export interface CommandLine {
 /** Supplies the settings that are not on the command line. */
 type Beside = (command: Command, flags: Settings) => Settings;
 
+/** [safety] Any other value of --help asks for help, so that the command does not run. */
+const GO_FALSE = /^(0|f|false)$/i;
+
 export function readCommandLine(
   program: Command,
   words: readonly string[],
@@ -39,7 +42,7 @@ export function readCommandLine(
   const { command, rest } = findCommand(program, words);
   const flags: Found[] = [];
   const { others, dashAt } = readFlags(command, rest, flags);
-  const helpWanted = flags.some(({ option, value }) => option === undefined && value === 'true');
+  const helpWanted = flags.some(({ option, value }) => option === undefined && !GO_FALSE.test(value));
   for (const { option, value } of helpWanted ? [] : flags) if (option) refuseEmptyValue(command, option, value);
   const named = flags.flatMap(({ option, value }) => (option === undefined ? [] : [[option.name(), value] as const]));
   const settings = new Map([...(helpWanted ? [] : beside(command, new Map(named))), ...named]);
@@ -86,7 +89,8 @@ function unknownCommand(program: Command, word: string, upToIt: readonly string[
 function firstWord(command: Command, words: readonly string[]): number {
   for (let at = 0; at < words.length; at++) {
     const word = words[at] ?? '';
-    if (word === '--') return at + 1;
+    // After `--`, the command's flags would become its arguments.
+    if (word === '--' && at + 1 < words.length) throw badArguments('the command must come before --');
     if (takesNext(command, word)) at++;
     else if (word !== '' && !word.startsWith('-')) return at;
   }

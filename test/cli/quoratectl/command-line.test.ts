@@ -188,7 +188,13 @@ test('[safety] a value that an unset variable has left empty, or a TTL of 0, is 
   const lines = [
     ...['put k v --ttl-ms=', 'put k v --ttl-ms=0', 'put k v --ttl-ms=0s', 'put k v --lease=', 'lease grant 0'],
     ...['lease grant 60 --ttl-ms=0', 'lock l --ttl=', 'lock l --ttl=0', 'get k --rev=', 'watch k --rev='],
-    ...['del  --prefix', 'role grant-permission r read  --prefix', 'export ', 'undo k --to 2 --lease='],
+    ...[
+      'del  --prefix',
+      'role grant-permission r read  --prefix',
+      'role grant-permission r read  z',
+      'export ',
+      'undo k --to 2 --lease=',
+    ],
     ...['del k --servers=', 'del k --cluster-name=', 'defrag --members=', 'member add n4 --learner='],
     ...['--prefix= --prune', '--dest-prefix=', '--dest-servers='].map(
       (flag) => `make-mirror --dest-cluster-name=b ${flag}`,
@@ -203,6 +209,13 @@ test('[safety] a value that an unset variable has left empty, or a TTL of 0, is 
   for (const request of ['put k v --ttl-ms=0', 'put k v --ttl-ms ""', 'del "" --prefix']) {
     assert.equal((await runCtl(['txn'], { stdin: `\n${request}\n\n\n`, connect })).code, 128, request);
   }
+});
+
+test('[safety] a line for which etcdctl only shows its help runs no command', async () => {
+  const connect = () => assert.fail('it connected');
+  for (const help of ['--help=1', '-h=t'])
+    assert.match((await runCtl(['del', 'a', help], { connect })).stdout, /Delete/);
+  assert.match((await runCtl(['--', 'del', 'a'], { connect })).stderr, /must come before --/);
 });
 
 test('a long transaction is read in linear time, and one of too many lines is refused', async () => {

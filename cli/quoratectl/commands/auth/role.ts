@@ -98,6 +98,7 @@ const grant: Run<RangeFlags> = async (context, [name = '', given = '', ...keys],
   if (type === undefined) throw badArguments(`invalid permission type: ${given}; it must be read, write or readwrite`);
   const { key, rangeEnd } = rangeIn(keys, flags);
   if (flags.prefix && keys[0] === '') throw emptyPrefix('grant');
+  if (keys[0] === '' && keys.length > 1) throw badArguments('the first key of the range is empty; name it');
   const response = await (await context.client()).auth.roleGrantPermission(name, key, type, { rangeEnd });
   await context.print(changeOutput('RoleGrantPermission', `Role ${name} updated`), response);
 };
