@@ -5,6 +5,7 @@ import type { Options } from '../server/config/config.js';
 import { flagSections } from '../server/config/flag-help.js';
 import { examplesOf, helpPage, section } from '../server/config/help-page.js';
 import { hideSecretArguments } from '../server/process/command-line.js';
+import { ALLOW_UNKNOWN, withoutServices } from '../server/config/variables.js';
 import { exit, handleSignals, onOutputFailure } from '../server/process/command-signals.js';
 import { shareStandardStreams } from '../server/log/command-streams.js';
 import { errorText } from '../server/errors/error-text.js';
@@ -12,6 +13,7 @@ import { exitCodeOf, exitCodes, failureText } from '../server/errors/exit-codes.
 import { growHeap } from '../server/memory/heap.js';
 import { bufferStandardStreams } from '../server/log/log-outputs.js';
 import { version } from '../server/system/version.js';
+import { checkVariables, variableOptions } from './check-variables.js';
 import { commands, otherNames, type Program, type Subcommand } from './commands.js';
 
 /** These commands drop output rather than wait for its reader. */
@@ -27,11 +29,12 @@ async function runProgram(given: readonly string[]): Promise<void> {
     const command = quorate.command(name).showHelpAfterError(`(quorate ${name} --help lists the flags)`);
     if (!words.includes(name)) continue;
     const program = await subcommand.load();
-    command.configureHelp({ formatHelp: () => helpOf(name, subcommand, program.options) });
+    const options = { ...program.options, ...variableOptions };
+    command.configureHelp({ formatHelp: () => helpOf(name, subcommand, options) });
     takeOptions(command, program);
     if (subcommand.argument === undefined) continue;
     command.argument(subcommand.argument);
-    if (words[0] === name) words = withExplicitSwitches(words, program.options);
+    if (words[0] === name) words = withExplicitSwitches(words, options);
   }
   quorate
     .command('version')
@@ -79,7 +82,8 @@ const withExplicitSwitches = (words: readonly string[], options: Options): reado
   });
 
 /** Commander only collects texts; server/config/config.ts knows what they mean. */
-function takeOptions(command: Command, { options, run }: Program): void {
+function takeOptions(command: Command, program: Program): void {
+  const options: Options = { ...program.options, ...variableOptions };
   for (const [flag, { kind }] of Object.entries(options)) {
     const option = command.createOption(`--${flag} ${kind.alone === undefined ? '<value>' : '[value]'}`);
     if (kind.repeats)
@@ -92,7 +96,10 @@ function takeOptions(command: Command, { options, run }: Program): void {
       return given === true ? options[option.name()]?.kind.alone : given;
     };
     const flags = Object.fromEntries(command.options.map((option) => [option.name(), textOf(option)]));
-    process.exitCode = await run({ flags, environment: process.env }, command.args);
+    const environment = withoutServices(process.env);
+    checkVariables(program.options, { flags, environment }, DAEMONS.includes(command.name()));
+    const { [ALLOW_UNKNOWN]: _, ...own } = flags;
+    process.exitCode = await program.run({ flags: own, environment }, command.args);
   });
 }
 

@@ -9,10 +9,12 @@ import { setCommandLine, shownWords } from '../../server/process/command-line.js
 import { reportCrashes } from '../../server/process/crash-report.js';
 import { bufferStandardStreams } from '../../server/log/log-outputs.js';
 import { openLogger } from '../../server/log/logger.js';
-import { resolveOptions } from '../../server/config/config.js';
+import { ConfigError, environmentName, type Given, resolveOptions } from '../../server/config/config.js';
+import { ALLOW_UNKNOWN, misspelledVariables, variablesError } from '../../server/config/variables.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
 import { recordFailure } from '../../server/serve/run-record.js';
-import { isOn, readCommandLine } from './settings.js';
+import { allowsUnknown } from '../check-variables.js';
+import { isOn, misspelledEtcdVariables, readCommandLine } from './settings.js';
 import { translate, type Translation } from './translate.js';
 import { helpText, versionText } from './usage.js';
 
@@ -30,6 +32,7 @@ async function run(words: readonly string[]): Promise<number> {
   // Scripts find etcd by the start of its command line or by its process name, and both would be `node`.
   setCommandLine([program, ...shownWords(words)], program);
   bufferStandardStreams();
+  checkVariables(process.env);
   const { given, notes, ...rest } = translate(commandLine, process.env);
   sources = rest.sources;
   const values = resolveOptions(serveOptions, given);
@@ -43,6 +46,17 @@ async function run(words: readonly string[]): Promise<number> {
   for (const [level, text, fields] of notes) logger[level](text, fields);
   const { serve } = await import('../../server/serve/serve.js');
   return serve(given);
+}
+
+function checkVariables(environment: Given['environment']): void {
+  if (allowsUnknown({ flags: {}, environment })) return;
+  const flags = Object.keys(serveOptions);
+  const problems = [
+    ...misspelledEtcdVariables(environment),
+    ...misspelledVariables(environment, flags, flags.map(environmentName)),
+  ];
+  const error = variablesError(problems, `set ${environmentName(ALLOW_UNKNOWN)}=true`);
+  if (error !== undefined) throw new ConfigError(error);
 }
 
 /** An error begins with a flag of `quorate serve`, which the user may have written in another way. */

@@ -1,7 +1,8 @@
 /** Collects etcd's settings from its command line, its variables and its configuration file, with etcd's precedence. */
+import { isSlipOf } from '../../common/base/suggestions.js';
 import { ConfigError, invalidValue, type Given } from '../../server/config/config.js';
 import { bare, readTruth } from '../../server/config/spellings.js';
-import { isEtcdSetting } from '../../server/options/variables.js';
+import { namesSetIn } from '../../server/config/variables.js';
 import { readEtcdFile } from './config-file.js';
 import { etcdFlags } from './flags.js';
 import type { Note, Setting, Settings } from './types.js';
@@ -62,16 +63,32 @@ export function collectSettings(flags: Settings, environment: Given['environment
 const withoutEmpty = (settings: Settings): Settings =>
   new Map([...settings].filter(([, { text }]) => bare(text) !== ''));
 
+/** Images set ETCD_VERSION to the version that they hold. */
+const withVariable = [...etcdFlags.keys()].filter((name) => !['version', 'help', 'h'].includes(name));
+
+const variableOf = (flag: string): string => `ETCD_${flag.toUpperCase().replaceAll('-', '_')}`;
+
+/** `lock` and `watch` of quoratectl set these for their commands. */
+const OF_COMMANDS = /^ETCD_(LOCK_|WATCH_(KEY|VALUE|REVISION|EVENT_TYPE)$)/;
+
 function readVariables(environment: Given['environment'], notes: Note[]): Settings {
   const settings = new Map<string, Setting>();
   const unknown: string[] = [];
-  for (const [source, text = ''] of Object.entries(environment)) {
-    if (!isEtcdSetting(source) || bare(text) === '') continue;
-    const name = source.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-');
-    // Images set ETCD_VERSION to the version that they hold.
-    if (etcdFlags.has(name) && !['version', 'help', 'h'].includes(name)) settings.set(name, { text, source });
-    else unknown.push(source);
+  for (const source of namesSetIn(environment).filter((name) => name.startsWith('ETCD_') && !OF_COMMANDS.test(name))) {
+    const flag = withVariable.find((each) => variableOf(each) === source);
+    if (flag === undefined) unknown.push(source);
+    else settings.set(flag, { text: environment[source] ?? '', source });
   }
   if (unknown.length > 0) notes.push(['warn', 'ignoring unknown environment variables', { variables: unknown }]);
-  return settings;
+  return withoutEmpty(settings);
+}
+
+/** Images and scripts have many `ETCD_` variables of their own, so only a slip of a flag's name counts. */
+export function misspelledEtcdVariables(environment: Given['environment']): readonly string[] {
+  return namesSetIn(environment).flatMap((name) => {
+    const [, prefix = '', rest = ''] = /^([a-z]+)[_.-]+(.+)$/i.exec(name) ?? [];
+    if (!/^(etcd|ectd|etdc)$/i.test(prefix) || withVariable.map(variableOf).includes(name)) return [];
+    const meant = withVariable.find((flag) => isSlipOf(rest, flag));
+    return meant === undefined ? [] : [`unknown environment variable ${name}; did you mean ${variableOf(meant)}?`];
+  });
 }

@@ -1,4 +1,5 @@
 /** The flags that every command takes, the variables that set them, and etcdctl's flags that have no meaning here. */
+import { ALLOW_UNKNOWN, ALLOW_UNKNOWN_HELP } from '../../server/config/variables.js';
 import { existsSync } from 'node:fs';
 import type { Option } from 'commander';
 import { mayBeSecret } from '../../transport/nats/credentials/given-content.js';
@@ -18,6 +19,7 @@ export interface Globals {
   readonly writeOut: string;
   readonly hex: boolean;
   readonly debug: boolean;
+  readonly allowUnknownVariables: boolean;
   /** Milliseconds. */
   readonly dialTimeout: number;
   readonly commandTimeout: number;
@@ -58,6 +60,7 @@ export const globalFlags = (): readonly Option[] => [
     choiceFlag('-w, --write-out', 'simple', 'Output format', formats),
     boolFlag('--hex', false, 'Print keys and values in hexadecimal'),
     boolFlag('--debug', false, 'Print the global settings to stderr'),
+    boolFlag(`--${ALLOW_UNKNOWN}`, false, ALLOW_UNKNOWN_HELP),
   ]),
   ...under('Login flags', [
     secretFlag('--user <name[:password]>', 'User to log in as; prompts for a missing password'),
@@ -81,7 +84,7 @@ export const globalFlags = (): readonly Option[] => [
 
 export const formats = ['simple', 'json', 'fields', 'table', 'protobuf'] as const;
 
-const outputFlags: ReadonlySet<string> = new Set(['context', 'write-out', 'hex', 'debug']);
+const outputFlags: ReadonlySet<string> = new Set(['context', 'write-out', 'hex', 'debug', ALLOW_UNKNOWN]);
 
 /** The flags that a context can hold: connection settings and timeouts. */
 export const contextFlags = (): readonly string[] =>
@@ -102,6 +105,10 @@ export function shownSetting(flag: string, text: string): string {
 }
 
 export const variableOf = (flag: string): string => `QUORATECTL_${flag.toUpperCase().replaceAll('-', '_')}`;
+
+/** The variables that quoratectl reads. The last three have no flag. */
+export const globalVariables = (): readonly string[] =>
+  [...globalFlags().map((flag) => flag.name()), 'watch-key', 'watch-range-end', 'completion-timeout'].map(variableOf);
 
 const tls = 'use a tls:// address in --servers, or --cacert, --cert and --key';
 const pings = 'the connection to NATS has its own pings; remove the flag';

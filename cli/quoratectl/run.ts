@@ -9,8 +9,8 @@ import { unknownCommandText } from './command-line/command-names.js';
 import { requireUtf8 } from './command-line/encoding.js';
 import type { Connection } from './cluster/connect.js';
 import { explanationOf } from './output/explain-errors.js';
-import { CommandFailure, exitCodes, SilentFailure } from './command-error.js';
-import { shownSetting, variableOf } from './globals.js';
+import { badArguments, CommandFailure, exitCodes, SilentFailure } from './command-error.js';
+import { globalVariables, shownSetting, variableOf } from './globals.js';
 import type { Globals } from './globals.js';
 import { formatOf, loadPrinter } from './output/printer.js';
 import { buildProgram } from './program.js';
@@ -19,6 +19,7 @@ import { completeLogin, type Login } from './cluster/login.js';
 import { settingsBeside } from './settings/settings.js';
 import { sharedCredentials } from './settings/shared-credentials.js';
 import type { Environment, Settings } from '../../server/config/client-settings.js';
+import { misspelledVariables, variablesError } from '../../server/config/variables.js';
 import type { Terminal } from './terminal/terminal.js';
 import { usageOf } from './output/usage.js';
 
@@ -54,8 +55,8 @@ export async function runCommandLine(words: readonly string[], surroundings: Run
       terminal.out(await complete(words.slice(1), { ...surroundings, program }));
       return exitCodes.success;
     }
-    warnOfVariables(program, surroundings);
     const line = await readLine(program, words, environment);
+    checkVariables(program, line, environment);
     requireUtf8(words, line, environment, terminal);
     running = runCommand(program, line, { terminal, environment, connect });
     await Promise.race([running, interrupted]);
@@ -82,17 +83,16 @@ async function readLine(program: Command, words: readonly string[], environment:
   return shared.size === 0 ? line : readWith(shared);
 }
 
-/** Variables that have no flag. */
-const otherVariables = ['watch-key', 'watch-range-end', 'completion-timeout'].map(variableOf);
+const flagsBelow = ({ options, commands }: Command): readonly string[] => [
+  ...options.map((option) => option.name()),
+  ...commands.flatMap(flagsBelow),
+];
 
-function warnOfVariables(program: Command, { environment, terminal }: RunOptions): void {
-  const known = new Set([...program.options.map((option) => variableOf(option.name())), ...otherVariables]);
-  const prefix = variableOf('');
-  for (const name of Object.keys(environment)) {
-    if (!name.startsWith(prefix) || known.has(name)) continue;
-    const flag = name.slice(prefix.length).toLowerCase().replaceAll('_', '-');
-    terminal.complain(`Warning: ignoring the environment variable ${name}: quoratectl has no flag --${flag}\n`);
-  }
+/** Only the global flags have variables, so one that is named after a command's flag is refused too. */
+function checkVariables(program: Command, { flags, helpWanted }: CommandLine, environment: Environment): void {
+  if (helpWanted || (flags as Globals).allowUnknownVariables) return;
+  const error = variablesError(misspelledVariables(environment, flagsBelow(program), globalVariables()));
+  if (error !== undefined) throw badArguments(error);
 }
 
 async function runCommand(program: Command, line: CommandLine, surroundings: RunOptions): Promise<void> {

@@ -33,6 +33,13 @@ export function nearest(typed: string, names: readonly string[]): readonly strin
   return fewest > most ? [] : names.filter((_, at) => slips[at] === fewest).slice(0, SHOWN_MAX);
 }
 
+/** Whether two names differ only in case, in separators, and by one edit, or by two if they are long. */
+export function isSlipOf(typed: string, name: string): boolean {
+  const letters = (text: string): string => text.toLowerCase().replace(/[\s_.-]/g, '');
+  const meant = letters(name);
+  return editDistance(letters(typed), meant) <= Math.min(2, Math.floor((meant.length + 4) / 8));
+}
+
 /** The fewest characters to insert, delete, replace, or swap with their neighbour. */
 function editDistance(from: string, to: string): number {
   const rows = [Array.from({ length: to.length + 1 }, (_, column) => column)];

@@ -9,6 +9,7 @@ import { limitTable } from './limits-table.js';
 import { metricTable } from './metrics-table.js';
 import { drawRaft, raftTransitions } from './raft-chart.js';
 import { requestTables } from './request-tables.js';
+import { variableNames } from './variable-names.js';
 
 interface Drawing {
   /** Without a mark, the drawing is the whole file. */
@@ -26,6 +27,7 @@ const drawings: readonly Drawing[] = [
   { mark: 'limits', documents: ['docs/reference/limits.md'], draw: limitTable },
   ...Object.entries(requestTables).map(([mark, draw]) => ({ mark, documents: ['docs/reference/requests.md'], draw })),
   { documents: ['docs/reference/asyncapi.json'], draw: asyncApi },
+  { documents: ['server/config/variable-names.ts'], draw: variableNames },
 ];
 
 /** Every document with a generated part, with its current and its expected text. */

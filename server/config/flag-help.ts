@@ -17,7 +17,7 @@ const subjects: Readonly<Record<string, RegExp>> = {
   'Limits, leases and watches': /^(quota-|limits-file|app-space|max-|min-lease-|watch-|event-feed)/,
   Storage: /^(auto-compaction-|snapshot-count|corrupt-check-|rocksdb-)/,
   Backups: /^(backup-|archive)/,
-  'Logging and diagnostics': /^(log-|warning-|listen-metrics-|drill|debug)/,
+  'Logging and diagnostics': /^(log-|warning-|listen-metrics-|drill|debug|allow-unknown-)/,
   "etcd's older flag names": /^experimental-/,
 };
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { parseArgs } from 'node:util';
 import type { Command } from 'commander';
+import { variableOptions } from '../../cli/check-variables.js';
 import { commands } from '../../cli/commands.js';
 import { etcdFlags } from '../../cli/quorate-etcd/flags.js';
 import { readCommandLine as readEtcdLine } from '../../cli/quorate-etcd/settings.js';
@@ -58,7 +59,7 @@ describe('quorate', () => {
     test(name, async () => {
       const [page, { options }] = await Promise.all([printedBy(name, '--help'), load()]);
       checkLayout(page);
-      assert.deepEqual(flagsIn(page), Object.keys(options).sort());
+      assert.deepEqual(flagsIn(page), Object.keys({ ...options, ...variableOptions }).sort());
       for (const [flag, { kind }] of Object.entries(options)) assert.ok(kind.placeholder ?? kind.alone, flag);
       const top = flagsIn(/^Flags:\n(.+\n)+/m.exec(page)?.[0] ?? '');
       assert.ok(essential.every((flag) => top.includes(flag)) && top.length <= 12, top.join());

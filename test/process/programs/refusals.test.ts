@@ -89,7 +89,7 @@ test('what may not be meant is started all the same, with a warning', async (t) 
   const where = ['--name', 'n1', '--data-dir', directory, '--initial-members', 'n1,n2', '--log-format', 'json'];
   // This machine, and not by one of the names by which it is known.
   const servers = ['--servers', `nats://localhost:${port},nats://[::ffff:127.0.0.1]:${port}`];
-  const env = { QUORATE_HARTBEAT_INTERVAL: '100', QUORATE_NODES: '3' };
+  const env = { QUORATE_NODES: '3' };
   const node = new Program(process.execPath, [program, 'serve', ...where, ...servers], { env });
   t.after(() => node.stop('SIGKILL'));
   const [reported] = await node.printed(/^.*?waiting for a NATS server/s, 'stderr');
@@ -97,7 +97,6 @@ test('what may not be meant is started all the same, with a warning', async (t) 
   assert.match(reported, /"warn".*peer traffic is not authenticated/);
   assert.match(reported, /"warn".*2 tolerates no more failures than a cluster of 1.*an even number of members/);
   assert.match(reported, /"warn".*the data directory is in memory/);
-  assert.match(reported, /"warn".*"variables":\["QUORATE_HARTBEAT_INTERVAL"\]/);
 });
 
 describe('a data directory that is not usable', () => {

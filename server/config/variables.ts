@@ -1,0 +1,58 @@
+/** Finds the environment variables that look like settings of a program, but set nothing. */
+import { didYouMean, isSlipOf } from '../../common/base/suggestions.js';
+import type { Environment } from './client-settings.js';
+import { VARIABLES } from './variable-names.js';
+
+export const ALLOW_UNKNOWN = 'allow-unknown-variables';
+export const ALLOW_UNKNOWN_HELP = 'Run although an environment variable looks like a misspelled setting';
+
+/** The variables of our examples and scripts, and the one with which images name their version. */
+const WITHOUT_FLAG = ['QUORATE_APP_FILE', 'QUORATE_SETUP_NATS', 'QUORATE_TEST_SEED', 'QUORATE_VERSION'];
+
+/** Kubernetes sets these for each service, such as `QUORATE_PORT=tcp://10.0.0.1:2379` for one named `quorate`. */
+const isOfService = (name: string, text = ''): boolean =>
+  /_(SERVICE_(HOST|PORT(_\w+)?)|PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)$/.test(name) ||
+  (name.endsWith('_PORT') && /^(tcp|udp|sctp):\/\//.test(text));
+
+export const withoutServices = (environment: Environment): Environment =>
+  Object.fromEntries(Object.entries(environment).filter(([name, text]) => !isOfService(name, text)));
+
+/** The names of the variables that have a value, except those of Kubernetes. */
+export const namesSetIn = (environment: Environment): readonly string[] =>
+  Object.entries(withoutServices(environment)).flatMap(([name, text = '']) => (text.trim() === '' ? [] : [name]));
+
+/**
+ * Says what is wrong with each variable that nearly sets one of the `flags`, and that none of our programs reads.
+ * The program reads the `own` variables. Values are never shown.
+ */
+export function misspelledVariables(
+  environment: Environment,
+  flags: readonly string[],
+  own: readonly string[],
+): readonly string[] {
+  return namesSetIn(environment).flatMap((name) => {
+    const [, prefix = '', rest = ''] = /^([a-z]+?(?:[_-]?ctl)?)[_.-]+(.+)$/i.exec(name) ?? [];
+    const isOurs =
+      isSlipOf(prefix, 'quorate') ||
+      isSlipOf(prefix.replace(/.?ctl$/i, ''), 'quorate') ||
+      isSlipOf(prefix, 'quoratectl');
+    if (!isOurs || [...own, ...VARIABLES, ...WITHOUT_FLAG].includes(name) || !resemblesOne(rest, flags)) return [];
+    const meant = own.filter((each) => isSlipOf(rest, each.replace(/^[^_]*_/, '')));
+    return [`unknown environment variable ${name}${didYouMean(meant[0] ?? name, own)}`];
+  });
+}
+
+/** A name is a slip of a flag, or at least half of its words are words of the flags, as in `CA_FILE`. */
+function resemblesOne(name: string, flags: readonly string[]): boolean {
+  if (flags.some((flag) => isSlipOf(name, flag))) return true;
+  const vocabulary = flags.flatMap((flag) => flag.split('-'));
+  const words = name.toLowerCase().split(/[_.-]+/);
+  const known = words.filter((word) =>
+    vocabulary.some((each) => each === word || `${word}s` === each || word === `${each}s`),
+  );
+  return 2 * known.length >= words.length;
+}
+
+/** The whole error, or undefined without `problems`. `allow` is how the user turns the check off. */
+export const variablesError = (problems: readonly string[], allow = `add --${ALLOW_UNKNOWN}`): string | undefined =>
+  problems.length === 0 ? undefined : `${problems.join('\n')}\nCorrect or unset each such variable, or ${allow}`;

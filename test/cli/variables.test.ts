@@ -1,0 +1,85 @@
+/** A variable that is nearly one of ours stops a program. Those of other programs and of Kubernetes do not. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { checkVariables } from '../../cli/check-variables.js';
+import { commands } from '../../cli/commands.js';
+import { misspelledEtcdVariables } from '../../cli/quorate-etcd/settings.js';
+import { environmentName } from '../../server/config/config.js';
+import { VARIABLES } from '../../server/config/variable-names.js';
+import { serveOptions } from '../../server/options/node-options.js';
+import { temporaryDirectory } from '../support/directories.js';
+import { Program, quorate, quoratectl, quoratePath, run } from '../support/programs.js';
+
+const ofKubernetes = {
+  QUORATE_PORT: 'tcp://10.0.0.1:2379',
+  QUORATE_CONTROL_PORT: 'tcp://10.0.0.2:80',
+  QUORATE_SERVICE_HOST: '10.0.0.1',
+  QUORATE_CLIENT_SERVICE_PORT_METRICS: '2381',
+  QUORATE_NATS_PORT_4222_TCP_ADDR: '10.0.0.3',
+  QUORATE_NATS_PORT_4222_TCP_PORT: '4222',
+  ETCD_PORT: 'tcp://10.0.0.4:2379',
+};
+
+const checkNode = (environment: NodeJS.ProcessEnv, flags = {}): void =>
+  checkVariables(serveOptions, { flags, environment }, true);
+
+test('a node refuses a wrong spelling, case or prefix, and names what was meant', () => {
+  const names = [
+    'QUORATE_TRUSTED_CAFILE',
+    'quorate_trusted_ca_file',
+    'QOURATE_TRUSTED_CA_FILE',
+    'QUORATE__TRUSTED-CA-FILE',
+  ];
+  for (const name of [...names, 'QUORATECTL_TRUSTED_CA_FILE', 'ETCD_TRUSTED_CA_FILE'])
+    assert.throws(() => checkNode({ [name]: 'ca.pem' }), new RegExp(`${name}.* QUORATE_TRUSTED_CA_FILE`));
+  for (const name of ['QUORATE_CA_FILE', 'QUORATE_PEER_KEY', 'QUORATE_SERVER', 'QUORATE_ETCD_NAME'])
+    assert.throws(() => checkNode({ [name]: 'a' }), new RegExp(`unknown environment variable ${name}`));
+});
+
+test('a node takes the variables of our other programs, of Kubernetes and of its user', () => {
+  const ours = ['QUORATE_NODES', 'QUORATE_CONTEXT', 'QUORATECTL_SERVERS', 'QUORATE_APP_FILE', '_QUORATE_SIGHUP'];
+  const others = ['QUORATE_HOME', 'QUORATE_VERSION', 'QUORUM_NAME', 'ETCD_LOCK_KEY', 'ETCDCTL_CERT', 'ETCD_NAME'];
+  const environment = Object.fromEntries([...ours, ...others].map((name) => [name, '1']));
+  checkNode({ ...environment, ...ofKubernetes, QUORATE_SERVER: '' }, { name: 'n1' });
+});
+
+test("the list of variables has every command's", async () => {
+  for (const { load } of Object.values(commands))
+    for (const flag of Object.keys((await load()).options)) assert.ok(VARIABLES.includes(environmentName(flag)), flag);
+});
+
+test("quorate-etcd refuses slips of etcd's variables, but not the variables of images", () => {
+  const ofImages = { ETCD_VERSION: '3', ETCD_UNSUPPORTED_ARCH: 'arm', ETCD_CONF_FILE: 'a', ETCD_ENDPOINTS: 'a' };
+  assert.deepEqual(misspelledEtcdVariables({ ...ofImages, ...ofKubernetes, ETCD_NAME: 'a' }), []);
+  assert.deepEqual(misspelledEtcdVariables({ ETCD_CLIENT_CERTS_AUTH: 'true' }), [
+    'unknown environment variable ETCD_CLIENT_CERTS_AUTH; did you mean ETCD_CLIENT_CERT_AUTH?',
+  ]);
+});
+
+test('each program stops before it does anything, unless a flag allows the variable', async () => {
+  const cwd = temporaryDirectory();
+  const env = { QUORATE_CLUSTERNAME: 'secret', QUORATE_SERVERS: '127.0.0.1:1' };
+  const results = await Promise.all([
+    quorate(['init', 'prod', '--initial-members=n1'], { cwd, env }),
+    run(`${quoratePath}-etcd`, ['--listen-client-urls=http://127.0.0.1:0'], { cwd, env }),
+    quoratectl(['version'], { env }),
+  ]);
+  for (const { stderr } of results)
+    assert.match(stderr, /QUORATE_CLUSTERNAME; did you mean QUORATE(CTL)?_CLUSTER_NAME\?\n/);
+  assert.deepEqual(
+    results.map(({ code }) => code),
+    [2, 2, 128],
+  );
+  const allowed = await Promise.all([
+    quorate(['init', '--allow-unknown-variables', 'prod', '--initial-members=n1'], { cwd, env }),
+    quoratectl(['version', '--allow-unknown-variables'], { env }),
+    quoratectl(['version'], { env: { ...ofKubernetes, QUORATE_DATA_DIR: 'a', QUORATECTL_WATCH_KEY: 'k' } }),
+  ]);
+  for (const { code, stderr } of allowed) assert.equal(code, 0, stderr);
+});
+
+test("Kubernetes' QUORATE_PORT is not read as --port", async (t) => {
+  const server = new Program(process.execPath, [quoratePath, 'test-server'], { env: ofKubernetes });
+  t.after(() => server.stop());
+  await server.printed(/http:\/\/127\.0\.0\.1:\d+/);
+});
