@@ -51,13 +51,17 @@ async function* check(installation: Installation, isSkipped: boolean): AsyncGene
 
 /**
  * Names the edits that `install.sh` will not apply, and the edits that it will overwrite. It shows no secret. Throws if
- * the node would refuse the new limits.
+ * the node would refuse the new limits, or ignore a new setting.
  */
 export function differences(installation: Installation): readonly string[] {
   const { machine, name, newSettings, variables, changedElsewhere } = installation;
   const notes = [...keptSettings(installation), ...changedLimits(installation)];
-  for (const flag of Object.keys(newSettings).filter((each) => each in variables)) {
-    notes.push(`Warning: ${environmentName(flag)} in ${machine.shown(`${name}.env`)} overrides the new ${flag}.`);
+  const overridden = Object.keys(newSettings).find(
+    (flag) => flag in variables && variables[flag] !== newSettings[flag],
+  );
+  if (overridden !== undefined) {
+    const file = machine.shown(`${name}.env`);
+    throw new ConfigError(`${environmentName(overridden)} in ${file} would override the new ${overridden}: remove it`);
   }
   if (changedElsewhere.length > 0) {
     notes.push(`Warning: this folder is outdated. Another copy has changed ${listed(changedElsewhere)} here.`);

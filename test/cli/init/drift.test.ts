@@ -224,6 +224,8 @@ test('edits are kept or named, in each form that a node takes', async (t) => {
   const installation = copyNode(place, 'n1');
   assert.deepEqual(installation.files, ['peer.key', 'n1-limits.yaml']);
   assert.match(differences(installation).join(), /differs in quota-backend-bytes\..*keys of \/\*\/ from 256000 to/);
+  write('etc/n1.env', 'QUORATE_NATS_PASSWORD=old');
+  assert.throws(() => differences(installation), /QUORATE_NATS_PASSWORD in .* would override the new nats-password/);
   write('n1/n1-limits.yaml', 'prefixes: { /*/: { byts: 1 } }');
   assert.throws(() => differences(installation), /unknown key "byts"/);
   write('etc/n1.yaml', '{"name": "n1", "NATS_PASSWORD": "old"}');
