@@ -19,7 +19,6 @@ import { defaultDirectory, prepareDirectory } from '../server/options/data-direc
 import { explainOwner } from '../server/options/file-owners.js';
 import { advertisedUrls, httpSettings, metricsTls } from '../server/options/listeners.js';
 import { warnOfUnprotectedAccess } from '../server/options/startup-warnings.js';
-import { warnOfVariables } from '../server/options/variables.js';
 import { pause, realClock } from '../server/system/clock.js';
 import { exitCodes } from '../server/errors/exit-codes.js';
 import { reportCrashes } from '../server/process/crash-report.js';
@@ -67,7 +66,6 @@ export async function runReplica(given: Given): Promise<number> {
   const name = required('name', values.name, replicaOptions.name.kind);
   const logger = openLogger(name, values['log-level'], values['log-format']);
   reportCrashes(logger);
-  warnOfVariables(given.environment, Object.keys(replicaOptions), logger);
   if (values['stale-reads'] !== undefined)
     logger.warn('--stale-reads: linearizable reads may return stale values while this replica is cut off');
   if (values['allow-anonymous-reads'])

@@ -1,5 +1,6 @@
 /** Reads etcd's configuration file. Its keys are the names of the flags, except in a few sections. */
 import type { YAMLMap } from 'yaml';
+import { isSlipOf } from '../../common/base/suggestions.js';
 import { flagOf, loadYaml, parseConfigFile, textOf } from '../../server/config/config-file.js';
 import { ConfigError, refuseEmptyFile } from '../../server/config/config.js';
 import { readPath, readTruth } from '../../server/config/spellings.js';
@@ -39,7 +40,8 @@ const KEY_OF_GO_FIELD = new Map([
 /** In the file, Go writes a duration as a number of nanoseconds. */
 const DURATION = /(watch-progress-notify-interval|corrupt-check-time|warning-.*-duration)$/;
 
-export function readEtcdFile(given: string, notes: Note[]): Settings {
+/** Like etcd, it skips unknown keys. But a misspelled or misplaced key is refused, unless it `allowsSlips`. */
+export function readEtcdFile(given: string, notes: Note[], allowsSlips: boolean): Settings {
   const file = readPath(given);
   const settings = new Map<string, Setting>();
   const unknown: string[] = [];
@@ -47,7 +49,10 @@ export function readEtcdFile(given: string, notes: Note[]): Settings {
     checkShape(leaf, file);
     const { text } = leaf;
     const name = flagAt(leaf.path);
-    if (name === undefined && !isSection(leaf.path)) unknown.push(keyOf(leaf));
+    if (name === undefined && !isSection(leaf.path)) {
+      if (!allowsSlips && !leaf.hasAnchor) refuseSlip(leaf, file);
+      unknown.push(keyOf(leaf));
+    }
     if (name === undefined || text === undefined || text === '') continue;
     const source = `${keyOf(leaf)} in ${file}`;
     if (text.includes('\uFFFD')) {
@@ -73,6 +78,18 @@ function flagAt(path: readonly string[]): string | undefined {
   return etcdFlags.has(name) && name !== 'config-file' ? name : undefined;
 }
 
+const NAMES = [...etcdFlags.keys(), ...SECTIONS.keys(), ...FLAG_OF_KEY.keys()];
+
+function refuseSlip(leaf: Leaf, file: string): void {
+  const keys = isSection(leaf.path.slice(0, 1)) ? leaf.path.slice(1) : leaf.path;
+  const meant = NAMES.find((name) => keys.some((key) => isSlipOf(key, name)));
+  if (meant === undefined || !isSet(leaf)) return;
+  throw new ConfigError(
+    `${keyOf(leaf)} in ${file} is unknown, but looks like ${meant}: correct its spelling or its section, ` +
+      'or set QUORATE_ALLOW_UNKNOWN_VARIABLES=true',
+  );
+}
+
 function checkShape(leaf: Leaf, file: string): void {
   const { path, text } = leaf;
   const refusal = (at: readonly string[], what: string) =>
@@ -93,12 +110,14 @@ interface Leaf {
   readonly path: readonly string[];
   /** Undefined for a kind of value that no flag takes. */
   readonly text: string | undefined;
+  /** The value may be there only for an alias to refer to. */
+  readonly hasAnchor?: boolean;
 }
 
 /** Sample files and generators write every key, and leave most of them empty or off. */
 const isSet = ({ text }: Leaf): boolean => text === undefined || (text !== '' && readTruth(text) !== false);
 
-const keyOf = ({ path }: Pick<Leaf, 'path'>): string => path.join('.');
+const keyOf = ({ path }: Pick<Leaf, 'path'>): string => path.map((key) => key.replace(/[=:].*/s, '…')).join('.');
 
 /** Lists the keys of a YAML file as etcd's reader sees them: merge keys are followed, and the last value counts. */
 function readLeaves(file: string, notes: Note[]): readonly Leaf[] {
@@ -125,7 +144,9 @@ function readLeaves(file: string, notes: Note[]): readonly Leaf[] {
       const value = resolved(pair.value);
       const key = isScalar(name) ? (name.source ?? '') : String(name);
       if (key !== '<<') {
-        put(key, leavesOf(value, [...above, key]));
+        const isTemplate = isNode(pair.value) && pair.value.anchor !== undefined && !isSection([...above, key]);
+        const leaves = leavesOf(value, [...above, key]);
+        put(key, isTemplate ? leaves.map((leaf) => ({ ...leaf, hasAnchor: true })) : leaves);
         written.add(key);
         continue;
       }

@@ -3,6 +3,7 @@ import { isSlipOf } from '../../common/base/suggestions.js';
 import { ConfigError, invalidValue, type Given } from '../../server/config/config.js';
 import { bare, readTruth } from '../../server/config/spellings.js';
 import { namesSetIn } from '../../server/config/variables.js';
+import { allowsUnknown } from '../check-variables.js';
 import { readEtcdFile } from './config-file.js';
 import { etcdFlags } from './flags.js';
 import type { Note, Setting, Settings } from './types.js';
@@ -57,7 +58,7 @@ export function collectSettings(flags: Settings, environment: Given['environment
     const text = file ? 'ignoring settings outside the configuration file' : 'flags override these variables';
     notes.push(['warn', text, { settings: unused.map(({ source }) => source) }]);
   }
-  return file ? withoutEmpty(readEtcdFile(file.text, notes)) : given;
+  return file ? withoutEmpty(readEtcdFile(file.text, notes, allowsUnknown({ flags: {}, environment }))) : given;
 }
 
 const withoutEmpty = (settings: Settings): Settings =>

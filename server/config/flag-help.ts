@@ -8,7 +8,7 @@ const subjects: Readonly<Record<string, RegExp>> = {
   'Membership and elections': /^(initial-|force-new-cluster|max-learners|heartbeat-|election-)/,
   'Connection to NATS':
     /^(servers|ignore-announced-.*|cluster-name|inbox-prefix|nats-(user|password|token|nkey|creds)|cacert|cert|key)$/,
-  'Built-in NATS server': /^(listen-(peer|nats)-|peer-|auto-peer-key|nats-(guests|server-path))/,
+  'Built-in NATS server': /^(listen-(peer|nats)-|peer-|(auto|insecure)-peer-key|nats-(guests|server-path))/,
   'etcd API': /-client-(http-)?urls$|^(insecure-listen|enable-grpc-|max-concurrent-|host-whitelist|cors)/,
   'TLS for etcd clients': /^(cert-file|key-file|trusted-ca-|client-c|cipher-|tls-|auto-tls|self-signed-)/,
   Authentication: /^(auth-|bcrypt-|user$|password|discard-auth|allow-anonymous-)/,

@@ -10,7 +10,6 @@ import { onStop } from '../process/process-control.js';
 import { surviveHangup } from '../system/reload.js';
 import { notifyReady } from '../process/systemd.js';
 import { warnOfUnprotectedAccess } from '../options/startup-warnings.js';
-import { warnOfVariables } from '../options/variables.js';
 import { ExpiryWatch } from '../tls/expiry-watch.js';
 import { gatewayUrls, nameGateway } from './gateway-members.js';
 import { gatewayPages } from './gateway-pages.js';
@@ -52,7 +51,6 @@ export async function gateway(given: Given): Promise<number> {
       { urls },
     );
   }
-  warnOfVariables(given.environment, Object.keys(gatewayOptions), logger);
   const access = followedNatsAccess(values, () => resolveOptions(gatewayOptions, given), logger);
   new ExpiryWatch(values, access, logger).follow();
   const { openEtcdApi } = await import('../etcd-api/server.js');

@@ -161,6 +161,11 @@ export const clusterOptions = {
 export const serveOptions = {
   name: { help: 'Name of this node (required)', kind: memberName },
   ...memberOptions,
+  'insecure-peer-key': {
+    help: 'Accept a --peer-key-file that is public, or that other users can read',
+    kind: yesOrNo,
+    preset: false,
+  },
   'force-new-cluster': {
     help: 'Recover from a permanently lost majority by dropping all other members of this cluster ID',
     kind: { ...textSuchAs('id', "the old cluster's ID; leave it out, and the node prints it"), alone: 'true' },

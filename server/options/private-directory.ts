@@ -17,10 +17,10 @@ const OWN_FOLDERS = ['store', 'log', 'logs', 'nats', 'fixtures', 'draft', 'up'];
 
 /** Makes the directory private. If it must stay open, this makes the store in it private, and warns. */
 export function makePrivate(directory: string, warn: (text: string) => void): void {
-  const obstacle = close(directory, isShared);
+  const obstacle = closeToOthers(directory, isShared);
   if (obstacle === null) return;
   // Earlier versions left the store's folder open to other users, unlike the log's.
-  if (existsSync(join(directory, PATH))) close(join(directory, 'store'));
+  if (existsSync(join(directory, PATH))) closeToOthers(join(directory, 'store'));
   warn(
     `the data directory is open to other users of this machine; Quorate did not restrict it because ${obstacle}. ` +
       `Unless they need access, run chmod o-rwx ${quoted(directory)}`,
@@ -32,17 +32,17 @@ const isShared = (directory: string): boolean =>
     .filter((entry) => entry.isDirectory() && !OWN_FOLDERS.includes(entry.name) && !isVolumeEntry(entry.name))
     .some(({ name }) => !existsSync(join(directory, name, PATH)));
 
-/** Makes the directory private. Returns why it stays open, or null. */
-function close(directory: string, hasOtherUses?: (directory: string) => boolean): string | null {
+/** Makes a directory or a file private. Returns why it stays open, or null. */
+export function closeToOthers(path: string, hasOtherUses?: (path: string) => boolean): string | null {
   try {
-    const { mode, uid, gid } = statSync(directory);
+    const { mode, uid, gid } = statSync(path);
     if ((mode & OTHERS) === 0) return null;
     if (uid !== process.geteuid?.()) return 'it belongs to another user';
-    if ((mode & STICKY) !== 0 || hasOtherUses?.(directory)) return 'other programs may use it';
+    if ((mode & STICKY) !== 0 || hasOtherUses?.(path)) return 'other programs may use it';
     // Such a group was set on purpose, as Kubernetes does for fsGroup.
     const keepsGroup = (mode & SETGID) !== 0 || gid !== process.getegid?.();
-    chmodSync(directory, mode & 0o7777 & ~(keepsGroup ? OTHERS : OTHERS | GROUP));
-    return (statSync(directory).mode & OTHERS) === 0 ? null : 'its file system ignores permissions';
+    chmodSync(path, mode & 0o7777 & ~(keepsGroup ? OTHERS : OTHERS | GROUP));
+    return (statSync(path).mode & OTHERS) === 0 ? null : 'its file system ignores permissions';
   } catch (error) {
     return `chmod failed (${errorText(error)})`;
   }

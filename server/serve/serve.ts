@@ -23,7 +23,6 @@ import { nodeSettings, serveOptions, type ServeValues } from '../options/node-op
 import { planOwnNats } from '../options/own-nats-options.js';
 import { readPeerKey } from '../options/peer-key.js';
 import { warnOfSetting, warnOfUnprotectedAccess } from '../options/startup-warnings.js';
-import { warnOfVariables } from '../options/variables.js';
 import { type OwnNats, startOwnNats } from '../own-nats/own-nats.js';
 import { pause, within } from '../system/clock.js';
 import { reportCrashes } from '../process/crash-report.js';
@@ -42,9 +41,6 @@ import { composeNode, type NodeSetup } from './container.js';
 import { hostFacts } from './host-facts.js';
 import { loadRocksdb } from './rocksdb-package.js';
 import { configFileOf, recordEnd, recordStart } from './run-record.js';
-
-/** Settings that only `quorate up` takes, but whose variables its nodes inherit. */
-const upOnly = ['nodes', 'nats-port', 'nats-nodes', 'restart'];
 
 /** How long a stopping node goes on serving while the clients of its etcd API leave. */
 const API_DRAIN_MS = 2_000;
@@ -76,7 +72,7 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   const jwt = openJwt(values['auth-token'], logger);
   const limits = values['limits-file'] ? new LimitsFile(values['limits-file'], logger).follow() : undefined;
   const keyFile = values['peer-key-file'];
-  const givenKey = plan !== null && keyFile === undefined ? null : readPeerKey(keyFile, flagged, logger);
+  const givenKey = plan !== null && keyFile === undefined ? null : readPeerKey(values, flagged, logger);
   const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(flagged.name), (text) => logger.warn(text));
   refuseEtcdDirectory(directory, flagged, values);
   if (plan === null && isOpenToOthers(outside)) {
@@ -88,7 +84,6 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   warnOfUnprotectedAccess(apiListeners ?? [], logger);
   warnOfSetting(flagged, directory, logger);
   logMissingData(values['cluster-record'], directory, logger);
-  warnOfVariables(given.environment, [...Object.keys(serveOptions), ...upOnly], logger);
   const servers = plan === null ? outside.servers.map(withoutSecrets).join() : '';
   const node = { name: flagged.name, cluster_name: flagged.cluster_name, servers };
   const record = await recordStart(directory, { ...node, ...configFileOf(values['config-file']) });

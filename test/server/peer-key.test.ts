@@ -1,6 +1,7 @@
 /** The key derived from a file is the same in every version, since members of several versions work together. */
 import assert from 'node:assert/strict';
-import { chmodSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { generateKeyPairSync, X509Certificate } from 'node:crypto';
+import { chmodSync, mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readPeerKey } from '../../server/options/peer-key.js';
@@ -17,11 +18,16 @@ function keyOf(content: string | Buffer): readonly [string, number] {
   return keyIn(file);
 }
 
-function keyIn(file: string): readonly [string, number] {
+function keyIn(file: string, isInsecure = false): readonly [string, number] {
   const warnings: string[] = [];
   const logger = { ...silentLogger, warn: (what: string) => void warnings.push(what) };
   const settings = testSettings({ initial_members: ['a', 'b'] });
-  return [Buffer.from(readPeerKey(file, settings, logger) ?? []).toString('hex', 0, 8), warnings.length];
+  return [
+    Buffer.from(
+      readPeerKey({ 'peer-key-file': file, 'insecure-peer-key': isInsecure }, settings, logger) ?? [],
+    ).toString('hex', 0, 8),
+    warnings.length,
+  ];
 }
 
 const secret = '0123456789abcdef0123456789abcdef';
@@ -42,7 +48,18 @@ test("a TLS key, which etcd's flag of the same name expects, causes a warning", 
   assert.equal(keyOf(newAuthority('peer').key)[1], 1);
 });
 
-test('a world-readable key file causes a warning, unless it is a mounted secret', () => {
+test('a public file is refused in each encoding, unless a flag allows it', () => {
+  const { certificate } = newAuthority('peer');
+  const publicKey = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
+  const ofSsh = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIA anna@host';
+  const binary = new X509Certificate(certificate).raw;
+  for (const content of [certificate, btoa(certificate), binary, publicKey, ofSsh, Buffer.alloc(65)]) {
+    assert.throws(() => keyOf(content), /and so no secret.*--insecure-peer-key/);
+    assert.equal(keyIn(join(directory, 'peer.key'), true)[0].length, 16);
+  }
+});
+
+test('a key that all can read is made private or refused, unless it is a mounted secret', () => {
   delete process.env['KUBERNETES_SERVICE_HOST'];
   // A private TMPDIR would hide the key from other users.
   const folder = temporaryDirectory('/tmp');
@@ -52,8 +69,12 @@ test('a world-readable key file causes a warning, unless it is a mounted secret'
     chmodSync(file, fileMode);
     return keyIn(file)[1];
   };
-  writeFileSync(file, secret);
+  writeFileSync(file, secret.repeat(2));
   assert.equal(warningsAt(0o755, 0o644), 1);
+  assert.equal(statSync(file).mode & 0o777, 0o600);
+  writeFileSync(file, 'root:x:0:0:root:/root:/bin/sh');
+  for (const mode of [0o644, 0o602]) assert.throws(() => warningsAt(0o755, mode), /every user .* chmod 600/);
+  assert.equal(statSync(file).mode & 0o777, 0o602, 'another program may need such a file');
   assert.equal(warningsAt(0o700, 0o644), 0);
   assert.equal(warningsAt(0o755, 0o440), 0, 'as a credential of systemd');
 

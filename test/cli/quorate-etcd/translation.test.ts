@@ -133,9 +133,17 @@ describe('sources', () => {
     gives(line('', own), { name: 'c' });
   });
   test('a file replaces flags and variables, and its unknown keys are named', () => {
-    const words = [...file('name: a\nnmae: b\n').words, '--max-txn-ops=7'];
+    const words = [...file('name: a\nowner: b\n').words, '--max-txn-ops=7'];
     const log = gives({ words, variables: { ETCD_DATA_DIR: 'd' } }, { 'data-dir': 'a.etcd', txn_ops_max: 128 });
-    assert.match(log, /ETCD_DATA_DIR.*--max-txn-ops.*nmae/);
+    assert.match(log, /ETCD_DATA_DIR.*--max-txn-ops.*owner/);
+  });
+  test('a misspelled or misplaced key is refused, unless a variable allows it', () => {
+    const texts = ['data-dri: a', 'client-transport-securty: { auto-tls: true }', 'tls: { trusted-ca-file: ca.pem }'];
+    for (const text of texts) {
+      const { words } = file(`name: a\n${text}`);
+      assert.throws(() => gives({ words, variables: {} }, {}), /is unknown, but looks like/);
+      gives({ words, variables: { QUORATE_ALLOW_UNKNOWN_VARIABLES: 'true' } }, { name: 'a' });
+    }
   });
   test('QUORATE_ variables give a peer key, or outside NATS servers', () => {
     gives(line('', { QUORATE_PEER_KEY_FILE: 'k' }), { 'peer-key-file': 'k', 'auto-peer-key': false });

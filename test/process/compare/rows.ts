@@ -39,7 +39,7 @@ export const situations = {
   'a closed output': { around: 'mkfifo closed; exec 3<>closed >closed 3<&-; job', losesOutput: true },
   'a full output': { after: '>/dev/full', losesOutput: true },
   'a full log': { after: '>/dev/full 2>&1', losesOutput: true },
-  'a warning and a full log': { before: 'env QUORATECTL_UNKNOWN=1', after: '>/dev/full 2>&1', losesOutput: true },
+  'a warning and a full log': { before: 'env QUORATECTL_DEBUG=true', after: '>/dev/full 2>&1', losesOutput: true },
   nohup: { before: 'nohup' },
 
   SIGTERM: signalling('SIGTERM'),
