@@ -57,6 +57,8 @@ export interface Trouble {
   readonly text: string;
   /** Absent if the problem is temporary, or if the diagnosis has the remedy. */
   readonly remedy?: string;
+  /** The inspector has refused this page its feed. */
+  readonly isForbidden?: true;
 }
 
 export type FeedMessage =

@@ -20,7 +20,6 @@ import { anyText, oneOf, pageUrl, path, secretText, shownAs, wholeNumber } from 
 import { bare, readPath } from '../server/config/spellings.js';
 import { natsAccess } from '../server/options/nats-options.js';
 import { clusterOptions, inboxOptions, natsOptions, serveOptions } from '../server/options/node-options.js';
-import { warnOfVariables } from '../server/options/variables.js';
 import { readOwnServer } from '../server/own-nats/client-access.js';
 import { filesIn } from '../server/own-nats/files.js';
 import { realClock } from '../server/system/clock.js';
@@ -45,7 +44,7 @@ export const inspectOptions = {
   servers: clusterOptions.servers,
   'data-dir': { help: 'Connect to the built-in NATS server of the node with this data directory', kind: path },
   host: {
-    help: 'Address to serve the page on; the page has no login',
+    help: 'Address to serve the page on; without --user, the page needs no token',
     kind: shownAs('host', anyText),
     preset: '127.0.0.1',
   },
@@ -77,10 +76,9 @@ export async function inspect(given: Given): Promise<number> {
         'behind an SSH tunnel or a proxy. On a trusted network, add --insecure-listen',
     );
   }
-  const known = Object.keys({ ...serveOptions, ...inspectOptions });
+  if (given.flags['password'] && values.user === undefined) throw new ConfigError('--password needs --user: add it');
   const logger = openLogger('inspect', 'warn', undefined);
   reportCrashes(logger);
-  warnOfVariables(given.environment, known, logger);
   const access = { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] };
   const options = { clusterName: values['cluster-name'], ...credentialsIn(values) };
   const dial = () => connectLink(access, realClock);
@@ -110,18 +108,21 @@ export async function inspect(given: Given): Promise<number> {
     port: values.port,
     directory: fileURLToPath(new URL('page', import.meta.url)),
     framed: values.stately === undefined ? [] : [new URL(values.stately).origin],
+    access: keys,
     keys: keyRoutes(client, connection, readable, { cluster, caller: link.caller }, keys, examiner, aliases),
   });
   const relay = openRelay(link, cluster, realClock, examiner, aliases, broadcast);
   page.open(relay);
   // Whoever reads the address may send a signal at once.
   const stopped = new Promise<string>((resolve) => onStop('command', resolve));
-  const address = keys.token === undefined ? page.url : `${page.url}/#cluster?token=${keys.token}`;
+  const fragment = `#cluster?token=${keys.token}`;
+  const address = keys.token === undefined ? page.url : `${page.url}/${fragment}`;
   const purpose = keys.mode === 'off' ? '' : ' to watch it and browse its keys';
   process.stdout.write(`inspecting cluster ${cluster}: open ${address}${purpose}\n`);
   if (values.stately !== undefined) {
     const query = new URLSearchParams({ inspector: values.stately });
-    process.stdout.write(`in the Stately inspector: open ${page.url}/stately.html?${query.toString()}\n`);
+    const link = `${page.url}/stately.html?${query.toString()}${keys.hasUser ? fragment : ''}`;
+    process.stdout.write(`in the Stately inspector: open ${link}\n`);
   }
   await stopped;
   relay.close();

@@ -10,6 +10,7 @@ import { errorText } from '../server/errors/error-text.js';
 import { closeServer, isOwnHost, listenAt } from '../server/listening/listen.js';
 import type { FeedMessage } from './feed.js';
 import { isFromOwnPage, readJson, respond } from './json-http.js';
+import { type KeyAccess, lacksToken, OPEN_THE_LINK } from './keys/access.js';
 import type { KeyRoutes } from './keys/routes.js';
 import type { Relay } from './relay.js';
 
@@ -29,6 +30,7 @@ export interface PageServerOptions {
   readonly directory: string;
   /** Other sites that the page may embed, such as the Stately inspector. */
   readonly framed: readonly string[];
+  readonly access: KeyAccess;
   readonly keys: KeyRoutes;
 }
 
@@ -63,12 +65,17 @@ export async function servePage(options: PageServerOptions): Promise<PageServer>
     if (!isOwnHost(request, options.host))
       return respond(response, 403, { ok: false, error: 'Host header not allowed' });
     const path = (request.url ?? '/').split('?')[0] ?? '/';
+    const isFile = request.method === 'GET' && (path === '/' || extname(path) in types);
+    if (isFile) return sendFile(options, path, response);
+    // [safety] All else would act as the inspector's user.
+    if (options.access.hasUser && lacksToken(options.access, request))
+      return respond(response, 403, { ok: false, error: OPEN_THE_LINK });
     if (path === '/drill') return requestDrill(await opened, request, response);
     if (path === '/put') return requestPut(await opened, request, response);
     if (path.startsWith('/keys/')) return options.keys(path.slice('/keys/'.length), request, response);
     if (request.method !== 'GET') return respond(response, 405, { ok: false, error: 'method not allowed: use GET' });
     if (path === '/feed') return openFeed(await opened, pages, response);
-    return sendFile(options, path, response);
+    return respond(response, 404, { ok: false, error: 'not found' });
   };
   await listenAt(server, options, `--port: ${options.port} on ${options.host}`);
   const address = server.address();

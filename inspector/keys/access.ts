@@ -18,7 +18,7 @@ export interface KeyAccess {
   readonly mode: (typeof KEY_MODES)[number];
   /** The token that a request must present, if one is required. */
   readonly token?: string;
-  /** The inspector has a `--user`, so the token is required whatever the other flags say. */
+  /** The inspector has a `--user`, so everything but the page's own files needs the token. */
   readonly hasUser?: boolean;
 }
 
@@ -38,7 +38,7 @@ interface Given {
 export async function keyAccess(given: Given, environment: Environment): Promise<KeyAccess> {
   const { onLoopback, hasUser, identity } = given;
   const mode = given.mode ?? (onLoopback ? 'read' : 'off');
-  if (mode === 'off' || (given.mode !== undefined && !hasUser)) return { mode };
+  if (!hasUser && (mode === 'off' || given.mode !== undefined)) return { mode };
   const directory = configDirectory(environment);
   const salt = await lastingSecret(directory, 'inspector-token');
   // This file is part of the hash, so deleting it invalidates all links.
@@ -68,27 +68,24 @@ function savedSecret(file: string): string | undefined {
 }
 
 /** Why a request is refused, or undefined if it is allowed. */
-export function refusalOf(
-  { mode, token, hasUser }: KeyAccess,
-  request: IncomingMessage,
-  writes: boolean,
-): string | undefined {
+export function refusalOf(access: KeyAccess, request: IncomingMessage, writes: boolean): string | undefined {
+  const { mode } = access;
   if (!isFromOwnPage(request) || !isSameOrigin(request))
     return 'Forbidden: key requests must be POSTs from the inspector’s own page.';
   if (mode === 'off') {
     return 'Key browsing is off. Restart quorate inspect with --keys to show keys to anyone who can reach this page.';
   }
-  const presented = digest(String(request.headers['x-quorate-token']));
-  if (token !== undefined && !timingSafeEqual(digest(token), presented)) {
-    const open = 'Open the link that quorate inspect printed. It contains the access token.';
-    return hasUser
-      ? open
-      : `${open} Or restart quorate inspect with --keys to show keys to anyone who can reach this page.`;
-  }
+  if (lacksToken(access, request))
+    return `${OPEN_THE_LINK} Or restart quorate inspect with --keys to show keys to anyone who can reach this page.`;
   return writes && mode !== 'edit'
     ? 'Keys are read-only. Restart quorate inspect with --keys edit to change them.'
     : undefined;
 }
+
+export const OPEN_THE_LINK = 'Open the link that quorate inspect printed. It contains the access token.';
+
+export const lacksToken = ({ token }: KeyAccess, { headers }: IncomingMessage): boolean =>
+  token !== undefined && !timingSafeEqual(digest(token), digest(String(headers['x-quorate-token'])));
 
 const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
 

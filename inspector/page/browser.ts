@@ -1,9 +1,9 @@
 /** The page's access to the browser: the feed, files, the layout engine and the theme. */
 import ELK from 'elkjs/lib/elk-api.js';
 import layoutWorker from 'elkjs/lib/elk-worker.min.js?url';
+import { followFeed } from './follow-feed.js';
 import type { PageStore } from './store.js';
 import { type Chart, readChart } from './model/chart/chart.js';
-import { readMessage } from './model/feed.js';
 import { type Drawing, drawingOf, type ElkBox, labelledLayoutInput, layoutInput } from './model/chart/layout.js';
 import { createLineCutter } from './model/lines.js';
 import { cardDrawing, onCard, raftDrawing } from './model/chart/raft-layout.js';
@@ -11,34 +11,19 @@ import { cardDrawing, onCard, raftDrawing } from './model/chart/raft-layout.js';
 /** The page is redrawn this often even without messages, so that the ages on it keep growing. */
 const passing_ms = 250;
 
-const reconnect_ms = 2_000;
-
-function openFeed(store: PageStore): EventSource {
-  const feed = new EventSource('feed');
-  feed.onopen = () => store.connected(true);
-  feed.onerror = () => store.connected(false);
-  feed.onmessage = ({ data }: MessageEvent<string>) => store.receive(readMessage(data), data.length);
-  return feed;
-}
-
 /** Listens until the returned function is called. */
 export function listen(store: PageStore): () => void {
-  let feed = openFeed(store);
-  let opened_ms = 0;
+  const stopFeed = followFeed(store);
   let passed_ms = 0;
   const pass = (now_ms: number): void => {
     frame = requestAnimationFrame(pass);
     if (now_ms - passed_ms < passing_ms) return;
     passed_ms = now_ms;
     store.passed();
-    // The browser connects again by itself, but gives up after an HTTP error, such as a proxy's 502.
-    if (feed.readyState !== EventSource.CLOSED || now_ms - opened_ms < reconnect_ms) return;
-    opened_ms = now_ms;
-    feed = openFeed(store);
   };
   let frame = requestAnimationFrame(pass);
   return () => {
-    feed.close();
+    stopFeed();
     cancelAnimationFrame(frame);
     store.suspend();
   };

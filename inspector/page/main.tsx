@@ -2,6 +2,7 @@
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { themeNow, applyTheme } from './browser.js';
+import { fetchWithToken } from './route.js';
 import { createPageStore } from './store.js';
 import { Views } from './views.js';
 import './style.css';
@@ -10,7 +11,7 @@ import './keys/keys.css';
 import './clients/clients.css';
 
 applyTheme(themeNow(), false);
-const store = createPageStore((...query) => fetch(...query));
+const store = createPageStore(fetchWithToken);
 const container = document.getElementById('page');
 if (container !== null) {
   createRoot(container).render(

@@ -15,12 +15,12 @@ export async function order<Answer>(
   fetcher: typeof fetch,
   path: string,
   body: object,
-  { headers, signal }: { readonly headers?: Record<string, string>; readonly signal?: AbortSignal } = {},
+  { signal }: { readonly signal?: AbortSignal } = {},
 ): Promise<Answer | { readonly ok: false; readonly error: string }> {
   try {
     const response = await fetcher(path, {
       method: 'POST',
-      headers: { 'content-type': 'application/json', 'X-Quorate-Inspect': '1', ...headers },
+      headers: { 'content-type': 'application/json', 'X-Quorate-Inspect': '1' },
       signal: signal ?? null,
       body: JSON.stringify(body),
     });

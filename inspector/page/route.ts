@@ -52,7 +52,12 @@ function readAddress(): void {
 readAddress();
 addEventListener('hashchange', readAddress);
 
-export const savedToken = (): string => localStorage.getItem('token') ?? '';
+/** The token is sent as a header, so that it reaches no proxy's log. */
+export const fetchWithToken: typeof fetch = (path, options) => {
+  const headers = new Headers(options?.headers);
+  headers.set('X-Quorate-Token', localStorage.getItem('token') ?? '');
+  return fetch(path, { ...options, headers });
+};
 
 /** Only selecting another key adds an entry to the browser's history. */
 export function navigate(change: Partial<KeysRoute>): void {

@@ -1,6 +1,6 @@
 /** Forwards the feed to the Stately inspector in a frame. */
 import { counted } from '../../common/text/amounts.js';
-import { readMessage } from './model/feed.js';
+import { followFeed, type FeedReader } from './follow-feed.js';
 import { StatelyEvents } from './model/stately-events.js';
 
 /** The page's content security policy lets the frame load only the origin that was given with --stately. */
@@ -8,14 +8,13 @@ const inspector = new URL(new URLSearchParams(location.search).get('inspector') 
 const frame = document.querySelector('iframe');
 const state = document.getElementById('state');
 const routine = document.querySelector('input');
-let feed: EventSource | undefined;
+let stopFeed: (() => void) | undefined;
 
-function forwardFeed(target: Window): EventSource {
+function forwardFeed(target: Window): () => void {
   const runs = new Map<string, StatelyEvents>();
   let forwarded = 0;
-  const opened = new EventSource('feed');
-  opened.onmessage = ({ data }: MessageEvent<string>) => {
-    const message = readMessage(data);
+  const receive: FeedReader['receive'] = (message) => {
+    if (message.kind === 'trouble' && message.isForbidden && state !== null) state.textContent = message.text;
     if (message.kind !== 'frame') return;
     const runId = `${message.frame.member} ${message.frame.life}`;
     const run = runs.getOrInsertComputed(runId, () => new StatelyEvents());
@@ -24,7 +23,7 @@ function forwardFeed(target: Window): EventSource {
     forwarded += events.length;
     if (state !== null) state.textContent = `${counted(forwarded, 'event')} forwarded`;
   };
-  return opened;
+  return followFeed({ receive, connected: () => undefined });
 }
 
 addEventListener('message', ({ source, data }: MessageEvent<unknown>) => {
@@ -32,8 +31,8 @@ addEventListener('message', ({ source, data }: MessageEvent<unknown>) => {
   const target = frame?.contentWindow;
   if (!target || source !== target || !isHello) return;
   // Stately's page knows no actors after it has loaded or reloaded. A new feed begins with all of them.
-  feed?.close();
-  feed = forwardFeed(target);
+  stopFeed?.();
+  stopFeed = forwardFeed(target);
 });
 
 if (frame !== null) frame.src = inspector.href;

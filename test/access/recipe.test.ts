@@ -61,8 +61,9 @@ test('three services share a cluster', { skip: whatIsMissing(), timeout: 240_000
   });
 
   await t.test("the admin's inspector hears the member", async () => {
-    await start(`${inspect.trim()} --port ${pagePort}`, /browse its keys/);
-    const feed = await fetch(`http://127.0.0.1:${pagePort}/feed`, { headers: { 'Sec-Fetch-Site': 'same-origin' } });
+    const { output } = await start(`${inspect.trim()} --port ${pagePort}`, /browse its keys/);
+    const headers = { 'Sec-Fetch-Site': 'same-origin', 'X-Quorate-Token': /token=(\w+)/.exec(output)?.[1] ?? '' };
+    const feed = await fetch(`http://127.0.0.1:${pagePort}/feed`, { headers });
     let heard = '';
     for await (const text of feed.body?.pipeThrough(new TextDecoderStream()) ?? [])
       if (/quorate\.standing|does not allow/.test((heard += text))) break;

@@ -5,7 +5,7 @@
 import { createContext, useContext, useEffect, useRef, useState } from 'react';
 import type { CallName, KeyAnswer, KeyFailure, RequestOf, ResultOf, StoreStatus } from '../../keys/protocol.js';
 import { order } from '../orders.js';
-import { savedToken } from '../route.js';
+import { fetchWithToken } from '../route.js';
 
 const rest_ms = { least: 450, most: 5_000 };
 /** The time that components get to start their reads. */
@@ -16,8 +16,7 @@ export async function call<Name extends CallName>(
   name: Name,
   request: RequestOf<Name>,
 ): Promise<KeyAnswer<ResultOf<Name>>> {
-  const answer = await order<KeyAnswer<ResultOf<Name>>>(fetch, `keys/${name}`, request, {
-    headers: { 'X-Quorate-Token': savedToken() },
+  const answer = await order<KeyAnswer<ResultOf<Name>>>(fetchWithToken, `keys/${name}`, request, {
     signal: AbortSignal.timeout(answer_ms[name === 'status' ? 'status' : 'other']),
   });
   return answer.ok ? answer : { code: 'Unavailable', ...answer };

@@ -49,6 +49,7 @@ export function healthOf(
   trouble?: Trouble,
   change?: Change,
 ): Health {
+  if (trouble?.isForbidden) return unknown('this page has no access.', trouble.text);
   if (freshness.state === 'broken') {
     const remedy = 'Check that quorate inspect is running. This page will reconnect automatically.';
     return unknown('lost the connection to quorate inspect.', remedy);

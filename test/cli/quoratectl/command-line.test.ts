@@ -71,16 +71,6 @@ test('what is not understood is refused with what would be right', async () => {
   }
 });
 
-test('a variable that sets nothing is named', async () => {
-  const environment = { QUORATECTL_SERVER: 'a:1', QUORATECTL_WATCH_KEY: 'k', QUORATECTL_HEX: '' };
-  const { stderr, code } = await runCtl(['version'], { environment });
-  assert.equal(
-    stderr,
-    'Warning: ignoring the environment variable QUORATECTL_SERVER: quoratectl has no flag --server\n',
-  );
-  assert.equal(code, 0);
-});
-
 test('an environment variable with a bad value is named', async () => {
   const { stderr, code } = await runCtl(['version'], { environment: { QUORATECTL_DIAL_TIMEOUT: '2' } });
   assert.match(

@@ -40,9 +40,16 @@ async function call<Name extends CallName>({ url }: Inspecting, token: string, n
   return answer.result;
 }
 
+const headersOf = ({ link }: Inspecting) => ({
+  'x-quorate-inspect': '1',
+  'x-quorate-token': link.split('token=')[1] ?? '',
+});
+
 /** Each call of the result skips the feed's messages up to a notice that fits, or without one up to a frame. */
-async function openFeed({ url }: Inspecting) {
-  const response = await new Promise<IncomingMessage>((resolve) => get(`${url}/feed`, resolve));
+async function openFeed(page: Inspecting) {
+  const response = await new Promise<IncomingMessage>((resolve) =>
+    get(`${page.url}/feed`, { headers: headersOf(page) }, resolve),
+  );
   const lines = createInterface(response)[Symbol.asyncIterator]();
   const nextFits = async (notice?: RegExp): Promise<boolean> => {
     const line = (await lines.next()).value as string;
@@ -90,13 +97,28 @@ test('a confined user browses what it may read, and only with the token', async 
   assert.ok((await call(page, token, 'put', { key: 'apps/shop/c', seen: 0, value: '' })).written);
 });
 
+test('a visitor without the token gets only the files of the page, whatever --keys says', async () => {
+  const { url, link } = await inspector('--user', 'root:r', '--keys', 'off');
+  assert.match(link, /token=\w+$/);
+  for (const token of ['', confined.link.split('token=')[1] ?? '']) {
+    const headers = { 'x-quorate-inspect': '1', 'x-quorate-token': token };
+    for (const route of ['GET feed', 'POST put', 'POST drill', 'POST keys/findings']) {
+      const [method = '', path] = route.split(' ');
+      const response = await fetch(`${url}/${path}`, { method, headers });
+      assert.equal(response.status, 403, route);
+      assert.match(await response.text(), /Open the link/);
+    }
+  }
+  assert.equal((await fetch(url)).status, 200);
+});
+
 test('the feed follows the role root, and gets a fresh token by itself', { timeout: 120_000 }, async () => {
   const page = await inspector('--user', 'app', '--password', 'a');
   const skipTo = await openFeed(page);
   await skipTo(/require the root role, which user "app" lacks/);
   await auth.userGrantRole('app', 'root');
   await skipTo();
-  const put = await fetch(`${page.url}/put`, { method: 'POST', headers: { 'x-quorate-inspect': '1' } });
+  const put = await fetch(`${page.url}/put`, { method: 'POST', headers: headersOf(page) });
   assert.match(await put.text(), /"ok":true/);
   await auth.userChangePassword('app', 'a');
   await skipTo(/invalid auth token: logging in again/);
