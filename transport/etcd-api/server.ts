@@ -9,7 +9,6 @@ import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
-import { isWrite } from '../../common/operations/registry.js';
 import { tooLarge } from '../ports/message-size.js';
 import type { MethodMeters } from '../grpc/metrics.js';
 import { createGrpcServer, isGrpc } from '../grpc/server.js';
@@ -115,8 +114,8 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const { member, version, started, clock, otherwise, onError, intercept = (service) => service } = options;
   const waiters = createLockWaiters(options.cluster, clock);
   const request: ClusterPort['request'] = (given, how) => {
-    // The leader checks the size of a write. A read may be served without it.
-    const refusal = isWrite(given) ? null : tooLarge(given, options.request_bytes_max);
+    // A read, or a transaction of reads, never reaches the leader's check of a log entry's size.
+    const refusal = tooLarge(given, options.request_bytes_max);
     return refusal === null ? options.cluster.request(given, how) : Promise.reject(refusal);
   };
   const cluster = { ...options.cluster, request, contend: waiters.contend };

@@ -277,6 +277,8 @@ describe('the only node', () => {
     assert.deepEqual([await txn(64), await txn(64)], ['', '']);
     const range = { key: Buffer.alloc(limits.request_bytes_max + 1, 'k') };
     assert.match(await call('/etcdserverpb.KV/Range', 'etcdserverpb.RangeRequest', range), /request is too large/);
+    const reads = { success: [{ request_range: range }] };
+    assert.match(await call('/etcdserverpb.KV/Txn', 'etcdserverpb.TxnRequest', reads), /request is too large/);
   });
 
   test("[safety] unlocks only a lock's key", async () => {
