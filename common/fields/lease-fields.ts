@@ -23,7 +23,7 @@ export const requestedTtl: Field<number> = {
   alwaysWritten: true,
 };
 
-/** [safety] A put's TTL that came to 0 or less must not store the key for ever. Beside a lease, 0 only fills the field. */
+/** [safety] A put's TTL of 0 or less must not store the key for ever. Beside a lease, 0 only fills the field. */
 export const putTtl: Field<number> = {
   ...requestedTtl,
   read: ({ what }, fields) => {

@@ -49,7 +49,7 @@ export type CommandResult =
   | { [Type in CommandType]: { readonly type: Type; readonly body: CommandResponse<Type> } }[CommandType]
   /** The command had no effect. A retry of the request gets the same error. */
   | { readonly type: 'error'; readonly error: ErrorName; readonly revision: Revision }
-  /** The command was applied at `revision`, but its result is too large to keep. For a retry, the gist may be unknown. */
+  /** The command was applied at `revision`, but its result is too large to keep. A retry may lack the gist. */
   | ({ readonly type: 'truncated'; readonly revision: Revision } & Gist);
 
 const byType = new Map<CommandType, CommandDeclaration>(commandDeclarations.map((each) => [each.type, each]));

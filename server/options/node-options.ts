@@ -107,7 +107,7 @@ export const clusterOptions = {
   },
   'max-txn-ops': {
     help: 'Most operations in one transaction',
-    kind: wholeNumber(1, 10_000),
+    kind: wholeNumber(1, limits.txn_ops_setting_max),
     preset: limits.txn_ops_max,
   },
   'max-learners': {

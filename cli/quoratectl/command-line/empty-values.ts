@@ -1,4 +1,4 @@
-/** Refuses a flag whose value is empty, as from a shell variable that is not set. Its default would do something else. */
+/** Refuses a flag whose value is empty, as from an unset shell variable. Its default would do something else. */
 import type { Command, Option } from 'commander';
 import { bare } from '../../../server/config/spellings.js';
 import { badArguments } from '../command-error.js';

@@ -174,7 +174,7 @@ test('as a process, it prints results on stdout and errors on stderr, and sets t
   assert.equal(broken.code, 128);
 });
 
-test('[safety] a value that an unset variable has left empty, or a TTL of 0, is refused before any request', async () => {
+test('[safety] an empty value, or a TTL of 0, is refused before any request', async () => {
   const lines = [
     ...['put k v --ttl-ms=', 'put k v --ttl-ms=0', 'put k v --ttl-ms=0s', 'put k v --lease=', 'lease grant 0'],
     ...['lease grant 60 --ttl-ms=0', 'lock l --ttl=', 'lock l --ttl=0', 'get k --rev=', 'watch k --rev='],

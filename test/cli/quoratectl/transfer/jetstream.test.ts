@@ -78,7 +78,7 @@ for (const [name, access] of Object.entries({ consumer: WITH_CONSUMER, requests:
     await ctl('import --from-jetstream a.>', '', 128);
   });
 
-  test(`by ${name}: no key is missed when others expire or change, TTLs are kept, and a write fails the command`, async (t) => {
+  test(`by ${name}: TTLs are kept, and a change fails the command, but loses no other key`, async (t) => {
     const bucket = await nats.jetstream().views.kv(`${name}-live`, { ttl: 3_600_000 });
     const keys = numbered('k', 50);
     await Promise.all(keys.map((key) => bucket.put(key, 'v')));
