@@ -1,4 +1,4 @@
-/** An https:// etcd API beyond loopback, without client certificates: it serves only while auth is enabled. */
+/** Listeners beyond loopback. An https:// etcd API without client certificates serves only while auth is enabled. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { Etcd3 } from 'etcd3';
+import { inspect } from '../../inspector/inspect.js';
 import { replicaListeners } from '../../replica/auth-guard.js';
 import { replicaOptions } from '../../replica/options.js';
 import { resolveOptions } from '../../server/config/config.js';
@@ -106,4 +107,8 @@ test('a replica, which has no users, needs client certificates or a flag', () =>
   for (const flags of [{ 'insecure-listen': 'true' }, { 'trusted-ca-file': files['cert-file'] }, login]) {
     assert.equal(listeners(flags)?.[0]?.needsUsers, false);
   }
+});
+
+test("the inspector's page, which has no TLS, needs a flag beyond loopback", async () => {
+  await assert.rejects(inspect({ flags: { host: PUBLIC }, environment: {} }), /not a loopback.*--insecure-listen/);
 });
