@@ -124,8 +124,10 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
   }
   attempt.queue.backoff.reset();
   attempt.queue.reach.note('served');
-  const isCurrent = isFromLeader || attempt.queue.destination.type === 'near';
-  const check = isKnownHistory || !isCurrent || call.isInternal ? null : history.check;
+  // A member that answers by itself may have no leader to make the check, so it needs a sign of a loss.
+  const isWorthWaiting =
+    isFromLeader || attempt.queue.destination.type === 'near' || header.revision < history.furthest.revision;
+  const check = isKnownHistory || call.isInternal || !isWorthWaiting ? null : history.check;
   if (check === null) return call.succeed(answer);
   // [safety] If the check finds that the history went back, it fails the call.
   void orTimeout(state.clock, CHECK_WAIT_MS, check).then(() => call.succeed(answer));
