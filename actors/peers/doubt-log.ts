@@ -3,30 +3,41 @@ import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
 import type { Logger } from '../shared/ports.js';
 
-/** Members that start together have answered by then. */
-const AFTER_TIMEOUTS = 3;
+/** In election timeouts. Members that start together have answered by then. */
+const FIRST_AFTER = 3;
+/** `doctor` shows only recent lines. */
+const AGAIN_AFTER = 60;
 
 export class DoubtLog {
-  #isLogged = false;
+  #logged_tick: number | null = null;
 
   constructor(private readonly logger: Logger) {}
 
   check(raft: RaftContext): void {
-    const { doubt, leader, ticks, leader_contact_tick, settings } = raft;
-    if (this.#isLogged && (doubt === null || leader !== null)) {
-      this.#isLogged = false;
-      this.logger.info('this member no longer holds up an election', { code: 'recovered', ends: 'vote-withheld' });
-    }
-    const isDue = leader === null && ticks - leader_contact_tick >= AFTER_TIMEOUTS * settings.election_ticks;
-    if (this.#isLogged || doubt === null || !isDue) return;
-    this.#isLogged = true;
-    const others = activeConfiguration(raft).voters.filter(({ id }) => id !== raft.self);
+    const { self, doubt, leader, ticks, leader_contact_tick, settings } = raft;
+    if (doubt === null || leader !== null) return this.#end();
+    const due_tick =
+      this.#logged_tick === null
+        ? leader_contact_tick + FIRST_AFTER * settings.election_ticks
+        : this.#logged_tick + AGAIN_AFTER * settings.election_ticks;
+    if (ticks < due_tick) return;
+    const { voters } = activeConfiguration(raft);
+    const own = voters.find(({ id }) => id === self);
+    // Nobody waits for a learner.
+    if (own === undefined) return;
+    this.#logged_tick = ticks;
     this.logger.warn('withholding its vote: a crash or the disk has cut off the end of its Raft log', {
       code: 'vote-withheld',
-      waiting_for: others.filter(({ id }) => !doubt.logEnds.has(id)).map(({ name }) => name),
+      waiting_for: voters.filter(({ id }) => id !== self && !doubt.logEnds.has(id)).map(({ name }) => name),
       do:
-        'start all members. If one is lost for good, restart this node once with --trust-log-end: ' +
-        'the last writes are then lost if its disk is faulty',
+        `start all members. Only if one is lost for good, restart ${own.name} once with --trust-log-end, ` +
+        'which loses the last writes if its disk has zeroed them',
     });
+  }
+
+  #end(): void {
+    if (this.#logged_tick === null) return;
+    this.#logged_tick = null;
+    this.logger.info('no election waits for this member any more', { code: 'recovered', ends: 'vote-withheld' });
   }
 }

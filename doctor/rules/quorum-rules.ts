@@ -4,6 +4,7 @@ import { causesOf, emptiedMembers, refusedPeer, wrongKeys } from './cause-rules.
 import { absentVoters, type ClusterView, down, namesOf, type Rule } from './cluster-view.js';
 import { DIAGNOSE_NODE, OVERLOADED } from './connection-rules.js';
 import type { Finding } from './examination.js';
+import { adviceIn, hasCode, recentlyLogged } from './logged.js';
 import { isCongested } from './neighbour-rules.js';
 import { peerPorts } from './node-rules.js';
 import { disksThatStopWrites } from './resource-rules.js';
@@ -46,6 +47,7 @@ const rolesOf = ({ own }: ClusterView): string[] =>
 /** The first remedy step of each known cause. Each cause is also a finding, which lists the remaining steps. */
 function curesOf(view: ClusterView): string[] {
   const firstSteps = [...causesOf(view), ...refusedPeer(view)].flatMap(({ remedy }) => remedy.slice(0, 1));
+  firstSteps.push(...adviceIn(recentlyLogged(view).filter((each) => hasCode(each, 'vote-withheld'))));
   if (isCongested(view)) firstSteps.push('Follow the steps under [congested-route].');
   const disks = disksThatStopWrites(view);
   if (disks.length > 0) firstSteps.push(`Check the disk of ${listed(disks)}: votes and writes both wait for it.`);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { quoratectl } from '../../support/programs.js';
 import { leaderOf } from '../support/cluster.js';
 import { withCluster } from '../support/with-cluster.js';
 
@@ -29,6 +30,8 @@ async function startWithoutLeader(t: TestContext) {
 
 test('[safety] the others wait for that leader, and the write is kept', async (t) => {
   const { cluster, client, absent, damaged } = await startWithoutLeader(t);
+  const { stdout } = await quoratectl([`--servers=${cluster.servers.join()}`, '--cluster-name=test', 'doctor']);
+  assert.match(stdout, new RegExp(`1\\. Start all members.* ${damaged} once with --trust-log-end`));
   await cluster.start(absent);
   assert.equal(await client.text.get('last'), 'acknowledged');
   await cluster.logged(damaged, /"ends":"vote-withheld"/);
