@@ -14,8 +14,13 @@ const isOfService = (name: string, text = ''): boolean =>
   /_(SERVICE_(HOST|PORT(_\w+)?)|PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)$/.test(name) ||
   (name.endsWith('_PORT') && /^(tcp|udp|sctp):\/\//.test(text));
 
+/** A pod finds its API server by the variables of this service. */
+const API_SERVER = 'KUBERNETES_';
+
 export const withoutServices = (environment: Environment): Environment =>
-  Object.fromEntries(Object.entries(environment).filter(([name, text]) => !isOfService(name, text)));
+  Object.fromEntries(
+    Object.entries(environment).filter(([name, text]) => name.startsWith(API_SERVER) || !isOfService(name, text)),
+  );
 
 /** The names of the variables that have a value, except those of Kubernetes. */
 export const namesSetIn = (environment: Environment): readonly string[] =>
