@@ -1,7 +1,7 @@
 /**
  * The text of identity.json. Format 2 is written once a cluster has a predecessor, and format 3 if it was restored:
- * a build that knows only an earlier format would drop that record. Format 4 is for a restored directory before its first
- * start, whose revision such a build would not raise.
+ * a build that knows only an earlier format would drop that record. Format 4 is for a restored directory before its
+ * first start, whose revision such a build would not raise.
  *
  * A *predecessor* is an earlier cluster that this cluster has replaced (common/lineage.ts).
  */

@@ -38,7 +38,7 @@ const forwardingClock = { ...realClock, ...clientClock };
 export interface ClusterClient extends ClusterPort {
   /** The request queue of a gateway or a replica. A node has its own. */
   readonly queue: RequestQueue;
-  /** Calls back whenever the cluster is replaced by a new one of the same name, or goes back. `cause` says why it is not followed. */
+  /** Calls back whenever the cluster is replaced, or goes back. A `cause` says why the client does not follow. */
   onReplaced(listener: (cause: unknown) => void): void;
   /** Uses this cluster from now on, without waiting for the previous cluster to fall silent. */
   adopt(cluster: bigint): void;

@@ -100,7 +100,7 @@ async function readSegments(disk: Disk): Promise<LogReading> {
   return { ...cursor, ...last, leftOver: numbers.slice(0, Math.max(0, begin)) };
 }
 
-/** 0.11.0 and earlier wrote no terminators. Their logs have no `vote` file beside them, or end with the empty batch of a stop. */
+/** 0.11.0 wrote no terminator. Its logs have no `vote` file beside them, or end with the empty batch of a stop. */
 function mayLackEnd({ terminator, unmade, tornEnd, lastWrite }: LastSegment, hasVoteFile: boolean): boolean {
   if (terminator === TERMINATORS.whole) return false;
   if (terminator === TERMINATORS.doubtful || unmade || tornEnd !== null) return true;

@@ -5,7 +5,7 @@
  * zeros in the parts that it missed. A batch that fails its checksum without such a gap was written completely.
  *
  * Damage that produces zeros looks like a torn write, or like no write at all. So each write ends with one more byte,
- * the *terminator*, which the next batch overwrites. A log without its terminator may have lost acknowledged entries, and Raft is
+ * the *terminator*, which the next batch overwrites. A log without it may have lost acknowledged entries, and Raft is
  * told so (machines/raft/extensions/lost-tail.ts). Until Raft has ruled that out, the terminator has another value.
  */
 import type { HardState } from '../../common/raft-types.js';

@@ -5,8 +5,8 @@
  * A *batch* is the records of one call: entries, the hard state (term, vote and commit index), or a note of a trim or a
  * snapshot. It takes one write and one sync, as a checksummed *frame* (log-frames.ts) at the end of the newest
  * *segment* file. Zeros are written ahead of the frames, so that most syncs change no file metadata. A batch is *torn*
- * if a crash has interrupted its write (log-recovery.ts). One byte after the last frame, the *terminator*, shows that the log
- * really ends there (log-tail.ts).
+ * if a crash has interrupted its write (log-recovery.ts). One byte after the last frame, the *terminator*, shows that
+ * the log really ends there (log-tail.ts).
  */
 import { invariant, InvariantError } from '../../common/base/invariant.js';
 import type { ClusterId, Entry, HardState, Index, Member, SnapshotMark, Term } from '../../common/raft-types.js';

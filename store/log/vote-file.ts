@@ -1,6 +1,6 @@
 /**
- * The file `vote` has a second copy of the term and the vote, as one frame (log-frames.ts). It is read if the end of the
- * log may be lost. Other members can replace lost entries, but they cannot tell this member what it has promised.
+ * The file `vote` has a second copy of the term and the vote, as one frame (log-frames.ts). It is read if the end of
+ * the log may be lost. Other members can replace lost entries, but cannot tell this member what it has promised.
  */
 import type { HardState } from '../../common/raft-types.js';
 import type { Disk, DiskFile } from '../engine/ports.js';

@@ -65,7 +65,8 @@ export async function importState(
 ): Promise<Imported> {
   const { auth = null } = file;
   // The file's hash covers its users and roles, but they may be discarded.
-  const restored = `${file.sha256} ${revision_jump}${revision_jump > 0 ? ' or the clock' : ''}${auth === null ? '' : ' with users and roles'}`;
+  const jump = revision_jump > 0 ? `${revision_jump} or the clock` : 0;
+  const restored = `${file.sha256} ${jump}${auth === null ? '' : ' with users and roles'}`;
   const digest = createHash('sha256').update(restored).digest('hex').slice(0, 32);
   const stored = new Map(Array.from(file.leases(), (lease) => [lease.id, lease]));
   const leases = revision_jump > 0 ? withNewIds(stored.values(), digest) : stored;

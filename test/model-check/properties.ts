@@ -161,7 +161,7 @@ function checkCommitted({ committed }: History, { id, commitIndex, log }: Member
   throw new Violation('State Machine Safety', `member ${id} commits ${own} in place of ${missing.text}`);
 }
 
-/** Durability: a committed entry is on the disks of a majority of the voters, or they know that they may have lost it. */
+/** Durability: a committed entry stays on the disks of a majority of the voters. One in doubt counts too. */
 function checkDurability(entry: Committed, members: readonly Member[]): void {
   const keeps = ({ disk, node }: Member): boolean => holds(disk, entry) || node.log.hardState.mayLackEntries === true;
   const holders = members.filter((member) => entry.voters.includes(member.id) && keeps(member));

@@ -44,7 +44,7 @@ export const answerLogEnd: Handler<EventOf<'logEnd'>> = (c, event) =>
     },
   });
 
-/** [safety] An answer counts only if it was given after this member's start. Each floor is safe, so the lowest is kept. */
+/** [safety] Only an answer from after this member's start counts. Each floor is safe, so the lowest is kept. */
 export const recordLogEnd: Handler<EventOf<'logEndResponse'>> = (c, event) => {
   if (c.doubt?.boot !== event.boot) return nothing;
   const logEnds = new Map(c.doubt.logEnds).set(event.from, event.lastLog);

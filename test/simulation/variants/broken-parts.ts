@@ -108,7 +108,7 @@ export const installInTwoSteps = (log: LogStore): LogStore =>
     },
   });
 
-/** From the first broken batch on the log's files read as if they ended there: what was written after it is not looked for. */
+/** The log's files seem to end at the first broken batch: what was written after it is not looked for. */
 export const holesAreTorn = (disk: Disk): Disk =>
   replace(disk, {
     read: async (path) => {
