@@ -74,6 +74,7 @@ const allowedGlobals = {
   '{server,doctor,replica,cli,inspector,test-kit,scripts}/**/*': ofPrograms,
   'server/system/clock': [...ofPrograms, ...ofClocks],
   'inspector/page/**/*': [...ofPrograms, 'Date.now'],
+  'inspector/page/follow-feed': [...ofPrograms, 'setTimeout'],
   // The client has its own clock because it is installed without the rest.
   'client/clock': ofClocks,
   'client/arguments/options': ['process'],

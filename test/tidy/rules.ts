@@ -173,7 +173,11 @@ export const layers: readonly Layer[] = [
     imports: ['cli/', 'inspector/', 'test-kit/', 'doctor/', 'replica/', ...serverAndBelow],
     packages: { 'node:': all, commander: all, yaml: all, 'cli-table3': all, 'stream-json': all, 'stream-chain': all },
   },
-  { prefix: 'scripts/', imports: ['scripts/', ...serverAndBelow], packages: { 'node:': all } },
+  {
+    prefix: 'scripts/',
+    imports: ['cli/', 'inspector/', 'replica/', 'test-kit/test-server/', 'scripts/', ...serverAndBelow],
+    packages: { 'node:': all },
+  },
   { prefix: 'examples/11-raft.ts', imports: ['machines/index.ts'], packages: { xstate: all } },
   {
     prefix: 'examples/',
