@@ -1,6 +1,6 @@
 /** Real nodes with the flags of the Compose file. Only addresses and paths differ. */
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect as dial, type Status } from 'nats';
@@ -35,6 +35,7 @@ function commandOf(name: string, isFounded: boolean): readonly string[] {
 
 test('compose.yaml keeps its clients apart, scales up and down, and takes in a node that lost its disk', async (t) => {
   writeFileSync(join(directory, 'peer-key'), 'a secret of all members', { mode: 0o600 });
+  mkdirSync(join(directory, 'backups'));
   const nodes = new Map<string, Program>();
   const launch = (name: string, isFounded = true): Program => {
     const node = new Program(process.execPath, [quoratePath, ...commandOf(name, isFounded)]);
