@@ -11,7 +11,7 @@ const DENIED = /EACCES|EPERM|Permission denied|Operation not permitted/;
 
 /** What a node, a replica, `restore` and `up` make at the top of a data directory. */
 const OWN_NAMES = [
-  /^(log|store|draft|nats|fixtures|logs|up|n\d+|lock\.[\da-f-]{36}|up\.pid|\.events\.json\.gz|snapshot\.part)$/,
+  /^(log|vote|store|draft|nats|fixtures|logs|up|n\d+|lock\.[\da-f-]{36}|up\.pid|\.events\.json\.gz|snapshot\.part)$/,
   /^((identity|replica|members|last-run)\.json|REMOVED|OUTDATED|RESTORING|auth-enabled|up\.nodes|peer\.key)(\.next)?$/,
 ];
 
