@@ -5,7 +5,8 @@ import { type Row, section, withDefault } from './help-page.js';
 /** A flag is listed under the first heading that matches its name. */
 const subjects: Readonly<Record<string, RegExp>> = {
   'Changing an existing folder': /^(add-|remove-|new-|drop-old-|(setup|check|skip-check|install-step)$)/,
-  'Membership and elections': /^(initial-|force-new-cluster|max-learners|heartbeat-|election-)/,
+  'Membership and elections':
+    /^(initial-|force-new-cluster|cluster-record|trust-log-end|max-learners|heartbeat-|election-)/,
   'Connection to NATS':
     /^(servers|ignore-announced-.*|cluster-name|inbox-prefix|nats-(user|password|token|nkey|creds)|cacert|cert|key)$/,
   'Built-in NATS server': /^(listen-(peer|nats)-|peer-|(auto|insecure)-peer-key|nats-(guests|server-path))/,

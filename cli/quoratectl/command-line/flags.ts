@@ -56,7 +56,7 @@ export const timeFlag = (flag: string, unit_ms: number, help: string): Option =>
 
 /** A TTL. Its default is undefined, so that a given 0 cannot pass for no TTL. */
 export const ttlFlag = (flag: string, unit_ms: number, help: string): Option =>
-  timeFlag(flag, unit_ms, help).default(undefined);
+  timeFlag(flag, unit_ms, help).default(undefined, '');
 
 export function refuseZeroTtl(what: string, ttl: number): void {
   if (ttl <= 0) throw badArguments(`${what} is ${ttl}; it must be above 0`);

@@ -164,8 +164,8 @@ describe('the file is read as by etcd', () => {
     '<<: *x\n<<: *y': 'y',
     '!!merge <<: {<<: *y}': 'y',
     '# a comment\u2028name: a': 'a',
-    'discovery-config: {token: "", client: {endpoints: [], max-request-bytes: 0}}': 'default',
-    'ClientTLSInfo: {CRLFile: ""}\nHostWhitelist: {"*": {}}': 'default',
+    'discovery-config: {token: "", client: {endpoints: [], max-request-bytes: 0}}\nname: a': 'a',
+    'ClientTLSInfo: {CRLFile: ""}\nHostWhitelist: {"*": {}}\nname: a': 'a',
   };
   for (const [text, name] of Object.entries(names)) {
     test(JSON.stringify(text), () => void gives(file(anchors + text), { name }));
