@@ -45,11 +45,9 @@ export async function checkedLogin(values: ReplicaValues, directory: string) {
 
 /** The listeners of the etcd API. Throws a ConfigError if one would serve other machines without a flag for that. */
 export function replicaListeners(values: ReplicaValues): readonly EtcdApiListener[] | null {
-  // With a login, the cluster's users guard the writes, and --allow-anonymous-reads has opened the reads.
-  const hasLogin = values.user !== undefined;
   const listeners = etcdApiListeners(values);
   const open = listeners?.find(({ needsUsers }) => needsUsers);
-  if (open === undefined || hasLogin) return listeners?.map((each) => ({ ...each, needsUsers: false })) ?? null;
+  if (open === undefined) return listeners;
   throw new ConfigError(
     `anyone who reaches ${open.url} could read and write, because a replica has no users. Require client ` +
       'certificates with --trusted-ca-file. On a trusted network, add --insecure-listen',

@@ -32,6 +32,7 @@ interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 
   readonly replica: {
     readonly isConnected: boolean;
     readonly age_ms: number | null;
+    readonly successorAt: number;
     readonly positions: readonly Position[];
     header(): Header;
     status(): ReplicaStatus;
@@ -66,6 +67,7 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(
     received: requestsTo(withLoggedRequests(router, requestLog), clock, stop.signal, failed),
     rejected: (finished) => requestLog.note(finished),
     watching: watchesAt(source),
+    successorAt: () => replica.successorAt,
     refused: (kind, reason) => warnings.note(kind, `NATS clients may be unable to reach this replica: ${reason}`),
     failed,
   };

@@ -35,6 +35,7 @@ export function formatIdentity({
   lineage,
   next,
   restored,
+  terminates_log,
 }: StoredIdentity): string {
   const isRestored = restored !== undefined || lineage.restored === true || next?.lineage.restored === true;
   const hasPredecessor = next !== null || lineage.predecessors.length > 0;
@@ -46,6 +47,7 @@ export function formatIdentity({
     name,
     cluster_name,
     epoch,
+    ...(terminates_log && { terminates_log }),
     ...(cluster !== null && clusterFields(cluster, lineage)),
     ...(cluster === null && { restored_state: restored }),
     ...(next !== null && { next: clusterFields(next.cluster, next.lineage) }),
@@ -85,6 +87,7 @@ export function parseIdentity(bytes: Uint8Array): StoredIdentity {
     name,
     cluster_name,
     epoch: epoch as Epoch,
+    ...(value['terminates_log'] === true && { terminates_log: true }),
     ...own,
     next,
     ...(restored && { restored }),

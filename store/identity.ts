@@ -73,8 +73,10 @@ export class FileIdentity implements IdentityStore {
         epoch: starts as Epoch,
         cluster: found?.cluster ?? null,
         ...(found?.restored && { restored: found.restored }),
+        ...(found?.terminates_log && { terminates_log: found.terminates_log }),
       } as const;
-      await this.#keep({ ...identity, lineage: found?.lineage ?? foundedAt(0), next: found?.next ?? null });
+      const history = { lineage: found?.lineage ?? foundedAt(0), next: found?.next ?? null };
+      await this.#keep({ ...identity, ...history, terminates_log: true });
       this.#addresses = parseAddresses(await this.disk.read(ADDRESSES).catch(() => undefined));
       // [safety] Copies of a directory have the same boot count. A random part separates their epochs, and peers accept
       // the higher epoch.

@@ -106,6 +106,8 @@ export interface Identity {
   readonly cluster: ClusterId | null;
   /** Set from `quorate restore` until the member is in a cluster. */
   readonly restored?: RestoredState;
+  /** The last run ended its log with a terminator. 0.11.0 did not, and it drops this field when it starts. */
+  readonly terminates_log?: true;
 }
 
 export interface IdentityStore {
@@ -164,9 +166,9 @@ export interface LogStore extends LogView {
   readonly written_bytes: number;
   /**
    * Reads the log, and writes nothing. A torn last batch is left out. Throws DamagedError for any other broken batch, or
-   * if an index is missing.
+   * if an index is missing. Without `expectsTerminator`, only a torn batch counts as a sign of a lost end.
    */
-  read(): Promise<LogState>;
+  read(expectsTerminator?: boolean): Promise<LogState>;
   /** Reads the log unless `read` has done so, erases a torn batch, and makes the rest durable. Writes may follow. */
   open(): Promise<LogState>;
   /** Throws DamagedError if the file of an open log has vanished. From then on, every write fails. */

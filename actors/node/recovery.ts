@@ -52,7 +52,7 @@ interface Opened {
 export async function recover(ports: NodePorts, settings: NodeSettings, damage: unknown): Promise<Recovered> {
   const { log } = ports;
   const identity = await ports.identity.open(settings.name, settings.cluster_name, ports.clock.wall_ms());
-  const state = await log.read();
+  const state = await log.read(identity.terminates_log === true);
   if (state.cluster === null && identity.cluster !== null) {
     throw new DamagedError('the Raft log is empty, but identity.json says that this node is a member of a cluster');
   }
@@ -66,6 +66,10 @@ export async function recover(ports: NodePorts, settings: NodeSettings, damage: 
   const { applied, replacement, unreadable } = await open();
   const opened = await log.open();
   if (opened.hardState.mayLackEntries) ports.logger.info('the Raft log ends with an unfinished or erased write');
+  if (settings.trust_log_end) {
+    const advice = 'remove the flag as soon as the cluster has a leader';
+    ports.logger.warn('--trust-log-end: a disk that zeroes the end of the log can lose writes', { do: advice });
+  }
   if (replacement !== undefined && state.cluster !== null) await log.install(log.start, replacement, state.cluster);
   const member = { id: identity.member_id, name: identity.name };
   return {

@@ -49,7 +49,7 @@ export function followReplacement(
   return resetIfReplaced(parts, now_ms);
 }
 
-/** A replica sends no `successorAt`, because it follows only a successor itself. Nor does a member of 0.11.0. */
+/** 0.11.0 sends no `successorAt`. */
 function objectionTo(parts: HistoryParts, successorAt: string | undefined): QuorateError | undefined {
   if (successorAt === undefined || parts.followsAnyHistory === true) return undefined;
   const revision = Number(successorAt);

@@ -28,6 +28,7 @@ import type { Position } from '../../common/operations/timeline.js';
 import { overloadWarning } from '../../actors/shared/logging/overload-warning.js';
 import { readLanes } from '../../common/overload/read-lanes.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
+import { REVISION_JUMP } from '../../common/revision-clock.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';
 import type { Answered, ClusterWatch, WatcherCallbacks } from '../../transport/etcd-api/cluster-port.js';
 import type { Request } from '../../transport/ports/client-api.js';
@@ -209,6 +210,12 @@ export class Replica {
     if (revision > 0) return this.#headerOfCopy(revision);
     // [safety] Watchers are passed on during the first copy, so their clients must learn the cluster's timeline.
     return { ...this.#headerOfCopy(1), cluster_id: cluster, timeline: probedHeader?.timeline };
+  }
+
+  /** The cluster's revision if that shows a restore, or else 0. A replica does not know what its cluster replaced. */
+  get successorAt(): number {
+    const revision = Math.max(this.#tracker.revision, this.#tracker.probedHeader?.revision ?? 0);
+    return revision >= REVISION_JUMP ? revision : 0;
   }
 
   /** Whether the copy has all keys of this range. */

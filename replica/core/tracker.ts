@@ -250,8 +250,8 @@ export class Tracker {
   }
 
   /**
-   * Switches to a cluster that was restored or forced, and halts at any other cluster. [safety] A cluster that was
-   * founded empty by mistake must not wipe the copy.
+   * Switches to a cluster that was restored or forced to a revision above the copy's, and halts at any other cluster.
+   * [safety] A cluster that was founded empty by mistake must not wipe the copy.
    */
   async #meetOtherCluster({ cluster_id }: Header): Promise<void> {
     const { store } = this.options;
@@ -260,7 +260,7 @@ export class Tracker {
       const status = await this.upstream.status();
       if (status.header.cluster_id !== cluster_id) return;
       // A cluster that 0.2.0 or earlier has restored shows that only by the jump of its revision.
-      const isSuccessor = status.is_successor || status.revision >= REVISION_JUMP;
+      const isSuccessor = (status.is_successor || status.revision >= REVISION_JUMP) && status.revision >= this.floor;
       const reason = `cluster ${hex16(cluster_id)} answers, but the copy is of cluster ${hex16(own)}`;
       if (!isSuccessor) return this.#send({ type: 'otherCluster', reason });
     }

@@ -29,6 +29,8 @@ export interface LogReading extends LastSegment {
   readonly segments: SegmentInfo[];
   /** Where the next frame goes. */
   readonly nextFrame: FramePosition;
+  /** Where the segment before the last still has its terminator, after a crash between the two. */
+  readonly oldTerminator: number | null;
   /** Numbers of deleted segments that reappeared after a power loss. */
   readonly leftOver: readonly number[];
 }
@@ -69,9 +71,10 @@ interface Cursor {
 }
 
 /** Throws DamagedError, or DirectoryError for an intact log that a newer build wrote. */
-export const readLog = (disk: Disk): Promise<LogReading> => readSegments(disk).catch(refuseNewer);
+export const readLog = (disk: Disk, expectsTerminator: boolean): Promise<LogReading> =>
+  readSegments(disk, expectsTerminator).catch(refuseNewer);
 
-async function readSegments(disk: Disk): Promise<LogReading> {
+async function readSegments(disk: Disk, expectsTerminator: boolean): Promise<LogReading> {
   const numbers = (await disk.list(LOG_DIRECTORY)).map(segmentNumber).filter((number) => number !== undefined);
   numbers.sort((a, b) => a - b);
   // Use the last run of consecutive segment numbers.
@@ -83,28 +86,31 @@ async function readSegments(disk: Disk): Promise<LogReading> {
     segments: [],
   };
   let last = UNMADE;
+  let before = UNMADE;
   for (const [i, number] of run.entries()) {
     const content = await disk.read(segmentPath(number));
     const bytes =
       content === undefined ? Buffer.alloc(0) : Buffer.from(content.buffer, content.byteOffset, content.length);
+    before = last;
     last = readSegment(cursor, bytes, number, { first: i === 0, last: i === run.length - 1 });
   }
   requireWhole(cursor.content);
   const { content } = cursor;
   releaseFiles(content);
-  const vote = await disk.read(VOTE_PATH);
+  // A segment loses its terminator only once the next one has a head.
+  const end = last.unmade ? { ...last, terminator: before.terminator } : last;
   const isEmpty = content.cluster === null && lastIndex(content) === 0;
-  if (!isEmpty && mayLackEnd(last, vote !== undefined)) {
+  if (!isEmpty && mayLackEnd(end, expectsTerminator)) {
+    const vote = await disk.read(VOTE_PATH);
     content.hardState = { ...withLaterVote(content.hardState, vote ?? new Uint8Array()), mayLackEntries: true };
   }
-  return { ...cursor, ...last, leftOver: numbers.slice(0, Math.max(0, begin)) };
+  const oldTerminator = before.terminator ? before.position : null;
+  return { ...cursor, ...last, oldTerminator, leftOver: numbers.slice(0, Math.max(0, begin)) };
 }
 
-/** 0.11.0 wrote no terminator. Its logs have no `vote` file beside them, or end with the empty batch of a stop. */
-function mayLackEnd({ terminator, unmade, tornEnd, lastWrite }: LastSegment, hasVoteFile: boolean): boolean {
+function mayLackEnd({ terminator, unmade, tornEnd }: LastSegment, expectsTerminator: boolean): boolean {
   if (terminator === TERMINATORS.whole) return false;
-  if (terminator === TERMINATORS.doubtful || unmade || tornEnd !== null) return true;
-  return hasVoteFile && lastWrite.bytes.length !== FRAME_HEAD;
+  return expectsTerminator || terminator === TERMINATORS.doubtful || unmade || tornEnd !== null;
 }
 
 function readSegment(

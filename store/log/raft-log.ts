@@ -21,7 +21,7 @@ import { encodeSegmentHead, LOG_DIRECTORY, segmentPath } from './log-segments.js
 import { terminatorOf } from './log-tail.js';
 import { openVoteFile, writeVote } from './vote-file.js';
 import type { Bootstrap, LogState, LogStore } from '../ports.js';
-import { DamagedError, DirectoryError, DiskError } from '../errors.js';
+import { DamagedError, DirectoryError, DiskError, isDiskFull } from '../errors.js';
 import type { Disk, DiskFile } from '../engine/ports.js';
 
 export class RaftLog implements LogStore {
@@ -65,17 +65,21 @@ export class RaftLog implements LogStore {
     return sliceOf(this.#content, from, to, bytes_max);
   }
 
-  read(): Promise<LogState> {
+  read(expectsTerminator = true): Promise<LogState> {
     if (this.#file === null && this.#failure instanceof DiskError) this.#failure = null;
-    return this.#inTurn('read', async () => logStateOf((await this.#read()).content));
+    return this.#inTurn('read', async () => logStateOf((await this.#read(expectsTerminator)).content));
   }
 
   open(): Promise<LogState> {
     return this.#inTurn('open', async () => {
-      const reading = this.#reading ?? (await this.#read());
+      const reading = this.#reading ?? (await this.#read(true));
       this.#reading = null;
       await this.disk.makeDirectory(LOG_DIRECTORY);
       await (reading.unmade ? this.#makeSegment() : this.#continueSegment(reading));
+      if (reading.oldTerminator !== null) {
+        const previous = await this.disk.open(segmentPath(this.#nextFrame.segment - 1));
+        await finishSegment(previous, reading.oldTerminator).finally(() => previous.close());
+      }
       this.#voteFile ??= await openVoteFile(this.disk, this.#content.hardState);
       for (const number of reading.leftOver) await this.disk.remove(segmentPath(number));
       await this.#removeOldSegments();
@@ -83,9 +87,9 @@ export class RaftLog implements LogStore {
     });
   }
 
-  async #read(): Promise<LogReading> {
+  async #read(expectsTerminator: boolean): Promise<LogReading> {
     invariant(this.#file === null, 'a log that is open is not opened again');
-    const reading = await readLog(this.disk);
+    const reading = await readLog(this.disk, expectsTerminator);
     this.#content = reading.content;
     this.#segments = reading.segments;
     this.#nextFrame = reading.nextFrame;
@@ -243,7 +247,12 @@ export class RaftLog implements LogStore {
       await file.truncate(needed_bytes);
       await file.sync();
     }
-    await file.write(bytes, this.#position);
+    await file.write(bytes, this.#position).catch(async (error: unknown) => {
+      // The batch was never acknowledged, and the terminator says so to the next start.
+      const head = Buffer.concat([this.#terminator()], FRAME_HEAD);
+      if (isDiskFull(error)) await file.write(head, this.#position).catch(() => undefined);
+      throw error;
+    });
     const zerosFrom = Math.max(this.#allocated, needed_bytes);
     this.#allocated = zerosFrom + ahead_bytes;
     await file.allocate(this.#allocated, zerosFrom);
@@ -254,15 +263,19 @@ export class RaftLog implements LogStore {
 
   async #nextSegment(): Promise<void> {
     const file = this.#requireFile();
-    // [safety] Without its terminator, this file cannot pass for the end of the log if the next one is lost.
-    await file.writeSynced(Uint8Array.of(0), this.#position);
+    const end = this.#position;
     // The hole moves to the new segment.
     const hole_bytes = file.size - this.#allocated;
     if (hole_bytes > 0) await file.truncate(this.#allocated);
-    await file.close();
     this.#nextFrame = { ...this.#nextFrame, segment: this.#nextFrame.segment + 1 };
     this.#segments.push({ number: this.#nextFrame.segment, highest: 0 });
-    await this.#makeSegment(hole_bytes);
+    try {
+      await this.#makeSegment(hole_bytes);
+      await finishSegment(file, end);
+    } finally {
+      // Otherwise `close` will.
+      if (this.#file !== file) await file.close();
+    }
   }
 
   /** [safety] The file, its header and its directory entry are durable before the first batch is written to it. */
@@ -325,6 +338,9 @@ export class RaftLog implements LogStore {
     return this.#file;
   }
 }
+
+/** [safety] Without its terminator, a segment cannot pass for the end of the log if the next one is lost. */
+const finishSegment = (file: DiskFile, end: number): Promise<void> => file.writeSynced(Uint8Array.of(0), end);
 
 /** The hole only saves a sync, so the log goes on without it if the file may not be that large. */
 async function addHole(file: DiskFile, size: number): Promise<void> {

@@ -95,7 +95,7 @@ export async function importState(
     await writer.drain();
     await engine.write([{ type: 'put', key: baseKey, value: encodeJson(base) }], true);
     // An ordinary jump gives way to the clock, or two restores of one file in quick succession would begin alike.
-    const clock_above = Math.max(file.revision, revision - 2 * REVISION_JUMP);
+    const clock_above = revision_jump <= 2 * REVISION_JUMP ? file.revision : revision;
     return { digest, revision, ...(revision_jump > 0 && { clock_above }), keys, leases: leases.size, detached };
   } finally {
     await writer.idle();

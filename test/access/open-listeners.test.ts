@@ -103,9 +103,9 @@ test('a replica, which has no users, needs client certificates or a flag', () =>
   const listeners = (flags = {}) =>
     replicaListeners(resolveOptions(replicaOptions, { flags: { ...at(2379), ...flags }, environment: {} }));
   assert.throws(listeners, /a replica has no users.*--trusted-ca-file.*--insecure-listen/);
-  const login = { user: 'copier', 'allow-anonymous-reads': 'true' };
-  for (const flags of [{ 'insecure-listen': 'true' }, { 'trusted-ca-file': files['cert-file'] }, login]) {
-    assert.equal(listeners(flags)?.[0]?.needsUsers, false);
+  assert.throws(() => listeners({ user: 'copier', 'allow-anonymous-reads': 'true' }), /a replica has no users/);
+  for (const flags of [{ 'insecure-listen': 'true' }, { 'trusted-ca-file': files['cert-file'] }]) {
+    assert.equal(listeners(flags)?.[0]?.needsUsers, undefined);
   }
 });
 

@@ -100,7 +100,14 @@ async function serveScripted(t: TestContext) {
     ...settingsOf('scripted'),
     router: { request } as ClusterPort,
     requestLog: new RequestLog({ clock: realClock, logger: { info: ignore, warn: ignore, error: ignore } }),
-    replica: { isConnected: true, age_ms: 0, positions: [], header: () => HEADER, status: () => ({}) as ReplicaStatus },
+    replica: {
+      isConnected: true,
+      successorAt: 0,
+      age_ms: 0,
+      positions: [],
+      header: () => HEADER,
+      status: () => ({}) as ReplicaStatus,
+    },
     isNew: false,
     warn: ignore,
   });

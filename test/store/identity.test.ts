@@ -29,7 +29,7 @@ test('[safety] an identity is drawn once, is never 0, and its epoch is raised an
   for (let starts = 2; starts < 6; starts++) {
     disk.journal.length = 0;
     const again = await identityOn(disk).open('n1', 'quorate');
-    assert.deepEqual({ ...again, epoch: bootCount(again.epoch) }, { ...first, epoch: starts });
+    assert.deepEqual({ ...again, epoch: bootCount(again.epoch) }, { ...first, epoch: starts, terminates_log: true });
     assert.deepEqual(disk.journal.slice(-4), [
       'write identity.json.next',
       'sync identity.json.next',
@@ -45,7 +45,7 @@ test('a start that was cut short leaves the identity as it was', async () => {
   disk.fail('sync', 'EIO');
   await assert.rejects(identityOn(disk).open('n1', 'quorate'), DiskError);
   const again = await identityOn(disk).open('n1', 'quorate');
-  assert.deepEqual({ ...again, epoch: bootCount(again.epoch) }, { ...first, epoch: 2 });
+  assert.deepEqual({ ...again, epoch: bootCount(again.epoch) }, { ...first, epoch: 2, terminates_log: true });
 });
 
 test('another name, another cluster and a newer format are refused with what would be right', async () => {

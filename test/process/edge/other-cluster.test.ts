@@ -51,6 +51,7 @@ const olderDisk = (directory: string): void => copyDirectory(`${directory}.old`,
 /** After 20 puts, the cluster's revision is above the replica's. */
 for (const [name, make, puts, skip] of [
   ['a new empty cluster', () => undefined, 20, leftToNightly],
+  ['a restore to a lower revision', (directory: string) => restore(directory, '--bump-revision=0'), 0, false],
   ['its own cluster on an older disk', olderDisk, 1, leftToNightly],
   ['its own cluster on an older disk, which has passed its revision', olderDisk, 20, false],
 ] as const) {
@@ -75,35 +76,36 @@ for (const [name, make, puts, skip] of [
   });
 }
 
-test('it follows a cluster that is restored to a lower revision, and cancels watchers as compacted', async (t) => {
+test('it follows a restored cluster, and cancels watchers as compacted', async (t) => {
   const { sites, replica, replace } = await startWithBackups(t);
   const body = JSON.stringify({ create_request: { key: btoa('key') } });
   const watch = await fetch(`${replica.url}/v3/watch`, { method: 'POST', body });
   await using view = await openView(await sites.connect({ replica: 'shop' }), 'key');
-  await replace((directory) => restore(directory, '--bump-revision=0'));
+  await replace(restore);
   let seen = '';
   for await (const bytes of watch.body ?? []) {
     seen += String(Buffer.from(bytes as Uint8Array));
     if (seen.includes('"canceled"')) break;
   }
-  assert.match(seen, /"compact_revision":"3"/);
+  assert.match(seen, /"compact_revision":"\d{14}"/);
   await replica.follows('key', 'saved');
   await replica.put('key', 'new');
   await replica.until('the view has the new value', () => view.get('key') === 'new');
 });
 
-test('after a halted replica is reset, its clients do not follow the history that went back', async (t) => {
-  const { sites, replica, replace } = await startWithBackups(t);
-  const client = await sites.connect({ replica: 'shop' });
-  await using view = await openView(client, 'key');
-  await replace(olderDisk);
-  await replica.logged('replica-halted');
-  await replica.kill();
-  rmSync(replica.directory, { recursive: true });
-  await replica.start();
-  await assert.rejects(client.kv.get('key'), /cluster ID mismatch/);
-  assert.equal(view.get('key'), 'kept');
-});
+for (const [name, make] of Object.entries({ 'an older disk': olderDisk, 'an empty cluster': () => undefined }))
+  test(`after a halted replica is reset, its clients do not follow ${name}`, async (t) => {
+    const { sites, replica, replace } = await startWithBackups(t);
+    const client = await sites.connect({ replica: 'shop' });
+    await using view = await openView(client, 'key');
+    await replace(make);
+    await replica.logged('replica-halted');
+    await replica.kill();
+    rmSync(replica.directory, { recursive: true });
+    await replica.start();
+    for (const _ of [1, 2]) await assert.rejects(client.kv.get('key'), /cluster ID mismatch/);
+    assert.equal(view.get('key'), 'kept');
+  });
 
 test('[safety] a replica that is reset while it is cut off delivers no event of the other history', async (t) => {
   const { sites, replica, replace } = await startWithBackups(t);

@@ -69,7 +69,8 @@ for (const [archive, expected] of Object.entries(archives)) {
     const identity = identityIn(cluster.dataDirectory('n1'));
     assert.deepEqual([stored['format'], identity['format']], [expected.identityFormat, expected.identityFormat]);
     // Each start rewrites the file: the ids and the lineage must survive that.
-    if ('cluster_id' in stored) assert.deepEqual(identity, { ...stored, epoch: Number(stored['epoch']) + 2 });
+    const rewritten = { ...stored, epoch: Number(stored['epoch']) + 2, terminates_log: true };
+    if ('cluster_id' in stored) assert.deepEqual(identity, rewritten);
     if (archive === '2-members.tgz') assert.deepEqual(await membersOf(client), changedMembers);
     if (archive === '3-auth.tgz') {
       const reader = await cluster.connect({ username: 'reader', userPassword: 'of reader' });

@@ -5,6 +5,7 @@ import { UnknownVersionError } from '../../../common/formats/codec.js';
 import { frameAt, sealFrame } from '../../../store/log/log-frames.js';
 import { encodeRecords } from '../../../store/log/log-records.js';
 import { segmentPath } from '../../../store/log/log-segments.js';
+import type { DiskFile } from '../../../store/engine/ports.js';
 import { TERMINATORS } from '../../../store/log/log-tail.js';
 import { DamagedError, DirectoryError } from '../../../store/errors.js';
 import { RaftLog } from '../../../store/log/raft-log.js';
@@ -176,8 +177,45 @@ describe('a log knows that it may have lost its end', () => {
   test('nor if 0.11.0 has written it, which knew no terminator', async () => {
     const disk = await threeBatches();
     bytesOf(disk).fill(0, framesOf(disk).at(-1)?.end);
-    disk.files.delete('vote');
+    const log = new RaftLog(disk, large);
+    await log.read(false);
+    assert.deepEqual((await log.open()).hardState, hardState(3));
     assert.deepEqual(await hardStateOn(disk), hardState(3));
+  });
+
+  test('nor if a full disk or a kill has ended any step of a write', async () => {
+    for (let steps = 0; steps < 60; steps++) {
+      const disk = memoryDisk();
+      let left = Infinity;
+      const open = async (path: string): Promise<DiskFile> => {
+        const file = await disk.open(path);
+        const write = file.write.bind(file);
+        file.write = async (bytes, at) => {
+          if (left-- !== 0) return write(bytes, at);
+          // The byte of a terminator, and a head, fit into a block that the file has already.
+          if (bytes.length > 200) await write(bytes.subarray(0, 100), at);
+          throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+        };
+        return file;
+      };
+      const { log } = await openLog({ ...disk, open }, { segment_bytes: 3_000, allocation_bytes: 64 });
+      left = steps;
+      const writeOn = async () => {
+        for (let i = 1; ; i++) await log.write({ hardState: hardState(1), entries: [entry(i, 1, 'x'.repeat(900))] });
+      };
+      await assert.rejects(writeOn, /no space left/);
+      const { log: again, state } = await openLog(disk, large);
+      assert.ok(again.last >= log.last);
+      assert.equal(state.hardState.mayLackEntries, undefined, `after ${steps} steps`);
+    }
+  });
+
+  test('[safety] if the zeros begin right after the batch of a clean stop', async () => {
+    const disk = await threeBatches();
+    await (await openLog(disk, large)).log.close();
+    await (await openLog(disk, large)).log.write({ hardState: hardState(3), entries: [entry(8, 3)] });
+    bytesOf(disk).fill(0, framesOf(disk).at(-1)?.at);
+    assert.equal((await hardStateOn(disk)).mayLackEntries, true);
   });
 });
 
