@@ -1,6 +1,6 @@
 /** Plans an undo: compares a key or a prefix with its past, and lists the writes that put it back. */
 import { errors, QuorateError } from '../../common/api/errors.js';
-import { isContenderKey } from '../../common/api/lock-keys.js';
+import { isContenderKey, isSurelyContenderKey } from '../../common/api/lock-keys.js';
 import { PAGE_SIZES, pagesFrom } from '../../common/api/pages.js';
 import { toName } from '../../common/api/ranges.js';
 import { compareBytes, EMPTY } from '../../common/base/bytes.js';
@@ -107,7 +107,9 @@ async function compareWith(scope: Scope, past: Past, choices: Choices): Promise<
   /** [safety] Skips a write that would take a lock from its holder, or give it back to a former one. */
   const sparing = (step: Step, old: OldPair | undefined, now: KeyValue | undefined): Step => {
     const skipped = (action: UndoAction): Step => stepOf(action, { ...(now ?? step), value: EMPTY }, now);
-    const isLock = [old, now].some((pair) => pair !== undefined && isContenderKey(toName(pair.key), pair.lease));
+    // Data can be named like a waiter or a claim, so `includeLeased` leaves no room for that guess.
+    const isLockKey = includeLeased ? isSurelyContenderKey : isContenderKey;
+    const isLock = [old, now].some((pair) => pair !== undefined && isLockKey(toName(pair.key), pair.lease));
     if (isLock && (isPrefix || !includeLeased)) return skipped('lock');
     // Any key with a lease can be a lock of a program's own design. Its holder is the lease.
     const isTakenAway = isWrite(step) && old?.lease !== 0n && isTakenFromLease(step, now);

@@ -36,14 +36,18 @@ export function readLockKey(key: string, lease: bigint): LockKey | undefined {
 /** The keys of task claims and of double barriers, which stand for a running program as those of locks do. */
 const CLAIM_OR_WAITER = /\/claim\/|\/waiters\/\d{18,19}$/;
 
+/** Whether a key is named after its own lease, as only a lock's or an election's is. */
+export const isSurelyContenderKey = (key: string, lease: bigint): boolean =>
+  lease !== 0n &&
+  (readLockKey(key, lease)?.is_certain === true || (key.endsWith(`/${lease}`) && lease >= DRAWN_SURELY_MIN));
+
 /** Whether a key is, or was, a program's place in a lock, an election or a similar recipe. */
 export function isContenderKey(key: string, lease: bigint): boolean {
   if (lease === 0n) return false;
   const last = key.slice(key.lastIndexOf('/') + 1);
   // A waiter in the lock service is on a lease other than the one that it is named after.
   const isWaiter = /[a-f]/.test(last) && (leaseNamedBy(last) ?? 0n) >= DRAWN_MOSTLY_MIN;
-  const isNamedInDecimal = last === String(lease) && lease >= DRAWN_SURELY_MIN;
-  return readLockKey(key, lease)?.is_certain === true || isWaiter || isNamedInDecimal || CLAIM_OR_WAITER.test(key);
+  return isSurelyContenderKey(key, lease) || isWaiter || CLAIM_OR_WAITER.test(key);
 }
 
 /** What a key's record tells besides its name. */

@@ -4,7 +4,8 @@
 const SECRETS = [
   // The credentials of a URL, also if the host after them is missing.
   /(\w:\/\/)\S*(?=@)/g,
-  /(\w:\/\/[\w.~%-]+:)(?!\d|port\b)[^\s"',;]+/gi,
+  /(\w:\/\/[\w.~%-]+:)(?!\d+(?!\w)|port\b)[^\s"',;]+/gi,
+  /(-user=[^\s"':]+:)[^\s"']+/g,
   /((?:password|token)[=:])[^\s"']+/g,
   // YAML adds an indented line without a colon to the value above it.
   /(\w-(?:password|token) )[^\s"]+(?=")/g,

@@ -9,6 +9,9 @@ export const ALLOW_UNKNOWN_HELP = 'Run although an environment variable looks li
 /** The variables of our examples and scripts, and the one with which images name their version. */
 const WITHOUT_FLAG = ['QUORATE_APP_FILE', 'QUORATE_SETUP_NATS', 'QUORATE_TEST_SEED', 'QUORATE_VERSION'];
 
+/** Other programs' names for settings of `quoratectl`. Without them, it would go to its default cluster. */
+const isEtcdctls = (name: string): boolean => /^QUORATECTL_(ENDPOINTS?|USERNAME)$/i.test(name);
+
 /** Kubernetes sets these for each service, such as `QUORATE_PORT=tcp://10.0.0.1:2379` for one named `quorate`. */
 const isOfService = (name: string, text = ''): boolean =>
   /_(SERVICE_(HOST|PORT(_\w+)?)|PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)$/.test(name) ||
@@ -41,21 +44,31 @@ export function misspelledVariables(
       isSlipOf(prefix, 'quorate') ||
       isSlipOf(prefix.replace(/.?ctl$/i, ''), 'quorate') ||
       isSlipOf(prefix, 'quoratectl');
-    if (!isOurs || [...own, ...VARIABLES, ...WITHOUT_FLAG].includes(name) || !resemblesOne(rest, flags)) return [];
+    if (
+      !isOurs ||
+      [...own, ...VARIABLES, ...WITHOUT_FLAG].includes(name) ||
+      !(isEtcdctls(name) || resemblesOne(rest, flags))
+    )
+      return [];
     const meant = own.filter((each) => isSlipOf(rest, each.replace(/^[^_]*_/, '')));
     return [`unknown environment variable ${name}${didYouMean(meant[0] ?? name, own)}`];
   });
 }
 
-/** A name is a slip of a flag, or at least half of its words are words of the flags, as in `CA_FILE`. */
+/** People put these before a flag's name. */
+const PREFIXES = ['', 'etcd-', 'nats-', 'node-'];
+
+/** A slip of a flag, a flag of several words that goes on, or several words of one flag, as in `CA_FILE`. */
 function resemblesOne(name: string, flags: readonly string[]): boolean {
-  if (flags.some((flag) => isSlipOf(name, flag))) return true;
-  const vocabulary = flags.flatMap((flag) => flag.split('-'));
   const words = name.toLowerCase().split(/[_.-]+/);
-  const known = words.filter((word) =>
-    vocabulary.some((each) => each === word || `${word}s` === each || word === `${each}s`),
-  );
-  return 2 * known.length >= words.length;
+  const typed = words.join('');
+  return flags.some((flag) => {
+    const own = flag.split('-');
+    const isStart = own.length > 1 && (typed.startsWith(own.join('')) || typed === own.slice(0, -1).join(''));
+    const isPart =
+      words.length > 1 && words.every((word) => own.includes(word.replace(/s$/, '')) || own.includes(word));
+    return PREFIXES.some((prefix) => isSlipOf(name, prefix + flag)) || (isStart && typed !== own[0]) || isPart;
+  });
 }
 
 /** The whole error, or undefined without `problems`. `allow` is how the user turns the check off. */

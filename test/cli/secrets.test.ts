@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
+import { redacted } from '../../common/text/secrets.js';
 import { shownWords } from '../../server/process/command-line.js';
 import { commandLineOf } from '../../server/process/process-control.js';
 import { freePorts } from '../process/support/ports.js';
@@ -24,6 +25,12 @@ test('each way to write a secret is hidden, and nothing else', () => {
     ['lock a:b --servers nats://h:1 --auth-token-ttl 5', 'lock a:b --servers nats://h:1 --auth-token-ttl 5'],
   ] as const;
   for (const [given, shown] of lines) assert.equal(shownWords(given.split(' ')).join(' '), shown);
+});
+
+test('an error keeps no password that has slipped into another value', () => {
+  const texts = ['invalid argument "--user=root:S3CRET" for "-w"', 'nats://u:1S3CRET', 'nats://h:4222,nats://g:4222/'];
+  const shown = ['invalid argument "--user=root:***" for "-w"', 'nats://u:***', 'nats://h:4222,nats://g:4222/'];
+  assert.deepEqual(texts.map(redacted), shown);
 });
 
 test('a program has hidden its secrets by the time that it connects', async (t) => {

@@ -32,13 +32,23 @@ test('a node refuses a wrong spelling, case or prefix, and names what was meant'
   ];
   for (const name of [...names, 'QUORATECTL_TRUSTED_CA_FILE', 'ETCD_TRUSTED_CA_FILE'])
     assert.throws(() => checkNode({ [name]: 'ca.pem' }), new RegExp(`${name}.* QUORATE_TRUSTED_CA_FILE`));
-  for (const name of ['QUORATE_CA_FILE', 'QUORATE_PEER_KEY', 'QUORATE_SERVER', 'QUORATE_ETCD_NAME'])
+  for (const name of [
+    'QUORATE_CA_FILE',
+    'QUORATE_PEER_KEY',
+    'QUORATE_SERVER',
+    'QUORATE_ETCD_NAME',
+    'QUORATE_PEERKEY',
+    'QUORATE_DATADIRECTORY',
+    'QUORATE_NATS_SERVERS',
+  ])
     assert.throws(() => checkNode({ [name]: 'a' }), new RegExp(`unknown environment variable ${name}`));
 });
 
 test('a node takes the variables of our other programs, of Kubernetes and of its user', () => {
   const ours = ['QUORATE_NODES', 'QUORATE_CONTEXT', 'QUORATECTL_SERVERS', 'QUORATE_APP_FILE', '_QUORATE_SIGHUP'];
   const others = ['QUORATE_HOME', 'QUORATE_VERSION', 'QUORUM_NAME', 'ETCD_LOCK_KEY', 'ETCDCTL_CERT', 'ETCD_NAME'];
+  const ofScripts = ['DIR', 'URL', 'ROOT_PASSWORD', 'PID_FILE', 'NATS_IMAGE', 'NAMESPACE', 'ENV_QUORATE_DATA_DIR'];
+  others.push(...ofScripts.map((name) => `QUORATE_${name}`), 'QUORATECTL_VERSION');
   const environment = Object.fromEntries([...ours, ...others].map((name) => [name, '1']));
   checkNode({ ...environment, ...ofKubernetes, QUORATE_SERVER: '' }, { name: 'n1' });
 });

@@ -144,11 +144,24 @@ test('[safety] undo neither takes a lock from its holder nor gives it back to a 
   await kv.put('a/0', 'wrong');
   assert.match(await undo(`--prefix a/ --to ${revision}`), /skip \(a lock\) "a\/mutex\/7abc0+2".*changed 1 and/s);
   await Promise.all([lease.revoke(former), lease.revoke(waiting)]);
-  await undo(`--prefix a/ --to ${revision} --lease 0 --include-leased`);
+  await undo(`--prefix a/ --to ${revision} --lease 0`);
   const one = `a/mutex/7abc000000000002 --to ${revision}`;
   assert.match(await undo(one, 1), /belongs to a lock.*--include-leased/);
   assert.deepEqual(await state(), held);
+  await undo(`--prefix a/ --to ${revision} --lease 0 --include-leased`);
+  assert.equal((await kv.get('a/mutex/7abc000000000002')).count, 1);
   assert.match(await undo(`${one} --include-leased`), /^deleted/);
+});
+
+test('with --include-leased, the undo of a prefix puts back data that is named like a waiter or a claim', async (t) => {
+  const { kv, lease, undo } = await withKeys(t, 1);
+  const { id } = await lease.grant(600_000);
+  await kv.put('a/claim/17', 'data', { lease: id });
+  const { revision } = (await kv.put('a/sessions/7abc000000000003', 'data', { lease: id })).header;
+  await kv.delete('a/', { prefix: true });
+  assert.match(await undo(`--prefix a/ --to ${revision}`), /skipping 2 keys of locks.*--include-leased/);
+  await undo(`--prefix a/ --to ${revision} --include-leased`);
+  assert.equal((await kv.get('a/', { prefix: true })).count, 3);
 });
 
 test('[safety] the undo of a prefix leaves a key with the lease that has taken it since', async (t) => {

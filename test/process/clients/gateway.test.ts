@@ -1,8 +1,11 @@
-/** `quorate gateway` before nodes that etcd clients cannot dial: it names itself, and goes on with a new cluster. */
+/** `quorate gateway` before nodes that etcd clients cannot dial: it names itself, and goes on with a restored one. */
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { Etcd3 } from 'etcd3';
+import { outputOf, quorate } from '../../support/programs.js';
 import { gatewayBefore, startGateway } from '../../transport/etcd-api/gateway-process.js';
 import { withCluster } from '../support/with-cluster.js';
 
@@ -32,7 +35,7 @@ test('the member list has the URL where the gateway listens, or those that it ad
   for (const { clientURLs } of await membersAt(second.url)) assert.deepEqual(clientURLs, given.split(','));
 });
 
-test('a new cluster of the same name is taken up, and what belonged to the old one ends with the reason', async () => {
+test('an empty cluster is refused and a restored one is followed, and the old work ends with the reason', async () => {
   const etcd = new Etcd3({ hosts: gateway.url });
   await etcd.put('old').value('1');
   for (let times = 0; times < 50; times++) await client.kv.put('old', String(times));
@@ -41,13 +44,26 @@ test('a new cluster of the same name is taken up, and what belonged to the old o
   const watchEnded = new Promise<Error>((resolve) => watcher.on('error', resolve));
   const kept = client.lease.keepAlive((await client.lease.grant(600_000)).id);
 
-  for (const name of cluster.names) await cluster.kill(name);
-  for (const name of cluster.names) rmSync(cluster.dataDirectory(name), { recursive: true });
-  await Promise.all(cluster.names.map((name) => cluster.start(name)));
+  const backup = join(cluster.directory, 'backup.db');
+  await writeFile(backup, await client.maintenance.snapshot());
+  const replace = async (fill: (name: string) => unknown): Promise<void> => {
+    for (const name of cluster.names) await cluster.kill(name);
+    for (const name of cluster.names) rmSync(cluster.dataDirectory(name), { recursive: true });
+    await Promise.all(cluster.names.map(fill));
+    await Promise.all(cluster.names.map((name) => cluster.start(name)));
+  };
 
+  await replace(() => undefined);
   const mismatch = /cluster ID mismatch/;
+  for (const _ of [1, 2]) await assert.rejects(etcd.put('k').value('under way').exec(), mismatch);
+  assert.match(gateway.said.join('\n'), /lacks the data of the earlier one/);
+
+  const flags = [`--initial-members=${cluster.names.join()}`, `--cluster-name=${cluster.clusterName}`];
+  await replace((name) =>
+    outputOf(quorate(['restore', backup, `--name=${name}`, `--data-dir=${cluster.dataDirectory(name)}`, ...flags])),
+  );
   await assert.rejects(etcd.put('k').value('under way').exec(), mismatch);
-  assert.match(gateway.said.join('\n'), mismatch);
+  await client.kv.get('k').catch(() => undefined);
   await etcd.put('k').value('new');
   assert.equal(await etcd.get('k').string(), 'new');
   etcd.close();

@@ -142,14 +142,16 @@ const planOutput: Output<Report> = {
     const { steps, to, seen, shortage } = plan;
     const willWrite = !dryRun && shortage === undefined;
     if (steps.length === 0) return [`nothing to undo: no key differs from revision ${to}`];
-    const { lease_ended: ended, leased } = countsOf(steps);
+    const { lease_ended: ended, leased, lock } = countsOf(steps);
     const remedy = 'to put these back, add --lease ID or --lease 0';
     const leases = `skipping ${counted(ended, 'key')} whose lease has ended; ${remedy}`;
     const inUse = `skipping ${counted(leased, 'key')} that a program may hold; to undo these too, add --include-leased`;
+    const locks = `skipping ${counted(lock, 'key')} of locks; if some are only named so, add --include-leased`;
     return [
       ...steps.map(stepLine),
       plannedSums(plan, willWrite ? 'will put back' : 'would put back'),
       ...(ended > 0 ? [{ stderr: leases }] : []),
+      ...(lock > 0 ? [{ stderr: locks }] : []),
       ...(leased > 0 ? [{ stderr: inUse }] : []),
       ...(dryRun && shortage === undefined
         ? [{ stderr: `to write exactly this, replace --dry-run with --seen ${seen}` }]

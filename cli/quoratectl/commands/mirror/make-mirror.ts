@@ -40,8 +40,8 @@ interface MirrorFlags {
 const description = `Copies the keys, then every change, until interrupted. Prints the number of keys written every 30
 seconds. Leases are not copied: a key is deleted at the destination when the source deletes it.
 
-The first run deletes nothing at the destination. A later run also replays the deletions since the
-first that the source has not yet compacted; it finds the first run in ~/.config/quorate/mirror/.
+The first run replays no earlier deletion, unless --rev asks for it. A later run replays those since
+the first that the source has not yet compacted; it finds the first in ~/.config/quorate/mirror/.
 Other extra keys at the destination stay, with a warning; --prune deletes those without a lease.
 
 Name the destination with --dest-servers, --dest-cluster-name or both. Without --dest-servers, the

@@ -34,6 +34,8 @@ export class Destination {
   constructor(
     client: { readonly kv: Kv },
     private readonly report: (progress: string) => void,
+    /** A pair with a TTL then differs even from an equal value, which would expire at another time. */
+    private readonly renewsTtls = false,
   ) {
     this.#kv = client.kv;
     this.#paced = pacer(client, report);
@@ -100,10 +102,14 @@ export class Destination {
 
   /** Returns nothing if the cluster has all the pairs. Otherwise it returns them all, each with its key's revision. */
   async #unlessAllEqual(batch: readonly Pair[]): Promise<readonly Change[]> {
+    const isEqual = ({ key, value, expires_ms }: Pair) =>
+      this.renewsTtls && expires_ms !== undefined
+        ? compare.modRevision(key).equals(NEVER)
+        : compare.value(key).equals(value);
     const { succeeded, responses } = await this.#paced(() =>
       this.#kv
         .txn()
-        .if(...batch.map(({ key, value }) => compare.value(key).equals(value)))
+        .if(...batch.map(isEqual))
         .else(...batch.map(({ key }) => op.get(key, { keysOnly: true })))
         .commit(),
     );

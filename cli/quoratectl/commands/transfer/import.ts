@@ -85,7 +85,7 @@ class Import {
   async run(source: Source): Promise<void> {
     const { context, flags } = this;
     const doubts = await this.#read(source);
-    const destination = new Destination(await context.client(), this.#report);
+    const destination = new Destination(await context.client(), this.#report, flags.overwrite);
     try {
       await this.#compare(destination);
       await this.#check(destination);

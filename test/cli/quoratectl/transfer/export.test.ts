@@ -36,6 +36,10 @@ test('a key with a lease keeps the time that it has left', async (t) => {
   const { kvs } = await to.kv.get('code');
   const { grantedTtlMs } = await to.lease.timeToLive(kvs[0]?.lease ?? 0n);
   assert.ok(grantedTtlMs > 300_000 && grantedTtlMs <= 600_000, `the TTL is ${grantedTtlMs} ms`);
+  await from.kv.put('code', '4711', { ttlMs: 6_000_000 });
+  await to.ctl('import - --include-leased --overwrite', (await from.ctl('export --include-leased')).stdout);
+  const renewed = await to.lease.timeToLive((await to.kv.get('code')).kvs[0]?.lease ?? 0n);
+  assert.ok(renewed.grantedTtlMs > 600_000, 'with --overwrite, an equal value gets the new TTL');
 });
 
 test('every byte survives an export and an import, also above the size that stays in memory', async (t) => {
