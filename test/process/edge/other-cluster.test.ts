@@ -51,7 +51,6 @@ const olderDisk = (directory: string): void => copyDirectory(`${directory}.old`,
 /** After 20 puts, the cluster's revision is above the replica's. */
 for (const [name, make, puts, skip] of [
   ['a new empty cluster', () => undefined, 20, leftToNightly],
-  ['a restore to a lower revision', (directory: string) => restore(directory, '--bump-revision=0'), 0, false],
   ['its own cluster on an older disk', olderDisk, 1, leftToNightly],
   ['its own cluster on an older disk, which has passed its revision', olderDisk, 20, false],
 ] as const) {
@@ -75,6 +74,13 @@ for (const [name, make, puts, skip] of [
     await replica.follows('key', 'saved');
   });
 }
+
+test('it does not follow a restore to a lower revision', async (t) => {
+  const { replica, replace } = await startWithBackups(t);
+  await replace((directory) => restore(directory, '--bump-revision=0'));
+  await replica.logged('replica-halted');
+  assert.equal(await replica.get('key', { serializable: true }), 'kept');
+});
 
 test('it follows a restored cluster, and cancels watchers as compacted', async (t) => {
   const { sites, replica, replace } = await startWithBackups(t);
