@@ -49,7 +49,10 @@ export function messageLabel(message: PeerMessage): PacketLabel {
       return { text: 'reject', tone: 'no' };
     case 'heartbeat':
     case 'readIndex':
+    case 'logEnd':
       return { text: capitalized(message.type), tone: 'routine' };
+    case 'logEndResponse':
+      return { text: `last ${message.lastLog.index}`, tone: 'routine' };
     case 'heartbeatResponse':
       return { text: `term ${message.term}`, tone: 'routine' };
     case 'installSnapshot':

@@ -153,10 +153,7 @@ export class RaftLog implements LogStore {
   /** [safety] Both copies of a new term or vote are durable before it is sent. They are written at the same time. */
   async #appendWithVote(records: readonly LogRecord[], hardState: HardState): Promise<void> {
     invariant(this.#voteFile !== null, 'the log is open');
-    const writes = [writeVote(this.#voteFile, hardState), this.#append(records, hardState)];
-    // Even after a failure, no write may be left running.
-    await Promise.allSettled(writes);
-    await Promise.all(writes);
+    await together(writeVote(this.#voteFile, hardState), this.#append(records, hardState));
   }
 
   trim(mark: SnapshotMark): Promise<void> {
@@ -218,9 +215,13 @@ export class RaftLog implements LogStore {
     throw this.#failure;
   }
 
+  #append(records: readonly LogRecord[], hardState = this.#content.hardState): Promise<void> {
+    const isFull = this.#position >= this.options.segment_bytes;
+    return isFull ? this.#writeInNextSegment(records, hardState) : this.#writeBatch(records, hardState);
+  }
+
   /** [safety] One synced write; the view changes only when it has succeeded. */
-  async #append(records: readonly LogRecord[], hardState = this.#content.hardState): Promise<void> {
-    if (this.#position >= this.options.segment_bytes) await this.#nextSegment();
+  async #writeBatch(records: readonly LogRecord[], hardState: HardState): Promise<void> {
     const file = this.#requireFile();
     const bytes = encodeRecords(records, 1);
     const frame_bytes = bytes.length - 1;
@@ -261,7 +262,7 @@ export class RaftLog implements LogStore {
     await file.sync();
   }
 
-  async #nextSegment(): Promise<void> {
+  async #writeInNextSegment(records: readonly LogRecord[], hardState: HardState): Promise<void> {
     const file = this.#requireFile();
     const end = this.#position;
     // The hole moves to the new segment.
@@ -271,7 +272,7 @@ export class RaftLog implements LogStore {
     this.#segments.push({ number: this.#nextFrame.segment, highest: 0 });
     try {
       await this.#makeSegment(hole_bytes);
-      await finishSegment(file, end);
+      await together(finishSegment(file, end), this.#writeBatch(records, hardState));
     } finally {
       // Otherwise `close` will.
       if (this.#file !== file) await file.close();
@@ -341,6 +342,12 @@ export class RaftLog implements LogStore {
 
 /** [safety] Without its terminator, a segment cannot pass for the end of the log if the next one is lost. */
 const finishSegment = (file: DiskFile, end: number): Promise<void> => file.writeSynced(Uint8Array.of(0), end);
+
+/** Writes that wait for the disk at the same time. Even after a failure, none is left running. */
+async function together(...writes: readonly Promise<void>[]): Promise<void> {
+  await Promise.allSettled(writes);
+  await Promise.all(writes);
+}
 
 /** The hole only saves a sync, so the log goes on without it if the file may not be that large. */
 async function addHole(file: DiskFile, size: number): Promise<void> {

@@ -63,6 +63,6 @@ export async function run(file: string, server: string, report = /^/): Promise<r
     (error: Error & { readonly stdout: string }) => assert.fail(`${error.message}\n${error.stdout}`),
   );
   assert.match(stderr, report);
-  assert.doesNotMatch(stderr.replace(report, ''), /quorate/i, 'the client has warned');
+  assert.doesNotMatch(stderr.replace(report, ''), /quorate/i, `the client has warned in ${file}: ${stderr}`);
   return stdout.split('\n').slice(0, -1);
 }

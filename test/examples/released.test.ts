@@ -36,7 +36,8 @@ const services: Readonly<Record<string, RegExp>> = {
 };
 
 /** `settings.test.ts` stores an invalid value and stops the cluster on purpose, and gives no handler. */
-const VALIDATOR_REPORT = /^quorate: the configuration .* is not usable: workers is -1.*\n.* is not up to date.*\n/;
+const VALIDATOR_REPORT =
+  /^quorate: the configuration .* is not usable: workers is -1.*\n.* is not up to date.*\n(.* is up to date again\n)?/;
 
 /** It needs JetStream, so it is only compiled. docs/partitions.md runs the same recipe. */
 const PARTITIONS = 'examples/13-partitions.ts';

@@ -1,11 +1,15 @@
 /** An address that a client knows leads to another NATS system, with a cluster of the same name. */
 import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connect } from 'nats';
 import { relay } from '../../transport/nats/connection/support.js';
 import { startNatsCluster, startNatsServer } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
+import { outputOf, quorate } from '../../support/programs.js';
 import { until } from '../../support/until.js';
 
 const [own, other] = await Promise.all([startNatsServer(), startNatsServer()]);
@@ -77,9 +81,14 @@ test('a client that has moved to a nearer, announced server follows a restore th
     return String(await servers.placesOf('moving')) === '1';
   });
   far.isOpen = false;
+  const backup = join(old.directory, 'backup.db');
+  await writeFile(backup, await (await old.connect()).maintenance.snapshot());
   await old.kill('n1');
-  await withCluster({ nodes: 1, servers: [second] }, t);
+  rmSync(old.dataDirectory('n1'), { recursive: true });
+  const node = ['--name=n1', `--cluster-name=${old.clusterName}`, `--data-dir=${old.dataDirectory('n1')}`];
+  await outputOf(quorate(['restore', backup, ...node]));
+  await old.start('n1');
   t.after(() => servers.stop());
   await assert.rejects(user.kv.get('key'), /cluster ID mismatch/);
-  assert.equal((await user.kv.get('key', { timeoutMs: 10_000 })).count, 0);
+  assert.equal((await user.kv.get('key', { timeoutMs: 10_000 })).count, 1);
 });

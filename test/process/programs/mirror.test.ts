@@ -112,14 +112,18 @@ test("[safety] no run deletes a key of the destination's own that the source onc
   const run = async (value: string, ...words: readonly string[]) => {
     await kv.put('from/first', value);
     const running = makeMirror('--prefix=from/', '--dest-prefix=to/', ...words);
+    let stderr = '';
+    running.child.stderr.on('data', (chunk) => (stderr += String(chunk)));
     // The second key arrives only after the first copy has ended.
     await until('the first copy', async () => (await mirror.client.text.get('to/first')) === value);
     await kv.put('from/second', value);
     await until('the next change', async () => (await mirror.client.text.get('to/second')) === value);
+    const warns = /^Warning: keeping "to\/flag" at/;
+    if (words.length === 0) await until('the warning', () => warns.test(stderr));
     running.child.kill('SIGKILL');
-    return (await running.ended).stderr;
+    await running.ended;
   };
-  for (const value of ['1', '2']) assert.match(await run(value), /^Warning: keeping "to\/flag" at/);
+  for (const value of ['1', '2']) await run(value);
   await run('3', '--prune');
   assert.deepEqual(await pairsOf(mirror, 'to/'), ['to/first=3', 'to/lock=', 'to/second=3']);
 });

@@ -241,7 +241,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'one member decides another command',
     breaks: "one member's store sees another value than the log has",
-    check: /a decision is what the model says|a read shows the state of its revision/,
+    check: 'a decision is what the model says',
     twist: (name) => ({
       ports: (ports) =>
         name !== 'n1' ? ports : { ...ports, kv: replace(ports.kv, { apply: (all) => ports.kv.apply(all.map(twice)) }) },

@@ -112,8 +112,9 @@ test("the bytes that a member reads to pass on a permit do not grow with the sem
     for (const session of sessions) {
       const pool = createSemaphore(session, '/a/pool', 3);
       for (let n = 0; n < waiters / 2; n++) follow(pool.acquire().then((held) => holds.push(held)));
+      // Keys of the same instant would not be in the order of their age.
+      await cluster.advance(6_000);
     }
-    await cluster.advance(6_000);
     for (const n of numbers(20)) {
       await run(holds[n]?.release() ?? Promise.resolve());
       assert.ok(await cluster.until(() => holds.length === n + 4, 1_000));
