@@ -18,7 +18,7 @@ import { entryOf, readState } from '../folder/state.js';
 import { natsUserOf, NODE, ownerOf, stampOf } from '../logins.js';
 import { usersPath } from '../nats-users.js';
 import { accessOfOwner, asRoot, type Auth, logIn } from './connecting.js';
-import { MANAGED_ROLE } from './users.js';
+import { MANAGED_ROLE, REMOVED_ROLE } from './users.js';
 
 /** Short, because an operator without a network has to wait this long. */
 const TIMEOUT_MS = 5_000;
@@ -155,6 +155,14 @@ async function compareUsers(
     if (own.length === 0 && refused.includes(app)) {
       conflicts.push(`${app} was removed from NATS and the cluster (to record that here, use --remove-app ${app})`);
     }
+  }
+  const { roles } = await auth.roleList();
+  for (const role of roles.filter((each) => each.startsWith(REMOVED_ROLE))) {
+    const oldestValid = role.slice(REMOVED_ROLE.length);
+    const app = ownerOf(oldestValid);
+    const user = cluster.loginOf(app)?.user;
+    if (user === undefined || user >= oldestValid || !isPending(cluster, app) || revoked.includes(app)) continue;
+    conflicts.push(`${app} was added and removed since (if you have added it anew, delete the role ${role})`);
   }
 }
 

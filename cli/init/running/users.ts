@@ -2,13 +2,16 @@
 import { isError } from '../../../common/api/errors.js';
 import { ROOT } from '../../../common/auth/accounts.js';
 import type { ExistingCluster } from '../existing.js';
-import { readState } from '../folder/state.js';
+import { entryOf, readState } from '../folder/state.js';
 import { ownerOf } from '../logins.js';
 import { initCommand } from '../steps.js';
 import { type Auth, logIn } from './connecting.js';
 
 /** A role without permissions. It distinguishes the applications of `quorate init` from users added by hand. */
 export const MANAGED_ROLE = 'quorate.init';
+
+/** Begins the name of a role without permissions. The rest is the oldest user that a removed application may get. */
+export const REMOVED_ROLE = 'quorate.removed.';
 
 type Say = (line: string) => void;
 
@@ -76,7 +79,10 @@ export class ClusterUsers {
     this.say(`User root now has the password of ${login.user}`);
   }
 
+  /** Leaves a trace, because an older copy of the folder may still take the application for one to be added. */
   async remove(app: string): Promise<void> {
+    const oldestValid = entryOf(readState(this.cluster.draft).oldestValid, app);
+    if (oldestValid !== undefined) await this.#addRole(REMOVED_ROLE + oldestValid);
     for (const user of await this.#usersOf(app)) await this.#delete(user);
     await this.auth.roleDelete(app).catch((error: unknown) => {
       if (!isError(error, 'RoleNotFound')) throw error;

@@ -156,7 +156,23 @@ test('--check fails for a copy from before the set-up, which still has a removed
   await startNode();
   await shell('cp -a prod early; sh prod/setup.sh; quorate init prod --remove-app orders; sh prod/setup.sh');
   await restartNats();
-  await assert.rejects(shell('quorate init early --check'), /NATS refuses the folder's password of orders/);
+  await assert.rejects(shell('quorate init early --check'), /orders was added and removed since/);
+});
+
+test('--check fails for a copy in which a removed application is still to be added', async (t) => {
+  const { shell, startNode, restartNats } = await withNats(t);
+  const deploy = async (): Promise<void> => {
+    await shell('quorate init prod --check');
+    await restartNats();
+    await eventually('the users are set up', () => shell('sh prod/setup.sh'));
+  };
+  await startNode();
+  await shell('sh prod/setup.sh; quorate init prod --add-app billing; cp -a prod copy');
+  await deploy();
+  await shell('quorate init prod --remove-app billing');
+  await deploy();
+  await assert.rejects(shell('quorate init copy --check'), /billing was added and removed since/);
+  await shell('quorate init prod --add-app billing; quorate init prod --check');
 });
 
 test('a login that NATS refuses replaces no working one', async (t) => {
