@@ -7,14 +7,20 @@ import { invariant } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { Status, StatusError } from '../grpc/status.js';
 import type { CallListener, GrpcCall, GrpcMethod } from '../grpc/types.js';
-import { callAs } from './auth/caller-checks.js';
 import type { Logins } from './auth/logins.js';
 import { type Connection, originAt } from './connections.js';
 import { isLong, writeLong, writeParts } from './long-responses.js';
 import type { Pacer } from './pacer.js';
 import { encodeMessage } from './protobuf-writer.js';
 import { type Message, type MethodSchema, methodsOf } from './schema.js';
-import { type Caller, noopListener, type Service, type StreamMethod, type UnaryMethod } from './service-types.js';
+import {
+  callAs,
+  type Caller,
+  noopListener,
+  type Service,
+  type StreamMethod,
+  type UnaryMethod,
+} from './service-types.js';
 import { reportBug, statusOf } from './status-codes.js';
 
 type Call = GrpcCall<Connection>;

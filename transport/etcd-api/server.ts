@@ -17,7 +17,6 @@ import { http2Limits } from '../http2/limits.js';
 import { createHttp2Server } from '../http2/server.js';
 import type { RequestHead } from '../http2/types.js';
 import { createMessageBudgets, type HeldMessages, type MessageBudgets } from '../held-messages.js';
-import { callerChecks } from './auth/caller-checks.js';
 import { guardLogins } from './auth/login-guard.js';
 import { createLogins } from './auth/logins.js';
 import { renewalsOver } from './auth/renewals.js';
@@ -184,14 +183,13 @@ function servicesOf(
   transactions: HeldMessages,
   isLearner = () => false,
 ): readonly Service[] {
-  const checks = callerChecks(context);
   const made = [
     kvService(context, pacer.turn, transactions),
     watchService(context, context.clock, pacer.turn),
     leaseService(context),
     clusterService(context),
-    maintenanceService(context, checks, isLearner),
-    authService(context, checks),
+    maintenanceService(context, isLearner),
+    authService(context),
     lockService(context),
     electionService(context),
   ].map((service) => guardLearner(service, isLearner));

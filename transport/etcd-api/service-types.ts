@@ -19,6 +19,11 @@ export interface Caller {
   reportAge?(age_ms: number): void;
 }
 
+/** The same call, made as another principal. */
+export function callAs(principal: Principal, { remaining_ms, requireLeader, signal, connection }: Caller): Caller {
+  return { principal, remaining_ms, requireLeader, signal, connection };
+}
+
 export interface Streaming extends Caller {
   /** Sends a message, which may be encoded already. After false, wait for `drained`. */
   send(message: Message | Uint8Array): boolean;

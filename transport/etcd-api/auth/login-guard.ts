@@ -7,9 +7,15 @@ import { MEMBER } from '../../../common/api/principal.js';
 import { toText } from '../../../common/base/bytes.js';
 import { isCertified, NAMELESS } from '../connections.js';
 import { type FieldBytes, toBytes } from '../int64.js';
-import { type Service, type StreamMethod, type UnaryMethod, whenClosed, wrapMethods } from '../service-types.js';
+import {
+  callAs,
+  type Service,
+  type StreamMethod,
+  type UnaryMethod,
+  whenClosed,
+  wrapMethods,
+} from '../service-types.js';
 import { startLater } from '../start-later.js';
-import { callAs } from './caller-checks.js';
 import { Login } from './logins.js';
 
 const WAITING_CALLS: ReadonlySet<string> = new Set(['Lock', 'Campaign']);

@@ -1,18 +1,14 @@
 /** etcd's Auth service: users, roles and logins. */
-import { errorOf } from '../../../common/api/errors.js';
 import { readRequest } from '../../wire/requests.js';
-import type { CallerChecks } from '../auth/caller-checks.js';
 import { waitingLogin } from '../auth/login-wait.js';
 import type { Service, UnaryMethod } from '../service-types.js';
 import { resultOf, type ServiceContext, withoutDetails } from '../service-context.js';
 import { declaredMethods } from './declared-methods.js';
 
-export function authService(context: ServiceContext, checks: CallerChecks): Service {
+export function authService(context: ServiceContext): Service {
   const plain = withoutDetails(context);
   const declared = declaredMethods(plain, 'Auth');
   const logIn: UnaryMethod = async (message, caller) => {
-    // If auth is disabled, a client with a name and a password gets this error, and then continues without a token.
-    if (await checks.isOpenToAll(caller)) throw errorOf('AuthNotEnabled');
     const { name, password } = message as { readonly name: string; readonly password: string };
     const answered = await plain.request(readRequest('auth.authenticate', { name, password }), caller);
     const { jwt, token } = resultOf(answered, 'auth.authenticate');

@@ -1,8 +1,9 @@
 /** etcd's Maintenance service. */
-import { badRequest, QuorateError } from '../../../common/api/errors.js';
+import { badRequest, isRefusal, QuorateError } from '../../../common/api/errors.js';
 import { hasNoSpace, isCorrupt } from '../../../common/operations/status.js';
-import type { CallerChecks } from '../auth/caller-checks.js';
-import type { Service } from '../service-types.js';
+import { refusalFor } from '../auth/refusals.js';
+import { isCertified } from '../connections.js';
+import type { Caller, Service } from '../service-types.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
 import { fromId, type Int64, toId } from '../int64.js';
 import { declaredMethods } from './declared-methods.js';
@@ -24,16 +25,33 @@ const ALARM_CORRUPT = 2;
 /** Rewriting a large store takes longer than other requests may. */
 const DEFRAGMENT_MS_MAX = 600_000;
 
-export const maintenanceService = (
-  context: ServiceContext,
-  checks: CallerChecks,
-  isLearner: () => boolean,
-): Service => ({
+const USER_CHECK_MS = 2_000;
+
+/**
+ * etcd shows its status only to a user, while ours is open to all (B-86). Only a user may list the members, so that
+ * request is the check. A status matters most during an outage, so the call passes if no member responds.
+ */
+async function requireUser({ cluster }: ServiceContext, { principal, remaining_ms }: Caller): Promise<void> {
+  if (isCertified(principal)) return;
+  const timeout_ms = Math.max(1, Math.min(USER_CHECK_MS, Math.floor(remaining_ms / 2)));
+  try {
+    // The request names no member, so that another one responds while this node is still joining.
+    await cluster.request({ op: 'cluster.list', body: { linearizable: false } }, { principal, timeout_ms });
+  } catch (error) {
+    if (isRefusal(error)) throw refusalFor(principal, error);
+  }
+}
+
+/** Only root may list the roles, so that request is the check. */
+const requireRoot = (context: ServiceContext, caller: Caller) =>
+  context.request({ op: 'auth.rolelist', body: {} }, caller);
+
+export const maintenanceService = (context: ServiceContext, isLearner: () => boolean): Service => ({
   name: 'etcdserverpb.Maintenance',
   unary: {
     Status: async (_message, caller) => {
       const answered = await context.request({ op: 'maintenance.status', body: {} }, caller);
-      await checks.requireUser(caller);
+      await requireUser(context, caller);
       const status = resultOf(answered, 'maintenance.status');
       return {
         header: context.header(answered.header, status.revision),
@@ -58,7 +76,7 @@ export const maintenanceService = (
     },
     /** An alarm clears only when its cause is gone. Disarming it earlier lists it, but it is raised again at once. */
     Alarm: async ({ action, memberID, alarm }: AlarmMessage, caller) => {
-      await (action === ALARM_GET ? checks.requireUser(caller) : checks.requireRoot(caller));
+      await (action === ALARM_GET ? requireUser(context, caller) : requireRoot(context, caller));
       if (action === ALARM_ACTIVATE)
         throw new QuorateError('Unimplemented', 'quorate: raising an alarm is not implemented');
       if (action !== ALARM_GET && action !== ALARM_DEACTIVATE) {
