@@ -51,7 +51,7 @@ import { streamOf } from './snapshot/snapshot-stream.js';
 import { initialBackgroundWork, isBackgroundWorkDue, runBackgroundWork, sizesOf } from './state/background-work.js';
 import { verifyState } from './state/verify.js';
 import { forgetSwept, makeWaiters } from './state/compaction.js';
-import { SizesOfState } from './state/prefix-scan.js';
+import { SizesOfState } from './state/prefix-size-view.js';
 import { EMPTY_MARK } from './state/index-journal.js';
 import { bytesInUse, memoryInUse } from './state/usage.js';
 

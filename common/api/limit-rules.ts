@@ -49,8 +49,7 @@ export interface PrefixSizeView {
   /** The sizes of the limited prefixes that the key is below. */
   of(key: Uint8Array): readonly PrefixSize[];
   all(): readonly PrefixSize[];
-  /** The key as a text with a character for each byte, which the methods below take. */
-  nameOf(key: Uint8Array): string;
+  /** A `name` is a key as a text, with a character for each byte. */
   exists(name: string): boolean;
   /** The size of the key's value if memory has it, and otherwise 0. */
   valueBytes(name: string): number;

@@ -1,12 +1,16 @@
-/** The meters of one set of rules, and which of them count a user or a range of keys. */
+/**
+ * Finds the *scopes* that a request is counted in: the prefixes and users that the rules limit separately. Each scope
+ * has a meter for each of its limits.
+ */
 import { hasStar, type LimitRule, type LimitRules, SCOPES_PER_RULE_MAX } from '../../common/api/limit-rules.js';
 import type { Principal } from '../../common/api/principal.js';
-import { fromName, isSingle, type Span, spanOf, toName } from '../../common/api/ranges.js';
+import { fromName, isSingle, spanOf, toName } from '../../common/api/ranges.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
 import { type AuthState, deny } from '../../common/auth/rights.js';
 import { EMPTY, fromText } from '../../common/base/bytes.js';
 import type { UsageRow } from '../../common/fields/usage.js';
 import { Meter, type MeterName, type Scope } from './meter.js';
+import { type Overlap, sharedPrefix, WideRanges } from './wide-ranges.js';
 
 export interface MeteredScope extends Scope {
   readonly meters: Map<MeterName, Meter>;
@@ -21,27 +25,20 @@ const ID_LENGTH_MAX = 1024;
 const SWEEP_MS = 1_000;
 
 export const meterOf = (scope: MeteredScope, name: MeterName, now_ms: number): Meter =>
-  meterIn(scope.meters, scope, name, now_ms);
+  scope.meters.getOrInsertComputed(name, () => new Meter(scope, name, now_ms));
 
 export const watchMeterOf = (scope: MeteredScope, name: MeterName, now_ms: number): Meter =>
-  meterIn(scope.watchMeters, scope, name, now_ms);
-
-function meterIn(meters: Map<MeterName, Meter>, scope: Scope, name: MeterName, now_ms: number): Meter {
-  return meters.getOrInsertComputed(name, () => new Meter(scope, name, now_ms));
-}
-
-const limitsLoad = ({ values }: LimitRule): boolean =>
-  Object.keys(values).some((name) => name !== 'bytes' && name !== 'keys');
+  scope.watchMeters.getOrInsertComputed(name, () => new Meter(scope, name, now_ms));
 
 export class Meters {
   readonly isEmpty: boolean;
   readonly #scopes = new Map<LimitRule, Map<string, MeteredScope>>();
-  readonly #overlapsOf: ReturnType<typeof overlapFinder>;
+  readonly #wideRanges: WideRanges;
   #swept_ms = -Infinity;
 
   constructor(readonly rules: LimitRules) {
     this.isEmpty = rules.prefixes.length + rules.users.size === 0;
-    this.#overlapsOf = overlapFinder(rules, rules.prefixes.filter(limitsLoad));
+    this.#wideRanges = new WideRanges(rules);
   }
 
   /** None for root, and none while authentication is off. */
@@ -53,6 +50,7 @@ export class Meters {
     return [this.#scope(rule, principal.name, describe)];
   }
 
+  // With rules for `/teams/` and `/teams/*/`, the key `/teams/red/a` has the scopes `/teams/` and `/teams/red/`.
   ofKey(key: Uint8Array): MeteredScope[] {
     return this.rules.ofKey(key).map(({ rule, length }) => {
       const id = hasStar(rule) ? toName(key.subarray(0, length)) : '';
@@ -63,10 +61,11 @@ export class Meters {
     });
   }
 
+  /** The prefixes that contain the whole range, and a wide scope for each rule that it only overlaps. */
   ofRange(range: KeyRange, principal: Principal): MeteredScope[] {
     if (isSingle(range)) return this.ofKey(range.key);
     const span = spanOf(range);
-    const wide = this.#overlapsOf(span).map((overlap) => this.#wideScope(overlap, principal));
+    const wide = this.#wideRanges.overlapsOf(span).map((overlap) => this.#wideScope(overlap, principal));
     return [...this.ofKey(range.key.subarray(0, sharedPrefix(span).length)), ...wide];
   }
 
@@ -111,7 +110,7 @@ export class Meters {
 
   /** Beyond a rule's capacity, all further scopes share the scope with the empty id. */
   #scope(rule: LimitRule, id: string, describe: () => Scope): MeteredScope {
-    const scopes = this.#scopes.get(rule) ?? new Map<string, MeteredScope>();
+    const scopes = this.#scopes.getOrInsertComputed(rule, () => new Map());
     const known = scopes.get(id);
     if (known !== undefined) return known;
     const hasCapacity = scopes.size < SCOPES_PER_RULE_MAX && id.length <= ID_LENGTH_MAX;
@@ -120,82 +119,6 @@ export class Meters {
     }
     const scope: MeteredScope = { ...describe(), meters: new Map(), watchMeters: new Map() };
     scopes.set(id, scope);
-    this.#scopes.set(rule, scopes);
     return scope;
   }
-}
-
-/* ---- the prefixes that a range overlaps without lying inside them. Texts have one character per byte ---- */
-
-interface Overlap {
-  readonly rule: LimitRule;
-  /** The common prefix of the range's keys. It ends with a slash, or within the name that a `*` matches. */
-  readonly directory: string;
-  /** The directory extends into the rule's first `*`, as `/teams/red/` does for a rule on each team's jobs. */
-  readonly namesTeam: boolean;
-}
-
-interface Pattern {
-  readonly rule: LimitRule;
-  /** The part before the first `*`. */
-  readonly head: string;
-  readonly segments: readonly string[];
-}
-
-/** The longest prefix of all keys in the span. */
-function sharedPrefix({ from, to }: Span): string {
-  let length = 0;
-  while (length < from.length && from[length] === to[length]) length++;
-  const isPrefixEnd = length === to.length - 1 && from.charCodeAt(length) + 1 === to.charCodeAt(length);
-  return from.slice(0, isPrefixEnd ? length + 1 : length);
-}
-
-/** Returns a function that finds the rules in `wanted` whose prefixes a span overlaps. */
-function overlapFinder(rules: LimitRules, wanted: readonly LimitRule[]): (span: Span) => readonly Overlap[] {
-  const withStar: Pattern[] = [];
-  const byBeginning = new Map<string, Pattern[]>();
-  for (const rule of wanted) {
-    const text = toName(fromText(rule.pattern));
-    const pattern = { rule, head: text.replace(/\*.*/s, ''), segments: text.split('/') };
-    if (hasStar(rule)) {
-      withStar.push(pattern);
-      continue;
-    }
-    for (let length = 0; length < text.length; length++) {
-      const known = byBeginning.get(text.slice(0, length));
-      if (known === undefined) byBeginning.set(text.slice(0, length), [pattern]);
-      else known.push(pattern);
-    }
-  }
-  return (span) => {
-    const shared = sharedPrefix(span);
-    const general = withStar.filter((pattern) => continues(pattern, shared) && !isReplaced(rules, pattern, shared));
-    return [...(byBeginning.get(shared) ?? []), ...general]
-      .filter(({ head }) => head < span.to && (head >= span.from || span.from.startsWith(head)))
-      .map((pattern) => overlapOf(pattern, shared));
-  };
-}
-
-/** Whether the pattern matches a longer prefix with this beginning. */
-function continues({ segments }: Pattern, beginning: string): boolean {
-  const given = beginning.split('/', segments.length + 1);
-  if (given.length > segments.length || given[segments.length - 1] === segments.at(-1)) return false;
-  return given.every((name, at) => {
-    const isWhole = at < given.length - 1;
-    return segments[at] === '*' || (isWhole ? segments[at] === name : segments[at]?.startsWith(name));
-  });
-}
-
-/** Whether the pattern matches only one prefix with this beginning, and that prefix has a rule of its own. */
-function isReplaced(rules: LimitRules, { rule, segments }: Pattern, beginning: string): boolean {
-  const names = beginning.split('/').slice(0, -1);
-  if (segments.lastIndexOf('*') >= names.length) return false;
-  const prefix = segments.map((segment, at) => names[at] ?? segment).join('/');
-  return !rules.ofKey(fromName(prefix)).some((match) => match.rule === rule);
-}
-
-function overlapOf({ rule, head, segments }: Pattern, shared: string): Overlap {
-  const endsInStar = segments[shared.split('/').length - 1] === '*';
-  const directory = endsInStar ? shared : shared.slice(0, shared.lastIndexOf('/') + 1);
-  return { rule, directory, namesTeam: directory.length > head.length };
 }

@@ -11,7 +11,7 @@ import {
   rulesOf,
   SCOPES_PER_RULE_MAX,
 } from '../../../common/api/limit-rules.js';
-import { fromName } from '../../../common/api/ranges.js';
+import { fromName, toName } from '../../../common/api/ranges.js';
 import { pairBytes } from '../../../common/api/sizes.js';
 import type { PutRequest, TxnOperation, TxnRequest } from '../../../common/api/store-types.js';
 import { mayPerform } from '../../../common/auth/key-rules.js';
@@ -132,7 +132,7 @@ function addPut(growths: Map<string, Growth>, view: PrefixSizeView, put: PutRequ
   for (const size of view.of(put.key)) {
     if (size.rule.values.bytes === undefined && size.rule.values.keys === undefined) continue;
     const growth = growthAt(growths, size);
-    const key = view.nameOf(put.key);
+    const key = toName(put.key);
     const kept_bytes = put.ignore_value ? view.valueBytes(key) : 0;
     growth.bytes += view.put_overhead_bytes + pairBytes(put) + kept_bytes;
     growth.keys.push(key);
