@@ -1,27 +1,19 @@
 /**
- * Keeps clients' writes in order, and holds them in the request queue while the write window is full. There they can
- * still be shed. Once proposed, a write delays all later writes, and is applied even if its client has gone.
+ * Keeps each client's writes in order, and makes them wait while too many writes are proposed and not yet applied. A
+ * write that waits can still be rejected. Once proposed, it delays all later ones, even if its client has gone.
  *
- * Terms
- * - Every request that may change a key takes a *position* in one lane, when it arrives. lane-queue.ts decides whose
- *   *turn* it is, by each request's *sender* (origin.ts). A *place* is a position that waits for its write.
- * - A request has one `stage`:
- *     none       It has just arrived. A write is admitted at once, or after its turn, with the message `dequeued`.
- *     hadTurn    It has waited undecoded (`UndecodedWrites`), and must not wait again.
- *     preparing  A registration, a request to hold a lock, or an unlock. It first reads the state, and often finds
- *                nothing to write. So it runs at once, which keeps its lease under any load, and only keeps a place.
- *     prepared   The write of such a request, which fills that place.
+ * They wait in one `Lane` of the node's request queue, in which clients take turns. A request goes one of four ways:
  *
- * Invariants, which assertions check here and in the queue
- * - No write starts before an earlier write or place that may be of the same sender.
- * - A request takes one position, and leaves it once. Only a write of its own sender fills a place.
- * - Only a plain write waits undecoded, and it is admitted within its turn.
+ * - A plain write starts at once if it can, and otherwise waits (`#arrive`).
+ * - In a flood, it waits even before it is decoded (`passUndecoded`). After its turn it does not wait again.
+ * - A registration, a request to hold a lock, or an unlock often finds nothing to write. It runs at once, which keeps
+ *   its lease under any load, and only reserves a `Place` in the lane (`#prepare`). Its write, if any, takes that
+ *   place (`#fill`).
+ * - The renewal of a lease waits only for the grant or the revocation of that lease (`#renew`).
  *
- * Example
- *   Behind a flood, a connection sends "put k=down", "register k=up" and "delete k". The put waits. The registration
- *   keeps the next position, and renews its lease. It reads k=up, but unfinished-writes.ts tells it of the put, so it
- *   fills its place with a write anyway. Until then the delete waits, even if its turn has come. In the same way, a
- *   renewal waits for the grant or the revocation of its lease.
+ * For example, behind a flood one client sends "put k=down", "register k=up" and "delete k". The put waits. The
+ * registration reserves the next place, and renews its lease. It reads k=up, but learns of the waiting put, and so
+ * writes anyway. Until then the delete waits, even if its turn has come.
  */
 import { errorOf } from '../../../common/api/errors.js';
 import { ANY_SENDER, type Sender } from '../../../common/api/origin.js';
@@ -30,7 +22,6 @@ import { declarationOf, leaseEffectOf, routeOf } from '../../../common/operation
 import { type Caller, type Job, type Lane, type Place, QUEUE_FULL, URGENT } from '../../../common/overload/job.js';
 import type { WriteWindow } from '../../../common/overload/write-window.js';
 import {
-  type EarlierWrites,
   onFinished,
   type PendingRequest,
   type Request,
@@ -43,6 +34,7 @@ import type { Batch } from '../../shared/messages/requests.js';
 import type { Context } from '../context.js';
 import type { Responder } from '../responder.js';
 import type { PendingWrites } from '../writes/pending-writes.js';
+import { UndecodedWrites } from './undecoded-writes.js';
 import { UnfinishedWrites } from './unfinished-writes.js';
 
 interface WriteLineParts {
@@ -53,8 +45,9 @@ interface WriteLineParts {
 
 export class WriteLine {
   readonly #lane: Lane = { kind: 'write', hasCapacity: () => this.#hasCapacity() };
+  /** Knows the keys and leases that the unanswered writes may change. */
   readonly #unfinished: UnfinishedWrites;
-  readonly #undecoded: UndecodedWrites;
+  readonly #undecoded = new UndecodedWrites();
   readonly #places = new Set<Place>();
   /** The requests that have left the line, and wait for something else before they are proposed. */
   readonly #aside = { writes: 0, bytes: 0 };
@@ -65,7 +58,6 @@ export class WriteLine {
     private readonly parts: WriteLineParts,
   ) {
     this.#unfinished = new UnfinishedWrites(context.ports);
-    this.#undecoded = new UndecodedWrites();
   }
 
   /** The arrival time of the oldest queued write. Infinity if none is queued. */
@@ -91,21 +83,6 @@ export class WriteLine {
     }
   }
 
-  #arrive(pending: PendingRequest, batch: Batch): boolean {
-    const { request } = pending;
-    if (declarationOf(request.op).urgent === 'prepares') return this.#prepare(pending, batch);
-    if (leaseEffectOf(request)?.action === 'renews') return this.#renew(pending, batch);
-    const followsWaiter = batch.hasWaiter && Boolean(pending.batch?.orderedBy);
-    if (!mayChangeKeys(request)) return followsWaiter ? this.#enqueue(pending, batch) : true;
-
-    const finish = this.#unfinished.begin(pending);
-    if (finish !== null) onFinished(pending, finish);
-    if (followsWaiter || !this.#queue.mayStart(this.#lane)) return this.#enqueue(pending, batch);
-    // Another actor proposes this request's write, and only after this message has been handled.
-    if (routeOf(request) === 'delegate') batch.hasWaiter = true;
-    return true;
-  }
-
   /** A waiting write stays undecoded if its sender allows that. Any other write is decoded, and arrives again. */
   passUndecoded({ client, sender, deadline_ms, isPublisher, bytes, run, reject }: UndecodedWrite): void {
     const mayWait = sender !== undefined && this.#undecoded.allows(sender);
@@ -125,7 +102,7 @@ export class WriteLine {
     });
   }
 
-  /** Counts a request against the write window until the returned function is called. This bounds how many can wait. */
+  /** Counts a request as a proposed write until the returned function is called. This bounds how many can wait. */
   setAside({ request }: PendingRequest): () => void {
     const bytes = requestBytes(request);
     this.#aside.writes++;
@@ -154,6 +131,26 @@ export class WriteLine {
     return window.admitsMore(writes.unapplied + this.#aside.writes, writes.unapplied_bytes + this.#aside.bytes);
   }
 
+  #arrive(pending: PendingRequest, batch: Batch): boolean {
+    const { request } = pending;
+    if (declarationOf(request.op).urgent === 'prepares') return this.#prepare(pending, batch);
+    if (leaseEffectOf(request)?.action === 'renews') return this.#renew(pending, batch);
+    // An earlier request of the same message waits, and the client expects its requests to run in order.
+    const followsWaiter = batch.hasWaiter && Boolean(pending.batch?.orderedBy);
+    if (!mayChangeKeys(request)) return followsWaiter ? this.#enqueue(pending, batch) : true;
+
+    this.#track(pending);
+    if (followsWaiter || !this.#queue.mayStart(this.#lane)) return this.#enqueue(pending, batch);
+    // Another actor proposes this request's write, and only after this message has been handled.
+    if (routeOf(request) === 'delegate') batch.hasWaiter = true;
+    return true;
+  }
+
+  #track(pending: PendingRequest): void {
+    const finish = this.#unfinished.begin(pending);
+    if (finish !== null) onFinished(pending, finish);
+  }
+
   #enqueue(pending: PendingRequest, batch: Batch): false {
     batch.hasWaiter = true;
     this.#queue.add(this.#lane, this.#jobFor(pending, batch));
@@ -165,8 +162,7 @@ export class WriteLine {
     const { request, sender = ANY_SENDER } = pending;
     check(routeOf(request) !== 'delegate', 'only a plain write waits undecoded');
     if (!mayChangeKeys(request)) return;
-    const finish = this.#unfinished.begin(pending);
-    if (finish !== null) onFinished(pending, finish);
+    this.#track(pending);
     this.#undecoded.prolong(sender);
     onFinished(pending, () => this.#undecoded.end(sender));
   }
@@ -226,6 +222,7 @@ export class WriteLine {
   }
 }
 
+/** A write is proposed here, or *delegated* to another actor at the leader, which may propose one. */
 function mayChangeKeys(request: Request): boolean {
   const route = routeOf(request);
   if (route !== 'delegate') return route === 'propose';
@@ -247,57 +244,3 @@ const uncountThenReject =
     undecoded.end(sender);
     reject(error);
   };
-
-/** Beyond this many renewers, the set is cleared. Each sender is added again at its next renewal. */
-const RENEWERS_MAX = 65_536;
-
-interface Count {
-  writes: number;
-  /** Called when `writes` reaches 0. */
-  readonly waiters: (() => void)[];
-}
-
-/**
- * Counts each sender's writes that are queued undecoded. Skipping the decoding makes a flood cheap, but hides the keys
- * from unfinished-writes.ts. So it is allowed only for senders that have not renewed a registration or a lock.
- */
-class UndecodedWrites {
-  readonly #bySender = new Map<Sender, Count>();
-  readonly #renewers = new Set<Sender>();
-
-  allows(sender: Sender): boolean {
-    const isAwaited = (this.#bySender.get(sender)?.waiters.length ?? 0) > 0;
-    return sender !== ANY_SENDER && !isAwaited && !this.#renewers.has(sender);
-  }
-
-  begin(sender: Sender): void {
-    this.#bySender.getOrInsertComputed(sender, () => ({ writes: 0, waiters: [] })).writes++;
-  }
-
-  /** Counts a write again when it is decoded, so that requests that wait for it go on only after its response. */
-  prolong(sender: Sender): void {
-    check(this.#bySender.has(sender), 'a write is decoded within its turn, and keeps its sender');
-    this.begin(sender);
-  }
-
-  end(sender: Sender): void {
-    const count = this.#bySender.get(sender);
-    check(count !== undefined, 'an undecoded write ends once');
-    if (count === undefined) return;
-    count.writes--;
-    if (count.writes > 0) return;
-    this.#bySender.delete(sender);
-    for (const resolve of count.waiters) resolve();
-  }
-
-  /** For a `preparing` request: adds the sender's undecoded writes to the `known` writes that it would miss. */
-  before(sender: Sender, known: EarlierWrites | null): EarlierWrites | null {
-    if (this.#renewers.size >= RENEWERS_MAX) this.#renewers.clear();
-    this.#renewers.add(sender);
-    // [safety] A request of an unknown sender must not wait for another sender's count, which later writes raise.
-    const count = this.#bySender.get(sender);
-    if (sender === ANY_SENDER ? this.#bySender.size === 0 : count === undefined) return known;
-    const counted = count && new Promise<void>((resolve) => count.waiters.push(resolve));
-    return { finished: Promise.all([known?.finished, counted]), revokeLease: known?.revokeLease ?? false };
-  }
-}
