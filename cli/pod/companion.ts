@@ -18,7 +18,7 @@ import { storedIdentity } from '../../server/options/data-directory.js';
 import { pause, within } from '../../server/system/clock.js';
 import { errorText } from '../../server/errors/error-text.js';
 import type { NodeSetup } from '../../server/serve/container.js';
-import type { Companion } from '../../server/serve/serve.js';
+import type { Companion } from '../../server/serve/run-node.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import type { Entries } from './kubernetes.js';
 import type { PodValues } from './options.js';

@@ -4,6 +4,8 @@ import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Logger } from '../../actors/shared/ports.js';
 import { PATH } from '../../store/identity-format.js';
+import { errorText } from '../errors/error-text.js';
+import { exitCodeOf } from '../errors/exit-codes.js';
 import { realClock } from '../system/clock.js';
 import { keepEvents, readKeptEvents } from './kept-events.js';
 import { isRunningIn, type LastRun, lastRunFile, NO_RUN, readLastRun, withAges } from './last-run.js';
@@ -146,6 +148,8 @@ export function recordEnd(exit_code: number, error = ''): number {
   current?.end(exit_code, error);
   return exit_code;
 }
+
+export const recordError = (error: unknown): number => recordEnd(exitCodeOf(error), errorText(error));
 
 /**
  * Records an error that may have come before the settings were understood. The data directory is then taken from the
