@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 import type { RaftMachine } from '../../playground/player/raft-actor.js';
 import { parse } from '../../playground/player/scenario.js';
+import { importWith } from '../simulation/variants/slips/plant-slip.js';
 import { boundsText, type Configuration } from './configuration.js';
 import { configurations } from './configurations.js';
 import { scenarioOf } from './counterexample.js';
@@ -87,9 +88,7 @@ function checkChart(chosen: readonly Configuration[], states_max: number): numbe
 
 /** Returns the violation's text. Throws if the bug no longer applies, survives, or has no playable scenario. */
 async function findBug(bug: PlantedBug, states_max: number): Promise<string> {
-  // It loads Vite, which a plain run does not need.
-  const { chartWith } = await import('./plant.js');
-  const machine = await chartWith(bug);
+  const { raftChart: machine } = await importWith<{ raftChart: RaftMachine }>(bug, 'machines/raft/raft.machine.js');
   const [configuration] = choose(configurations, [bug.foundIn]) as [Configuration];
   const result = explore(configuration, machine, states_max);
   if (result.violation === null) throw new Error('the bug survives');

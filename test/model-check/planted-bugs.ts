@@ -1,12 +1,9 @@
 /** Bugs that the checker must find. Each replaces a piece of source text in machines/raft/. */
+import type { Slip } from '../simulation/variants/slips/plant-slip.js';
 import type { Property } from './properties.js';
 
-export interface PlantedBug {
+export interface PlantedBug extends Slip {
   readonly name: string;
-  readonly file: string;
-  /** Must occur exactly once in the file. */
-  readonly right: string;
-  readonly wrong: string;
   /** The configuration in which the checker finds it, and the property that it violates first. */
   readonly foundIn: string;
   readonly violates: Property;
@@ -15,7 +12,7 @@ export interface PlantedBug {
 export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'vote-in-doubt',
-    file: 'election.ts',
+    within: 'machines/raft/election.ts',
     right: ' && (c.doubt === null || reaches(event.lastLog, c.doubt.floor))',
     wrong: '',
     foundIn: 'zeroed-log',
@@ -23,7 +20,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'campaign-in-doubt',
-    file: 'election.ts',
+    within: 'machines/raft/election.ts',
     right: ' && c.doubt === null && ',
     wrong: ' && ',
     foundIn: 'zeroed-log',
@@ -31,7 +28,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'doubt-ended-by-some-voters',
-    file: 'extensions/lost-tail.ts',
+    within: 'machines/raft/extensions/lost-tail.ts',
     right: 'if (end === undefined) return null;',
     wrong: 'if (end === undefined) continue;',
     foundIn: 'zeroed-log-of-five',
@@ -39,7 +36,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'doubt-ended-by-old-leader',
-    file: 'extensions/lost-tail.ts',
+    within: 'machines/raft/extensions/lost-tail.ts',
     right: ' && event.term >= c.hardState.currentTerm',
     wrong: '',
     foundIn: 'zeroed-log-and-old-leader',
@@ -47,7 +44,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'figure-8',
-    file: 'commit.ts',
+    within: 'machines/raft/commit.ts',
     right: ' || termAt(c, held) !== c.hardState.currentTerm',
     wrong: '',
     foundIn: 'figure-8',
@@ -55,7 +52,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'vote-before-sync',
-    file: 'election.ts',
+    within: 'machines/raft/election.ts',
     right: 'persist(updated(c, next), [], [{ to: event.from, message: { ...message, voteGranted: true } }])',
     wrong:
       'persist(updated(c, next), [], []), ...send({ to: event.from, message: { ...message, voteGranted: true } }).out',
@@ -64,7 +61,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'acknowledgement-before-sync',
-    file: 'append-entries.ts',
+    within: 'machines/raft/append-entries.ts',
     right: '[persist(after, entries, [ack])]',
     wrong: "[persist(after, entries, []), { type: 'send', messages: [ack] }]",
     foundIn: 'write-and-crash',
@@ -72,7 +69,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'read-without-quorum',
-    file: 'read-index.ts',
+    within: 'machines/raft/read-index.ts',
     right: '(c.progress.get(id)?.round ?? 0) >= readRound.round',
     wrong: 'true',
     foundIn: 'reads',
@@ -80,7 +77,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'read-before-no-op',
-    file: 'leader.ts',
+    within: 'machines/raft/leader.ts',
     right: "target: 'serving', actions: 'startServing' },\n      ],",
     wrong: `target: 'serving', actions: 'startServing' }, answerConfirmedReads],
       on: { clientRead: { actions: 'queueClientRead' } },`,
@@ -89,7 +86,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'read-confirmed-by-earlier-round',
-    file: 'read-index.ts',
+    within: 'machines/raft/read-index.ts',
     right: '>= readRound.round',
     wrong: '>= Math.max(1, readRound.round - 1)',
     foundIn: 'reads',
@@ -97,7 +94,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'learner-counts-for-commit',
-    file: 'quorum.ts',
+    within: 'machines/raft/quorum.ts',
     right: 'const matches = voters.map(',
     wrong: 'const matches = [...voters, ...activeConfiguration(c).learners].map(',
     foundIn: 'learner',
@@ -105,7 +102,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'learner-counts-for-read',
-    file: 'read-index.ts',
+    within: 'machines/raft/read-index.ts',
     right: 'if (readRound === null) return false;',
     wrong: `if (readRound === null) return false;
       const responses = [...c.progress.values()].filter(({ round }) => round >= readRound.round);
@@ -115,7 +112,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'read-shortcut-with-five-voters',
-    file: 'read-index.ts',
+    within: 'machines/raft/read-index.ts',
     right: 'isQuorum(activeConfiguration(c), (member) => member === c.self || member === from)',
     wrong: 'activeConfiguration(c).voters.some((voter) => voter.id === from)',
     foundIn: 'reads-of-five',
@@ -123,7 +120,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'conflicting-suffix-kept',
-    file: 'append-entries.ts',
+    within: 'machines/raft/append-entries.ts',
     right: 'entry.index > last || termAt(c, entry.index) !== entry.term',
     wrong: 'entry.index > last',
     foundIn: 'conflicting-logs',
@@ -131,7 +128,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'commit-beyond-match',
-    file: 'append-entries.ts',
+    within: 'machines/raft/append-entries.ts',
     right: 'Math.min(leaderCommit, matchIndex)',
     wrong: 'Math.min(leaderCommit, lastIndex(c))',
     foundIn: 'conflicting-logs',
@@ -139,7 +136,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'two-changes-at-once',
-    file: 'setup.ts',
+    within: 'machines/raft/setup.ts',
     right: 'membership.changePending(c) ||',
     wrong: '',
     foundIn: 'remove-members',
@@ -147,7 +144,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'late-snapshot',
-    file: 'snapshots.ts',
+    within: 'machines/raft/snapshots.ts',
     right: 'event.snapshot.index > c.hardState.commitIndex ||',
     wrong: 'true ||',
     foundIn: 'snapshot',
@@ -155,7 +152,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'two-votes-in-a-term',
-    file: 'election.ts',
+    within: 'machines/raft/election.ts',
     right: 'hasVoteFor(c, event) && candidateUpToDate(c, event)',
     wrong: 'candidateUpToDate(c, event)',
     foundIn: 'elections',
@@ -163,7 +160,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'no-election-restriction',
-    file: 'election.ts',
+    within: 'machines/raft/election.ts',
     right: 'hasVoteFor(c, event) && candidateUpToDate(c, event)',
     wrong: 'hasVoteFor(c, event)',
     foundIn: 'failover',
@@ -171,7 +168,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'longer-log-wins',
-    file: 'unstable-log.ts',
+    within: 'machines/raft/unstable-log.ts',
     right: 'theirs.term > own.term || (theirs.term === own.term && theirs.index >= own.index)',
     wrong: 'theirs.index >= own.index',
     foundIn: 'uneven-logs',
@@ -179,7 +176,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'half-is-a-quorum',
-    file: 'quorum.ts',
+    within: 'machines/raft/quorum.ts',
     right: 'Math.floor(voters / 2) + 1',
     wrong: 'Math.ceil(voters / 2)',
     foundIn: 'elections-of-four',
@@ -187,7 +184,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'own-vote-not-stored',
-    file: 'election.ts',
+    within: 'machines/raft/election.ts',
     right: '[persist(updated(c, next), [], messages)]',
     wrong: '[persist(updated(c, { hardState: { ...hardState, votedFor: null } }), [], messages)]',
     foundIn: 'candidate-and-crash',
@@ -195,7 +192,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'leader-counts-unsynced-entries',
-    file: 'quorum.ts',
+    within: 'machines/raft/quorum.ts',
     right: '? c.persistedIndex :',
     wrong: '? c.persistedIndex + c.unstable.entries.length :',
     foundIn: 'write-and-crash',
@@ -203,7 +200,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'repeated-append-acknowledged-before-sync',
-    file: 'append-entries.ts',
+    within: 'machines/raft/append-entries.ts',
     right: ' && matchIndex <= c.persistedIndex',
     wrong: '',
     foundIn: 'write-and-crash',
@@ -211,7 +208,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'late-append-truncates',
-    file: 'append-entries.ts',
+    within: 'machines/raft/append-entries.ts',
     right: 'entry.index > last || termAt(c, entry.index) !== entry.term',
     wrong: 'true',
     foundIn: 'replication',
@@ -219,7 +216,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'heartbeat-commits-beyond-match',
-    file: 'read-index.ts',
+    within: 'machines/raft/read-index.ts',
     right: 'Math.min(c.hardState.commitIndex, progress.matchIndex)',
     wrong: 'Math.min(c.hardState.commitIndex, progress.nextIndex)',
     foundIn: 'conflicting-logs',
@@ -227,7 +224,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'previous-term-not-compared',
-    file: 'append-entries.ts',
+    within: 'machines/raft/append-entries.ts',
     right: 'termAt(c, event.prevLog.index) === event.prevLog.term',
     wrong: 'event.prevLog.index <= lastIndex(c)',
     foundIn: 'uneven-logs',
@@ -235,7 +232,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'append-of-older-term-accepted',
-    file: 'shared-transitions.ts',
+    within: 'machines/raft/shared-transitions.ts',
     right: 'export const checkTerm = [newerTerm, olderTerm]',
     wrong: 'export const checkTerm = [newerTerm]',
     foundIn: 'failover',
@@ -243,7 +240,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'acknowledgement-of-older-term-counts',
-    file: 'shared-transitions.ts',
+    within: 'machines/raft/shared-transitions.ts',
     right: 'checkResponseTerm = [newerResponse, olderResponse]',
     wrong: 'checkResponseTerm = [newerResponse]',
     foundIn: 'late-acknowledgement',
@@ -251,7 +248,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'write-of-older-term-counts',
-    file: 'commit.ts',
+    within: 'machines/raft/commit.ts',
     right: 'event.term === c.hardState.currentTerm && ',
     wrong: '',
     foundIn: 'overwritten-twice',
@@ -259,7 +256,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'replaced-entry-counts-as-synced',
-    file: 'append-entries.ts',
+    within: 'machines/raft/append-entries.ts',
     right: 'Math.min(c.persistedIndex, from - 1)',
     wrong: 'c.persistedIndex',
     foundIn: 'conflicting-logs',
@@ -267,7 +264,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'round-of-older-term-echoed',
-    file: 'election.ts',
+    within: 'machines/raft/election.ts',
     right: 'round: 0 as Round',
     wrong: 'round: event.round',
     foundIn: 'late-heartbeats',
@@ -275,7 +272,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'read-joins-round-in-flight',
-    file: 'read-index.ts',
+    within: 'machines/raft/read-index.ts',
     right: 'round: (c.round + 1) as Round }]',
     wrong: 'round: c.round }]',
     foundIn: 'two-reads',
@@ -283,7 +280,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'change-before-no-op',
-    file: 'leader.ts',
+    within: 'machines/raft/leader.ts',
     right: "[staleProposal, { actions: 'rejectConfChange' }]",
     wrong: "[staleProposal, { actions: 'appendConfChange' }]",
     foundIn: 'changes-of-two-leaders',
@@ -291,7 +288,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'truncated-change-stays',
-    file: 'membership.ts',
+    within: 'machines/raft/membership.ts',
     right: 'truncated ? configurations.filter((entry) => entry.index < from) : configurations',
     wrong: 'configurations',
     foundIn: 'change-undone',
@@ -299,7 +296,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'removed-leader-counts-itself',
-    file: 'quorum.ts',
+    within: 'machines/raft/quorum.ts',
     right: '  matches.sort(',
     wrong: '  if (!voters.some(({ id }) => id === c.self)) matches.push(c.persistedIndex);\n  matches.sort(',
     foundIn: 'remove-leader',
@@ -307,7 +304,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'snapshot-acknowledged-before-install',
-    file: 'snapshots.ts',
+    within: 'machines/raft/snapshots.ts',
     right: 'snapshot: event.snapshot }]',
     wrong: `snapshot: event.snapshot }, ...send({
       to: event.from,
@@ -318,7 +315,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'votes-requested-before-sync',
-    file: 'election.ts',
+    within: 'machines/raft/election.ts',
     right: '[persist(updated(c, next), [], messages)]',
     wrong: '[persist(updated(c, next), [], messages.slice(0, 1)), ...send(...messages.slice(1)).out]',
     foundIn: 'candidate-and-crash',
@@ -326,7 +323,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'lone-voter-commits-before-sync',
-    file: 'quorum.ts',
+    within: 'machines/raft/quorum.ts',
     right: 'if (voters.length === 0) return index(0);',
     wrong: 'if (voters.length === 1) return c.persistedIndex + c.unstable.entries.length;',
     foundIn: 'one-voter',
@@ -334,7 +331,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'transfer-skips-election-restriction',
-    file: 'election.ts',
+    within: 'machines/raft/election.ts',
     right: 'hasVoteFor(c, event) && candidateUpToDate(c, event)',
     wrong: 'hasVoteFor(c, event) && (event.leaderTransfer || candidateUpToDate(c, event))',
     foundIn: 'late-transfer',
@@ -342,7 +339,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'queued-reads-share-first-round',
-    file: 'read-index.ts',
+    within: 'machines/raft/read-index.ts',
     right: 'reads: [first] };\n  return { next: { readRound, queuedReads }',
     wrong: 'reads: c.queuedReads };\n  return { next: { readRound, queuedReads: [] }',
     foundIn: 'three-reads',
@@ -350,7 +347,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'no-op-of-earlier-term-counts',
-    file: 'leadership.ts',
+    within: 'machines/raft/leadership.ts',
     right: '    noOpIndex,\n',
     wrong: '    noOpIndex: c.noOpIndex || noOpIndex,\n',
     foundIn: 'leader-again',
@@ -358,7 +355,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'snapshot-keeps-old-members',
-    file: 'snapshots.ts',
+    within: 'machines/raft/snapshots.ts',
     right: 'configuration: lastIncluded.configuration }',
     wrong: 'configuration: c.configurations[0].configuration }',
     foundIn: 'snapshot-with-change',
@@ -366,7 +363,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'trim-forgets-change',
-    file: 'extensions/log-trimming.ts',
+    within: 'machines/raft/extensions/log-trimming.ts',
     right: 'entry.index >= configuration.index',
     wrong: 'entry.index > at || entry === c.configurations[0]',
     foundIn: 'snapshot-with-change',
@@ -374,7 +371,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'snapshot-keeps-end-of-log',
-    file: 'snapshots.ts',
+    within: 'machines/raft/snapshots.ts',
     right: 'first: index(log.last + 1)',
     wrong: 'first: Math.max(log.last + 1, c.unstable.first)',
     foundIn: 'snapshot-over-conflict',
@@ -382,7 +379,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'hint-counts-as-match',
-    file: 'replication.ts',
+    within: 'machines/raft/replication.ts',
     right: 'becomeProbe(active, next, c.ticks)',
     wrong: 'becomeProbe({ ...active, matchIndex: Math.max(active.matchIndex, agreed) }, next, c.ticks)',
     foundIn: 'misleading-hint',
@@ -390,7 +387,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'learner-accepts-older-term',
-    file: 'learner.ts',
+    within: 'machines/raft/learner.ts',
     right: "...checkTermInPlace,\n          { guard: 'logMatches'",
     wrong: "newerTermInPlace,\n          { guard: 'logMatches'",
     foundIn: 'learner-of-two-leaders',
@@ -398,7 +395,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'append-accepted-while-installing',
-    file: 'shared-transitions.ts',
+    within: 'machines/raft/shared-transitions.ts',
     right: "{ guard: 'needsSnapshot', actions: 'requestSnapshot' },",
     wrong: "{ guard: 'needsSnapshot', actions: 'requestSnapshot' }, { guard: 'logMatches', actions: 'acceptEntries' },",
     foundIn: 'snapshot-and-late-appends',

@@ -53,12 +53,13 @@ export async function plant(slip: Slip, build: string): Promise<string> {
 const copies = new Map<Slip, Quorate>();
 
 export async function clientWith(slip: Slip): Promise<Quorate> {
-  const quorate = copies.get(slip) ?? (await load(slip));
+  const quorate = copies.get(slip) ?? (await importWith<Quorate>(slip, 'client/index.js'));
   copies.set(slip, quorate);
   return quorate;
 }
 
-async function load(slip: Slip): Promise<Quorate> {
+/** Imports a module from a copy of the build that has the slip. */
+export async function importWith<Module>(slip: Slip, module: string): Promise<Module> {
   // Inside the checkout, so that the copy finds the packages.
   mkdirSync('.cache', { recursive: true });
   const copy = mkdtempSync(resolve('.cache', 'slip-'));
@@ -66,7 +67,7 @@ async function load(slip: Slip): Promise<Quorate> {
     for (const folder of COPIED) cpSync(join('dist', folder), join(copy, folder), { recursive: true });
     for (const folder of SHARED) symlinkSync(resolve('dist', folder), join(copy, folder));
     await plant(slip, copy);
-    return (await import(pathToFileURL(join(copy, 'client', 'index.js')).href)) as Quorate;
+    return (await import(pathToFileURL(join(copy, module)).href)) as Module;
   } finally {
     rmSync(copy, { recursive: true });
   }
