@@ -45,20 +45,58 @@ export { ArgumentTypeError } from './arguments/kinds.js';
 export { CompactedWatchError } from './watch/watcher.js';
 export type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
 export type { TaskState } from '../machines/client/task.machine.js';
-export type { RangeOptions } from './base-types.js';
 export type { Closing } from './disposable.js';
 export { diffValues } from './history/diff-values.js';
 export { planUndo } from './history/undo.js';
 export { type Comparable, compare, keyExists, keyMissing, op } from './txn.js';
-export type * from './auth-types.js';
-export type * from './history-types.js';
-export type * from './lease-types.js';
-export type * from './snapshot-types.js';
-export type * from './types.js';
 export { InvalidValueError, type Problem as ValueProblem, ViewTooLargeError } from './values/errors.js';
 export { openView, type ViewForm } from './values/view.js';
-export type * from './values/view-types.js';
 export type { RecordOptions } from './recipes/records.js';
 export type { Schema, SchemaIssue, SchemaResult } from './values/schema.js';
-export type * from './values/types.js';
-export type * from './watch-types.js';
+
+// The types that the calls take and return, by subject.
+export type { CallHook, CallInfo, Client, ConnectOptions, TlsOptions } from './types.js';
+export type { Bytes, CallOptions, KeyValue, RangeOptions, ResponseHeader } from './base-types.js';
+export type { CompactOptions, CompactResponse, Kv, SortOrder, SortTarget } from './types.js';
+export type { DeleteOptions, DeleteResponse, GetOptions, GetResponse, PutOptions, PutResponse } from './kv-types.js';
+export type { Comparison, Op, OpResponse, TxnBuilder, TxnResponse } from './types.js';
+
+export type { CompareAndSetResponse, Entry, Listing, ListOptions, ValueGetOptions, Values } from './values/types.js';
+export type { ValuePutOptions, ValueWatchOptions, ValueWatcher } from './values/types.js';
+export type { ValueDelete, ValueEvent, ValueInvalid, ValuePut } from './values/types.js';
+export type { View, ViewChange, ViewOptions } from './values/view-types.js';
+
+export type { Watcher, WatcherEvents, Watches, WatchOptions, WatchRange } from './watch-types.js';
+export type { EventCause, WatchEvent, WatchResponse } from './watch-types.js';
+
+export type { GrantOptions, GrantResponse, Leases, LeasesResponse, RevokeResponse } from './lease-types.js';
+export type { KeepAlive, KeepAliveOptions, KeepAliveResponse, TimeToLiveResponse } from './lease-types.js';
+
+export type { DeleteCause, HistoryOptions, HistoryResponse, KeyChange, KvHistory, Moment } from './history-types.js';
+export type { DiffOptions, DiffResponse, RevisionAtResponse } from './history-types.js';
+export type { ByteChange, Difference, FieldChange, Hunk, HunkLine } from './history-types.js';
+export type {
+  OldPair,
+  UndoAction,
+  UndoOptions,
+  UndoPlan,
+  UndoPlanOptions,
+  UndoResponse,
+  UndoStep,
+} from './history-types.js';
+
+export type { Cluster, Member, MemberAddResponse, MemberListOptions, MemberListResponse, NewMember } from './types.js';
+export type {
+  HashKvResponse,
+  Maintenance,
+  MemberProgress,
+  MoveLeaderResponse,
+  StatusResponse,
+  Vitals,
+} from './types.js';
+export type { LimitUsage, MemberUsage, RuleUsage } from './types.js';
+export type { Snapshot, SnapshotOptions, SnapshotProgress } from './snapshot-types.js';
+
+export type { Auth, AuthenticateResponse, AuthResponse, AuthStatusResponse, UserAddOptions } from './auth-types.js';
+export type { Permission, PermissionRange, PermissionType } from './auth-types.js';
+export type { RoleGetResponse, RoleListResponse, UserGetResponse, UserListResponse } from './auth-types.js';

@@ -15,7 +15,7 @@ import type { Values } from './values/types.js';
 import type { Watches } from './watch-types.js';
 import type { Bytes, CallOptions, KeyValue, ResponseHeader } from './base-types.js';
 
-export type { Clock, Random, SortOrder, SortTarget };
+export type { SortOrder, SortTarget };
 
 export type { Bytes, CallOptions, KeyValue, ResponseHeader };
 
@@ -64,11 +64,11 @@ export interface ConnectOptions {
   readonly ignoreAnnouncedServers?: boolean | undefined;
   /** Called when a call begins and ends, for traces or metrics. */
   readonly onCall?: CallHook | undefined;
-  /** Quorate's own transport, for simulations; the client closes it. A NATS connection goes in `nats`. */
+  /** @internal A simulation's transport, which the client closes. */
   readonly link?: ClientLink | undefined;
-  /** A clock for tests and simulations. The default is the real clock. */
+  /** @internal A simulation's clock. */
   readonly clock?: Clock | undefined;
-  /** A source of randomness for simulations. The default is real randomness. */
+  /** @internal A simulation's random numbers. */
   readonly random?: Random | undefined;
 }
 

@@ -48,14 +48,6 @@ export interface WatchResponse {
   readonly initial: boolean;
 }
 
-/**
- * Ends the iteration of a watcher whose revisions were compacted: read the state again and watch from
- * `compactRevision`, or later.
- */
-export interface CompactedError extends Error {
-  readonly compactRevision: number;
-}
-
 /** The listeners that `watcher.on` takes, by event. */
 export interface WatcherEvents {
   /** A response, with or without events. */

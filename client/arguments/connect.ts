@@ -25,9 +25,9 @@ const CONNECT_OPTIONS: OptionKinds<ConnectOptions> = {
   inboxPrefix: 'string',
   ignoreAnnouncedServers: 'boolean',
   onCall: 'function',
-  link: 'any',
-  clock: 'any',
-  random: 'any',
+  link: 'internal',
+  clock: 'internal',
+  random: 'internal',
 };
 
 const TLS_OPTIONS: OptionKinds<TlsOptions> = { ca: 'string', cert: 'string', key: 'string' };
@@ -41,24 +41,11 @@ export function connectOptionsOf(target: unknown, more?: ConnectOptions): Connec
   const given = optionsOf('connect', isTargetOptions ? (target as ConnectOptions) : more, CONNECT_OPTIONS);
   const options = isTargetOptions ? given : { ...given, ...fromTarget };
   checkOptions("connect's tls", options.tls, TLS_OPTIONS);
-  checkParts(options);
   const { servers } = options;
   if (servers === undefined || typeof servers === 'string') return options;
   const addresses = addressesOf(servers);
   // Options may have inherited fields, which a copy would lose.
   return Object.create(options, { servers: { value: addresses, enumerable: true } }) as ConnectOptions;
-}
-
-/** Checks the parts that a caller may replace. A wrong part would otherwise fail only at the first call. */
-function checkParts({ link, clock, random }: ConnectOptions): void {
-  if (link !== undefined && (!hasMethods(link, 'requestMany') || !('connected' in link)))
-    throw badRequest(
-      "client: link takes Quorate's own transport; pass a NATS connection as nats, or addresses as servers",
-    );
-  if (clock && !hasMethods(clock, 'now_ms', 'setTimeout', 'soon'))
-    throw badRequest(`client: clock is ${describe(clock)}; it must be a Clock, with now_ms(), setTimeout() and soon()`);
-  if (random && !hasMethods(random, 'below', 'bytes'))
-    throw badRequest(`client: random is ${describe(random)}; it must be an object with below() and bytes()`);
 }
 
 /** The option that an address or a connection is short for. Undefined if `target` is itself the options. */

@@ -28,6 +28,8 @@ const KINDS = {
   inspector: kind('a function', (value) => typeof value === 'function' || hasMethods(value, 'next')),
   // The call checks such a value itself, or takes any.
   any: kind('anything', () => true),
+  // Only Quorate's own tests pass such an option, so no error names it.
+  internal: kind('an object', isRecord),
 };
 
 /** A list names the strings that the option takes. */
@@ -119,12 +121,14 @@ export function checkChoice(what: string, given: unknown, choices: readonly stri
   throw badRequest(`client: ${what} is ${shown}; it must be ${listed(choices)}${meant}`);
 }
 
-const describeKnown = (known: Known): string => `it takes an object with ${listed(Object.keys(known))}`;
+const namesOf = (known: Known): string[] => Object.keys(known).filter((name) => known[name] !== 'internal');
+
+const describeKnown = (known: Known): string => `it takes an object with ${listed(namesOf(known))}`;
 
 function unknownError(callName: string, name: string, known: Known): Error {
   const word = name.toLowerCase().replace(/[_-]/g, '');
   const synonym = SYNONYMS.get(word) ?? '';
-  const meant = Object.hasOwn(known, synonym) ? [synonym] : nearest(word, Object.keys(known));
+  const meant = Object.hasOwn(known, synonym) ? [synonym] : nearest(word, namesOf(known));
   const advice = meant.length === 0 ? describeKnown(known) : `did you mean ${listed(meant)}?`;
   return badRequest(`client: ${callName} has no option ${JSON.stringify(name)}; ${advice}`);
 }

@@ -19,12 +19,12 @@ import type { ConnectionState } from '../connection/state.js';
 import { toHeader, toWatchResponse } from '../convert/responses.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { ResponseHeader } from '../types.js';
-import type { CompactedError, Watcher, WatcherEvents, WatchOptions, WatchResponse } from '../watch-types.js';
+import type { Watcher, WatcherEvents, WatchOptions, WatchResponse } from '../watch-types.js';
 import { type BufferOwner, WatchBuffer } from './buffer.js';
 import { type SubscribedStream, type SharedResponse, type Subscriber, Subscription } from './subscription.js';
 
 /** Ends a watch whose next revision was compacted. Read the state again, and watch from `compactRevision` or later. */
-export class CompactedWatchError extends QuorateError implements CompactedError {
+export class CompactedWatchError extends QuorateError {
   static {
     brandClass(this, 'CompactedWatchError');
   }

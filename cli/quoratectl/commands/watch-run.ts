@@ -1,6 +1,7 @@
 /** Runs one watch, for `watch` and `watch -i`: its request, its output, and the program that is run at each event. */
 import type { ResponseHeader } from '../../../client/types.js';
-import type { CompactedError, Watcher, WatchEvent, WatchOptions, WatchResponse } from '../../../client/watch-types.js';
+import type { Watcher, WatchEvent, WatchOptions, WatchResponse } from '../../../client/watch-types.js';
+import type { CompactedWatchError } from '../../../client/watch/watcher.js';
 import { NUL } from '../../../common/base/bytes.js';
 import { losesLeader } from '../cluster/leader-check.js';
 import { omitEmpty } from '../go-format/json.js';
@@ -89,7 +90,7 @@ function show(
 function printEnd(
   { terminal, globals }: CommandContext,
   print: Printer<WatchResult>,
-  error: Error & Partial<CompactedError>,
+  error: Error & Partial<Pick<CompactedWatchError, 'compactRevision'>>,
   created: ResponseHeader | undefined,
 ): void {
   const hint = isAboutRights(error) ? explanationOf(error, globals) : '';

@@ -19,6 +19,9 @@ const NONSENSE = Symbol('SECRET');
 /** Options of other calls, which would widen or change a call that passed them on. */
 const BORROWED = { prefix: true, keysOnly: true, limit: 1, ignoreValue: true };
 
+/** Options of `connect` that only simulations pass. */
+const INTERNAL = new Set(['link', 'clock', 'random']);
+
 /** Calls without options, to which no option of another call could be meant to apply. */
 const IGNORES_SURPLUS =
   /^(TxnBuilder|Client|KeepAlive|Watcher|View|Comparison|WorkReporter|Registration|diffValues|op.txn|observeLeader)\b/;
@@ -36,7 +39,7 @@ function mistakesIn(name: string, right: readonly unknown[]): Mistake[] {
     const instead = (wrong: unknown, message = /./): Mistake => [plain.with(at, wrong), message];
     if (typeof argument === 'string') return [instead(NONSENSE), instead({}), instead('half of 😀'.slice(0, -1))];
     if (!(argument instanceof Options)) return [instead(NONSENSE)];
-    const known = calls.get(name) ?? new Set();
+    const known = new Set(calls.get(name)).difference(INTERNAL);
     const adding = (options: object, message?: RegExp) => instead({ ...argument.required, ...options }, message);
     const borrowed = Object.entries(BORROWED).filter(([option]) => !known.has(option));
     return [

@@ -196,7 +196,6 @@ const refused: readonly (readonly [RegExp, () => unknown])[] = [
   [/connect was given a promise/, () => quorate.connect(untyped(Promise.resolve({})))],
   [/connect was given an empty list/, () => quorate.connect([])],
   [/a server is undefined/, () => quorate.connect([untyped(undefined)])],
-  [/pass a NATS connection as nats/, () => quorate.connect({ link: untyped({ requestMany() {}, subscribe() {} }) })],
   [/modRevision is a string/, () => client.text.compareAndSet('refused', untyped('old'), 'new')],
   [/a server is a number/, () => quorate.connect({ servers: untyped(4222) })],
   [/creds: .* cannot be read/, () => quorate.connect({ creds: '/no/such/file' })],

@@ -1,7 +1,8 @@
 /** What the client does in the background after a failure. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Clock, connect, createServiceRegistry, openView } from '../../../client/index.js';
+import { connect, createServiceRegistry, openView } from '../../../client/index.js';
+import type { Clock } from '../../../common/base/clock.js';
 import { start } from '../../actors/requests/limits/limited-cluster.js';
 
 test('a refused update is not what a registration puts later', async (t) => {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { fromText } from '../../../common/base/bytes.js';
 import { revision } from '../../../common/raft-types.js';
 import { type WatchEvent, watchResponse } from '../../../common/api/watch-types.js';
-import type { CompactedError, WatchOptions, WatchResponse } from '../../../client/index.js';
+import type { CompactedWatchError, WatchOptions, WatchResponse } from '../../../client/index.js';
 import { awaitDeletion } from '../../../client/recipes/wait-for-event.js';
 import { NO_MEMORY_FOR_WATCHER } from '../../../common/api/errors.js';
 import { benchOf } from '../client-of.js';
@@ -216,7 +216,7 @@ test('B-43 a compaction is the last thing a watcher receives, and its member may
   for (const { watcher, message, compactRevision } of ends) {
     const reader = watcher[Symbol.asyncIterator]();
     assert.equal((await next(reader))?.header.revision, 2, 'what came before is not lost');
-    await assert.rejects(reader.next(), (error: CompactedError) => {
+    await assert.rejects(reader.next(), (error: CompactedWatchError) => {
       assert.deepEqual([error.message, error.compactRevision], [message, compactRevision]);
       return true;
     });

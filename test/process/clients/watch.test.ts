@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { op } from '../../../client/index.js';
-import type { Client, CompactedError, Watcher, WatchResponse } from '../../../client/index.js';
+import type { Client, CompactedWatchError, Watcher, WatchResponse } from '../../../client/index.js';
 import { createPace } from '../support/load.js';
 import { assertFaithful, follow, historyOf } from '../support/watch-checker.js';
 import { withCluster } from '../support/with-cluster.js';
@@ -149,7 +149,7 @@ test('B-43 a watcher that is not read holds up nobody, and gets a compaction err
       }
     }
   };
-  await assert.rejects(read, (error: CompactedError) => {
+  await assert.rejects(read, (error: CompactedWatchError) => {
     assert.equal(error.message, 'etcdserver: mvcc: required revision has been compacted');
     assert.equal(error.compactRevision, last);
     return true;

@@ -5,7 +5,8 @@
 import { withinLimits } from '../../../../client/connection/wait.js';
 import { op } from '../../../../client/txn.js';
 import type { Client, KeyValue } from '../../../../client/types.js';
-import type { CompactedError, Watcher, WatchEvent } from '../../../../client/watch-types.js';
+import type { Watcher, WatchEvent } from '../../../../client/watch-types.js';
+import type { CompactedWatchError } from '../../../../client/watch/watcher.js';
 import { isError } from '../../../../common/api/errors.js';
 import { PAGE_SIZES, pagesFrom } from '../../../../common/api/pages.js';
 import { concatBytes, NUL, prefixEnd } from '../../../../common/base/bytes.js';
@@ -238,7 +239,7 @@ async function deletedAmong(
       }
       break;
     } catch (error) {
-      const { compactRevision } = error as Partial<CompactedError>;
+      const { compactRevision } = error as Partial<CompactedWatchError>;
       if (compactRevision === undefined) throw error;
       startRevision = Math.max(compactRevision, startRevision + 1);
     } finally {
