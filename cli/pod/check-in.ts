@@ -76,7 +76,7 @@ async function exchange(pod: Pod, values: PodValues, keyFile: string): Promise<P
   if (records.cluster === pod.replaces) await setReplacedAside(pod, values);
   const role = await enterAs(pod, records);
   const isKeyShared = !usesKeySecret || (await settlePeerKey(pod, keyFile, role));
-  if (isKeyShared) await recordClientAccess(pod, credentialsOf(pod, values, keyFile), true);
+  if (isKeyShared) await recordClientAccess(pod, await credentialsOf(pod, values, keyFile), true);
   return { names, isNew: role === 'founder', recorded: records.cluster };
 }
 

@@ -61,7 +61,7 @@ export async function runPod(given: Given): Promise<number> {
     'initial-cluster-state': isFounder ? 'new' : 'existing',
     ...(cluster !== undefined && cluster === ownerOf(pod).copy_of && { 'force-new-cluster': cluster }),
   };
-  const credentials = credentialsOf(pod, values, keyFile);
+  const credentials = await credentialsOf(pod, values, keyFile);
   const companion = companionOf(pod, values, credentials, isFounder ? names.length : 0);
   const tls = certificateFlags(pod, values, credentials);
   return serve({ ...given, flags: { ...flags, ...entry, ...tls } }, composeNode, companion);

@@ -9,7 +9,7 @@ import type { Given } from '../../server/config/config.js';
 import { peerKeyIn } from '../../server/options/peer-key.js';
 import { writeTransient } from '../../server/own-nats/files.js';
 import { Secrets } from '../../server/own-nats/secrets.js';
-import { portCertificates } from '../../server/tls/certificate.js';
+import { type Certificates, portCertificates } from '../../server/tls/certificate.js';
 import { replaceFileAt } from '../../store/engine/file-disk.js';
 import { ignoreMissing } from '../../store/engine/ignore-missing.js';
 import type { Entries, Stored } from './kubernetes.js';
@@ -28,16 +28,16 @@ export interface Credentials {
   readonly key: string | undefined;
   readonly natsPassword: string | undefined;
   /** Of the port for NATS clients. Their authority is derived from the peer key. */
-  readonly certificates?: ReturnType<typeof portCertificates> | undefined;
+  readonly certificates?: Certificates | undefined;
 }
 
-export function credentialsOf(pod: Pod, values: PodValues, keyFile: string): Credentials {
+export async function credentialsOf(pod: Pod, values: PodValues, keyFile: string): Promise<Credentials> {
   const key = values['peer-key-file'] === undefined ? readFileSync(keyFile, 'utf8') : undefined;
   if (values['listen-nats-urls'] === undefined) return { key, natsPassword: undefined };
   const cluster = values['cluster-name'];
   const { appPassword, portAuthoritySeed } = new Secrets(peerKeyIn(keyFile, cluster), keyFile, cluster);
   const hasCertificate = values['cert-file'] !== undefined || values['auto-tls'];
-  const certificates = hasCertificate ? undefined : portCertificates(portAuthoritySeed, hostsOf(pod));
+  const certificates = hasCertificate ? undefined : await portCertificates(portAuthoritySeed, hostsOf(pod));
   return { key, natsPassword: appPassword, certificates };
 }
 

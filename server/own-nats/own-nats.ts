@@ -153,7 +153,7 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
     }
     // The other nodes dial the hosts of `--initial-cluster`, which may resolve differently on their machines.
     const listed = setup.initial.get(settings.name) ?? [];
-    writeRouteCertificates(files, secrets, [...peer_urls, ...listed]);
+    await writeRouteCertificates(files, secrets, [...peer_urls, ...listed]);
   }
   const config: ServerConfig = {
     // Server names must be unique in a NATS cluster, but a replacement node has its predecessor's name.
@@ -183,9 +183,9 @@ async function lastLocalPort(files: OwnNatsFiles, taken: readonly number[]): Pro
   return port === 0 || taken.includes(port) || (await problemOf(port)) ? 0 : port;
 }
 
-function writeRouteCertificates(files: OwnNatsFiles, secrets: Secrets, urls: readonly string[]): void {
+async function writeRouteCertificates(files: OwnNatsFiles, secrets: Secrets, urls: readonly string[]): Promise<void> {
   const hosts = [...new Set(urls)].map((url) => listenAddressOf(url).host);
-  const { ca, cert, key } = routeCertificates(secrets.authoritySeed, hosts);
+  const { ca, cert, key } = await routeCertificates(secrets.authoritySeed, hosts);
   writeTransient(files.tls.ca_file, ca);
   writeTransient(files.tls.cert_file, cert);
   writeTransient(files.tls.key_file, key);

@@ -36,7 +36,7 @@ export async function withAutoTls(values: ServeValues): Promise<ServeValues> {
   const keyFile = join(directory, 'key.pem');
   if (!unlessUnreadable(() => isUsable(certFile, keyFile, hosts))) {
     const end = new Date(realClock.wall_ms() + values['self-signed-cert-validity'] * 365 * DAY_MS);
-    const { cert, key } = selfSignedCertificate(hosts, end);
+    const { cert, key } = await selfSignedCertificate(hosts, end);
     try {
       await replaceFileAt(keyFile, key);
       await replaceFileAt(certFile, cert);

@@ -10,7 +10,7 @@ import { temporaryDirectory } from '../support/directories.js';
 test('the host reports its disk space, its open listeners and its readable certificates', async () => {
   const directory = temporaryDirectory();
   const file = join(directory, 'cert.pem');
-  writeFileSync(file, routeCertificates(new Uint8Array(32), ['localhost']).cert);
+  writeFileSync(file, (await routeCertificates(new Uint8Array(32), ['localhost'])).cert);
   const listeners = ['http://0.0.0.0:2379', 'http://127.0.0.1:2379'].map((url) => ({
     url,
     tls: null,

@@ -63,12 +63,12 @@ test('flags that would leave the server open or unusable are rejected with an er
   }
 });
 
-test('a route certificate covers its hosts, never expires, and verifies only under the same secret', () => {
+test('a route certificate covers its hosts, never expires, and verifies only under the same secret', async () => {
   const seed = randomBytes(32);
   const addresses = ['10.0.0.1', '[::1]', '[fd00::]', '[2001:db8::a:1]', '[1:2:3:4:5:6:7:8]', '[::ffff:10.0.0.2]'];
   const hosts = addresses.map((address) => listenAddressOf(`https://${address}:1`).host);
   const long = `${'a'.repeat(60)}.`.repeat(4) + 'example';
-  const { cert, key } = routeCertificates(seed, ['n1.example', long, ...hosts]);
+  const { cert, key } = await routeCertificates(seed, ['n1.example', long, ...hosts]);
   const certificate = new X509Certificate(cert);
   for (const host of hosts) assert.equal(certificate.checkIP(host), host);
   for (const name of ['n1.example', long]) assert.equal(certificate.checkHost(name), name);
@@ -76,9 +76,11 @@ test('a route certificate covers its hosts, never expires, and verifies only und
   assert.ok(certificate.checkPrivateKey(createPrivateKey(key)) && !certificate.ca);
   assert.match(`${certificate.validFrom} ${certificate.validTo}`, /1970 .* 9999/);
 
-  const authorityOf = (secret: Uint8Array) => new X509Certificate(routeCertificates(secret, ['n2']).ca);
-  assert.ok(authorityOf(seed).ca && certificate.verify(authorityOf(seed).publicKey));
-  assert.ok(!certificate.verify(authorityOf(randomBytes(32)).publicKey));
+  const authorityOf = async (secret: Uint8Array) => new X509Certificate((await routeCertificates(secret, ['n2'])).ca);
+  const authority = await authorityOf(seed);
+  assert.ok(authority.ca && certificate.verify(authority.publicKey));
+  assert.ok(authority.raw.includes('\x0c\x0dQuorate peers'), 'the name is a UTF8String, as in every release');
+  assert.ok(!certificate.verify((await authorityOf(randomBytes(32))).publicKey));
 });
 
 test('a generated peer key is random and saved, and a key from the operator is never handed out', async () => {

@@ -29,6 +29,8 @@ export const layers: readonly Layer[] = [
       '@harperfast/rocksdb-js': /\/package-rocksdb-js\.ts$/,
       'sorted-btree': all,
       '@node-rs/crc32': all,
+      protobufjs: /^store\/etcd-file\//,
+      yauzl: /\/unpack\.ts$/,
     },
   },
   {
@@ -157,7 +159,9 @@ export const layers: readonly Layer[] = [
     packages: {
       'node:': all,
       tsyringe: /\/container\.ts$/,
-      'reflect-metadata': /\/container\.ts$/,
+      'reflect-metadata': /\/(container|certificate)\.ts$/,
+      '@peculiar/x509': /\/certificate\.ts$/,
+      commander: /\/help-page\.ts$/,
       bcryptjs: all,
       'fast-jwt': all,
       yaml: all,

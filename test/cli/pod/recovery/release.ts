@@ -15,7 +15,7 @@ const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 export const SCRATCH = '/run/scratch';
 export const HOSTS = `${SCRATCH}/hosts`;
 export const ALL = [0, 1, 2];
-const certificates = routeCertificates(new Uint8Array(32), ['127.0.0.1']);
+const certificates = await routeCertificates(new Uint8Array(32), ['127.0.0.1']);
 const releases: Release[] = [];
 
 export function prepareMachine(): void {
