@@ -3,17 +3,16 @@ import { randomUUID } from 'node:crypto';
 import { type FileHandle, open, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline, Readable } from 'node:stream';
-import { createGunzip, createInflateRaw } from 'node:zlib';
-import { crc32 } from '@node-rs/crc32';
+import { crc32, createGunzip } from 'node:zlib';
 import { hasMagic } from '../bolt/format.js';
 import type { BoltSource } from '../bolt/reader.js';
-import { zipEntries } from './zip.js';
 
 const CHUNK_BYTES = 256 * 1024;
 /** Unpacking leaves this much space free on the disk. */
 const SPARE_BYTES = 64 * 1024 * 1024;
 /** Enough bytes to recognise each of the formats below. */
 const HEAD_BYTES = 512;
+const ZIPPED_FILES_MAX = 1_000;
 
 export interface Scratch {
   readonly directory: string;
@@ -69,7 +68,7 @@ export async function unpack(source: BoltSource, scratch: Scratch): Promise<File
 /** An archive may hold other files too, as RKE's does. */
 async function findSnapshot(source: BoltSource, format: string): Promise<Packed> {
   const found: Packed[] = [];
-  for (const packed of contentsOf(source, format)) {
+  for (const packed of await contentsOf(source, format)) {
     const head = await headOf(packed.chunks());
     if (hasMagic(head)) found.push(packed);
     else if (formatOf(head) === 'tar') source.refuse(`is packed with tar and ${format}: unpack it`);
@@ -81,21 +80,48 @@ async function findSnapshot(source: BoltSource, format: string): Promise<Packed>
   return source.refuse(`holds several snapshots, such as ${names}: unpack the one that you want`);
 }
 
-function contentsOf(source: BoltSource, format: string): readonly Packed[] {
-  function* range(start: number, length: number): Generator<Buffer> {
-    for (let at = 0; at < length; at += CHUNK_BYTES) yield source.read(start + at, Math.min(CHUNK_BYTES, length - at));
-  }
-  const bytes = (start: number, length: number) => Readable.from(range(start, length), { objectMode: false });
+async function contentsOf(source: BoltSource, format: string): Promise<readonly Packed[]> {
+  if (format === 'zip') return zippedFiles(source);
+  if (format !== 'gzip') source.refuse(`is packed with ${format}: unpack it`);
   // The callback can ignore errors, because they also reach the reader of the last stream.
-  const through = (input: Readable, create: typeof createGunzip) =>
-    pipeline(input, create({ chunkSize: CHUNK_BYTES }), () => undefined);
-  if (format === 'gzip') return [{ name: '', chunks: () => through(bytes(0, source.size), createGunzip) }];
-  if (format !== 'zip') source.refuse(`is packed with ${format}: unpack it`);
-  return zipEntries(source).map(({ name, start, length, isDeflated, crc }) => ({
-    name,
-    crc,
-    chunks: () => (isDeflated ? through(bytes(start, length), createInflateRaw) : bytes(start, length)),
+  const chunks = () =>
+    pipeline(streamOf(source, 0, source.size), createGunzip({ chunkSize: CHUNK_BYTES }), () => undefined);
+  return [{ name: '', chunks }];
+}
+
+async function zippedFiles(source: BoltSource): Promise<readonly Packed[]> {
+  const { fromRandomAccessReaderPromise, RandomAccessReader } = await import('yauzl');
+  class Reader extends RandomAccessReader {
+    override _readStreamForRange = (start: number, end: number) => streamOf(source, start, end);
+  }
+  const damaged = (error: Error): never =>
+    source.refuse(`is a zip archive that is damaged or truncated: ${error.message}`);
+  // No name becomes a path here, so none is decoded and refused as unsafe.
+  const options = { autoClose: false, decodeStrings: false };
+  const zip = await fromRandomAccessReaderPromise(new Reader(), source.size, options).catch(damaged);
+  if (zip.entryCount > ZIPPED_FILES_MAX)
+    source.refuse(`is a zip archive of ${zip.entryCount} files: unpack the snapshot`);
+  const entries = await Array.fromAsync(zip.eachEntry()).catch(damaged);
+  if (!entries.every((entry) => entry.canDecodeFileData()))
+    source.refuse('is encrypted, or packed in an unusual way: unpack it');
+  return entries.map((entry) => ({
+    name: entry.fileNameRaw.toString(),
+    crc: entry.crc32,
+    async *chunks() {
+      try {
+        yield* await zip.openReadStreamPromise(entry);
+      } catch (error) {
+        damaged(error as Error);
+      }
+    },
   }));
+}
+
+function streamOf(source: BoltSource, start: number, end: number): Readable {
+  function* chunks(): Generator<Buffer> {
+    for (let at = start; at < end; at += CHUNK_BYTES) yield source.read(at, Math.min(CHUNK_BYTES, end - at));
+  }
+  return Readable.from(chunks(), { objectMode: false });
 }
 
 async function headOf(chunks: AsyncIterable<Buffer>): Promise<Buffer> {

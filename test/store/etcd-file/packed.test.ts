@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { deflateRawSync, gzipSync } from 'node:zlib';
-import { crc32 } from '@node-rs/crc32';
+import { crc32, deflateRawSync, gzipSync } from 'node:zlib';
 import { BadFileError } from '../../../store/bolt/format.js';
 import { openEtcdFile } from '../../../store/etcd-file/etcd-file.js';
 import { statusOf } from '../../../store/etcd-file/status.js';
@@ -44,7 +43,13 @@ function zip(files: readonly Buffer[], { stored = false, wide = false } = {}): B
     entries = Buffer.concat([entries, record(46, { 0: 0x02014b50, ...fields, ...sizes }), name, extra]);
     body = Buffer.concat([body, record(30, { 0: 0x04034b50, 26: name.length }), name, packed]);
   }
-  const end64 = record(76, { 32: files.length, 48: body.length, 56: 0x07064b50, 64: body.length + entries.length });
+  const end64 = record(76, {
+    0: 0x06064b50,
+    32: files.length,
+    48: body.length,
+    56: 0x07064b50,
+    64: body.length + entries.length,
+  });
   const end = record(22, { 0: 0x06054b50, 10: wide ? 0xffff : files.length, 16: wide ? 0xffffffff : body.length });
   return Buffer.concat([body, entries, ...(wide ? [end64] : []), end]);
 }
