@@ -49,16 +49,6 @@ export function writeUint64(bytes: Buffer, at: number, number: number): void {
   bytes.writeUInt32LE(Math.floor(number / UINT32), at + 4);
 }
 
-/** Whether one key in `bytes` sorts before another. For short keys this is much cheaper than Buffer.compare. */
-export function isBefore(bytes: Buffer, a: number, a_length: number, b: number, b_length: number): boolean {
-  const shared = Math.min(a_length, b_length);
-  for (let i = 0; i < shared; i++) {
-    const difference = (bytes[a + i] as number) - (bytes[b + i] as number);
-    if (difference !== 0) return difference < 0;
-  }
-  return a_length < b_length;
-}
-
 function checksumOf(page: Buffer): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of page.subarray(PAGE_HEAD, CHECKSUM_AT)) {

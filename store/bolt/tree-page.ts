@@ -1,5 +1,5 @@
 /** One leaf or branch page of a file that is being read, checked before any of it is used. */
-import { ENTRY_BYTES, isBefore, KEY_BYTES_MAX, PAGE_HEAD, pageKinds, readUint64, type Refuse } from './format.js';
+import { ENTRY_BYTES, KEY_BYTES_MAX, PAGE_HEAD, pageKinds, readUint64, type Refuse } from './format.js';
 
 export interface TreePage {
   readonly isLeaf: boolean;
@@ -54,7 +54,7 @@ function checkOrder({ entries, bytes, bounds }: TreePage, refuse: Refuse): void 
   for (let n = 1; n < entries; n++) {
     const a = bounds[2 * n - 2] as number;
     const b = bounds[2 * n] as number;
-    if (isBefore(bytes, a, (bounds[2 * n - 1] as number) - a, b, (bounds[2 * n + 1] as number) - b)) continue;
+    if (bytes.compare(bytes, b, bounds[2 * n + 1], a, bounds[2 * n - 1]) < 0) continue;
     refuse(`has key ${n} out of order`);
   }
 }

@@ -4,7 +4,7 @@
  * unfinished page of each level is in memory. A *bucket* is a named tree, as a table is in other databases.
  */
 import { invariant } from '../../common/base/invariant.js';
-import { BUCKET_HEAD, ENTRY_BYTES, isBefore, KEY_BYTES_MAX, PAGE_HEAD, pageKinds, writeUint64 } from './format.js';
+import { BUCKET_HEAD, ENTRY_BYTES, KEY_BYTES_MAX, PAGE_HEAD, pageKinds, writeUint64 } from './format.js';
 import { PAGE_BYTES, type PageOutput, wholePages, withCapacity } from './page-output.js';
 
 /** [safety] bbolt panics when it rebalances the only child of a branch. */
@@ -29,8 +29,8 @@ const sizeOf = (children: readonly Child[]): number =>
   children.reduce((size, { key }) => size + ENTRY_BYTES + key.length, PAGE_HEAD);
 
 export class TreeWriter {
-  /** The keys and values of the unfinished leaf. `reserve` may replace it. */
-  bytes: Buffer = Buffer.allocUnsafeSlow(2 * PAGE_BYTES);
+  /** The keys and values of the unfinished leaf. */
+  #bytes: Buffer = Buffer.allocUnsafeSlow(2 * PAGE_BYTES);
   #used = 0;
   #entries = 0;
   readonly #keyLengths: number[] = [];
@@ -43,30 +43,16 @@ export class TreeWriter {
   ) {}
 
   put(key: Uint8Array, value: Uint8Array): void {
-    const at = this.reserve(key.length + value.length);
-    this.bytes.set(key, at);
-    this.bytes.set(value, at + key.length);
-    this.commit(key.length, value.length);
-  }
-
-  /** Returns where in `bytes` the caller writes the next key and its value, before it calls `commit`. */
-  reserve(bytes_max: number): number {
-    this.bytes = withCapacity(this.bytes, this.#used, this.#used + bytes_max);
-    return this.#used;
-  }
-
-  commit(key_length: number, value_length: number): void {
-    this.#checkKey(key_length);
-    const at = this.#used;
-    const length = key_length + value_length;
+    this.#checkKey(key);
+    const length = key.length + value.length;
     const size = this.#leafSize();
     const padding = wholePages(size) - size;
-    if (ENTRY_BYTES + length > padding && padding <= size * PADDING_SHARE_MAX) {
-      this.#endLeaf();
-      this.bytes.copyWithin(0, at, at + length);
-    }
-    this.#keyLengths[this.#entries] = key_length;
-    this.#valueLengths[this.#entries] = value_length;
+    if (ENTRY_BYTES + length > padding && padding <= size * PADDING_SHARE_MAX) this.#endLeaf();
+    this.#bytes = withCapacity(this.#bytes, this.#used, this.#used + length);
+    this.#bytes.set(key, this.#used);
+    this.#bytes.set(value, this.#used + key.length);
+    this.#keyLengths[this.#entries] = key.length;
+    this.#valueLengths[this.#entries] = value.length;
     this.#entries++;
     this.#used += length;
   }
@@ -93,14 +79,14 @@ export class TreeWriter {
     return value;
   }
 
-  #checkKey(length: number): void {
+  #checkKey(key: Uint8Array): void {
+    const { length } = key;
     if (length === 0 || length > KEY_BYTES_MAX) invariant(false, 'a bbolt key has 1 to 32,768 bytes', { length });
     if (this.#entries === 0) return;
-    const at = this.#used;
-    const previous_length = this.#keyLengths[this.#entries - 1] as number;
-    const previous = at - (this.#valueLengths[this.#entries - 1] as number) - previous_length;
-    if (isBefore(this.bytes, previous, previous_length, at, length)) return;
-    invariant(false, 'bbolt keys are written in ascending order', { key: this.bytes.toString('hex', at, at + length) });
+    const previousEnd = this.#used - (this.#valueLengths[this.#entries - 1] as number);
+    const previous = previousEnd - (this.#keyLengths[this.#entries - 1] as number);
+    if (this.#bytes.compare(key, 0, length, previous, previousEnd) < 0) return;
+    invariant(false, 'bbolt keys are written in ascending order', { key: key.toHex() });
   }
 
   #leafSize(): number {
@@ -111,7 +97,7 @@ export class TreeWriter {
     const page = this.output.pages;
     const at = this.output.allocate(pageKinds.leaf, this.#entries, this.#leafSize());
     this.#fillLeaf(this.output.bytes, at);
-    this.#addChild(0, { key: this.bytes.toString('latin1', 0, this.#keyLengths[0] ?? 0), page });
+    this.#addChild(0, { key: this.#bytes.toString('latin1', 0, this.#keyLengths[0] ?? 0), page });
     this.#entries = 0;
     this.#used = 0;
   }
@@ -119,7 +105,7 @@ export class TreeWriter {
   #fillLeaf(target: Buffer, at: number): void {
     const table = at + PAGE_HEAD;
     let data = table + this.#entries * ENTRY_BYTES;
-    this.bytes.copy(target, data, 0, this.#used);
+    this.#bytes.copy(target, data, 0, this.#used);
     for (let n = 0; n < this.#entries; n++) {
       const entry = table + n * ENTRY_BYTES;
       const key_length = this.#keyLengths[n] as number;

@@ -6,8 +6,7 @@ import type { Refuse } from '../bolt/format.js';
 import type { BoltReader } from '../bolt/reader.js';
 import type { TreeWriter } from '../bolt/tree-writer.js';
 import { decodeRow } from '../tables/auth-table.js';
-import { optionsTags, permissionTags, roleTags, userTags } from './layout.js';
-import { FieldReader, writeField } from './protobuf.js';
+import { decode, encode } from './messages.js';
 
 export interface FileAccounts {
   readonly enabled: boolean;
@@ -47,49 +46,25 @@ export function readAccounts(database: BoltReader, refuse: Refuse): FileAccounts
   return { enabled, revision, users, roles };
 }
 
-/** Reads a message's fields in the order of their numbers. */
-class Message extends FieldReader {
-  constructor(private readonly message: Buffer) {
-    super();
-    this.begin(message, 0, message.length);
-  }
-
-  bytes(tag: number): Buffer {
-    return this.message.subarray(this.span(tag), this.at);
-  }
-
-  repeated(tag: number): Buffer[] {
-    const all: Buffer[] = [];
-    while (this.message[this.at] === tag) all.push(this.bytes(tag));
-    return all;
-  }
-}
-
 function readUser(value: Buffer, password_revision: number): User | null {
-  const fields = new Message(value);
-  const name = fields.bytes(userTags.name).toString();
-  const hash = fields.bytes(userTags.password).toString();
-  const roles = fields.repeated(userTags.role).map((role) => role.toString());
-  const options = new Message(fields.bytes(userTags.options));
-  const no_password = options.number(optionsTags.no_password) !== 0;
-  if (!fields.isWhole || !options.isWhole) return null;
-  return { name, hash: no_password ? '' : hash, no_password, password_revision, roles: [...new Set(roles)].sort() };
+  const user = decode('User', value);
+  if (user === null) return null;
+  const no_password = user.options?.no_password ?? false;
+  const hash = no_password ? '' : user.password.toString();
+  const roles = [...new Set(user.roles.map(String))].sort();
+  return { name: user.name.toString(), hash, no_password, password_revision, roles };
 }
 
 function readRole(value: Buffer): Role | null {
-  const fields = new Message(value);
-  const name = fields.bytes(roleTags.name).toString();
-  const permissions = fields.repeated(roleTags.permission).map(readPermission);
-  if (!fields.isWhole || !permissions.every((each) => each !== null)) return null;
-  return { name, permissions: permissions.sort((a, b) => compareBytes(a.key, b.key)) };
-}
-
-function readPermission(value: Buffer): Permission | null {
-  const fields = new Message(value);
-  const type = PERMISSION_TYPES[fields.number(permissionTags.type)];
-  const key = new Uint8Array(fields.bytes(permissionTags.key));
-  const range_end = new Uint8Array(fields.bytes(permissionTags.range_end));
-  return fields.isWhole && type !== undefined ? { type, key, range_end } : null;
+  const role = decode('Role', value);
+  if (role === null) return null;
+  const permissions: Permission[] = [];
+  for (const { type: number, key, range_end } of role.permissions) {
+    const type = PERMISSION_TYPES[number];
+    if (type === undefined) return null;
+    permissions.push({ type, key: new Uint8Array(key), range_end: new Uint8Array(range_end) });
+  }
+  return { name: role.name.toString(), permissions: permissions.sort((a, b) => compareBytes(a.key, b.key)) };
 }
 
 /** Adds a row of the store's auth table to the bucket of its kind. */
@@ -102,37 +77,19 @@ export function putAccount(tree: TreeWriter, key: Uint8Array, value: Uint8Array)
   tree.put(Buffer.from('authRevision'), revision);
 }
 
-/** Encodes a numeric field. A value of 0 gives no bytes. */
-function numberField(tag: number, value: number): Buffer {
-  const bytes = Buffer.alloc(6);
-  return bytes.subarray(0, writeField(bytes, 0, tag, 0, value));
-}
-
-function bytesField(tag: number, content: string | Uint8Array): Buffer {
-  const bytes = Buffer.from(content);
-  return Buffer.concat([numberField(tag, bytes.length), bytes]);
-}
-
 /** The options are written even when empty, as etcd does. */
-function writeUser({ name, hash, roles, no_password }: User): Buffer {
-  const options = numberField(optionsTags.no_password, Number(no_password));
+function writeUser({ name, hash, roles, no_password }: User): Uint8Array {
   // etcd searches the roles in the order of their bytes.
   const sorted = roles.map((role) => Buffer.from(role)).sort(compareBytes);
-  return Buffer.concat([
-    bytesField(userTags.name, name),
-    bytesField(userTags.password, hash),
-    ...sorted.map((role) => bytesField(userTags.role, role)),
-    Uint8Array.of(userTags.options, options.length),
-    options,
-  ]);
+  return encode('User', {
+    name: Buffer.from(name),
+    password: Buffer.from(hash),
+    roles: sorted,
+    options: { no_password },
+  });
 }
 
-function writeRole({ name, permissions }: Role): Buffer {
-  const fields = permissions.map(({ type, key, range_end }) => [
-    numberField(permissionTags.type, PERMISSION_TYPES.indexOf(type)),
-    bytesField(permissionTags.key, key),
-    bytesField(permissionTags.range_end, range_end),
-  ]);
-  const written = fields.map((each) => bytesField(roleTags.permission, Buffer.concat(each)));
-  return Buffer.concat([bytesField(roleTags.name, name), ...written]);
+function writeRole({ name, permissions }: Role): Uint8Array {
+  const numbered = permissions.map((each) => ({ ...each, type: PERMISSION_TYPES.indexOf(each.type) }));
+  return encode('Role', { name: Buffer.from(name), permissions: numbered });
 }

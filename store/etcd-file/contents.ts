@@ -10,8 +10,8 @@ import type { Refuse } from '../bolt/format.js';
 import type { BoltReader } from '../bolt/reader.js';
 import { type FileAccounts, isAuthEnabled, readAccounts, unlessEmpty } from './accounts.js';
 import { HistoryCursor } from './history-cursor.js';
-import { ALARM_CORRUPT, alarmTags, compactionMarks, isRevisionKey, leaseTags } from './layout.js';
-import { FieldReader } from './protobuf.js';
+import { ALARM_CORRUPT, compactionMarks, isRevisionKey } from './layout.js';
+import { decode, idOf, numberOf } from './messages.js';
 
 /** The methods read the file, and throw BadFileError where it is damaged. */
 export interface EtcdContents {
@@ -62,7 +62,8 @@ export function contentsOf(database: BoltReader, refuse: Refuse): EtcdContents {
     term: counter('term'),
     storage_version: database.get('meta', 'storageVersion')?.toString() ?? '',
     auth_enabled: isAuthEnabled(database),
-    hasCorruptAlarm: () => [...database.entries('alarm')].some(([alarm]) => kindOfAlarm(alarm) === ALARM_CORRUPT),
+    hasCorruptAlarm: () =>
+      [...database.entries('alarm')].some(([alarm]) => decode('Alarm', alarm)?.kind === ALARM_CORRUPT),
     users: () => Array.from(database.entries('authUsers'), ([name]) => name.toString()),
     accounts: () => unlessEmpty(readAccounts(database, refuse)),
     allAccounts: () => readAccounts(database, refuse),
@@ -74,22 +75,13 @@ export function contentsOf(database: BoltReader, refuse: Refuse): EtcdContents {
   };
 }
 
-function kindOfAlarm(alarm: Buffer): number {
-  const fields = new FieldReader();
-  fields.begin(alarm, 0, alarm.length);
-  fields.int64(alarmTags.member);
-  return fields.number(alarmTags.kind);
-}
-
 function* leasesOf(database: BoltReader, refuse: Refuse): Generator<Lease, void> {
-  const fields = new FieldReader();
   for (const [key, value] of database.entries('lease')) {
     const refuseLease: Refuse = (reason) => refuse(`is damaged: lease ${key.toString('hex', 0, 16)} ${reason}`);
-    fields.begin(value, 0, value.length);
-    const id = fields.int64(leaseTags.id);
-    const ttl_ms = fields.number(leaseTags.ttl) * 1000;
-    const remaining_ms = fields.number(leaseTags.remaining) * 1000;
-    if (!fields.isWhole) refuseLease('is not a Lease message');
+    const lease = decode('Lease', value) ?? refuseLease('is not a Lease message');
+    const id = idOf(lease.id);
+    const ttl_ms = numberOf(lease.ttl) * 1000;
+    const remaining_ms = numberOf(lease.remaining) * 1000;
     if (id === 0n || key.length !== 8 || key.readBigInt64BE() !== id) refuseLease(`has the id ${id.toString(16)}`);
     if (ttl_ms === 0 || ttl_ms > limits.lease_ttl_ms_max) {
       refuseLease(`has a TTL of ${ttl_ms / 1000} s, not 1 to ${limits.lease_ttl_ms_max / 1000}`);

@@ -1,5 +1,5 @@
 /**
- * Steps through the changes in etcd's bucket `key`, in revision order, without an object for each.
+ * Steps through the changes in etcd's bucket `key`, in revision order.
  *
  * A *bucket* is a table of etcd's database, and the *leaves* of its tree hold the entries. An entry's key is its
  * revision, `main`, and its number within that revision, `sub`. A *tombstone* records a deletion.
@@ -8,28 +8,21 @@ import type { KeyValue } from '../../common/api/store-types.js';
 import { takeUint64 } from '../../common/base/bytes.js';
 import type { Refuse } from '../bolt/format.js';
 import type { TreePage } from '../bolt/tree-page.js';
-import { isRevisionKey, kvTags, REVISION_KEY_BYTES, SUB_AT } from './layout.js';
-import { FieldReader } from './protobuf.js';
+import { isRevisionKey, REVISION_KEY_BYTES, SUB_AT } from './layout.js';
+import { bytesOf, decode, idOf, numberOf } from './messages.js';
 
 /** The fields describe the current change. Each record is checked by itself, not against the others. */
 export class HistoryCursor {
   main = 0;
   sub = 0;
   tombstone = false;
-  create_revision = 0;
-  version = 0;
-  lease = 0n;
-  /** Holds the key and the value. Never reused, so views of it stay valid. */
-  bytes: Buffer = Buffer.alloc(0);
-  key_start = 0;
-  key_end = 0;
-  value_start = 0;
-  value_end = 0;
+  /** Set by `next`. A deletion has version 0. */
+  kv!: KeyValue;
   /** How many empty entries were skipped. `etcdutl snapshot restore --bump-revision` writes one. */
   placeholders = 0;
 
   readonly #leaves: Iterator<TreePage, unknown>;
-  readonly #fields = new FieldReader();
+  #bytes: Buffer = Buffer.alloc(0);
   #bounds: readonly number[] = [0];
   #at = 0;
 
@@ -38,14 +31,6 @@ export class HistoryCursor {
     private readonly refuse: Refuse,
   ) {
     this.#leaves = leaves[Symbol.iterator]();
-  }
-
-  /** The current change as an object. A deletion has version 0. */
-  get kv(): KeyValue {
-    const { bytes, create_revision, version, lease } = this;
-    const key = bytes.subarray(this.key_start, this.key_end);
-    const value = bytes.subarray(this.value_start, this.value_end);
-    return { key, create_revision, mod_revision: this.main, version, value, lease };
   }
 
   /** Moves to the next change. False at the end, where `main` is the last entry's revision. Throws BadFileError. */
@@ -57,7 +42,7 @@ export class HistoryCursor {
       this.#at += 2;
       this.#readKey(key, value);
       if (end > value || this.tombstone) {
-        this.#readRecord(value, end);
+        this.kv = this.#readRecord(this.#bytes.subarray(value, end));
         return true;
       }
       this.placeholders++;
@@ -69,7 +54,7 @@ export class HistoryCursor {
     while (this.#at === this.#bounds.length - 1) {
       const leaf = this.#leaves.next();
       if (leaf.done === true) return false;
-      this.bytes = leaf.value.bytes;
+      this.#bytes = leaf.value.bytes;
       this.#bounds = leaf.value.bounds;
       this.#at = 0;
     }
@@ -77,7 +62,7 @@ export class HistoryCursor {
   }
 
   #readKey(start: number, end: number): void {
-    const { bytes } = this;
+    const bytes = this.#bytes;
     if (!isRevisionKey(bytes, start, end)) {
       const shown = bytes.toString('hex', start, Math.min(end, start + 2 * REVISION_KEY_BYTES));
       this.refuse(`is damaged: ${shown} in bucket "key" is not the key of a revision below 2^53`);
@@ -90,25 +75,21 @@ export class HistoryCursor {
     this.tombstone = end - start > REVISION_KEY_BYTES;
   }
 
-  #readRecord(start: number, end: number): void {
-    const fields = this.#fields;
-    fields.begin(this.bytes, start, end);
-    this.key_start = fields.span(kvTags.key);
-    this.key_end = fields.at;
-    const create = fields.number(kvTags.create);
-    this.create_revision = create;
-    const mod = fields.number(kvTags.mod);
-    this.version = fields.number(kvTags.version);
-    this.value_start = fields.span(kvTags.value);
-    this.value_end = fields.at;
-    this.lease = fields.int64(kvTags.lease);
-    if (!fields.isWhole) this.#refuseChange('is not a KeyValue message');
-    if (this.key_start === this.key_end) this.#refuseChange('has no key');
+  #readRecord(record: Buffer): KeyValue {
+    const fields = decode('KeyValue', record) ?? this.#refuseChange('is not a KeyValue message');
+    const create = numberOf(fields.create);
+    const mod = numberOf(fields.mod);
+    const version = numberOf(fields.version);
+    const lease = idOf(fields.lease);
+    if (fields.key.length === 0) this.#refuseChange('has no key');
     if (this.tombstone) {
-      if (this.key_end !== end) this.#refuseChange('is a deletion with more than a key');
-    } else if (mod !== this.main || create === 0 || create > mod || this.version === 0) {
-      this.#refuseChange(`cannot have create_revision ${create}, mod_revision ${mod} and version ${this.version}`);
+      const hasMore = create + mod + version + fields.value.length > 0 || lease !== 0n;
+      if (hasMore) this.#refuseChange('is a deletion with more than a key');
+    } else if (mod !== this.main || create === 0 || create > mod || version === 0 || !Number.isSafeInteger(version)) {
+      this.#refuseChange(`cannot have create_revision ${create}, mod_revision ${mod} and version ${version}`);
     }
+    const key = bytesOf(fields.key);
+    return { key, create_revision: create, mod_revision: this.main, version, value: bytesOf(fields.value), lease };
   }
 
   #refuseChange(reason: string): never {

@@ -25,32 +25,15 @@ export const bucketNames = [
 
 export const compactionMarks = ['finishedCompactRev', 'scheduledCompactRev'] as const;
 
-/** The byte before each protobuf field: its number and wire type. */
-export const kvTags = { key: 0x0a, create: 0x10, mod: 0x18, version: 0x20, value: 0x2a, lease: 0x30 } as const;
-export const leaseTags = { id: 0x08, ttl: 0x10, remaining: 0x18 } as const;
-export const userTags = { name: 0x0a, password: 0x12, role: 0x1a, options: 0x22 } as const;
-export const optionsTags = { no_password: 0x08 } as const;
-export const roleTags = { name: 0x0a, permission: 0x12 } as const;
-export const permissionTags = { type: 0x08, key: 0x12, range_end: 0x1a } as const;
-export const alarmTags = { member: 0x08, kind: 0x10 } as const;
-
 export const ALARM_CORRUPT = 2;
 
-/** Writes the key of a change, and returns where it ends. */
-export function writeRevisionKey(bytes: Buffer, start: number, main: number, sub: number, tombstone: boolean): number {
-  const end = start + REVISION_KEY_BYTES;
-  putUint64(bytes, start, main);
-  bytes[start + SEPARATOR_AT] = SEPARATOR;
-  putUint64(bytes, start + SUB_AT, sub);
-  if (!tombstone) return end;
-  bytes[end] = TOMBSTONE_MARK;
-  return end + 1;
-}
-
-/** The key of a revision's first change. */
-export function encodeRevisionKey(revision: number): Buffer {
-  const key = Buffer.alloc(REVISION_KEY_BYTES);
-  writeRevisionKey(key, 0, revision, 0, false);
+/** The key of a change, by default of a put that is the first change of its revision. */
+export function encodeRevisionKey(main: number, sub = 0, tombstone = false): Buffer {
+  const key = Buffer.allocUnsafe(REVISION_KEY_BYTES + Number(tombstone));
+  putUint64(key, 0, main);
+  key[SEPARATOR_AT] = SEPARATOR;
+  putUint64(key, SUB_AT, sub);
+  if (tombstone) key[REVISION_KEY_BYTES] = TOMBSTONE_MARK;
   return key;
 }
 

@@ -43,7 +43,7 @@ export function statusOf(file: EtcdContents): FileStatus {
 
 function summarize(cursor: HistoryCursor): Pick<FileStatus, 'revision' | 'totalKey'> {
   const keys = new LiveKeys();
-  while (cursor.next()) keys.set(cursor.bytes, cursor.key_start, cursor.key_end, !cursor.tombstone);
+  while (cursor.next()) keys.set(cursor.kv.key, !cursor.tombstone);
   // etcd counts placeholders as puts of the empty key.
   return { revision: cursor.main, totalKey: keys.count + Math.min(1, cursor.placeholders) };
 }
@@ -68,11 +68,11 @@ export class LiveKeys {
   /** Two words a slot. */
   #table = new Int32Array(1024);
 
-  set(bytes: Uint8Array, start: number, end: number, isLive: boolean): void {
+  set(key: Uint8Array, isLive: boolean): void {
     let first = 0x243f6a88;
-    let second = end - start;
-    for (let at = start; at < end; at++) {
-      first = Math.imul(first ^ (bytes[at] as number), 0x85ebca6b);
+    let second = key.length;
+    for (let at = 0; at < key.length; at++) {
+      first = Math.imul(first ^ (key[at] as number), 0x85ebca6b);
       first ^= first >>> 15;
       second = Math.imul(second + first, 0xc2b2ae35);
       second ^= second >>> 13;

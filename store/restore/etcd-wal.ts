@@ -4,20 +4,14 @@
  *
  *     file    <sequence:16 hex>-<first index:16 hex>.wal: frames, then zeros
  *     frame   length:7, little-endian | 0, or 0x80 + bytes of padding | Record | padding
- *     Record  type=1, data=3        Entry  type=1, index=3, data=4: an InternalRaftRequest
+ *     Record  may hold an Entry, which may hold a request (etcd-file/messages.ts)
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DamagedError } from '../errors.js';
-import { FieldReader, type Fields } from '../etcd-file/protobuf.js';
+import { decode, idOf, type Messages, numberOf } from '../etcd-file/messages.js';
 
-const ENTRY_RECORD = 2n;
-/** Fields of InternalRaftRequest. Requests of the v2 store have no header. */
-const HEADER = 100;
-const LEASE_GRANT = 8;
-const LEASE_REVOKE = 9;
-/** Put, delete, transaction, and enabling auth. */
-const WRITES = [4, 5, 6, 1000];
+const ENTRY_RECORD = 2;
 
 interface LoggedWrite {
   readonly index: number;
@@ -56,51 +50,31 @@ const namesIn = (directory: string): Promise<string[]> =>
     throw error;
   });
 
-function addEntry(writes: LoggedWrite[], entry: Fields, applied: number): void {
-  const index = Number(numberIn(entry, 3));
+function addEntry(writes: LoggedWrite[], entry: Messages['WalEntry'], applied: number): void {
+  const index = numberOf(entry.index);
   // A new leader's entry replaces the log from its index on.
   while ((writes.at(-1)?.index ?? -1) >= index) writes.pop();
-  if (index <= applied || numberIn(entry, 1) !== 0n) return;
-  const request = messageIn(entry, 4);
-  if (!request.has(HEADER)) return;
-  if (WRITES.some((field) => request.has(field))) writes.push({ index });
-  else if (request.has(LEASE_GRANT)) {
-    writes.push({ index, lease: { id: numberIn(messageIn(request, LEASE_GRANT), 2), exists: true } });
-  } else if (request.has(LEASE_REVOKE)) {
-    writes.push({ index, lease: { id: numberIn(messageIn(request, LEASE_REVOKE), 1), exists: false } });
-  }
+  if (index <= applied || entry.type !== 0) return;
+  const { header, write, grant, revoke } = decode('WalRequest', entry.data) ?? damaged();
+  // Requests of the v2 store have no header.
+  if (header === null) return;
+  const lease = grant ?? revoke;
+  if (write !== undefined) writes.push({ index });
+  else if (lease !== null) writes.push({ index, lease: { id: idOf(lease.id), exists: grant !== null } });
 }
 
-function* entriesOf(bytes: Buffer): Iterable<Fields> {
+function* entriesOf(bytes: Buffer): Iterable<Messages['WalEntry']> {
   for (let at = 0; at < bytes.length;) {
     const length = bytes.readUIntLE(at, 6);
     if (length === 0) return;
-    const record = fieldsOf(sliceOf(bytes, at + 8, length));
-    if (numberIn(record, 1) === ENTRY_RECORD) yield messageIn(record, 3);
-    at += 8 + length + (bytes.readUInt8(at + 7) & 7);
+    const end = at + 8 + length;
+    if (end > bytes.length) damaged();
+    const record = decode('WalRecord', bytes.subarray(at + 8, end)) ?? damaged();
+    if (record.type === ENTRY_RECORD) yield decode('WalEntry', record.data) ?? damaged();
+    at = end + (bytes.readUInt8(at + 7) & 7);
   }
 }
 
-function sliceOf(bytes: Buffer, at: number, length: number): Buffer {
-  if (at + length > bytes.length) throw new RangeError('a length reaches beyond the end');
-  return bytes.subarray(at, at + length);
-}
-
-/** The fields of a protobuf message. Throws a RangeError if it is malformed. */
-function fieldsOf(bytes: Buffer): Fields {
-  const reader = new FieldReader();
-  reader.begin(bytes, 0, bytes.length);
-  const fields = reader.rest();
-  if (!reader.isWhole) throw new RangeError('a message is malformed');
-  return fields;
-}
-
-function numberIn(fields: Fields, field: number): bigint {
-  const value = fields.get(field);
-  return typeof value === 'bigint' ? value : 0n;
-}
-
-function messageIn(fields: Fields, field: number): Fields {
-  const value = fields.get(field);
-  return typeof value === 'object' ? fieldsOf(value) : new Map();
+function damaged(): never {
+  throw new RangeError('a frame is torn or malformed');
 }

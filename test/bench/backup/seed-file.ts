@@ -3,13 +3,12 @@ import { randomFillSync } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import type { TreeWriter } from '../../../store/bolt/tree-writer.js';
 import { ExportFile } from '../../../store/etcd-file/export.js';
-import { encodeRevisionKey, kvTags, REVISION_KEY_BYTES } from '../../../store/etcd-file/layout.js';
-import { writeField } from '../../../store/etcd-file/protobuf.js';
+import { encodeRevisionKey } from '../../../store/etcd-file/layout.js';
+import { encode } from '../../../store/etcd-file/messages.js';
 import type { ExportTarget } from '../../../store/ports.js';
 import { keyAt } from '../tasks.js';
 
 const KEYS_PER_STEP = 4_096;
-const OVERHEAD_BYTES_MAX = 80;
 
 export async function writeSeedFile(path: string, keys: number, value_bytes: number, keyOf = keyAt): Promise<void> {
   const handle = await open(path, 'w+');
@@ -37,15 +36,6 @@ export async function writeSeedFile(path: string, keys: number, value_bytes: num
 }
 
 function putKey(tree: TreeWriter, revision: number, key: string, value: Buffer): void {
-  const start = tree.reserve(OVERHEAD_BYTES_MAX + key.length + value.length);
-  const { bytes } = tree;
-  bytes.set(encodeRevisionKey(revision), start);
-  let at = writeField(bytes, start + REVISION_KEY_BYTES, kvTags.key, 0, key.length);
-  at += bytes.write(key, at, 'latin1');
-  at = writeField(bytes, at, kvTags.create, 0, revision);
-  at = writeField(bytes, at, kvTags.mod, 0, revision);
-  at = writeField(bytes, at, kvTags.version, 0, 1);
-  at = writeField(bytes, at, kvTags.value, 0, value.length);
-  bytes.set(value, at);
-  tree.commit(REVISION_KEY_BYTES, at + value.length - start - REVISION_KEY_BYTES);
+  const fields = { key: Buffer.from(key, 'latin1'), create: revision, mod: revision, version: 1, value };
+  tree.put(encodeRevisionKey(revision), encode('KeyValue', fields));
 }

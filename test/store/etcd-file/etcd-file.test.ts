@@ -134,7 +134,7 @@ test('many similar keys are counted exactly', () => {
   const key = Buffer.alloc(8);
   for (let n = 0; n < 600_000; n++) {
     key.writeUInt32BE(n % 300_000, 4);
-    keys.set(key, 0, 8, n < 300_000 || n % 3 > 0);
+    keys.set(key, n < 300_000 || n % 3 > 0);
   }
   assert.equal(keys.count, 200_000);
 });

@@ -71,9 +71,10 @@ export const readContents = (bytes: Buffer): EtcdContents => contentsOf(readBolt
 export function changesOf(file: EtcdContents): string[] {
   const lines = [];
   for (const cursor = file.history(); cursor.next();) {
-    const { main, sub, bytes, create_revision, version, lease } = cursor;
-    const change = `${main}.${sub} ${bytes.toString('latin1', cursor.key_start, cursor.key_end)}`;
-    const value = bytes.toString('latin1', cursor.value_start, cursor.value_end);
+    const { main, sub, kv } = cursor;
+    const { create_revision, version, lease } = kv;
+    const change = `${main}.${sub} ${Buffer.from(kv.key).toString('latin1')}`;
+    const value = Buffer.from(kv.value).toString('latin1');
     lines.push(cursor.tombstone ? `${change} deleted` : `${change}=${value} c${create_revision} v${version} l${lease}`);
   }
   return lines;
