@@ -4,7 +4,7 @@ import type { Bytes } from '../base-types.js';
 import { toBytes } from '../convert/requests.js';
 import type { ByteChange, Difference, FieldChange, Hunk, HunkLine } from '../history-types.js';
 import { type Budget, editsBetween, makeNumbering, newBudget } from './edits.js';
-import { compactJson, type JsonNode, readJsonTree } from './json-tree.js';
+import { type JsonNode, readJsonTree } from './json-tree.js';
 
 /** Compares JSON objects and arrays by field, other text by line, and the rest by byte. Null is an absent key. */
 export function diffValues(before: Bytes | null, after: Bytes | null): Difference {
@@ -105,12 +105,12 @@ interface Comparison {
  * Undefined unless both texts are JSON objects or arrays, and the changes are of a size that can be listed.
  */
 function diffJson(beforeText: string, afterText: string): FieldChange[] | undefined {
-  const before = compactJson(beforeText);
-  const after = compactJson(afterText);
-  if (before === undefined || after === undefined) return undefined;
   const numberOf = makeNumbering();
+  const before = readJsonTree(beforeText, numberOf);
+  const after = before && readJsonTree(afterText, numberOf);
+  if (after === undefined) return undefined;
   const comparison: Comparison = { changes: [], budget: newBudget(), pathCharacters: 0 };
-  compareNodes(comparison, '', readJsonTree(before, numberOf), readJsonTree(after, numberOf));
+  compareNodes(comparison, '', before, after);
   return comparison.pathCharacters > PATH_CHARACTERS_MAX ? undefined : comparison.changes;
 }
 
@@ -124,7 +124,7 @@ function compareNodes(comparison: Comparison, path: string, before?: JsonNode, a
     return;
   }
   comparison.pathCharacters += path.length;
-  comparison.changes.push({ path: path || '.', before: before?.text ?? null, after: after?.text ?? null });
+  comparison.changes.push({ path: path || '.', before: before?.text() ?? null, after: after?.text() ?? null });
 }
 
 function compareItems(

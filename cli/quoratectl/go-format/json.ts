@@ -6,16 +6,23 @@ export interface JsonObject {
   readonly [name: string]: Json | undefined;
 }
 
+/**
+ * Go escapes what could end a script element, and the two line ends that old JavaScript rejects. The controls that JSON
+ * allows are escaped too, because a terminal acts on them.
+ */
+const ESCAPED = /[<>&\u2028\u2029\p{Cc}\p{Bidi_Control}]/gu;
+
+/** The linter's TypeScript does not know `rawJSON`. */
+const json = JSON as { rawJSON(text: string): unknown };
+
 /** Fields that are undefined are left out. */
-export function goJson(value: Json): string {
-  if (typeof value === 'string') return quoteJson(value);
-  if (typeof value !== 'object' || value === null) return String(value);
-  if (value instanceof Uint8Array) return quoteJson(Buffer.from(value).toString('base64'));
-  if (isList(value)) return `[${value.map(goJson).join(',')}]`;
-  const fields = Object.entries(value).flatMap(([name, field]) =>
-    field === undefined ? [] : [`${quoteJson(name)}:${goJson(field)}`],
-  );
-  return `{${fields.join(',')}}`;
+export const goJson = (value: Json): string => JSON.stringify(value, asInGo).replace(ESCAPED, escapeInJson);
+
+/** A replacer. It takes bytes from their holder, because `value` has been through a Buffer's `toJSON`. */
+function asInGo(this: JsonObject, name: string, value: unknown): unknown {
+  const given = this[name];
+  if (given instanceof Uint8Array) return given.toBase64();
+  return typeof value === 'bigint' ? json.rawJSON(String(value)) : value;
 }
 
 /** Leaves out what Go's `omitempty` leaves out: zero, false, empty text, bytes and lists. */
@@ -30,14 +37,6 @@ export const isList = (value: Json): value is readonly Json[] => Array.isArray(v
 function isEmpty(value: Json): boolean {
   if (typeof value !== 'object') return !value;
   return (value instanceof Uint8Array || isList(value)) && value.length === 0;
-}
-
-/**
- * Go escapes what could end a script element, and the two line ends that old JavaScript rejects. The controls that JSON
- * allows are escaped too, because a terminal acts on them.
- */
-function quoteJson(text: string): string {
-  return JSON.stringify(text).replace(/[<>&\u2028\u2029\p{Cc}\p{Bidi_Control}]/gu, escapeInJson);
 }
 
 export const escapeInJson = (character: string): string =>

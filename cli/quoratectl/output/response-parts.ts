@@ -15,8 +15,7 @@ export const noHeader: ResponseHeader = { clusterId: 0n, memberId: 0n, revision:
 /** Bytes for `-w simple`. */
 export const bytesLine = (bytes: Uint8Array, hex: boolean): Line => (hex ? hexDigits(bytes) : bytes);
 
-export const hexDigits = (bytes: Uint8Array): string =>
-  Array.from(bytes, (byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join('');
+export const hexDigits = (bytes: Uint8Array): string => bytes.toHex().replace(/../g, '\\x$&');
 
 /** A pair for `-w simple`: its key, then its value. */
 export const pairLines = (kv: KeyValue | undefined, hex: boolean): Line[] =>

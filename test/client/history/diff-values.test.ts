@@ -22,17 +22,17 @@ const jsonCases: readonly (readonly [name: string, before: string, after: string
   ['formatting', '{"a":"é","b":[]}', ' {\r\n\t"b": [ ], "\\u0061": "\\u00e9"}\n'],
   ['white space in strings', '["\\" ]"]', '["\\"]"]', '.[0] "\\" ]" "\\"]"'],
   ['an insertion and a removal', '[1,{"a":2},3]', '[0,1,{"a":2}]', '.[0] - 0', '.[2] 3 -'],
-  ['a repeated name', '[{"a":1,"a":2}]', '[{"a":2,"a":1}]', '.[0] {"a":1,"a":2} {"a":2,"a":1}'],
   ['another type', '{}', '[]', '. {} []'],
 ];
 for (const [name, before, after, ...changes] of jsonCases) {
   test(`JSON: ${name}`, () => assert.deepEqual(fields(before, after), changes));
 }
 
-test('deep JSON is compared by field, and too many values or too long paths by line', () => {
+test('JSON is compared by line if it repeats a name, is too deep, or has too many values or too long paths', () => {
   const nested = (depth: number, inner: number): string => '['.repeat(depth) + inner + ']'.repeat(depth);
-  const expected = `.${'[0]'.repeat(64)} ${nested(50_000, 1)} ${nested(50_000, 2)}`;
-  assert.deepEqual(fields(nested(50_064, 1), nested(50_064, 2)), [expected]);
+  assert.deepEqual(fields(nested(64, 1), nested(64, 2)), [`.${'[0]'.repeat(64)} 1 2`]);
+  for (const depth of [65, 50_000]) assert.equal(diffValues(nested(depth, 1), nested(depth, 2)).kind, 'text');
+  assert.equal(diffValues('[{"a":1,"a":2}]', '[{"a":2}]').kind, 'text');
   assert.equal(diffValues('[]', `[${'0,'.repeat(300_000)}0]`).kind, 'text');
   const named = (item: number): string => JSON.stringify({ ['n'.repeat(100_000)]: Array(1_000).fill(item) });
   assert.equal(diffValues(named(1), named(2)).kind, 'text');

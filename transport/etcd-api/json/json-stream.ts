@@ -63,33 +63,18 @@ export function createJsonCutter(bytes_max: number): JsonCutter {
 
 /** Whether there is a number that a double may not hold; may also match inside a string. */
 const LARGE_NUMBER = /[:,[\s]-?(?:[\d.]{16}|[\d.]+[eE])/;
-/** Also matches an unterminated string. Otherwise the search would restart at each quote in it, in quadratic time. */
-const TEXT_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*/g;
-const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
-/** Prefixes the string that replaces such a number. No base64, number or name starts with it. */
-const MARK = '\0';
 
-/** Ids of leases have 64 bits, and JSON.parse would round them. */
-function parseExactly(text: string): unknown {
-  if (!LARGE_NUMBER.test(text)) return JSON.parse(text);
-  const marked = text.replace(TEXT_OR_NUMBER, (found) => {
-    const isLarge = !found.startsWith('"') && JSON_NUMBER.test(found) && !Number.isSafeInteger(Number(found));
-    return isLarge ? `"\\u0000${found}"` : found;
-  });
-  return JSON.parse(marked, (_name, value: unknown) =>
-    typeof value === 'string' && value.startsWith(MARK) ? exactNumber(value.slice(MARK.length)) : value,
-  );
+/** Ids of leases have 64 bits, and a number would round them. */
+function keepDigits(_name: string, value: unknown, { source = '' } = {}): unknown {
+  return typeof value === 'number' && !Number.isSafeInteger(value) ? (readWhole(source) ?? value) : value;
 }
-
-/** Returns a bigint if the number is whole and has at most 64 bits. */
-const exactNumber = (text: string): bigint | number => readWhole(text) ?? Number(text);
 
 /** Throws InvalidArgument. Whole numbers that a double does not hold are bigints. */
 export function parse(text: string): unknown {
   const most = limits.request_values_max;
   if (text.length > most && hasMoreValues(Buffer.from(text), most)) throw errorOf('RequestTooLarge');
   try {
-    return parseExactly(text);
+    return LARGE_NUMBER.test(text) ? JSON.parse(text, keepDigits) : JSON.parse(text);
   } catch (error) {
     throw badRequest(`invalid JSON: ${(error as Error).message}`);
   }
