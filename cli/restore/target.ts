@@ -1,7 +1,6 @@
 /** Decides which archived revision is restored, and at which revision the new cluster begins. */
 import { MomentError, momentText } from '../../common/text/moments.js';
-import { parseTypedMoment } from '../../server/config/local-time.js';
-import { realClock } from '../../server/system/clock.js';
+import { readMoment } from '../../server/config/spellings.js';
 import { ConfigError } from '../../server/config/config.js';
 import type { TargetMoment } from '../../store/archive/accounts.js';
 import type { Archive } from '../../store/archive/archive.js';
@@ -79,7 +78,7 @@ function refuseLostEnd(survey: ArchiveSurvey): void {
 
 export function readTime(text: string | undefined): number | undefined {
   try {
-    return text === undefined ? undefined : parseTypedMoment(text, realClock.wall_ms());
+    return text === undefined ? undefined : readMoment(text);
   } catch (error) {
     throw error instanceof MomentError ? new ConfigError(`--to-time: ${error.message}`) : error;
   }
