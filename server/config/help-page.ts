@@ -1,4 +1,5 @@
 /** The layout of `--help` in all programs. It does not depend on the terminal. */
+import { Help } from 'commander';
 
 const WIDTH = 100;
 
@@ -17,9 +18,9 @@ export function section(heading: string, rows: readonly Row[]): string {
   const indent = ' '.repeat(width + 4);
   const lines = rows.map(([term, text]) => {
     const start = term.length > width ? `${term}\n${indent}` : term.padEnd(width + 2);
-    return `  ${start}${wrapped(text, WIDTH - indent.length).join(`\n${indent}`)}`.trimEnd();
+    return `  ${start}${wrapped(text, WIDTH - indent.length).replaceAll('\n', `\n${indent}`)}`.trimEnd();
   });
-  return [...wrapped(`${heading}:`, WIDTH), ...lines].join('\n');
+  return [wrapped(`${heading}:`, WIDTH), ...lines].join('\n');
 }
 
 export type Example = readonly [purpose: string, line: string];
@@ -31,13 +32,6 @@ export const examplesOf = (program: string, examples: readonly Example[]): strin
 export const withDefault = (text: string, preset: string): string =>
   preset === '' || preset === 'false' || text.includes('(default: ') ? text : `${text} (default: ${preset})`;
 
-/** Breaks at spaces, but not between "default:" and its value. */
-function wrapped(text: string, width: number): readonly string[] {
-  const lines: string[] = [];
-  for (const word of text.split(/(?<!\(default:) /)) {
-    const last = lines.at(-1);
-    if (last === undefined || last.length + 1 + word.length > width) lines.push(word);
-    else lines[lines.length - 1] = `${last} ${word}`;
-  }
-  return lines;
-}
+/** Breaks the text into lines at its spaces. */
+export const wrapped = (text: string, width: number): string =>
+  Object.assign(new Help(), { minWidthToWrap: 0 }).boxWrap(text, width);

@@ -2,6 +2,7 @@
  * Parses a command line as cobra does: flags anywhere, `-wjson`, `--hex=false`, prefixes of command names. Commander
  * only holds the tree of commands and flags.
  */
+import { parseArgs, type ParseArgsOptionsConfig } from 'node:util';
 import type { Command, Option } from 'commander';
 import { flagIn } from '../../../common/text/secrets.js';
 import { findSubcommand, unknownCommandText } from './command-names.js';
@@ -40,8 +41,7 @@ export function readCommandLine(
   beside: Beside = () => new Map(),
 ): CommandLine {
   const { command, rest } = findCommand(program, words);
-  const flags: Found[] = [];
-  const { others, dashAt } = readFlags(command, rest, flags);
+  const { flags, others, dashAt } = readFlags(command, rest);
   const helpWanted = flags.some(({ option, value }) => option === undefined && !GO_FALSE.test(value));
   for (const { option, value } of helpWanted ? [] : flags) if (option) refuseEmptyValue(command, option, value);
   const named = flags.flatMap(({ option, value }) => (option === undefined ? [] : [[option.name(), value] as const]));
@@ -79,7 +79,7 @@ function findCommand(program: Command, words: readonly string[]): { command: Com
 
 /** An unknown flag may have consumed the command as its value; then the flag is reported. */
 function unknownCommand(program: Command, word: string, upToIt: readonly string[]): CommandFailure {
-  readFlags(program, upToIt, []);
+  readFlags(program, upToIt);
   // [safety] The word may be a password that lacks its colon or its quotes.
   const followsLogin = upToIt.slice(-3, -1).some((each) => /^--[\w-]*(user|password|token)(=|$)/.test(each));
   return new CommandFailure(exitCodes.error, unknownCommandText(program, word, followsLogin));
@@ -115,71 +115,66 @@ interface Found {
   readonly value: string;
 }
 
-/** Adds the flags to `found`, and returns the other words. */
-function readFlags(
-  command: Command,
-  words: readonly string[],
-  found: Found[],
-): { readonly others: readonly string[]; readonly dashAt: number | undefined } {
+type FlagToken = Extract<ReturnType<typeof tokensOf>[number], { kind: 'option' }>;
+
+/** Separates the flags from the other words. */
+function readFlags(command: Command, words: readonly string[]) {
+  const flags: Found[] = [];
   const others: string[] = [];
-  for (let at = 0; at < words.length; at++) {
-    const word = words[at] ?? '';
-    if (word === '--') return { others: [...others, ...words.slice(at + 1)], dashAt: others.length };
-    const next = words[at + 1];
-    if (word.startsWith('--')) at += readLong(command, word, next, found);
-    else if (word.startsWith('-') && word.length > 1) at += readShort(command, word, next, found);
-    else others.push(word);
+  let dashAt: number | undefined;
+  for (const token of tokensOf(command, words)) {
+    const word = words[token.index] ?? '';
+    if (token.kind === 'option') flags.push(readFlag(command, words, token));
+    else if (token.kind === 'positional') others.push(word);
+    else if (word === '--') dashAt = others.length;
+    else throw unknownFlag(command, '-', word);
   }
-  return { others, dashAt: undefined };
+  return { flags, others, dashAt };
 }
 
-/** Returns how many of the following words it consumed. */
-function readLong(command: Command, word: string, next: string | undefined, found: Found[]): 0 | 1 {
-  const [, name = '', value] = /^--([^=]*)(?:=(.*))?$/s.exec(word) ?? [];
-  if (name === '' || name.startsWith('-')) throw unreadable(`bad flag syntax: ${flagIn(word)}`);
-  if (name === 'help') return add(found, undefined, value ?? 'true', 0);
-  const option = optionsOf(command).find(({ long }) => long === `--${name}`);
-  if (option === undefined) throw refusal(name) ?? unreadable(unknownFlagText(command, name));
-  if (value !== undefined) return add(found, option, value, 0);
-  if (standsAlone(option)) return add(found, option, 'true', 0);
-  if (next === undefined) throw unreadable(`flag needs an argument: --${name}; it takes ${takesOf(option)}`);
-  return add(found, option, next, 1);
+function tokensOf(command: Command, words: readonly string[]) {
+  const options: ParseArgsOptionsConfig = { help: { type: 'boolean', short: 'h' } };
+  for (const option of optionsOf(command).toReversed()) {
+    const type = standsAlone(option) ? 'boolean' : 'string';
+    options[option.name()] = option.short === undefined ? { type } : { type, short: option.short.slice(1) };
+  }
+  // Node.js does not know `-w=json`. Such a word may be no flag at all, so the callers take other texts from `words`.
+  const args = words.map((word) => {
+    const [, short = '', value] = /^-(\w)=(.+)/s.exec(word) ?? [];
+    const name = Object.keys(options).find((each) => options[each]?.short === short);
+    return name === undefined ? word : `--${name}=${value}`;
+  });
+  return parseArgs({ args, options, strict: false, tokens: true }).tokens;
 }
 
-/** `-h`, `-w json`, `-wjson`, `-w=json`, `-hi`. */
-function readShort(command: Command, word: string, next: string | undefined, found: Found[]): 0 | 1 {
-  const long = longFlagIn(command, word);
+function readFlag(command: Command, words: readonly string[], token: FlagToken): Found {
+  const { name, rawName, index } = token;
+  const word = words[index] ?? '';
+  const isLong = word.startsWith('--');
+  if (/^--[-=]/.test(word)) throw unreadable(`bad flag syntax: ${flagIn(word)}`);
+  const long = isLong ? undefined : longFlagIn(command, word);
   if (long !== undefined) throw unreadable(`bad flag syntax: -${long}; did you mean --${long}?`);
-  for (let characters = word.slice(1); characters !== ''; characters = characters.slice(1)) {
-    const character = characters[0] ?? '';
-    const option = optionsOf(command).find(({ short }) => short === `-${character}`);
-    if (option === undefined && character !== 'h') {
-      throw refusal(refusedShorthands.get(character)) ?? unreadable(unknownShorthandText(command, character, word));
-    }
-    const value = characters.slice(1);
-    if (value.length > 1 && value.startsWith('=')) return add(found, option, value.slice(1), 0);
-    if (option === undefined || standsAlone(option)) add(found, option, 'true', 0);
-    else if (value !== '') return add(found, option, value, 0);
-    else if (next === undefined) {
-      throw unreadable(`flag needs an argument: '${character}' in ${word}; it takes ${takesOf(option)}`);
-    } else return add(found, option, next, 1);
+  const given = token.inlineValue === false ? words[index + 1] : token.value;
+  if (name === 'help') return { option: undefined, value: given ?? 'true' };
+  const option = optionsOf(command).find((each) => each.name() === name);
+  if (option === undefined) throw unknownFlag(command, name, word);
+  const value = given ?? (standsAlone(option) ? 'true' : undefined);
+  if (value === undefined) {
+    const flag = isLong ? rawName : `'${rawName.slice(1)}' in ${word}`;
+    throw unreadable(`flag needs an argument: ${flag}; it takes ${takesOf(option)}`);
   }
-  return 0;
+  const wrong = whatIsWrong(option, value);
+  if (wrong === undefined) return { option, value };
+  const names = option.short === undefined ? option.long : `${option.short}, ${option.long}`;
+  throw unreadable(`invalid argument ${quoteText(value)} for "${names}" flag: ${wrong}`);
 }
 
-function add(found: Found[], option: Option | undefined, value: string, taken: 0 | 1): 0 | 1 {
-  const wrong = option === undefined ? undefined : whatIsWrong(option, value);
-  if (option !== undefined && wrong !== undefined) {
-    const name = option.short === undefined ? option.long : `${option.short}, ${option.long}`;
-    throw unreadable(`invalid argument ${quoteText(value)} for "${name}" flag: ${wrong}`);
-  }
-  found.push({ option, value });
-  return taken;
+function unknownFlag(command: Command, name: string, word: string): CommandFailure {
+  const isLong = word.startsWith('--');
+  const long = isLong ? name : (refusedShorthands.get(name) ?? '');
+  const instead = refusedFlags.get(long);
+  if (instead !== undefined) return badArguments(`--${long} does not apply to Quorate: ${instead}`);
+  return unreadable(isLong ? unknownFlagText(command, name) : unknownShorthandText(command, name, word));
 }
 
 const unreadable = (message: string): CommandFailure => new CommandFailure(exitCodes.error, message);
-
-function refusal(name: string | undefined): CommandFailure | undefined {
-  const instead = name === undefined ? undefined : refusedFlags.get(name);
-  return instead === undefined ? undefined : badArguments(`--${name} does not apply to Quorate: ${instead}`);
-}

@@ -1,5 +1,6 @@
 /** `-w table`: ASCII tables as etcdctl draws them, with centred titles and right-aligned values. */
 import Table from 'cli-table3';
+import { wrapped } from '../../../server/config/help-page.js';
 
 export interface Rows {
   readonly titles: readonly string[];
@@ -30,16 +31,6 @@ export function drawTable({ titles, rows }: Rows): string {
     head: titles.map((content) => ({ content, hAlign: 'center' })) as unknown as string[],
     colAligns: titles.map(() => 'right'),
   });
-  table.push(...rows.map((row) => row.map(breakText)));
+  table.push(...rows.map((row) => row.map((text) => wrapped(text, cellWidth))));
   return table.toString();
-}
-
-function breakText(text: string): string {
-  const broken: string[] = [];
-  for (const word of text.split(' ')) {
-    const line = broken.at(-1);
-    if (line !== undefined && line.length + 1 + word.length <= cellWidth) broken[broken.length - 1] = `${line} ${word}`;
-    else broken.push(word);
-  }
-  return broken.join('\n');
 }
