@@ -17,11 +17,10 @@ import { join } from 'node:path';
 import { hasCurrentCopy, hasWorkingCopy, makeCopy, removeCopy } from '../deploy/nats-package/into-clone.mjs';
 import { bindPrebuilds } from './bind-locally.mjs';
 import { buildPage, bundle, compileAll, compilePackage, hasRecentPrograms, transpile } from './setup/build.mjs';
-import { fail, report } from './setup/commands.mjs';
+import { fail, isInstalled, report } from './setup/commands.mjs';
 import { lock } from './setup/lock.mjs';
 import { bindingFolder, hasLockedPackages, installPackages, isPruned } from './setup/packages.mjs';
 import { inRoot, remove, root, stamps } from './setup/sources.mjs';
-import { findManager, installByHand, installSystemPackages, which } from './setup/system-packages.mjs';
 
 const install = () => installPackages({ needsStorage: true });
 const transpilePrograms = () => transpile('--without-tests');
@@ -85,23 +84,21 @@ function compileNothing(folder) {
   renameSync(`${path}.next`, path);
 }
 
-/** A copy in the clone comes first: it needs no root, and changes nothing in the system. */
+/** A copy in the clone needs no root, and changes nothing in the system. */
 async function installNatsServer() {
   if (process.env.QUORATE_SETUP_NATS === 'no' || hasCurrentCopy()) return;
   // An outdated copy would hide the server on PATH.
-  if (which('nats-server')) return removeCopy();
-  const hasCopy = makeCopy(which, report);
+  if (isInstalled('nats-server')) return removeCopy();
+  const hasCopy = makeCopy(isInstalled, report);
   if (hasCopy) return;
   if (hasWorkingCopy()) return report('could not update the NATS server; using the older one in .cache/');
   removeCopy();
-  const otherWays =
-    'Or install Go (https://go.dev/dl), and it will be built from source, without root.\n' +
-    'Or put nats-server 2.9 or newer on PATH: https://github.com/nats-io/nats-server/releases';
-  const manager = findManager();
-  if (manager === undefined) fail(`nats-server is missing. Install it with your system's packages.\n${otherWays}`);
-  const isInstalled = await installSystemPackages(manager, ['nats-server']);
-  if (!isInstalled) fail(`${installByHand(manager, ['nats-server'])}\n${otherWays}`);
-  if (!which('nats-server')) fail(`${manager.program} installed nats-server, but it is not on PATH.\n${otherWays}`);
+  fail(
+    "nats-server is missing. Install it with your system's packages, as in `sudo dnf install nats-server` or " +
+      '`brew install nats-server`.\n' +
+      'Or install Go (https://go.dev/dl), and it will be built from source, without root.\n' +
+      'Or put nats-server 2.9 or newer on PATH: https://github.com/nats-io/nats-server/releases',
+  );
 }
 
 await main(process.argv[2]).catch((error) => {

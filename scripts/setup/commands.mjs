@@ -1,7 +1,9 @@
 /** How the set-up runs other programs, and reports to the user. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
+import { delimiter, join } from 'node:path';
 import { claimFor } from './lock.mjs';
 import { root } from './sources.mjs';
 
@@ -14,6 +16,12 @@ export function report(what) {
 export function fail(what, exitCode = 1) {
   report(what);
   process.exit(exitCode);
+}
+
+/** Debian keeps servers in sbin, which is on the administrator's PATH only. */
+export function isInstalled(program) {
+  const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/usr/local/sbin', '/usr/local/bin'];
+  return folders.some((folder) => existsSync(join(folder, program)));
 }
 
 /**

@@ -3,9 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, lstatSync, mkdirSync, readdirSync, renameSync, unlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { bindPrebuilds } from '../bind-locally.mjs';
-import { fail, report, run } from './commands.mjs';
+import { fail, isInstalled, report, run } from './commands.mjs';
 import { inRoot, readJson, readStamp, remove, root, stamps, versionOf, writeStamp } from './sources.mjs';
-import { findManager, installByHand, installSystemPackages, which } from './system-packages.mjs';
 
 export const bindingFolder = inRoot('node_modules', 'rocksdb');
 /** npm writes its list of the installed packages last. */
@@ -17,15 +16,6 @@ const stagingFolder = () => (isLinked() ? '.cache/staged' : 'node_modules/.stage
 const compilerBinary = `@typescript/typescript-${process.platform}-${process.arch}/package.json`;
 /** These need binaries. npm silently leaves out a binary that does not fit the machine or the Node.js that installs. */
 const nativePackages = ['vite', 'lightningcss', '@node-rs/crc32', compilerBinary];
-
-const compilers = {
-  'apt-get': ['build-essential', 'python3'],
-  dnf: ['gcc-c++', 'make', 'python3'],
-  apk: ['build-base', 'python3', 'linux-headers'],
-  pacman: ['base-devel', 'python'],
-  zypper: ['gcc-c++', 'make', 'python3'],
-  brew: ['python3'],
-};
 
 /**
  * The stamp says that this installation has finished, and works on this machine. One without a stamp, such as that of
@@ -133,12 +123,8 @@ function storageLoads() {
 async function compileStorage() {
   if (process.arch === 'arm64') fail(`RocksDB does not load on arm64: ${loadError('@harperfast/rocksdb-js')}`);
   report('RocksDB has no prebuilt binary for this machine: compiling it, which takes a while');
-  const manager = findManager();
-  if (manager !== undefined && !['make', 'g++', 'python3'].every(which)) {
-    const packages = compilers[manager.program];
-    const areInstalled = await installSystemPackages(manager, packages);
-    if (!areInstalled) fail(installByHand(manager, packages));
-  }
+  const missing = ['make', 'c++', 'python3'].filter((program) => !isInstalled(program));
+  if (missing.length > 0) fail(`that needs ${missing.join(', ')}. On Debian: sudo apt-get install g++ make python3`);
   await npm(['rebuild', 'rocksdb', '--foreground-scripts', '--no-ignore-scripts']);
   const cause = loadError('rocksdb');
   if (cause !== undefined) {

@@ -1,6 +1,6 @@
 /** The set-up in a project of its own, with stand-ins for npm and the compilers. */
 import assert from 'node:assert/strict';
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -47,8 +47,8 @@ beforeEach(() => {
   write(
     'hide-system.cjs',
     `const fs = require('node:fs');
-    const { accessSync } = fs;
-    fs.accessSync = (path, mode) => accessSync(path.startsWith('/usr/') ? '' : path, mode);
+    const { existsSync } = fs;
+    fs.existsSync = (path) => !String(path).startsWith('/usr/') && existsSync(path);
     require('node:module').syncBuiltinESMExports();`,
   );
   assert.deepEqual(setUp().steps, [ci, tsc, 'bundle', 'page']);
@@ -278,11 +278,9 @@ interface Machine {
   /** Each writes its call to `calls`. The system's own programs are hidden. */
   readonly scripts: Readonly<Record<string, string>>;
   readonly isRoot?: boolean;
-  /** What is typed at the terminal. Without it there is no terminal. */
-  readonly typed?: string;
 }
 
-function setUpOn({ scripts, isRoot = false, typed }: Machine) {
+function setUpOn({ scripts, isRoot = false }: Machine) {
   remove('bin');
   write('calls', '');
   for (const [name, script] of Object.entries(scripts)) {
@@ -291,14 +289,12 @@ function setUpOn({ scripts, isRoot = false, typed }: Machine) {
   write(
     'machine.cjs',
     `require('./hide-system.cjs');
-    process.getuid = () => ${isRoot ? 0 : 1000};
-    process.stdin.isTTY = process.stderr.isTTY = ${typed !== undefined};`,
+    process.getuid = () => ${isRoot ? 0 : 1000};`,
   );
   const { status, stderr } = spawnSync(process.execPath, ['--require', './machine.cjs', 'scripts/setup.mjs'], {
     cwd: root,
     encoding: 'utf8',
     env: { PATH: join(root, 'bin') },
-    input: typed ?? 'y\n',
   });
   const copy = join(root, '.cache', 'nats-server');
   return {
@@ -318,7 +314,6 @@ const debian = {
   sudo: '',
   systemctl: '',
 };
-const fedora = { dnf: makeServer('bin/nats-server', 'installed'), sudo: makeServer('bin/nats-server', 'installed') };
 
 testNightly('the NATS server is copied into the clone once, and again for a new pin or another machine', () => {
   assert.equal(setUpOn({ scripts: { go } }).copy, 'built');
@@ -340,7 +335,7 @@ testNightly('an outdated NATS server stays in use until another is there', () =>
 
 for (const isRoot of [false, true]) {
   testNightly(`the system stays as it is for ${isRoot ? 'root' : 'a user with sudo'}`, () => {
-    const { status, copy, systemChanges } = setUpOn({ scripts: { go, ...debian }, isRoot, typed: 'y\n' });
+    const { status, copy, systemChanges } = setUpOn({ scripts: { go, ...debian }, isRoot });
     assert.deepEqual([status, copy, systemChanges], [0, 'unpacked', []]);
   });
 }
@@ -354,41 +349,6 @@ testNightly('where every way fails, it says what to install, and keeps no server
   const dpkg = 'mkdir -p usr/bin; touch usr/bin/nats-server';
   const { status, stderr, copy, systemChanges } = setUpOn({ scripts: { ...debian, dpkg, go: 'exit 1' } });
   assert.match(stderr, /needs Go 1\.\d+/);
-  assert.match(stderr, /Please run:\n.*\n {2}sudo apt-get install .*nats-server\nOr install Go/);
+  assert.match(stderr, /nats-server is missing\. Install it .*\nOr install Go/);
   assert.deepEqual([status, copy, systemChanges], [1, undefined, []]);
-});
-
-testNightly('at a terminal, the package manager runs only after a yes', () => {
-  for (const isRoot of [false, true]) {
-    for (const typed of ['', '\n', 'no\n']) {
-      const { status, systemChanges } = setUpOn({ scripts: fedora, isRoot, typed });
-      assert.deepEqual([status, systemChanges], [1, []]);
-    }
-  }
-  const { status, stderr, systemChanges } = setUpOn({ scripts: fedora, typed: 'y\n' });
-  assert.match(stderr, /\n {2}sudo dnf install -y nats-server\n.*\[y\/N\]/);
-  assert.deepEqual([status, systemChanges], [0, ['sudo dnf install -y nats-server']]);
-});
-
-testNightly('on a Mac without Go, Homebrew installs the server, and never through sudo', () => {
-  const brew = makeServer('bin/nats-server', 'installed');
-  const { status, systemChanges } = setUpOn({ scripts: { brew, sudo: '' }, typed: 'y\n' });
-  assert.deepEqual([status, systemChanges], [0, ['brew install nats-server']]);
-});
-
-test(
-  'after the answer, the set-up ends although the terminal stays open',
-  { timeout: 120_000, skip: leftToNightly },
-  async (t) => {
-    setUpOn({ scripts: fedora, typed: 'no\n' });
-    const args = ['--require', './machine.cjs', 'scripts/setup.mjs'];
-    const child = spawn(process.execPath, args, { cwd: root, env: { PATH: join(root, 'bin') }, signal: t.signal });
-    child.stdin.write('y\n');
-    assert.deepEqual(await once(child, 'exit'), [0, null]);
-  },
-);
-
-testNightly('without a terminal, only root uses the package manager', () => {
-  assert.deepEqual(setUpOn({ scripts: fedora }).systemChanges, []);
-  assert.deepEqual(setUpOn({ scripts: fedora, isRoot: true }).systemChanges, ['dnf install -y nats-server']);
 });
