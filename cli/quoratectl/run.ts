@@ -57,7 +57,7 @@ export async function runCommandLine(words: readonly string[], surroundings: Run
     }
     const line = await readLine(program, words, environment);
     checkVariables(program, line, environment);
-    requireUtf8(words, line, environment, terminal);
+    requireUtf8(words, line, terminal);
     running = runCommand(program, line, { terminal, environment, connect });
     await Promise.race([running, interrupted]);
     return exitCodes.success;

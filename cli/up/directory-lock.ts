@@ -8,7 +8,6 @@ import { isInUse, SocketLock } from '../../store/engine/directory-lock.js';
 import { writeTransient } from '../../server/own-nats/files.js';
 import { pause } from '../../server/system/clock.js';
 import { ConfigError } from '../../server/config/config.js';
-import { commandLineOf, isAlive } from '../../server/process/process-control.js';
 import { errorText } from '../../server/errors/error-text.js';
 
 /** Longer than a clean shutdown takes. If an old node is still there then, the node reports it. */
@@ -17,8 +16,7 @@ const LOOK_EVERY_MS = 50;
 
 /** Returns a function that releases the directory. */
 export async function claimDirectory(directory: string): Promise<() => Promise<void>> {
-  const lock = new SocketLock(join(directory, 'up'));
-  await refuseOtherOwner(directory);
+  const lock = new SocketLock(lockIn(directory));
   try {
     await lock.acquire();
     writeTransient(fileIn(directory), `${process.pid}\n`);
@@ -34,10 +32,9 @@ export async function claimDirectory(directory: string): Promise<() => Promise<v
 }
 
 async function refuseOtherOwner(directory: string): Promise<void> {
-  const owner = await ownerOf(directory);
-  if (owner === undefined || owner === process.pid || !runsUp(owner)) return;
+  if (!(await isInUse(lockIn(directory)))) return;
   throw new ConfigError(
-    `--data-dir: ${directory} is in use by another quorate up (process ${owner}): ` +
+    `--data-dir: ${directory} is in use by another quorate up (process ${(await ownerOf(directory)) ?? 'unknown'}): ` +
       'stop it, or use another directory',
   );
 }
@@ -47,8 +44,8 @@ async function refuseOtherOwner(directory: string): Promise<void> {
  * hold their directories and ports until then. `waits` is called if there are such nodes.
  */
 export async function awaitLeftNodes(directory: string, names: readonly string[], waits: () => void): Promise<void> {
-  const owner = await ownerOf(directory);
-  if (owner === undefined || runsUp(owner)) return;
+  const wasKilled = (await ownerOf(directory)) !== undefined && !(await isInUse(lockIn(directory)));
+  if (!wasKilled) return;
   const isLeft = async (): Promise<boolean> =>
     (await Promise.all(names.map((name) => isInUse(join(directory, name))))).includes(true);
   for (let waited_ms = 0; waited_ms < LEFT_NODES_WAIT_MS && (await isLeft()); waited_ms += LOOK_EVERY_MS) {
@@ -64,8 +61,4 @@ async function ownerOf(directory: string): Promise<number | undefined> {
 }
 
 const fileIn = (directory: string): string => join(directory, 'up.pid');
-
-/** After a restart of the machine, the pid may belong to another program. */
-function runsUp(pid: number): boolean {
-  return pid > 0 && isAlive(pid) && / up( |$)/.test(commandLineOf(pid));
-}
+const lockIn = (directory: string): string => join(directory, 'up');

@@ -1,6 +1,6 @@
 /** The output of `quorate up`: what runs where, and commands that work as printed. */
 import { existsSync, realpathSync } from 'node:fs';
-import { delimiter, dirname, join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { plural } from '../../common/text/amounts.js';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
 import { environmentName } from '../../server/config/config.js';
@@ -77,22 +77,9 @@ function flagsTo(
   ];
 }
 
-/** The command that runs one of our programs in the user's shell: its name, `npx` with its name, or its path. */
+/** The path of one of our programs, as the user's shell runs it. */
 export function callOf(name: string, shell: Shell): string {
-  const file = join(dirname(program), name);
-  const ours = [file, join(dirname(program), 'npm', name)].filter(existsSync).map((each) => realpathSync(each));
-  const isOurs = (path: string | undefined): boolean => path !== undefined && ours.includes(realpathSync(path));
-  const { folder, environment } = shell;
-  // npm adds these folders to PATH for its scripts. The user's own shell does not have them.
-  const folders = (environment['PATH'] ?? '')
-    .split(delimiter)
-    .filter((each) => !/[/\\](\.bin|node-gyp-bin)$/.test(each));
-  if (isOurs(folders.map((each) => join(each, name)).find((path) => existsSync(path)))) return name;
-  const inProjects = (folder === null ? [] : withParents(folder)).map((each) =>
-    join(each, 'node_modules', '.bin', name),
-  );
-  if (isOurs(inProjects.find((path) => existsSync(path)))) return `npx ${name}`;
-  const path = nearest(file, shell);
+  const path = nearest(join(dirname(program), name), shell);
   return quoted(path.includes('/') ? path : `./${path}`);
 }
 
@@ -103,9 +90,6 @@ export function ownShell(): Shell {
   const hasMoved = began !== undefined && existsSync(began) && realpathSync(began) !== realpathSync(here);
   return { folder: hasMoved ? null : here, environment: process.env };
 }
-
-const withParents = (folder: string): readonly string[] =>
-  dirname(folder) === folder ? [folder] : [folder, ...withParents(dirname(folder))];
 
 /** The shorter of the relative and the absolute path. */
 function nearest(path: string, { folder }: Shell): string {

@@ -88,10 +88,12 @@ export function parseConfigText(
   refusal: Refusal,
   options: ParseOptions = {},
 ): { readonly content: object; readonly document: Document } {
-  // Text copied from a web page has no-break spaces, which YAML does not treat as spaces.
-  let text = written.replace(/^[\w \u00A0-]+:?[ \u00A0]+/gm, (start) => start.replaceAll('\u00A0', ' '));
+  if (written.includes('\0')) throw refusal(`${what}: ${fileName} has zero bytes: save it as UTF-8`);
   // [safety] Editors and etcd end a comment at these characters too, so the text after them is a setting.
-  text = text.replace(/(^|\s)#[^\n]*/g, (comment) => comment.replace(/[\u0085\u2028\u2029]/g, '\n'));
+  const text = written.replace(/(^|\s)#[^\n]*/g, (comment) => comment.replace(/[\u0085\u2028\u2029]/g, '\n'));
+  // Text copied from a web page has no-break spaces, which YAML does not treat as spaces.
+  const pasted = text.split('\n').findIndex((line) => /^[ -]*([\w-]+: *)?\u00A0/.test(line));
+  if (pasted >= 0) throw refusal(`${what}: ${fileName}: line ${pasted + 1} has a no-break space: use a plain one`);
   const { LineCounter, parseDocument } = loadYaml();
   const lineCounter = new LineCounter();
   // Every value stays text (a password 0123 is not the number 123), and null means unset.

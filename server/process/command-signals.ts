@@ -36,9 +36,9 @@ function report(event: Event): void {
 const receive = (signal: NodeJS.Signals): void => report({ type: 'signal', signal });
 
 /** Call it once, at the start of a command. `State` explains `interruptedCode`. */
-export function handleSignals(interruptedCode?: number, { isBrief = false } = {}): void {
+export function handleSignals(interruptedCode?: number): void {
   handlesSignals = true;
-  state = { ...state, hangup: hangupAtStart(isBrief), hasTerminal: hasControllingTerminal(), interruptedCode };
+  state = { ...state, hangup: hangupAtStart(), hasTerminal: hasControllingTerminal(), interruptedCode };
   if (state.hangup !== 'default') listenTo('SIGHUP');
   if (interruptedCode !== undefined) listenTo('SIGINT');
   // The launcher's own listener would wait for a blocked pipe.

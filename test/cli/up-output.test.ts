@@ -1,55 +1,20 @@
 /** The commands that `quorate up` prints work in the shell in which they are read. */
 import assert from 'node:assert/strict';
-import { chmodSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
-import { delimiter, dirname, join, resolve } from 'node:path';
-import { beforeEach, describe, test } from 'node:test';
+import { dirname, join } from 'node:path';
+import { describe, test } from 'node:test';
 import { program } from '../../cli/up/node-process.js';
 import { callOf, whatToTry } from '../../cli/up/output.js';
 import type { Running } from '../../cli/up/output.js';
-import { temporaryDirectory } from '../support/directories.js';
-
-let directory = '';
-beforeEach(() => (directory = realpathSync(temporaryDirectory())));
 
 const bin = dirname(program);
 const root = dirname(dirname(bin));
 
-function folderWith(name: string, link: boolean): string {
-  const folder = join(directory, name);
-  mkdirSync(folder, { recursive: true });
-  const file = join(folder, 'quoratectl');
-  if (link) symlinkSync(join(bin, 'quoratectl'), file);
-  else {
-    writeFileSync(file, '#!/bin/sh\n');
-    chmodSync(file, 0o755);
-  }
-  return folder;
-}
-
-describe('a program is called', () => {
-  const call = (folder: string | null, ...path: readonly string[]) =>
-    callOf('quoratectl', { folder, environment: { PATH: path.join(delimiter) } });
-
-  test('by its name where that is on PATH, unless it is another one’s', () => {
-    const [ours, others] = [folderWith('ours', true), folderWith('others', false)];
-    assert.equal(call(directory, '/nowhere', ours, others), 'quoratectl');
-    assert.notEqual(call(directory, others, ours), 'quoratectl');
-  });
-
-  test('by npx in a project that has it, and below; npm’s own folders on PATH are not the user’s', () => {
-    const folder = folderWith('app/node_modules/.bin', true);
-    const deep = join(directory, 'app', 'src', 'deep');
-    mkdirSync(deep, { recursive: true });
-    assert.equal(call(deep, folder), 'npx quoratectl');
-    assert.equal(resolve(directory, call(directory, folder)), join(bin, 'quoratectl'));
-  });
-
-  test('by its path from where the user is, or the whole path where that is not known', () => {
-    assert.equal(call(root), 'deploy/bin/quoratectl');
-    assert.equal(call(join(root, 'docs')), '../deploy/bin/quoratectl');
-    assert.equal(call(bin), './quoratectl');
-    assert.equal(call(null), join(bin, 'quoratectl'));
-  });
+test('a program is called by its path from where the user is, or by the whole path where that is not known', () => {
+  const call = (folder: string | null) => callOf('quoratectl', { folder, environment: {} });
+  assert.equal(call(root), 'deploy/bin/quoratectl');
+  assert.equal(call(join(root, 'docs')), '../deploy/bin/quoratectl');
+  assert.equal(call(bin), './quoratectl');
+  assert.equal(call(null), join(bin, 'quoratectl'));
 });
 
 describe('flags say where the cluster is', () => {

@@ -31,7 +31,6 @@ test('a recorded file is read as editors save it', () => {
     Buffer.from(`\uFEFF${text}`),
     Buffer.from(text.replaceAll('\n', '\r\n').trimEnd()),
     Buffer.from(`\uFEFF${text}`, 'utf16le'),
-    Buffer.from(text, 'utf16le'),
   ];
   for (const bytes of saved) {
     const cutter = createLineCutter();

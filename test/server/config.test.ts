@@ -168,7 +168,6 @@ describe('the configuration file is read in any common format', () => {
     'with CR line ends': Buffer.from(text.replaceAll('\n', '\r')),
     'in UTF-16': Buffer.from(marked, 'utf16le'),
     'in big-endian UTF-16': Buffer.from(marked, 'utf16le').swap16(),
-    'in UTF-16 without a byte order mark': Buffer.from(text, 'utf16le'),
   };
   for (const [how, content] of Object.entries(saved)) {
     test(how, () => {
@@ -177,10 +176,12 @@ describe('the configuration file is read in any common format', () => {
     });
   }
 
-  test('with no-break spaces copied from a web page', () => {
-    const path = file('name:\u00A0n1\nservers:\n\u00A0\u00A0-\u00A0nats://a:1\nnats-password: a\u00A0b\n');
-    const values = resolve({ 'config-file': path });
-    assert.deepEqual([values.name, values.servers, values['nats-password']], ['n1', ['nats://a:1'], 'a\u00A0b']);
+  test('but a no-break space, or UTF-16 without its mark, is refused with the cause', () => {
+    const read = (content: string | Buffer) => resolve({ 'config-file': file(content) });
+    assert.throws(() => read('name: n1\nservers:\n\u00A0- nats://a:1\n'), /line 3 has a no-break space/);
+    assert.throws(() => read('name:\u00A0n1\n'), /line 1 has a no-break space/);
+    assert.throws(() => read(Buffer.from(text, 'utf16le')), /has zero bytes: save it as UTF-8/);
+    assert.equal(read('nats-password: a\u00A0b\n')['nats-password'], 'a\u00A0b');
   });
 
   test('with keys that are spelled like environment variables', () => {

@@ -77,7 +77,8 @@ async function readLines<T>(terminal: Terminal, parse: (line: string) => T | Pro
   const parsed: T[] = [];
   for (;;) {
     const line = await terminal.readLine();
-    if (line === undefined) throw badInput('EOF; it takes an empty line at the end of each of the three lists');
+    if (line === undefined)
+      throw badInput('EOF; it takes an empty line (LF or CRLF) at the end of each of the three lists');
     const text = BETWEEN_SPACES.exec(line)?.[0] ?? '';
     if (text === '') return parsed;
     if (parsed.length === limits.txn_ops_setting_max) throw errorOf('TooManyOps');

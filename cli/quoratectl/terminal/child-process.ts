@@ -2,9 +2,10 @@
 import { spawn } from 'node:child_process';
 import type { StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { isatty } from 'node:tty';
 import { getSystemErrorMap } from 'node:util';
 import { childrenIgnoreHangup } from '../../../server/process/command-signals.js';
-import { ignoringHangup, missingInterpreter } from './nohup.js';
 
 export interface ChildRun {
   /** The program and its arguments. */
@@ -32,6 +33,16 @@ export type ChildOutput = 'inherit' | { out(chunk: Uint8Array): void; complain(t
 
 /** The exit code for a program that a signal killed, as Go's os.Exit produces it. */
 const KILLED_CODE = 255;
+const NO_INTERPRETER = 'its interpreter is missing, or its first line ends in CRLF';
+
+/**
+ * Node.js resets all signals in a child. Under `nohup`, this wrapper ignores SIGHUP again, and becomes the program.
+ * `sh` drops variables with unusual names, but `nohup` redirects output away from a terminal, and may fail on macOS.
+ */
+const IGNORING_HANGUP =
+  process.platform === 'linux' && !isatty(1) && !isatty(2)
+    ? ['nohup', '--']
+    : ['/bin/sh', '-c', 'trap "" HUP; exec "$0" "$@"'];
 
 /** Never rejects. */
 export const runChild = (run: ChildRun, output: ChildOutput): Promise<ChildEnd> =>
@@ -42,7 +53,7 @@ export const runChild = (run: ChildRun, output: ChildOutput): Promise<ChildEnd> 
   }));
 
 async function runToEnd(run: ChildRun, output: ChildOutput): Promise<ChildEnd> {
-  const [program = '', ...rest] = childrenIgnoreHangup() ? ignoringHangup(run.words) : run.words;
+  const [program = '', ...rest] = childrenIgnoreHangup() ? [...IGNORING_HANGUP, ...run.words] : run.words;
   const pipe = output === 'inherit' ? 'inherit' : 'pipe';
   const given = Object.assign([run.readsInput === true ? 'inherit' : 'ignore', pipe, pipe], run.descriptors);
   const stdio = Array.from(given, (each) => each ?? 'ignore') as StdioOptions;
@@ -60,13 +71,12 @@ function startError({ words: [program = ''], environment }: ChildRun, error: Nod
   if (program === '') return 'exec: no command';
   const reason = getSystemErrorMap().get(error.errno ?? 0)?.[1] ?? error.message;
   const failure = `fork/exec ${program}: ${reason}`;
-  const interpreter = missingInterpreter(program);
-  if (interpreter !== undefined) return `${failure}; its interpreter ${JSON.stringify(interpreter)} cannot be run`;
   if (error.code === 'E2BIG') {
     const [name, value = ''] = Object.entries(environment).sort(([, a], [, b]) => b.length - a.length)[0] ?? [];
     return name === undefined ? failure : `${failure}; the variable ${name} has ${Buffer.byteLength(value)} bytes`;
   }
-  if (program.includes('/')) return failure;
+  const lacksInterpreter = error.code === 'ENOENT' && existsSync(program);
+  if (program.includes('/')) return lacksInterpreter ? `${failure}; ${NO_INTERPRETER}` : failure;
   const notFound = `exec: ${JSON.stringify(program)}: executable file not found in $PATH`;
   if (error.code === 'EACCES') return `${notFound}; ${reason}`;
   return error.code === 'ENOENT' ? notFound : failure;

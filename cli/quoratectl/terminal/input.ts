@@ -21,7 +21,6 @@ export async function readText(input: Input): Promise<string> {
 /** More than any request may be. */
 const INPUT_BYTES_MAX = 64 * 1024 * 1024;
 const LF = 0x0a;
-const CR = 0x0d;
 
 export function createInput(next: () => Promise<Buffer | undefined>): Input {
   /** Input that is read but not consumed; joined on demand. */
@@ -88,9 +87,8 @@ export function createInput(next: () => Promise<Buffer | undefined>): Input {
         const at = read.at(-1)?.indexOf(LF) ?? -1;
         if (at >= 0) end = pending().indexOf(LF);
       }
-      const all = pending();
-      if (end < 0) end = all.indexOf(CR); // the line end of old Macs, where there is no other
       if (end < 0) return undefined;
+      const all = pending();
       keep(all.subarray(end + 1));
       return all.subarray(0, end + 1).toString('latin1');
     },

@@ -57,15 +57,9 @@ function backlogLimit(): number {
   return Math.max(BACKLOG_BYTES_MIN, backlog_bytes_max);
 }
 
-/** Scripts call these commands in loops. This guesses before parsing: a mistake only skips one check for `nohup`. */
-function isBriefCommand(words: readonly string[]): boolean {
-  const name = words.find((word) => ['get', 'put', 'del', 'txn', 'lock', 'watch'].includes(word));
-  return name !== undefined && name !== 'lock' && name !== 'watch';
-}
-
 export function processTerminal(): Terminal {
   shareStandardStreams();
-  handleSignals(exitCodes.interrupted, { isBrief: isBriefCommand(process.argv) });
+  handleSignals(exitCodes.interrupted);
   const stdin = standardInput();
   const next = async (): Promise<Buffer | undefined> => (await stdin.next()).value;
   const input = createInput(next);

@@ -153,13 +153,13 @@ test('txn reads a file as editors save it, put keeps every byte', async () => {
   );
   const stdin = 'mod("ü") > "0"\n\nput ü 1\n\ndel ü\n\n';
   const marked = `\uFEFF${stdin}`;
-  const saved = [marked, stdin.replaceAll('\n', '\r\n'), stdin.replaceAll('\n', '\r'), Buffer.from(marked, 'utf16le')];
+  const saved = [marked, stdin.replaceAll('\n', '\r\n'), Buffer.from(marked, 'utf16le')];
   for (const each of [stdin, ...saved]) {
     assert.equal((await runCtl(['txn'], { stdin: each, cluster: { txn } })).stderr, '');
   }
   for (const transaction of requests) assert.deepEqual(transaction, requests[0]);
   const cut = await runCtl(['txn'], { stdin: stdin.trimEnd() });
-  assert.equal(cut.stderr, 'Error: EOF; it takes an empty line at the end of each of the three lists\n');
+  assert.equal(cut.stderr, 'Error: EOF; it takes an empty line (LF or CRLF) at the end of each of the three lists\n');
   const latin1 = await runCtl(['txn'], { stdin: Buffer.from('\nput k "ü"\n\n\n', 'latin1') });
   assert.match(latin1.stderr, /^Error: not UTF-8: .*; it takes UTF-8, and other bytes in quotes as "\\xff"\n$/);
   const values: Uint8Array[] = [];

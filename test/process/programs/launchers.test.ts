@@ -62,17 +62,15 @@ test("the launchers need no flag of env, which BusyBox's lacks", () => {
   }
 });
 
-test('an argument that is not UTF-8 is refused, but U+FFFD itself is stored', { skip }, async () => {
-  const { stdout, stderr } = await shell(String.raw`unset npm_command
-    quoratectl put latin/$'M\374ller' 1; echo $?
-    quoratectl put latin/$'\357\277\275' $'\374'; echo $?
-    quoratectl put latin/$'\357\277\275' 1; quoratectl get latin/ --prefix`).ended;
-  assert.equal(stdout, '128\n128\nOK\nlatin/\uFFFD\n1\n');
+test('an argument that is not UTF-8 is refused', async () => {
+  const { stdout, stderr } = await shell(String.raw`quoratectl put latin/$'M\374ller' 1; echo $?
+    quoratectl put latin/ $'\374'; echo $?; quoratectl get latin/ --prefix`).ended;
+  assert.equal(stdout, '128\n128\n');
   assert.match(stderr, /argument 2 is not valid UTF-8[^]*argument 3 is not/);
 });
 
 test('an argument that is not UTF-8 causes only a warning where it is not stored', { skip }, async () => {
-  const { stdout, stderr } = await shell(String.raw`unset npm_command
+  const { stdout, stderr } = await shell(String.raw`
     quoratectl lock job -- sh -c $'echo ran # f\374r'
     quoratectl get $'\374'; echo $?
     quoratectl lock $'\374' true; echo $?`).ended;
@@ -80,24 +78,10 @@ test('an argument that is not UTF-8 causes only a warning where it is not stored
   assert.match(stderr, /^Warning: argument 6 .*\nWarning: argument 2 /);
 });
 
-test('U+FFFD that may have been typed causes only a warning', { skip }, async () => {
-  const { stdout, stderr } = await shell(String.raw`npm_command=exec quoratectl put doubt/$'\357\277\275' 1
-    npm_command=exec quoratectl put doubt/$'\374' 1; echo $?`).ended;
-  assert.equal(stdout, 'OK\n128\n');
-  assert.match(stderr, /^Warning: argument 2 contains U\+FFFD/);
-});
-
-const ignoresHangup = {
-  'node "$0" $words; :': false,
-  'node "$0" $words 2>log; :': false,
-  'nohup node "$0" $words; :': true,
-  'trap "" HUP; node "$0" $words; :': true,
-  'env nohup node "$0" $words; :': process.arch === 'x64',
-};
-for (const [script, expected] of Object.entries(ignoresHangup)) {
-  test(`without a launcher, a child ${expected ? 'ignores' : 'gets'} SIGHUP: ${script}`, { skip }, async () => {
-    const { stdout } = await shell(`words='lock hangup -- grep SigIgn /proc/self/status'; ${script}`).ended;
-    assert.match(stdout, expected ? /^SigIgn:.*[13579bdf]$/m : /^SigIgn:.*[02468ace]$/m);
+for (const [start, isIgnored] of Object.entries({ '"$0"': false, 'nohup "$0"': true, 'node "$0"': false })) {
+  test(`a child ${isIgnored ? 'ignores' : 'gets'} SIGHUP: ${start}`, { skip }, async () => {
+    const { stdout } = await shell(`${start} lock hangup -- grep SigIgn /proc/self/status; :`).ended;
+    assert.match(stdout, isIgnored ? /^SigIgn:.*[13579bdf]$/m : /^SigIgn:.*[02468ace]$/m);
   });
 }
 

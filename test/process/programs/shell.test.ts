@@ -64,7 +64,7 @@ test('the program of a watch starts after its event is written', async () => {
 test('a program that cannot start is reported with the cause, and its lock is released', async () => {
   writeFileSync(join(cwd, 'dos.sh'), '#!/bin/sh\r\n', { mode: 0o755 });
   const causes = {
-    'lock start -- ./dos.sh': /its interpreter "\/bin\/sh\\r" cannot be run/,
+    'lock start -- ./dos.sh': /its interpreter is missing, or its first line ends in CRLF/,
     'lock start -- ./dos.sh/x': /not a directory/,
     'lock start -- ""': /no command/,
     'watch large --rev 1 -- true': /argument list too long; the variable ETCD_WATCH_VALUE has/,

@@ -9,7 +9,8 @@ const ITEM_CHARACTERS_MAX = 64 * 1024 * 1024;
 /** The same for their names, values and brackets. */
 const ITEM_TOKENS_MAX = 1_000;
 /** `encodingOf` looks at this many bytes. */
-const MARK_BYTES = 3;
+const MARK_BYTES = 2;
+const NOT_TEXT = 'it is not text in UTF-8, or in UTF-16 with a byte order mark; save it as UTF-8, or unpack it';
 
 /** A problem with the file's content. */
 export class BadFile extends Error {}
@@ -27,6 +28,7 @@ export async function parseJsonList(chunks: AsyncIterable<Uint8Array>, onItem: O
       return tokens === none ? [] : getManyValues(tokens);
     } catch (error) {
       if (text === none) throw new BadFile('the JSON ends too early, or is empty; was the export interrupted?');
+      if (text.includes('\0')) throw new BadFile(NOT_TEXT);
       throw new BadFile(`invalid JSON: ${(error as Error).message.replace(/^.*?: /, '')}`);
     }
   };
@@ -54,7 +56,7 @@ async function* decode(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string
     try {
       return decoder.decode(bytes, { stream });
     } catch {
-      throw new BadFile('it is not text in UTF-8 or UTF-16; save it as UTF-8, or unpack it if it is compressed');
+      throw new BadFile(NOT_TEXT);
     }
   };
   let waiting = Buffer.alloc(0);

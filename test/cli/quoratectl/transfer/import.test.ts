@@ -65,10 +65,9 @@ test('a file that was written by hand for Consul needs only keys, and may spell 
 test('files in UTF-16, or with a byte order mark and CRLF, give the same keys', async (t) => {
   const { ctl, state } = await withStore(t);
   const text = fileOf(['é😀']).replaceAll('\n', '\r\n');
-  for (const marked of [text, `\ufeff${text}`]) {
-    const littleEndian = (): Buffer => Buffer.from(marked, 'utf16le');
-    for (const file of [Buffer.from(marked), littleEndian(), littleEndian().swap16()]) await ctl('import -', file);
-  }
+  const marked = `\ufeff${text}`;
+  const littleEndian = (): Buffer => Buffer.from(marked, 'utf16le');
+  for (const file of [text, marked, littleEndian(), littleEndian().swap16()]) await ctl('import -', Buffer.from(file));
   assert.deepEqual(await state(), { [utf8('é😀')]: 'v' });
 });
 
@@ -77,6 +76,7 @@ test('[safety] a bad file changes nothing, and the error says where it is bad', 
   const good = '{"key": "a", "value": "v"},\n';
   const files: readonly (readonly [string | Buffer, RegExp])[] = [
     ['', /ends too early, or is empty/],
+    [Buffer.from(fileOf(['a']), 'utf16le'), /UTF-16 with a byte order mark/],
     [fileOf(['a', 'b']).slice(0, -1), /ends too early/],
     [fileOf(['a']).repeat(2), /line 3: invalid JSON/],
     [fileWith(`${good}{"key": "b" "value": "v"}`), /line 3: invalid JSON: expected ','/],
