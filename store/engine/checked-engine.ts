@@ -8,7 +8,6 @@
  *     any other key     value | crc32c of key and value:4
  */
 import { putUint32 } from '../../common/base/bytes.js';
-import { ChecksumBatch } from './checksum-batch.js';
 import { shortCrc } from './short-crc.js';
 import { asBuffer } from '../rows/bytes.js';
 import { nameKey } from '../rows/keys.js';
@@ -127,23 +126,12 @@ function withoutChecksum(key: Uint8Array, row: Uint8Array): Uint8Array {
   throw new DamagedStateError(`store: the row at ${asBuffer(key).toString('hex')} does not match its checksum`);
 }
 
-const smallRows = new ChecksumBatch();
-
 function pairsOf(rows: readonly EnginePair[]): readonly EnginePair[] {
-  const pairs = mapRows(rows, (key, row) => {
-    const isBatched = smallRows.add(key, row);
-    return isBatched ? row.subarray(0, row.length - CHECKSUM_BYTES) : withoutChecksum(key, row);
-  });
-  // [safety] A batch that fails is checked row by row, to find the damaged row.
-  return smallRows.verify() ? pairs : mapRows(rows, withoutChecksum);
-}
-
-function mapRows(rows: readonly EnginePair[], valueOf: typeof withoutChecksum): readonly EnginePair[] {
   const pairs: EnginePair[] = [];
   for (const [storedKey, row] of rows) {
     if (isFormatKey(storedKey)) continue;
     const key = keyAt(storedKey);
-    pairs.push([key, valueOf(key, row)]);
+    pairs.push([key, withoutChecksum(key, row)]);
   }
   return pairs;
 }
