@@ -5,6 +5,8 @@ import { readVarint, varintBytes } from '../rows/varint.js';
 const BUCKETS = 257;
 /** Limits the comparisons that are wasted when only one of a group's last keys differs from the others. */
 const SKIPPED_BYTES_MAX = 64;
+/** Up to this many keys are sorted faster than the buckets are counted. */
+const FEW_KEYS = 16;
 
 /**
  * Sorts `starts`, the keys' offsets in `bytes`, but leaves each group of up to `unsorted_max` keys as it is.
@@ -17,6 +19,10 @@ export function sortRoughly(bytes: Uint8Array, starts: Uint32Array, unsorted_max
   const groups = starts.length > unsorted_max ? [{ keys: starts, shared: 0 }] : [];
   for (let group = groups.pop(); group !== undefined; group = groups.pop()) {
     const { keys } = group;
+    if (keys.length <= FEW_KEYS) {
+      sortByInsertion(bytes, keys, group.shared);
+      continue;
+    }
     const depth = skipSharedBytes(bytes, keys, group.shared);
     sortByByte(bytes, keys, depth, spare, ends);
     for (let bucket = 1; bucket < BUCKETS; bucket++) {
@@ -58,6 +64,23 @@ function sortByByte(bytes: Uint8Array, keys: Uint32Array, depth: number, spare: 
     const target = ends[bucket] as number;
     keys[target] = start;
     ends[bucket] = target + 1;
+  }
+}
+
+function sortByInsertion(bytes: Uint8Array, keys: Uint32Array, shared: number): void {
+  for (let next = 1; next < keys.length; next++) {
+    const start = keys[next] as number;
+    let at = next;
+    for (; at > 0 && isAfter(bytes, keys[at - 1] as number, start, shared); at--) keys[at] = keys[at - 1] as number;
+    keys[at] = start;
+  }
+}
+
+function isAfter(bytes: Uint8Array, start: number, other: number, shared: number): boolean {
+  for (let depth = shared; ; depth++) {
+    const bucket = bucketOf(bytes, start, depth);
+    const difference = bucket - bucketOf(bytes, other, depth);
+    if (difference !== 0 || bucket === 0) return difference > 0;
   }
 }
 
