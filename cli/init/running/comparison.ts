@@ -79,8 +79,10 @@ export async function compare(cluster: ExistingCluster, revoked: readonly string
       const risk = `the nodes' new password is not installed on ${listed(accepted)}: run install.sh there first`;
       if (accepted.length > 0) found.risks.push(risk);
     }
-    // Another copy has set the cluster up, so this copy's logins are not new to NATS.
-    if (isEnabled && cluster.isNew) owners.push(...refusedOwners.filter((owner) => !owners.includes(owner)));
+    // Another copy has set the cluster up, so this copy's first logins are not new to NATS.
+    const hasFirstLogin = (owner: string): boolean => stampOf(cluster.loginOf(owner)?.user ?? '') === '';
+    const revokedSince = refusedOwners.filter((owner) => !owners.includes(owner) && hasFirstLogin(owner));
+    if (isEnabled && cluster.isNew) owners.push(...revokedSince);
     await compareUsers(cluster, auth, { refused: owners, revoked }, found);
     for (const owner of withOldPasswords.filter((each) => !isPending(cluster, each))) {
       if (!(await hasDroppedPassword(cluster, auth, owner))) continue;
