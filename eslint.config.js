@@ -60,6 +60,14 @@ const builtInErrors = {
   message: "The client's errors have an exported class and a code.",
 };
 
+const unscopedRequests = {
+  // A keepalive is no request: it renews until it is stopped.
+  selector:
+    'CallExpression[callee.object.property.name=/^(kv|lease)$/]:not([callee.property.name=/^(keepAlive|toString)$/])' +
+    ':not(CallExpression[callee.property.name="send"] *), ImportSpecifier[imported.name=/^(repeat|pauseAfter|paced)$/]',
+  message: 'A recipe sends its requests through a Scope (client/scope/scope.ts).',
+};
+
 const ofClocks = ['Date.now', 'performance.now', 'setTimeout', 'setImmediate'];
 const ofPrograms = ['Buffer', 'process', 'performance.now'];
 /** These are confined to a few files, so that tests can replace them and machines/ stays pure. */
@@ -141,6 +149,10 @@ export default defineConfig(
     // Its error only ends a search, and is caught there.
     ignores: ['client/history/edits.ts'],
     rules: { 'no-restricted-syntax': ['error', ...bannedOutsideTests, builtInErrors] },
+  },
+  {
+    files: ['client/recipes/**/*.ts'],
+    rules: { 'no-restricted-syntax': ['error', ...bannedOutsideTests, builtInErrors, unscopedRequests] },
   },
   ...Object.entries(allowedGlobals).map(allowOnly),
   {

@@ -4,20 +4,19 @@ import type { Clock } from '../common/base/clock.js';
 import { badRequest } from '../common/api/errors.js';
 import type { ClientLink } from '../transport/ports/link.js';
 import { createAuthApi } from './auth.js';
-import { clientClock, clientRandom, attachClock } from './clock.js';
-import { attachHistory } from './connection/timelines.js';
+import { clientClock, clientRandom } from './clock.js';
 import { createClusterApi } from './cluster.js';
 import { type Connection, dialAndLogIn } from './connection/connection.js';
 import type { ServerOptions } from './connection/server-options.js';
+import { Shutdown } from './scope/shutdown.js';
 import { credentialsOf, replicaOf, subjectRootOf } from './convert/connect-options.js';
 import { toBytes } from './convert/requests.js';
-import { type Closing, disposable } from './disposable.js';
+import { type Closing, disposable } from './convert/disposable.js';
+import { HIDDEN, type HiddenParts, partsOn } from './hidden.js';
 import { createKvApi } from './kv.js';
 import { createLeaseApi, createTimeToLive } from './lease.js';
 import { createMaintenanceApi } from './maintenance.js';
-import { confineConnection, attachNamespacePrefix, createNamespace } from './namespace.js';
-import { attachClosedSignal } from './connection/lifecycle.js';
-import { attachShutdown, Shutdown } from './recipes/shutdown.js';
+import { confineConnection, createNamespace } from './namespace.js';
 import type { Client, ConnectOptions } from './types.js';
 import { withValues } from './values/values.js';
 import { createWatchApi } from './watch.js';
@@ -83,7 +82,13 @@ export function createClient(
       return connection.close();
     },
   };
-  const client: Client = disposable(calls, () => client.close());
+  const hidden: HiddenParts = {
+    ...partsOn(state.clock, state.random),
+    shutdown,
+    closed: state.lifecycle.closedSignal,
+    history: () => state.history.generation,
+  };
+  const client: Client = disposable(Object.assign(calls, { [HIDDEN]: hidden }), () => client.close());
   /** The client of a namespace. It shares the connection, so closing it does nothing. */
   const createNamespaced = (prefix: Uint8Array): Client => {
     const namespace = createNamespace(prefix);
@@ -95,14 +100,9 @@ export function createClient(
       namespace: (more) => createNamespaced(concatBytes([prefix, toBytes('the prefix', more)])),
       close: () => Promise.resolve(),
     };
-    attachNamespacePrefix(confined, prefix);
+    Object.assign(confined, { [HIDDEN]: { ...hidden, prefix } });
     return disposable(confined, () => confined.close());
   };
-  // Recipes get only the client, and find these parts on it under symbols.
-  attachClock(client, state.clock, state.random);
-  attachHistory(client, state.history);
-  attachClosedSignal(client, state.lifecycle);
-  attachShutdown(client, shutdown);
   return client;
 }
 

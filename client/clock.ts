@@ -126,39 +126,3 @@ export const clientRandom: Random = {
   },
   bytes: (count) => crypto.getRandomValues(new Uint8Array(count)),
 };
-
-/** As properties, these survive a test's copy or proxy of a client, and all copies of the package find them. */
-const CLOCK = Symbol.for('quorate.clock');
-const RANDOM = Symbol.for('quorate.random');
-const TIMESTAMPS = Symbol.for('quorate.timestamps');
-
-interface Timestamps {
-  last: bigint;
-}
-
-const timestampsByClock = new WeakMap<Clock, Timestamps>();
-
-function timestampsOf(clock: Clock): Timestamps {
-  return timestampsByClock.getOrInsertComputed(clock, () => ({ last: 0n }));
-}
-
-/** Registers a client's clock and random numbers, so that recipes built on the client use them too. */
-export function attachClock(client: object, clock: Clock, random: Random = clientRandom): void {
-  Object.assign(client, { [CLOCK]: clock, [RANDOM]: random, [TIMESTAMPS]: timestampsOf(clock) });
-}
-
-export const clockOf = (client: object): Clock => (client as { [CLOCK]?: Clock })[CLOCK] ?? clientClock;
-
-export const randomOf = (client: object): Random => (client as { [RANDOM]?: Random })[RANDOM] ?? clientRandom;
-
-/**
- * Nanoseconds since 1970, never the same twice on one clock, whichever copy of the package asks. The part below a
- * millisecond is random, so that processes that act at the same moment seldom choose the same key.
- */
-export function nextTimestamp(client: object): bigint {
-  const clock = clockOf(client);
-  const timestamps = (client as { [TIMESTAMPS]?: Timestamps })[TIMESTAMPS] ?? timestampsOf(clock);
-  const now = BigInt(Math.trunc(clock.wall_ms())) * 1_000_000n + BigInt(randomOf(client).below(0, 1_000_000));
-  timestamps.last = now > timestamps.last ? now : timestamps.last + 1n;
-  return timestamps.last;
-}

@@ -12,6 +12,7 @@ export { createMutex, type HeldLock, type Lock, type RecipeOptions } from './rec
 export { type Exclusive, exclusively, type ExclusivelyOptions } from './recipes/locks/exclusively.js';
 export { LockHeldError, LockLostError } from './recipes/locks/lock-errors.js';
 export { oncePerTick, type Tick, type TickOptions } from './recipes/locks/once-per-tick.js';
+export type { Release } from './recipes/locks/release.js';
 export { createSemaphore } from './recipes/locks/semaphore.js';
 export { type OwnedPartition, type PartitionOptions, sharePartitions } from './recipes/partitions/share-partitions.js';
 export type { WaitOptions } from './connection/wait.js';
@@ -31,7 +32,6 @@ export type { FailedAttempt, Task } from './recipes/tasks/task-records.js';
 export { UnrecoverableError } from './recipes/tasks/failures.js';
 export {
   createTaskScheduler,
-  type ManagedTaskScheduler,
   type ScheduleOptions,
   type TaskListOptions,
   type TaskScheduler,
@@ -45,7 +45,7 @@ export { ArgumentTypeError } from './arguments/kinds.js';
 export { CompactedWatchError } from './watch/watcher.js';
 export type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
 export type { TaskState } from '../machines/client/task.machine.js';
-export type { Closing } from './disposable.js';
+export type { Closing } from './convert/disposable.js';
 export { diffValues } from './history/diff-values.js';
 export { planUndo } from './history/undo.js';
 export { type Comparable, compare, keyExists, keyMissing, op } from './txn.js';

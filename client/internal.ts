@@ -1,8 +1,9 @@
 /** All that `server/` uses of the client. It is not part of the packages' API. */
 export { createClient, openConnection } from './client.js';
-export { clientClock, clientRandom, clockOf, countingSleep } from './clock.js';
-export { canceledError, onAbort, onTimeoutOrAbort, pause, retryUntilDone, unlessAborted } from './connection/wait.js';
-export { UNTIL_OUTCOME } from './connection/call.js';
+export { clientClock, clientRandom, countingSleep } from './clock.js';
+export { canceledError, onAbort, onTimeoutOrAbort, pause, unlessAborted } from './connection/wait.js';
+export { Scope } from './scope/scope.js';
+export { HIDDEN } from './hidden.js';
 export { adoptCluster } from './connection/lost-history.js';
 export { type Connection, dialConnection, undialled } from './connection/connection.js';
 export { destinationOf, forwardingDestination, needsRequestId, subjectOf } from './connection/destination.js';

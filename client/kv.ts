@@ -3,7 +3,7 @@ import type { TxnRequest } from '../common/api/store-types.js';
 import { toBareGet, toDelete, toGet, toPut, toTxn } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
 import { deleteRequest, putRequest, rangeRequest } from './convert/requests.js';
-import { BARE_PAIRS } from './convert/to-json.js';
+import { HIDDEN, type HiddenOptions } from './hidden.js';
 import { readDiff, readHistory } from './history/reads.js';
 import { undo } from './history/undo.js';
 import { createTimeToLive } from './lease.js';
@@ -26,7 +26,7 @@ export function createKvApi(connection: Connection): Kv {
     get: (key, options) =>
       rejectOnThrow(() => {
         const body = rangeRequest(key, options);
-        const read = Object.hasOwn(options ?? {}, BARE_PAIRS) ? readBareGet : readGet;
+        const read = (options as HiddenOptions | undefined)?.[HIDDEN]?.barePairs ? readBareGet : readGet;
         return send(connection, { op: 'kv.range', body }, options, read);
       }),
     put: (key, value, options) =>

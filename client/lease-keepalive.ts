@@ -8,6 +8,7 @@ import { positiveMs } from './arguments/numbers.js';
 import { causedBy, isWithdrawn } from './connection/errors.js';
 import { type Stalls, withStall } from './connection/stalls.js';
 import { onAbort } from './connection/wait.js';
+import { HIDDEN, type HiddenOptions } from './hidden.js';
 import { withJson } from './convert/to-json.js';
 import type { KeepAlive, KeepAliveOptions, KeepAliveResponse } from './lease-types.js';
 import type { ResponseHeader } from './types.js';
@@ -36,14 +37,6 @@ export interface TimedKeepAlive extends KeepAlive {
   readonly loss: Error | undefined;
   /** The stall of this process that has delayed the next renewal, if there is one. */
   findStall(): Error | undefined;
-}
-
-/** A registered symbol, because a session and its client may come from different copies of the package. */
-export const SINCE = Symbol.for('quorate.keepAlive.since');
-
-export interface TimedOptions extends KeepAliveOptions {
-  /** The time on the client's clock from which `ttlMs` counts. By default, now. */
-  readonly [SINCE]?: number;
 }
 
 /** One `keepAlive` call. There may be several for the same lease. */
@@ -117,7 +110,7 @@ export function openKeeper(parts: KeeperParts): Keeper {
 }
 
 /** The first renewal is sent at once, because the lease's age is unknown. */
-function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepAlive {
+function keep(state: KeeperState, id: bigint, options: KeepAliveOptions & HiddenOptions): TimedKeepAlive {
   const { clock, kept } = state;
   const now_ms = clock.now_ms();
   const ttl_ms = options.ttlMs === undefined ? 0 : positiveMs('the TTL', options.ttlMs);
@@ -126,7 +119,7 @@ function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepA
   const lease: KeptLease = {
     id,
     ttl_ms,
-    since_ms: options[SINCE] ?? now_ms,
+    since_ms: options[HIDDEN]?.since_ms ?? now_ms,
     due_ms: now_ms,
     renewing: false,
     isEnded: false,

@@ -2,7 +2,7 @@
  * Key namespaces, as in etcd's client: a prefix is added to the keys of requests and removed from those of responses,
  * so that callers and recipes never see it.
  */
-import { concatBytes, EMPTY, isNul, prefixEnd } from '../common/base/bytes.js';
+import { concatBytes, isNul, prefixEnd } from '../common/base/bytes.js';
 import type { Compare, KeyValue, OperationResult, TxnOperation, TxnRequest } from '../common/api/store-types.js';
 import { errorOf } from '../common/api/errors.js';
 import type { KeyRange } from '../common/api/watch-types.js';
@@ -10,6 +10,7 @@ import type { Administration } from '../common/operations/registry.js';
 import type { Request, Result } from '../transport/ports/client-api.js';
 import type { Connection } from './connection/connection.js';
 import { withJson } from './convert/to-json.js';
+import { HIDDEN } from './hidden.js';
 import type { KeyValue as ShownKeyValue } from './types.js';
 import type { WatchEvent, WatchResponse } from './watch-types.js';
 
@@ -38,23 +39,8 @@ export const createNamespace = (prefix: Uint8Array): Namespace => ({
   ...removingPrefix(prefix),
 });
 
-/** A property of a namespace's client, under a symbol that both packages know. */
-const PREFIX = Symbol.for('quorate.namespace');
-
-export function attachNamespacePrefix(client: object, prefix: Uint8Array): void {
-  Object.assign(client, { [PREFIX]: prefix, [ANCHOR]: prefix });
-}
-
-/** Empty for a client that is no namespace. */
-export const namespacePrefixOf = (client: object): Uint8Array => (client as { [PREFIX]?: Uint8Array })[PREFIX] ?? EMPTY;
-
-/**
- * On a comparison, the prefix that its key already has. No namespace adds its own to such a comparison. A namespace
- * has this property too, unless it is from a copy of the package that would add the prefix again.
- */
-export const ANCHOR = Symbol.for('quorate.anchor');
-
-export type ClientCompare = Compare & { readonly [ANCHOR]?: Uint8Array };
+/** A comparison may carry the prefix that its key already has. No namespace adds its own to such a comparison. */
+export type ClientCompare = Compare & { readonly [HIDDEN]?: Uint8Array };
 
 /** The end of a range, with the prefix of its namespace. */
 export function prefixedEnd(prefix: Uint8Array, end: Uint8Array): Uint8Array {
@@ -89,7 +75,7 @@ function addingPrefix(prefix: Uint8Array): Pick<Namespace, 'range' | 'request'> 
     return { txn: prefixTxn(operation.txn) };
   };
   const prefixTxn = ({ compare, success, failure }: TxnRequest): TxnRequest => ({
-    compare: compare.map((each) => (ANCHOR in each ? each : prefixRange(each))),
+    compare: compare.map((each) => (HIDDEN in each ? each : prefixRange(each))),
     success: success.map(prefixOperation),
     failure: failure.map(prefixOperation),
   });

@@ -7,8 +7,10 @@ import { checkCallOptions } from './arguments/option-names.js';
 import type { Succeeded } from './connection/call.js';
 import type { Connection } from './connection/connection.js';
 import { destinationOf, needsRequestId } from './connection/destination.js';
+import { repeat } from './connection/send/repeat.js';
 import { type CamelCased, camelCased, toHeader } from './convert/responses.js';
 import { withJson } from './convert/to-json.js';
+import { HIDDEN, type HiddenOptions } from './hidden.js';
 import type { CallOptions, ResponseHeader } from './types.js';
 
 interface WithHeader {
@@ -31,12 +33,19 @@ export const call = <Op extends Operation>(
 export function send<T>(
   connection: Connection,
   request: Request,
-  options: CallOptions | undefined,
+  options: (CallOptions & HiddenOptions) | undefined,
   read: (answer: Succeeded) => T,
 ): Promise<T> {
   checkCallOptions(request.op, options);
   const member = options?.member === undefined ? undefined : checkName('member name', options.member);
-  return connection.request(request, needsRequestId(request), destinationOf(request, member), options, read);
+  const write = needsRequestId(request);
+  const destination = destinationOf(request, member);
+  const patience = options?.[HIDDEN]?.patience;
+  if (options === undefined || patience === undefined)
+    return connection.request(request, write, destination, options, read);
+  return repeat(connection.state, patience, options, (next) =>
+    connection.request(request, write, destination, next, read),
+  );
 }
 
 /** Creates a converter of responses to `op`. The converter throws if the node no longer keeps the result. */

@@ -7,7 +7,8 @@ import { wholeNumber } from './arguments/numbers.js';
 import { DELETE_OPTIONS, GET_OPTIONS, PUT_OPTIONS } from './arguments/option-names.js';
 import { checkOptions, withoutOptions } from './arguments/options.js';
 import { deleteRequest, leaseId, putRequest, rangeRequest, toBytes } from './convert/requests.js';
-import { ANCHOR, type ClientCompare, prefixedEnd } from './namespace.js';
+import { HIDDEN } from './hidden.js';
+import { type ClientCompare, prefixedEnd } from './namespace.js';
 import type {
   Bytes,
   CallOptions,
@@ -22,13 +23,13 @@ import type {
 
 /* ---- operations ------------------------------------------------------------------------------------------------ */
 
-/** The request behind each `Op`, which is opaque to callers. Another copy of the client finds it there too. */
-const OPERATION = Symbol.for('quorate.operation');
+/** An `Op` or a `Comparison` is opaque to callers. Any copy of the client finds its part of the request here. */
+type Made = { readonly [HIDDEN]?: { readonly operation?: TxnOperation; readonly compare?: Compare } } | undefined;
 
-const opOf = (operation: TxnOperation): Op => Object.freeze({ [OPERATION]: operation }) as unknown as Op;
+const opOf = (operation: TxnOperation): Op => Object.freeze({ [HIDDEN]: { operation } }) as unknown as Op;
 
 function operationOf(made: Op): TxnOperation {
-  const operation = (made as { [OPERATION]?: TxnOperation } | undefined)?.[OPERATION];
+  const operation = (made as Made)?.[HIDDEN]?.operation;
   if (operation === undefined) throw badRequest('client: an operation of a transaction must be made by op.get, …');
   return operation;
 }
@@ -57,13 +58,11 @@ export const op = {
 
 /* ---- comparisons ----------------------------------------------------------------------------------------------- */
 
-const COMPARE = Symbol.for('quorate.compare');
-
 function comparisonOf(compare: ClientCompare): Comparison {
   const withEnd = (range_end: Uint8Array): Comparison => comparisonOf({ ...compare, range_end });
   return Object.freeze({
-    [COMPARE]: compare,
-    withRange: (end: Bytes) => withEnd(prefixedEnd(compare[ANCHOR] ?? EMPTY, toBytes('the range end', end))),
+    [HIDDEN]: { compare },
+    withRange: (end: Bytes) => withEnd(prefixedEnd(compare[HIDDEN] ?? EMPTY, toBytes('the range end', end))),
     withPrefix: () =>
       compare.key.length === 0
         ? comparisonOf({ ...compare, key: NUL, range_end: NUL })
@@ -72,7 +71,7 @@ function comparisonOf(compare: ClientCompare): Comparison {
 }
 
 function compareOf(made: Comparison): Compare {
-  const found = (made as { [COMPARE]?: Compare } | undefined)?.[COMPARE];
+  const found = (made as Made)?.[HIDDEN]?.compare;
   if (found === undefined) throw badRequest('client: a comparison of a transaction must be made by compare.version, …');
   return found;
 }
@@ -80,7 +79,7 @@ function compareOf(made: Comparison): Compare {
 /** Ties the comparison of one key to the namespace with this prefix, also in the transactions of other namespaces. */
 export function anchored(made: Comparison, prefix: Uint8Array): Comparison {
   const compare = compareOf(made);
-  return comparisonOf({ ...compare, key: concatBytes([prefix, compare.key]), [ANCHOR]: prefix });
+  return comparisonOf({ ...compare, key: concatBytes([prefix, compare.key]), [HIDDEN]: prefix });
 }
 
 /** What the stored key is compared with. A comparison sets the one field of its target. */

@@ -6,7 +6,7 @@ import type { ClientLink } from '../transport/ports/link.js';
 import type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
 import type { Auth } from './auth-types.js';
 import type { KvHistory } from './history-types.js';
-import type { Closing } from './disposable.js';
+import type { Closing } from './convert/disposable.js';
 import type { DeleteOptions, DeleteResponse, GetOptions, GetResponse, PutOptions, PutResponse } from './kv-types.js';
 import type { Leases } from './lease-types.js';
 import type { Snapshot, SnapshotOptions } from './snapshot-types.js';

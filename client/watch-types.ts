@@ -1,6 +1,6 @@
 /** Watches as the client's callers see them: an async iterator and an event emitter in one. */
 import type { Bytes, KeyValue, RangeOptions, ResponseHeader } from './base-types.js';
-import type { Closing } from './disposable.js';
+import type { Closing } from './convert/disposable.js';
 
 /** A key, or a range that begins with it. */
 export interface WatchRange extends RangeOptions {

@@ -48,6 +48,10 @@ export function checkClient(callName: string, client: unknown, ...name: [unknown
     const source = isSession(client) ? 'session.client' : 'await connect()';
     throw badRequest(`client: ${callName} was given ${describe(client)}; it takes a client, from ${source}`);
   }
+  // Such a client would not repeat a recipe's requests, and a lock would stay behind after an outage.
+  if (Symbol.for('quorate.clock') in (client as object)) {
+    throw badRequest(`client: ${callName} was given a client of 0.11.0 or earlier; upgrade both packages together`);
+  }
   if (name.length > 0) nameOf(`the name given to ${callName}`, name[0]);
 }
 

@@ -10,6 +10,7 @@ import type { RequestId } from '../../common/api/store-types.js';
 import { invariant } from '../../common/base/invariant.js';
 import type { Answer, Request } from '../../transport/ports/client-api.js';
 import type { CallOptions } from '../base-types.js';
+import { HIDDEN, type HiddenOptions } from '../hidden.js';
 import type { Destination } from './destination.js';
 import { isForeign } from './errors.js';
 
@@ -26,21 +27,7 @@ export const bounds = {
   headers_bytes: 1024,
 } as const;
 
-/** A symbol, so that recipes of either package can pass it with the public options. */
-export const UNTIL_OUTCOME = Symbol.for('quorate.untilOutcome');
-
-export const ROUND = Symbol.for('quorate.round');
-
-/** Writes that must not pass each other under a rate limit (send/ordered-writes.ts). */
-export interface Round {
-  /** The number of its first call, which sets it. */
-  number?: number;
-}
-
-export interface RequestOptions extends CallOptions {
-  readonly [ROUND]?: Round | undefined;
-  /** Once the write may have reached a node, it is resent under its id through an outage of any length. */
-  readonly [UNTIL_OUTCOME]?: boolean | undefined;
+export interface RequestOptions extends CallOptions, HiddenOptions {
   /** The principal whose token is sent, read again for each attempt. The default is the connection's principal. */
   readonly principal?: Principal | undefined;
   /** The client of an etcd API server for which the call is made. */
@@ -97,7 +84,6 @@ export class Call {
   readonly bytes: number;
   /** The call's timeout. */
   readonly budget_ms: number;
-  readonly untilOutcome: boolean;
   readonly isInternal: boolean;
   /** The number of its `Round`. */
   readonly round: number | undefined;
@@ -131,8 +117,7 @@ export class Call {
     this.origin = options?.origin;
     this.bytes = terms.bytes;
     this.budget_ms = terms.budget_ms;
-    this.untilOutcome = options?.[UNTIL_OUTCOME] === true;
-    const round = options?.[ROUND];
+    const round = options?.[HIDDEN]?.round;
     if (round !== undefined) round.number ??= terms.number;
     this.round = round?.number;
     this.#owner = owner;
@@ -193,6 +178,11 @@ export class Call {
   /** The last error that did not settle the call. */
   get lastError(): Error | undefined {
     return this.#lastError;
+  }
+
+  /** Once the write may have reached a node, it is resent under its id through an outage of any length. */
+  get untilOutcome(): boolean {
+    return this.write && this.#caller?.options?.[HIDDEN]?.awaitsOutcome?.() === true;
   }
 
   /** Neither its deadline nor the lack of a leader ends this call. */

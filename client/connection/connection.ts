@@ -48,6 +48,7 @@ import { CALL_LIMIT_KEPT_MS, ResponseLimit, WATCH_LIMIT_KEPT_MS } from './respon
 import { closedClient, noOutcomeError } from './errors.js';
 import { Scheduler } from './scheduler.js';
 import { SeenLog } from './seen-log.js';
+import { Lines } from './send/ordered-writes.js';
 import { SendQueues } from './send/send-queue.js';
 import { Uplink } from './send/uplink.js';
 import { Stalls } from './stalls.js';
@@ -157,6 +158,7 @@ function createState(settings: ConnectionSettings, credentials: Credentials | un
     principal: settings.principal ?? login?.principal ?? ANONYMOUS,
     calls,
     queues,
+    lines: new Lines(clock),
     attempts: new TransientMap(),
     uplink: new Uplink(clock, wake),
     wake,

@@ -99,13 +99,3 @@ export class Lifecycle {
     this.#timers.clear();
   }
 }
-
-const CLOSED = Symbol.for('quorate.closed');
-
-export function attachClosedSignal(client: object, { closedSignal }: Lifecycle): void {
-  Object.assign(client, { [CLOSED]: closedSignal });
-}
-
-/** Ends the timers of work in the background, which would keep the program running. A stand-in never closes. */
-export const closedSignalOf = (client: object): AbortSignal =>
-  (client as { [CLOSED]?: AbortSignal })[CLOSED] ?? new AbortController().signal;

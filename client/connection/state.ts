@@ -14,6 +14,7 @@ import type { KnownMembers } from './members/known.js';
 import type { OpenCalls } from './open-calls.js';
 import type { ResponseLimit } from './response-limit.js';
 import type { SeenLog } from './seen-log.js';
+import type { Lines } from './send/ordered-writes.js';
 import type { SendQueues } from './send/send-queue.js';
 import type { Uplink } from './send/uplink.js';
 import type { ServerOptions } from './server-options.js';
@@ -47,6 +48,7 @@ export interface ConnectionState extends ConnectionSettings {
 
   readonly calls: OpenCalls;
   readonly queues: SendQueues;
+  readonly lines: Lines;
   /** The attempts that may still get a response. */
   readonly attempts: TransientMap<Attempt, Attempt>;
   readonly uplink: Uplink;

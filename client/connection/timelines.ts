@@ -36,7 +36,6 @@ import type { QuorateError } from '../../common/api/errors.js';
 import type { Header } from '../../common/api/store-types.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { Position, Verdict } from '../../common/operations/timeline.js';
-import { isFinal } from './wait.js';
 
 /** The pause after a check that got no response. */
 const RETRY_MS = 500;
@@ -208,13 +207,3 @@ function acceptUnchecked(seen: SeenHistory): void {
 
 export const describeLoss = ({ revision }: Position): string =>
   `the cluster's history went back: it has lost what was seen at revision ${revision}`;
-
-/** A property survives a copy or proxy of a client, and both packages find it under the same symbol. */
-const HISTORY = Symbol.for('quorate.history');
-
-export function attachHistory(client: object, history: HistoryTracker): void {
-  Object.assign(client, { [HISTORY]: () => history.generation });
-}
-
-/** The `generation` of a client's history. */
-export const historyOf = (client: object): number => (client as { [HISTORY]?: () => number })[HISTORY]?.() ?? 0;

@@ -1,13 +1,9 @@
-/**
- * Helpers that wait on the client's clock: for an abort, a timeout, a pause, or a retry. Many serve the *recipes*, the
- * tools that the client builds from plain requests, such as locks and elections.
- */
+/** Helpers that wait on the client's clock for an abort, a timeout or a pause, and the errors that are worth a wait. */
 import type { Clock } from '../../common/base/clock.js';
-import { errorOf, isOverload, isOverRate, QuorateError } from '../../common/api/errors.js';
+import { errorOf, isOverRate, QuorateError } from '../../common/api/errors.js';
 import { isOneResponseError } from '../../common/api/one-response.js';
 import type { OptionKinds } from '../arguments/options.js';
-import { rejectAtCaller } from './caller-stack.js';
-import { clockOf, setAwaitedTimeout } from '../clock.js';
+import { setAwaitedTimeout } from '../clock.js';
 import { awaitsPassword, causedBy, isForeign, isWithdrawn } from './errors.js';
 import { stallOfWait } from './stalls.js';
 
@@ -31,6 +27,13 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
   };
 }
 
+/** Like `onAbort`, but it also calls back at once if the signal has aborted already. */
+export function whenAborted(signal: AbortSignal, callback: () => void): () => void {
+  if (!signal.aborted) return onAbort(signal, callback);
+  callback();
+  return () => undefined;
+}
+
 function listenTo(signal: AbortSignal): Listening {
   const callbacks = new Set<() => void>();
   const listener = (): void => {
@@ -49,7 +52,7 @@ function forget(signal: AbortSignal): void {
   listening.delete(signal);
 }
 
-/* ---- timeouts and retries ---------------------------------------------------------------------------------------- */
+/* ---- timeouts and pauses ----------------------------------------------------------------------------------------- */
 
 /** How long a call of a recipe may wait. */
 export interface WaitOptions {
@@ -59,20 +62,6 @@ export interface WaitOptions {
 }
 
 export const WAIT_OPTIONS: OptionKinds<WaitOptions> = { timeoutMs: 'number', signal: 'signal' };
-
-/** The pause between two tries in the retry loops below. */
-const PAUSE_MS = 100;
-const OVERLOAD_PAUSE_MAX_MS = 4_000;
-
-/**
- * Under overload the pause doubles with each failure, and varies by half, so that callers do not return together. A
- * multiplicative hash of the clock's microseconds varies it: they differ between processes, and repeat in a simulation.
- */
-function pauseAfter(error: unknown, failures: number, clock: Clock): number {
-  if (!isOverload(error) && !isWithdrawn(error) && !awaitsPassword(error)) return PAUSE_MS;
-  const spread = (Math.imul(clock.now_ms() * 1_000, 0x9e3779b1) >>> 0) / 2 ** 32;
-  return (Math.min(OVERLOAD_PAUSE_MAX_MS, PAUSE_MS * 2 ** failures) * (1 + spread)) / 2;
-}
 
 export const canceledError = (reason: unknown): QuorateError =>
   new QuorateError('Canceled', errorOf('Canceled').message, false, { cause: reason });
@@ -134,31 +123,6 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Prom
 export const isLimitedForNow = (error: unknown): boolean =>
   isOverRate(error) && !/" allows 0 /.test((error as Error).message);
 
-interface LimitWaitOptions extends WaitOptions {
-  /** Gets a line of progress before each pause. */
-  readonly report?: (progress: string) => void;
-}
-
-/** Repeats a request for as long as a limit of the cluster rejects it, or until its options end the wait. */
-export async function withinLimits<T>(
-  client: object,
-  request: () => Promise<T>,
-  options?: LimitWaitOptions,
-): Promise<T> {
-  const clock = clockOf(client);
-  const deadline_ms = clock.now_ms() + (options?.timeoutMs ?? Infinity);
-  for (let failures = 1; ; failures++) {
-    try {
-      return await request();
-    } catch (error) {
-      const pause_ms = pauseAfter(error, failures, clock);
-      if (!isLimitedForNow(error) || clock.now_ms() + pause_ms >= deadline_ms) throw error;
-      options?.report?.(`waiting: ${(error as Error).message}`);
-      await pause(clock, pause_ms, options?.signal);
-    }
-  }
-}
-
 /** Whether a watcher has failed for a limit or a withdrawn permission, or because NATS passes on only one response. */
 export const needsPolling = (error: unknown): boolean =>
   isLimitedForNow(error) || isWithdrawn(error) || isOneResponseError(error);
@@ -166,69 +130,15 @@ export const needsPolling = (error: unknown): boolean =>
 /** A recipe that gets no watcher reads again at this interval instead. */
 export const POLL_MS = 500;
 
-/** Codes that say nothing about the request itself: an idempotent request may be retried. */
-const transient: ReadonlySet<string> = new Set(['Unavailable', 'Aborted']);
+/** Codes that say nothing about the request itself. */
+const TRANSIENT: ReadonlySet<string> = new Set(['Unavailable', 'Aborted']);
 
 /** Whether the same request may succeed later. */
-const isTemporary = (error: unknown): boolean =>
-  (error instanceof QuorateError && transient.has(error.code)) ||
+export const isTemporary = (error: unknown): boolean =>
+  (error instanceof QuorateError && TRANSIENT.has(error.code)) ||
   isLimitedForNow(error) ||
   isWithdrawn(error) ||
   awaitsPassword(error);
 
 /** Whether asking again is of no use, even in a cluster that replaces this one. */
 export const isFinal = (error: unknown): boolean => !isTemporary(error) && !isForeign(error);
-
-/** Retries until there is an outcome. `request` must be idempotent. */
-export async function retryUntilDone<T>(clock: Clock, signal: AbortSignal, request: () => Promise<T>): Promise<T> {
-  for (let failures = 1; ; failures++) {
-    try {
-      return await request();
-    } catch (error) {
-      if (signal.aborted || !isTemporary(error)) throw error;
-      await pause(clock, pauseAfter(error, failures, clock), signal);
-    }
-  }
-}
-
-/**
- * Like `retryUntilDone`, and also starts over in a cluster that has replaced this one. [safety] `request` must not
- * refer to a revision or a lease, unless `signal` belongs to their session, which ends with the old cluster.
- */
-export async function retryAcrossRestores<T>(clock: Clock, signal: AbortSignal, request: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await retryUntilDone(clock, signal, request);
-    } catch (error) {
-      if (!isForeign(error)) throw error;
-      await pause(clock, PAUSE_MS, signal);
-    }
-  }
-}
-
-/** Gives `run` a signal that aborts on timeout or abort. If it then fails, that reason replaces its error. */
-export async function withTimeout<T>(
-  clock: Clock,
-  what: string,
-  options: WaitOptions,
-  run: (signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const controller = new AbortController();
-  let reason: QuorateError | undefined;
-  const unhook = onTimeoutOrAbort(clock, what, options, (error) => {
-    reason = error;
-    controller.abort(error);
-  });
-  try {
-    return await run(controller.signal);
-  } catch (error) {
-    if (reason === undefined) throw error;
-    // [safety] A write that was under way, such as a commit, may have been applied.
-    const mayBeApplied = error instanceof QuorateError && error.maybe_applied;
-    return rejectAtCaller(
-      mayBeApplied ? new QuorateError(reason.code, reason.message, true, { cause: reason.cause }) : reason,
-    );
-  } finally {
-    unhook();
-  }
-}

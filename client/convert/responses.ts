@@ -78,7 +78,7 @@ const toPair = (kv: WireKeyValue, key: Uint8Array, value: Uint8Array): KeyValue 
   lease: kv.lease,
 });
 
-/** A pair without `toJSON`, whose bytes are not copied: see `BARE_PAIRS`. */
+/** A pair without `toJSON`, whose bytes are not copied: see `barePairs` in hidden.ts. */
 const toBarePair = (kv: WireKeyValue): KeyValue => toPair(kv, kv.key, kv.value);
 
 const toKeyValue = (kv: WireKeyValue): KeyValue => withJson(toPair(kv, copyOf(kv.key), copyOf(kv.value)));

@@ -25,6 +25,3 @@ const TO_JSON: PropertyDescriptor = { value: toJSON, writable: true, configurabl
 
 /** Gives `result` a `toJSON`. Call it for each object or array with an id of its own, and for a spread copy. */
 export const withJson = <T extends object>(result: T): T => Object.defineProperty(result, 'toJSON', TO_JSON);
-
-/** An option of `kv.get` for pairs that no user will see. They get no `toJSON`, which costs a tenth of reading one. */
-export const BARE_PAIRS = Symbol.for('quorate.barePairs');

@@ -7,9 +7,9 @@ import { type LimitRule, LimitRules } from '../../common/api/limit-rules.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { concatBytes } from '../../common/base/bytes.js';
 import { grouped } from '../../common/text/amounts.js';
-import { namespacePrefixOf } from '../namespace.js';
 import type { CallOptions, Client, RuleUsage } from '../types.js';
 import type { Step } from './undo-plan.js';
+import { hiddenOf } from '../hidden.js';
 
 export type CapacityClient = Pick<Client, 'cluster' | 'maintenance'>;
 
@@ -63,7 +63,7 @@ export async function findShortage(
     return describeShortage(`${grouped(bytes)} bytes`, '--quota-backend-bytes', status.dbSizeQuota, status.dbSizeInUse);
   }
   const prefixUsages = usage?.rows.filter(({ kind }) => kind === 'prefix') ?? [];
-  for (const growth of growthsOf(writes(), prefixUsages, namespacePrefixOf(client))) {
+  for (const growth of growthsOf(writes(), prefixUsages, hiddenOf(client).prefix)) {
     const exceeded = findExceededLimit(growth, prefixUsages);
     if (exceeded !== undefined) return exceeded;
   }

@@ -8,7 +8,7 @@ import { counted } from '../../common/text/amounts.js';
 import type { OldPair, UndoAction, UndoPlanOptions } from '../history-types.js';
 import type { CallOptions, GetResponse, KeyValue, Kv } from '../types.js';
 import { pairAt } from './reads.js';
-import { withinLimits } from '../connection/wait.js';
+import { paced } from '../connection/send/repeat.js';
 import { withJson } from '../convert/to-json.js';
 import type { Leases } from '../lease-types.js';
 
@@ -19,7 +19,7 @@ export interface UndoClient {
 }
 
 /** The keys of one undo, with what its planner and its writer need to reach them. */
-export interface Scope {
+export interface Undoing {
   readonly client: UndoClient;
   readonly key: Uint8Array;
   /** Undefined for a single key. */
@@ -28,12 +28,9 @@ export interface Scope {
   readonly report: (progress: string) => void;
 }
 
-/**
- * The undo of a prefix waits for rate limits, so that it does not stop halfway. A request that a rate limit has
- * rejected was not applied, so it is safe to send it again.
- */
-export const paced = <T>(scope: Scope, request: () => Promise<T>, signal = scope.options.signal): Promise<T> =>
-  scope.rangeEnd === undefined ? request() : withinLimits(scope.client, request, { signal, report: scope.report });
+/** The options of a request. The undo of a prefix waits for rate limits, so that it does not stop halfway. */
+export const callOf = ({ options, rangeEnd, report }: Undoing, signal = options.signal): CallOptions =>
+  rangeEnd === undefined ? options : { ...options, ...paced(report, signal) };
 
 /** What the undo does with one key. */
 export interface Step extends OldPair {
@@ -56,32 +53,32 @@ export const isCompacted = (error: unknown): boolean =>
 
 /** Lists the steps back to revision `to`. They hold their values, so a compaction during the writes does no harm. */
 export async function planSteps(
-  scope: Scope,
+  undoing: Undoing,
   to: number,
   { readCompacted, ...choices }: Choices & Pick<UndoPlanOptions, 'readCompacted'>,
 ): Promise<Step[]> {
   try {
-    if (scope.rangeEnd !== undefined) return await compareWith(scope, pairsAt(scope, to), choices);
-    const { pair } = await pairAt(scope.client.kv, scope.key, to, scope.options);
-    return await compareWith(scope, pair === null ? [] : [pair], choices);
+    if (undoing.rangeEnd !== undefined) return await compareWith(undoing, pairsAt(undoing, to), choices);
+    const { pair } = await pairAt(undoing.client.kv, undoing.key, to, undoing.options);
+    return await compareWith(undoing, pair === null ? [] : [pair], choices);
   } catch (error) {
     if (!isCompacted(error) || readCompacted === undefined) throw error;
     const past = [...(await readCompacted(to))].sort((a, b) => compareBytes(a.key, b.key));
-    return compareWith(scope, past, choices);
+    return compareWith(undoing, past, choices);
   }
 }
 
 /** Whether the lease still exists. Lease 0 means no lease, and counts as alive. */
-export async function isAlive(scope: Scope, lease: bigint): Promise<boolean> {
+export async function isAlive(undoing: Undoing, lease: bigint): Promise<boolean> {
   if (lease === 0n) return true;
-  const { ttlMs } = await paced(scope, () => scope.client.lease.timeToLive(lease, scope.options));
+  const { ttlMs } = await undoing.client.lease.timeToLive(lease, callOf(undoing));
   return ttlMs >= 0;
 }
 
 /** Compares the past with the present, key by key. */
-async function compareWith(scope: Scope, past: Past, choices: Choices): Promise<Step[]> {
+async function compareWith(undoing: Undoing, past: Past, choices: Choices): Promise<Step[]> {
   const { lease: givenLease, includeLeased = false } = choices;
-  const isPrefix = scope.rangeEnd !== undefined;
+  const isPrefix = undoing.rangeEnd !== undefined;
   const aliveByLease = new Map<bigint, boolean>();
 
   /** The step for a key that existed at that revision. An unchanged key gets no step, unless it is undone alone. */
@@ -94,7 +91,7 @@ async function compareWith(scope: Scope, past: Past, choices: Choices): Promise<
     if (isAsItWas(old.lease)) return undefined;
     // For a single key, the given lease also replaces a lease that is still alive.
     if (!isPrefix && givenLease !== undefined) return putWith(givenLease);
-    const isLeaseAlive = aliveByLease.get(old.lease) ?? (await isAlive(scope, old.lease));
+    const isLeaseAlive = aliveByLease.get(old.lease) ?? (await isAlive(undoing, old.lease));
     aliveByLease.set(old.lease, isLeaseAlive);
     if (isLeaseAlive) return putWith(old.lease);
     // [safety] The old lease has ended. A key with a new lease keeps the new lease, or the key would outlive its owner.
@@ -118,11 +115,11 @@ async function compareWith(scope: Scope, past: Past, choices: Choices): Promise<
 
   const steps: Step[] = [];
   let compared = 0;
-  for await (const [old, now] of sideBySide(past, pairsAt(scope, 0))) {
+  for await (const [old, now] of sideBySide(past, pairsAt(undoing, 0))) {
     const step = old === undefined ? stepOf('delete', { ...now, value: EMPTY }, now) : await stepBackTo(old, now);
     if (step !== undefined) steps.push(sparing(step, old, now));
     compared += 1;
-    if (compared % PAGE_SIZES.first_keys === 0) scope.report(`compared ${counted(compared, 'key')}`);
+    if (compared % PAGE_SIZES.first_keys === 0) undoing.report(`compared ${counted(compared, 'key')}`);
   }
   return steps;
 }
@@ -140,13 +137,14 @@ const stepOf = (action: UndoAction, { key, value, lease }: OldPair, now: KeyValu
     seen: now?.modRevision ?? 0,
   });
 
-/** The scope's pairs in key order. With revision 0, each page is read at the latest, so a compaction does no harm. */
-async function* pairsAt(scope: Scope, revision: number): AsyncGenerator<KeyValue, undefined> {
-  const { client, rangeEnd, options } = scope;
+/** The undoing's pairs in key order. With revision 0, each page is read at the latest, so a compaction does no harm. */
+async function* pairsAt(undoing: Undoing, revision: number): AsyncGenerator<KeyValue, undefined> {
+  const { client, rangeEnd } = undoing;
   const read = (key: Uint8Array, limit: number): Promise<GetResponse> =>
-    paced(scope, () => client.kv.get(key, { ...options, rangeEnd, revision, limit }));
+    client.kv.get(key, { ...callOf(undoing), rangeEnd, revision, limit });
   // A smaller page does not help a single key.
-  const pages = rangeEnd === undefined ? [await read(scope.key, PAGE_SIZES.first_keys)] : pagesFrom(scope.key, read);
+  const pages =
+    rangeEnd === undefined ? [await read(undoing.key, PAGE_SIZES.first_keys)] : pagesFrom(undoing.key, read);
   for await (const { kvs } of pages) yield* kvs;
 }
 

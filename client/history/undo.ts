@@ -24,7 +24,7 @@ import { atLeast } from '../arguments/numbers.js';
 import { toRevision } from './times.js';
 import { BatchLimits, halvesOf } from './txn-batches.js';
 import { findShortage, noSpaceError } from './undo-capacity.js';
-import { isAlive, isWrite, paced, planSteps, type Scope, type Step, type UndoClient } from './undo-plan.js';
+import { callOf, isAlive, isWrite, planSteps, type Undoing, type Step, type UndoClient } from './undo-plan.js';
 
 const OPTIONS: OptionKinds<UndoOptions & CallOptions> = {
   to: 'any',
@@ -48,12 +48,12 @@ export async function planUndo(
 ): Promise<UndoPlan> {
   checkClient('planUndo', client);
   checkOptions('planUndo', options, PLAN_OPTIONS);
-  const { scope, to, header, steps } = await plan(client, key, options);
+  const { undoing, to, header, steps } = await plan(client, key, options);
   // A single key needs no such check: its one write cannot stop halfway.
-  const isPrefix = scope.rangeEnd !== undefined;
-  const lack = isPrefix ? await findShortage(client, () => steps.filter(isWrite), scope.options) : undefined;
+  const isPrefix = undoing.rangeEnd !== undefined;
+  const lack = isPrefix ? await findShortage(client, () => steps.filter(isWrite), undoing.options) : undefined;
   const shortage = lack === undefined ? undefined : noSpaceError(`nothing was written: the undo ${lack}`);
-  const writer = new UndoWriter(scope);
+  const writer = new UndoWriter(undoing);
   let writing: Promise<void> | undefined;
   return {
     to,
@@ -80,11 +80,11 @@ export async function planUndo(
 /** `kv.undo`, for a single key. Throws where a plan would skip the key. */
 export async function undo(client: UndoClient, key: Bytes, options: UndoOptions & CallOptions): Promise<UndoResponse> {
   checkOptions('kv.undo', options, OPTIONS);
-  const { scope, to, header, steps } = await plan(client, key, options);
+  const { undoing, to, header, steps } = await plan(client, key, options);
   const [step] = steps;
   if (step === undefined) return withJson({ header, action: 'none', lease: 0n });
   if (step.action === 'lock') throw lockError('includeLeased');
-  const writer = new UndoWriter(scope);
+  const writer = new UndoWriter(undoing);
   await writer.write(steps);
   const [written] = writer.headers;
   if (written !== undefined) {
@@ -112,24 +112,24 @@ async function plan(client: UndoClient, given: Bytes, planOptions: UndoPlanOptio
   if (seen !== undefined) atLeast(1, 'seen', seen);
   const rangeEnd = prefix === true ? prefixEnd(key) : undefined;
   const report = (progress: string): void => logRejection('the onProgress of planUndo', onProgress?.(progress));
-  const scope: Scope = { client, key, rangeEnd, options, report };
+  const undoing: Undoing = { client, key, rangeEnd, options, report };
 
-  const { header } = await paced(scope, () => client.kv.get(key, { ...options, countOnly: true }));
+  const { header } = await client.kv.get(key, { ...callOf(undoing), countOnly: true });
   if (to > header.revision) throw futureRevision(to, header.revision);
   if (seen !== undefined && seen > header.revision) throw futureRevision(seen, header.revision);
-  if (lease !== undefined && !(await isAlive(scope, lease))) throw errorOf('LeaseNotFound');
-  const steps = await planSteps(scope, to, { lease, includeLeased, readCompacted });
+  if (lease !== undefined && !(await isAlive(undoing, lease))) throw errorOf('LeaseNotFound');
+  const steps = await planSteps(undoing, to, { lease, includeLeased, readCompacted });
   // [safety] The check follows the plan, so that it sees every change that the plan has read.
   const checkUnchanged = prefix === true ? checkPrefixUnchanged : checkKeyUnchanged;
-  if (seen !== undefined) await checkUnchanged(scope, seen);
-  return { scope, to, header, steps };
+  if (seen !== undefined) await checkUnchanged(undoing, seen);
+  return { undoing, to, header, steps };
 }
 
 /**
  * A transaction cannot compare the revision of a deletion, so for an absent key the history is checked. A key that is
  * both created and deleted between this check and the transaction goes unnoticed; no value is overwritten then.
  */
-async function checkKeyUnchanged({ client: { kv }, key, options }: Scope, seen: number): Promise<void> {
+async function checkKeyUnchanged({ client: { kv }, key, options }: Undoing, seen: number): Promise<void> {
   let [newest] = (await kv.get(key, { ...options, keysOnly: true })).kvs;
   if (newest === undefined) {
     const { events, compactRevision } = await kv.history(key, { ...options, limit: 1 });
@@ -143,9 +143,9 @@ async function checkKeyUnchanged({ client: { kv }, key, options }: Scope, seen: 
 }
 
 /** Detects a put by a key's mod revision, and a deletion by the number of keys. */
-async function checkPrefixUnchanged(scope: Scope, seen: number): Promise<void> {
-  const { client, key, rangeEnd, options } = scope;
-  const get = (more: GetOptions) => paced(scope, () => client.kv.get(key, { ...options, rangeEnd, ...more }));
+async function checkPrefixUnchanged(undoing: Undoing, seen: number): Promise<void> {
+  const { client, key, rangeEnd } = undoing;
+  const get = (more: GetOptions) => client.kv.get(key, { ...callOf(undoing), rangeEnd, ...more });
   const { kvs, count } = await get({ minModRevision: seen + 1, keysOnly: true, limit: 1 });
   if (kvs.length === 0) {
     const earlier = await get({ revision: seen, countOnly: true });
@@ -189,14 +189,14 @@ class UndoWriter {
   written = 0;
   readonly #limits = new BatchLimits(BATCH_KEYS, BATCH_BYTES);
 
-  constructor(private readonly scope: Scope) {}
+  constructor(private readonly undoing: Undoing) {}
 
   /** A step that cannot be written gets the action `conflict` or `lease_ended`. `signal` stops between transactions. */
-  async write(steps: readonly Step[], signal = this.scope.options.signal): Promise<void> {
+  async write(steps: readonly Step[], signal = this.undoing.options.signal): Promise<void> {
     // Deletions come first, because they free capacity under a limit on keys.
     const writes = ['delete', 'change', 'put_back'].flatMap((action) => steps.filter((step) => step.action === action));
     for (const batch of this.#limits.batchesOf(writes)) {
-      if (this.written > 0) this.scope.report(`wrote ${grouped(this.written)} of ${counted(writes.length, 'key')}`);
+      if (this.written > 0) this.undoing.report(`wrote ${grouped(this.written)} of ${counted(writes.length, 'key')}`);
       await this.#commit(batch, signal);
     }
   }
@@ -209,7 +209,7 @@ class UndoWriter {
     // The action that a single step gets if it fails.
     let obstacle: Step['action'] = 'conflict';
     try {
-      const succeeded = await paced(this.scope, () => this.#transact(batch), signal);
+      const succeeded = await this.#transact(batch, callOf(this.undoing, signal));
       if (succeeded) return;
     } catch (error) {
       if (isError(error, 'LeaseNotFound')) obstacle = 'lease_ended';
@@ -232,8 +232,8 @@ class UndoWriter {
     if (batch.length === 1 || !this.#limits.shrink(batch, error)) throw error;
   }
 
-  async #transact(batch: readonly Step[]): Promise<boolean> {
-    const { client, options } = this.scope;
+  async #transact(batch: readonly Step[], options: CallOptions): Promise<boolean> {
+    const { client } = this.undoing;
     const unchanged = batch.map(({ key, seen }) => compare.modRevision(key).equals(seen));
     const { header, succeeded } = await client.kv
       .txn()

@@ -3,12 +3,12 @@ import { QuorateError } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
 import { callOptionsOf } from '../arguments/option-names.js';
 import { optionsOf, refuseOptions } from '../arguments/options.js';
-import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { CallOptions, Client } from '../types.js';
 import { awaitGone } from './locks/lock-queue.js';
-import { shutdownOf } from './shutdown.js';
-import { retryAcrossRestores, WAIT_OPTIONS, type WaitOptions, withinLimits, withTimeout } from '../connection/wait.js';
+import { WAIT_OPTIONS, type WaitOptions } from '../connection/wait.js';
+import { shutdownOf } from '../hidden.js';
+import { Scope } from '../scope/scope.js';
 
 /** Blocks all waiters while it is held. */
 export interface Barrier {
@@ -27,27 +27,21 @@ export function createBarrier(client: Client, key: string, surplus?: unknown): B
   checkClient('createBarrier', client, key);
   return {
     hold: async (given) => {
-      const options = callOptionsOf('barrier.hold', given);
-      const free = compare.createRevision(key).equals(0);
-      const { succeeded } = await withinLimits(
-        client,
-        () => client.kv.txn().if(free).then(op.put(key, '')).commit(options),
-        options,
-      );
+      const scope = Scope.ofCall(client, callOptionsOf('barrier.hold', given));
+      const { succeeded } = await scope.commit([compare.createRevision(key).equals(0)], [op.put(key, '')]);
       if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: the barrier ${key} is already held`);
     },
     release: async (given) => {
-      const options = callOptionsOf('barrier.release', given);
-      await shutdownOf(client).waitFor(withinLimits(client, () => client.kv.delete(key, options), options));
+      const scope = Scope.ofCall(client, callOptionsOf('barrier.release', given));
+      await shutdownOf(client).waitFor(scope.send(({ kv }, call) => kv.delete(key, call)));
     },
     wait: async (given) => {
       const options = optionsOf('barrier.wait', given, WAIT_OPTIONS);
-      const clock = clockOf(client);
-      await withTimeout(clock, `the barrier ${key} was not released`, options, (signal) =>
-        retryAcrossRestores(clock, signal, async () => {
-          const [held] = (await client.kv.get(key, { signal })).kvs;
+      await Scope.ofWait(client, `the barrier ${key} was not released`, options, (scope) =>
+        scope.startOver(async () => {
+          const [held] = (await scope.get(key)).kvs;
           // A release counts even if the barrier is raised again before this process learns of it.
-          if (held !== undefined) await awaitGone(client, { key, revision: held.createRevision }, signal);
+          if (held !== undefined) await awaitGone(scope, { key, revision: held.createRevision });
         }),
       );
     },

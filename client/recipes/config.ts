@@ -4,9 +4,8 @@ import { fromText } from '../../common/base/bytes.js';
 import { logRejection, notify, warnIfSlow } from '../arguments/callbacks.js';
 import { checkClient, hasMethods } from '../arguments/kinds.js';
 import { type OptionKinds, optionsOf } from '../arguments/options.js';
-import { clockOf } from '../clock.js';
-import { canceledError, retryUntilDone, unlessAborted, withTimeout } from '../connection/wait.js';
-import { type Closing, disposable } from '../disposable.js';
+import { canceledError, unlessAborted } from '../connection/wait.js';
+import { type Closing, disposable } from '../convert/disposable.js';
 import type { CallOptions, Client, ResponseHeader } from '../types.js';
 import { type Codec, type Decode, decodeEntry, isInvalid, jsonCodec } from '../values/codec.js';
 import { InvalidValueError } from '../values/errors.js';
@@ -15,7 +14,7 @@ import { mirror } from '../values/mirror.js';
 import { isSchema, type Schema } from '../values/schema.js';
 import { toJson } from './records.js';
 import { callOptionsOf } from '../arguments/option-names.js';
-import { inOrder } from '../connection/send/ordered-writes.js';
+import { Scope } from '../scope/scope.js';
 
 /** Returns `value` as a configuration, or throws an error that says why it is invalid. */
 export type Validate<T> = (value: unknown) => T;
@@ -90,6 +89,7 @@ export async function openConfig<T>(
   const { decode } = codec;
   const ended = new AbortController();
   const signal = options.signal === undefined ? ended.signal : AbortSignal.any([options.signal, ended.signal]);
+  const scope = Scope.until(client, signal);
   const what = `the configuration ${JSON.stringify(String(key))}`;
   const { notifyChange, reportUnusable, reportFailure } = createReporters(key, options);
 
@@ -100,7 +100,7 @@ export async function openConfig<T>(
   const initial = options.initial === undefined ? undefined : { value: options.initial, modRevision: 0 };
   const invalid = stored !== undefined && isInvalid(stored) ? stored : undefined;
   let first: Version<T> | undefined = initial;
-  if (stored !== undefined) first = isInvalid(stored) ? await lastValidBefore(client, stored, decode, signal) : stored;
+  if (stored !== undefined) first = isInvalid(stored) ? await lastValidBefore(scope, stored, decode) : stored;
   if (first === undefined) throw unusableError(key, invalid);
   if (invalid !== undefined) reportUnusable(invalid);
   let current = first;
@@ -165,16 +165,15 @@ const EARLIER_VALUES_MAX = 100;
  * the values before it.
  */
 async function lastValidBefore<T>(
-  client: Client,
+  scope: Scope,
   invalid: InvalidValueError,
   decode: Decode<T>,
-  signal: AbortSignal,
 ): Promise<Version<T> | undefined> {
   let revision = invalid.revision - 1;
   for (let left = EARLIER_VALUES_MAX; left > 0 && revision > 0;) {
-    const read = () => client.kv.history(invalid.key, { revision, limit: left, signal });
-    const page = await retryUntilDone(clockOf(client), signal, read).catch(() => undefined);
-    if (signal.aborted) throw canceledError(signal.reason);
+    const reading = scope.send(({ kv }, call) => kv.history(invalid.key, { revision, limit: left, ...call }));
+    const page = await reading.catch(() => undefined);
+    if (scope.signal.aborted) throw canceledError(scope.signal.reason);
     if (page === undefined) return undefined;
     for (const { type, kv } of page.events) {
       if (type === 'delete') return undefined;
@@ -206,13 +205,11 @@ function createWriter<T>(client: Client, key: string, { encode, decode }: Codec<
     try {
       const ready = Promise.all([prepare(given), turn]);
       const limits = { timeoutMs: call.timeoutMs || undefined, signal: call.signal };
-      const [{ text, value }] = await withTimeout(
-        clockOf(client),
-        'the configuration was not validated',
-        limits,
-        (until) => unlessAborted(ready, until),
+      const [{ text, value }] = await Scope.ofWait(client, 'the configuration was not validated', limits, (scope) =>
+        unlessAborted(ready, scope.signal),
       );
-      const writing = inOrder(client, { name: key, call }, (next) => client.kv.put(key, text, next));
+      const scope = Scope.ofCall(client, call).with({ line: key });
+      const writing = scope.send(({ kv }, options) => kv.put(key, text, options));
       sent.resolve();
       return { value, header: (await writing).header };
     } finally {

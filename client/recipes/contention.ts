@@ -12,9 +12,9 @@
  * All pauses are multiples of the time that the lost attempt took. A client that never loses never pauses.
  */
 import { type ErrorCode, QuorateError } from '../../common/api/errors.js';
-import { randomOf } from '../clock.js';
 import { op } from '../txn.js';
 import type { Client, Comparison, Op, OpResponse, ResponseHeader } from '../types.js';
+import { hiddenOf } from '../hidden.js';
 
 /** Each candidate nests a transaction. This many stay within the limits on nesting and on operations. */
 export const CANDIDATES_MAX = 48;
@@ -98,7 +98,7 @@ const ATTEMPT_MS_MAX = 100;
 export const LOSSES_MANY = 24;
 
 /** A random number above 0, and at most 1. */
-const randomShare = (client: Client): number => randomOf(client).below(1, 2 ** 24 + 1) / 2 ** 24;
+const randomShare = (client: Client): number => hiddenOf(client).random.below(1, 2 ** 24 + 1) / 2 ** 24;
 
 /** One client's estimate of how many clients compete with it. */
 export class Crowd {

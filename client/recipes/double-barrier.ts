@@ -10,17 +10,16 @@ import { isTimeKey } from '../../common/api/lock-keys.js';
 import { checkSession } from '../arguments/kinds.js';
 import { shownNumber } from '../arguments/numbers.js';
 import { optionsOf, refuseOptions } from '../arguments/options.js';
-import { clockOf } from '../clock.js';
 import { op } from '../txn.js';
-import type { Client, KeyValue } from '../types.js';
+import type { KeyValue } from '../types.js';
 import { firstCreated, isStill, stillExists, remove } from './locks/lock-queue.js';
 import { judgeBelow } from './locks/members.js';
-import { getWithRetry } from './reads.js';
 import type { Session } from './session.js';
-import { shutdownOf } from './shutdown.js';
 import { putUniqueOnLease, type UniqueKey } from './unique-key.js';
 import { awaitDeletion, awaitPut } from './wait-for-event.js';
-import { withTimeout, retryUntilDone, unlessAborted, WAIT_OPTIONS, type WaitOptions } from '../connection/wait.js';
+import { unlessAborted, WAIT_OPTIONS, type WaitOptions } from '../connection/wait.js';
+import { shutdownOf } from '../hidden.js';
+import { Scope } from '../scope/scope.js';
 
 /** One participant. Several may share a session, each with its own `DoubleBarrier`. */
 export interface DoubleBarrier {
@@ -50,62 +49,66 @@ export function createDoubleBarrier(session: Session, key: string, count: number
   let withdrawing: Promise<void> = Promise.resolve();
   /** The revision at which the `ready` of its round was put. */
   let readyRevision = Infinity;
-  const listParticipants = (signal: AbortSignal) => participantsBelow(client, `${waiters}/`, signal);
+  const listParticipants = (scope: Scope) => participantsBelow(scope, `${waiters}/`);
   const isOwn = ({ createRevision }: KeyValue): boolean => createRevision === entered?.revision;
+  /** Deletes a participant's key. After its session has ended, the key goes with the lease. */
+  const withdraw = async (own: UniqueKey | undefined, scope = Scope.ofSession(session)): Promise<void> => {
+    if (own !== undefined && !session.signal.aborted) await remove(scope, own);
+  };
 
   /** [safety] A participant with two keys would count twice, and begin the round without one of the others. */
-  const enterOnce = async (signal: AbortSignal): Promise<void> => {
+  const enterOnce = async (scope: Scope): Promise<void> => {
     if (isEntering) throw enteredError(key);
     isEntering = true;
-    await enter(signal).finally(() => (isEntering = false));
+    await enter(scope).finally(() => (isEntering = false));
   };
-  const enter = async (signal: AbortSignal): Promise<void> => {
-    await unlessAborted(withdrawing, signal);
-    const { participants } = await listParticipants(signal);
+  const enter = async (scope: Scope): Promise<void> => {
+    await unlessAborted(withdrawing, scope.signal);
+    const { participants } = await listParticipants(scope);
     if (participants.some(isOwn)) throw enteredError(key);
     if (participants.length >= count) throw tooManyError();
     // The caller's signal does not abort the put: a key left behind unnoticed would be counted.
-    const putting = putUniqueOnLease(session, waiters, '', session.signal);
+    const putting = putUniqueOnLease(session, waiters, '');
     try {
-      const queued = await unlessAborted(putting, signal);
-      readyRevision = await awaitOthers(session, key, count, queued, signal);
+      const queued = await unlessAborted(putting, scope.signal);
+      readyRevision = await awaitOthers(scope, key, count, queued);
       entered = queued;
     } catch (error) {
-      const deleting = shutdown.waitFor(putting.then((queued) => withdraw(session, queued, session.signal)));
+      const deleting = shutdown.waitFor(putting.then((queued) => withdraw(queued)));
       withdrawing = deleting.catch(() => undefined);
       // A caller that gave up gets its error at once, without waiting for the cluster.
-      if (!signal.aborted) await deleting;
+      if (!scope.signal.aborted) await deleting;
       throw error;
     }
   };
   /** A replacement for a dead participant puts `ready` again. That is still this round, so its revision is adopted. */
-  const admitReplacements = async (participants: readonly KeyValue[], signal: AbortSignal): Promise<void> => {
+  const admitReplacements = async (participants: readonly KeyValue[], scope: Scope): Promise<void> => {
     const isInside = participants.some(isOwn);
     const hasNewcomers = participants.some(({ createRevision }) => createRevision > readyRevision);
     if (!isInside || !hasNewcomers) return;
-    const [latest] = (await getWithRetry(client, ready, {}, signal)).kvs;
+    const [latest] = (await scope.get(ready)).kvs;
     readyRevision = latest?.modRevision ?? readyRevision;
   };
-  const leave = async (signal: AbortSignal): Promise<void> => {
+  const leave = async (scope: Scope): Promise<void> => {
     for (;;) {
-      const { participants: all, revision } = await listParticipants(signal);
-      await admitReplacements(all, signal);
+      const { participants: all, revision } = await listParticipants(scope);
+      await admitReplacements(all, scope);
       const participants = all.filter(({ createRevision }) => createRevision < readyRevision);
       const [lowest] = participants;
       const highest = participants.at(-1);
       if (lowest === undefined || highest === undefined) return;
       const isLowest = isOwn(lowest);
-      if (isLowest && participants.length === 1) return endRound(client, ready, lowest, signal);
+      if (isLowest && participants.length === 1) return endRound(scope, ready, lowest);
       // The lowest key waits for the highest, and all others for the lowest. A dead process's key expires.
       const other = isLowest ? highest : lowest;
-      if (!isLowest) await withdraw(session, entered, signal);
-      await awaitDeletion(client, other.key, revision + 1, signal);
+      if (!isLowest) await withdraw(entered, scope);
+      await awaitDeletion(scope, other.key, revision + 1);
     }
   };
-  const leaveOrWithdraw = (signal: AbortSignal): Promise<void> =>
-    leave(signal).catch((error: unknown) => {
+  const leaveOrWithdraw = (scope: Scope): Promise<void> =>
+    leave(scope).catch((error: unknown) => {
       // The others would wait for this key for as long as the session lasts.
-      withdrawing = shutdown.waitFor(withdraw(session, entered, session.signal)).catch(() => undefined);
+      withdrawing = shutdown.waitFor(withdraw(entered)).catch(() => undefined);
       throw error;
     });
   return {
@@ -123,66 +126,51 @@ function checkCount(count: number): void {
 }
 
 /** The participants' keys, the oldest first. */
-async function participantsBelow(client: Client, prefix: string, signal: AbortSignal) {
-  const { kvs, header } = await getWithRetry(client, prefix, { ...firstCreated, keysOnly: true }, signal);
+async function participantsBelow(scope: Scope, prefix: string) {
+  const { kvs, header } = await scope.get(prefix, { ...firstCreated, keysOnly: true });
   return { participants: kvs.filter(judgeBelow(prefix, isTimeKey)), revision: header.revision };
 }
 
-/** Runs `step` with a signal that aborts as the options say, when the session ends, and when the client closes. */
+/** Runs `step` in a scope that ends as the options say, when the session ends, and when the client closes. */
 async function wait(
   session: Session,
   callName: string,
   timeoutText: string,
   options: WaitOptions | undefined,
-  step: (signal: AbortSignal) => Promise<void>,
+  step: (scope: Scope) => Promise<void>,
 ): Promise<void> {
   const { signal, timeoutMs } = optionsOf(callName, options, WAIT_OPTIONS);
   const ends = [session.signal, shutdownOf(session.client).signal];
   const limits = { timeoutMs, signal: AbortSignal.any(signal ? [...ends, signal] : ends) };
-  return withTimeout(clockOf(session.client), timeoutText, limits, step);
+  return Scope.ofWait(session.client, timeoutText, limits, step);
 }
 
 /** The participant that completes the count puts `ready`, and the earlier ones wait for it. Returns its revision. */
-async function awaitOthers(session: Session, key: string, count: number, queued: UniqueKey, signal: AbortSignal) {
-  const { participants } = await participantsBelow(session.client, `${key}/waiters/`, signal);
+async function awaitOthers(scope: Scope, key: string, count: number, queued: UniqueKey): Promise<number> {
+  const { participants } = await participantsBelow(scope, `${key}/waiters/`);
   const last = participants[count - 1];
   if (last !== undefined && queued.revision > last.createRevision) throw tooManyError();
-  if (last?.createRevision !== queued.revision) return awaitReady(session, `${key}/ready`, queued, signal);
-  return beginRound(session.client, `${key}/ready`, queued, signal);
-}
-
-/** Waits until `ready` is put after this key, and returns that revision. Rejects if the key has expired by then. */
-async function awaitReady(session: Session, ready: string, entered: UniqueKey, signal: AbortSignal): Promise<number> {
-  for (;;) {
-    const { kvs, header } = await getWithRetry(session.client, ready, {}, signal);
-    const revision = kvs[0]?.modRevision ?? 0;
-    if (revision <= entered.revision) await awaitPut(session.client, ready, false, header.revision + 1, signal);
-    else if (await stillExists(session.client, entered, signal)) return revision;
-    else throw errorOf('SessionExpired');
-  }
-}
-
-/** Puts `ready`, and returns that revision. [safety] A put that arrives after its key is gone must admit nobody. */
-async function beginRound(client: Client, ready: string, last: UniqueKey, signal: AbortSignal): Promise<number> {
-  const { succeeded, header } = await retryUntilDone(clockOf(client), signal, () =>
-    client.kv.txn().if(isStill(last)).then(op.put(ready, '')).commit({ signal }),
-  );
+  if (last?.createRevision !== queued.revision) return awaitReady(scope, `${key}/ready`, queued);
+  // [safety] A put that arrives after its key is gone must admit nobody.
+  const { succeeded, header } = await scope.commit([isStill(queued)], [op.put(`${key}/ready`, '')]);
   if (!succeeded) throw errorOf('SessionExpired');
   return header.revision;
 }
 
-/** Deletes the last participant's key, and `ready`. If that key has expired, `ready` may be the next round's. */
-async function endRound(client: Client, ready: string, last: KeyValue, signal: AbortSignal): Promise<void> {
-  const isInside = isStill({ key: last.key, revision: last.createRevision });
-  await retryUntilDone(clockOf(client), signal, () =>
-    client.kv.txn().if(isInside).then(op.delete(ready), op.delete(last.key)).commit({ signal }),
-  );
+/** Waits until `ready` is put after this key, and returns that revision. Rejects if the key has expired by then. */
+async function awaitReady(scope: Scope, ready: string, entered: UniqueKey): Promise<number> {
+  for (;;) {
+    const { kvs, header } = await scope.get(ready);
+    const revision = kvs[0]?.modRevision ?? 0;
+    if (revision <= entered.revision) await awaitPut(scope, ready, false, header.revision + 1);
+    else if (await stillExists(scope, entered)) return revision;
+    else throw errorOf('SessionExpired');
+  }
 }
 
-/** Deletes a participant's key. After its session has ended, the key goes with the lease. */
-async function withdraw(session: Session, entered: UniqueKey | undefined, signal: AbortSignal): Promise<void> {
-  if (entered === undefined || session.signal.aborted) return;
-  await retryUntilDone(clockOf(session.client), signal, () => remove(session.client, entered));
+/** Deletes the last participant's key, and `ready`. If that key has expired, `ready` may be the next round's. */
+async function endRound(scope: Scope, ready: string, { key, createRevision }: KeyValue): Promise<void> {
+  await scope.commit([isStill({ key, revision: createRevision })], [op.delete(ready), op.delete(key)]);
 }
 
 const enteredError = (key: string): QuorateError =>

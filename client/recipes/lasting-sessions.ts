@@ -1,11 +1,10 @@
 /** The loop of a worker that outlasts its lease: it opens a session, works until that is lost, and opens the next. */
-import { clockOf } from '../clock.js';
-import { historyOf } from '../connection/timelines.js';
-import { onAbort, pause, retryAcrossRestores } from '../connection/wait.js';
+import { onAbort, pause } from '../connection/wait.js';
 import type { Client } from '../types.js';
 import { openTimedSession, type TimedSession } from './session.js';
-import { shutdownOf } from './shutdown.js';
 import type { SpaceWaiter } from './space.js';
+import { hiddenOf } from '../hidden.js';
+import { Scope } from '../scope/scope.js';
 
 export interface LastingWork {
   readonly ttlMs: number;
@@ -25,18 +24,21 @@ export interface LastingWork {
 /** Resolves only when `stop` has aborted. Rejects if the work does, or if the client closes first. */
 export async function workAcrossSessions(client: Client, work: LastingWork): Promise<void> {
   const { ttlMs, stop, space, workDuring, pause_ms } = work;
+  const { history, shutdown, clock } = hiddenOf(client);
   let last: { readonly lease: bigint; readonly history: number } | undefined;
   while (!stop.aborted) {
     const timed = await openUnlessStopped(client, ttlMs, stop).catch((error) => space.waitAfter(error, stop));
     if (timed === undefined) continue;
     const lost = last;
-    last = { lease: timed.session.lease, history: historyOf(client) };
+    last = { lease: timed.session.lease, history: history() };
     const revokeLost = (): void => {
       // [safety] In a restored cluster, its keys may stand for work that another worker still does.
-      if (lost?.history === historyOf(client)) client.lease.revoke(lost.lease).catch(() => undefined);
+      if (lost?.history !== history()) return;
+      const revoking = Scope.ofCall(client).send(({ lease }, call) => lease.revoke(lost.lease, call));
+      revoking.catch(() => undefined);
     };
-    await shutdownOf(client).waitFor(workDuring(timed, revokeLost));
-    if (pause_ms !== undefined) await pause(clockOf(client), pause_ms, stop, 'background').catch(() => undefined);
+    await shutdown.waitFor(workDuring(timed, revokeLost));
+    if (pause_ms !== undefined) await pause(clock, pause_ms, stop, 'background').catch(() => undefined);
   }
 }
 
@@ -45,7 +47,7 @@ async function openUnlessStopped(client: Client, ttlMs: number, stop: AbortSigna
   const unhook = onAbort(stop, () => opening.abort());
   const { signal } = opening;
   try {
-    return await retryAcrossRestores(clockOf(client), signal, () => openTimedSession(client, { ttlMs, signal }));
+    return await Scope.until(client, signal).startOver(() => openTimedSession(client, { ttlMs, signal }));
   } catch (error) {
     if (signal.aborted) return undefined;
     throw error;

@@ -2,12 +2,12 @@
 import { callOptionsOf, SIGNAL_OPTION } from '../arguments/option-names.js';
 import { optionsOf, refuseOptions } from '../arguments/options.js';
 import { checkClient, nameOf } from '../arguments/kinds.js';
-import type { Closing } from '../disposable.js';
+import type { Closing } from '../convert/disposable.js';
 import type { CallOptions, Client } from '../types.js';
 import { all, type Decoded, decodeEntry, isInvalid, textCodec } from '../values/codec.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type Presence, type PresenceOptions } from './presence.js';
-import { withinLimits } from '../connection/wait.js';
+import { Scope } from '../scope/scope.js';
 
 /** A process has appeared or is gone. */
 export interface LivenessChange {
@@ -38,8 +38,7 @@ export function createLivenessProbe(client: Client, prefix: string, surplus?: un
       return openPresence(client, `${keys}${name}`, markOf(name), options, 'expires');
     },
     alive: async (given) => {
-      const call = callOptionsOf('alive', given);
-      const { kvs } = await withinLimits(client, () => client.kv.get(keys, { prefix: true, ...call }), call);
+      const { kvs } = await Scope.ofCall(client, callOptionsOf('alive', given)).get(keys, { prefix: true });
       const entries = await all(kvs.map((kv) => decodeEntry(textCodec.decode, kv)));
       return entries.filter((entry) => isMember(keys, entry)).map(({ key }) => key.slice(keys.length));
     },

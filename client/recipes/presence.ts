@@ -1,20 +1,23 @@
 /** A key that exists as long as its process runs: it is on a lease, and is put again if that or the key is lost. */
 import { isAboutRights, isError, QuorateError } from '../../common/api/errors.js';
 import { type OptionKinds, optionsOf } from '../arguments/options.js';
-import { clockOf } from '../clock.js';
-import { type Closing, disposable } from '../disposable.js';
+import { type Closing, disposable } from '../convert/disposable.js';
 import { keyMissing, op } from '../txn.js';
-import type { Bytes, Client } from '../types.js';
+import type { Bytes, CallOptions, Client } from '../types.js';
 import { Lapse } from '../values/lapse.js';
 import { type Inspect, openSession, type Session } from './session.js';
-import { shutdownOf } from './shutdown.js';
 import { awaitDeletion } from './wait-for-event.js';
-import { isFinal, onAbort, pause, withinLimits } from '../connection/wait.js';
+import { isFinal, onAbort, pause, whenAborted } from '../connection/wait.js';
+import { clockOf, shutdownOf } from '../hidden.js';
+import { Scope } from '../scope/scope.js';
+import { callOptionsOf } from '../arguments/option-names.js';
 
 /** Options of a key that exists as long as this process runs. */
 export interface PresenceOptions {
   /** How long the key outlives a process that died; default 10,000. */
   readonly ttlMs?: number | undefined;
+  /** Removes the key when it aborts, also while the key is being put. */
+  readonly signal?: AbortSignal | undefined;
   readonly inspect?: Inspect | undefined;
 }
 
@@ -26,12 +29,12 @@ export interface Presence extends Closing {
    */
   readonly here: boolean;
   /** Puts another value. If this rejects, the value is not put later either, unless the error has `maybe_applied`. */
-  update(value: Bytes): Promise<void>;
+  update(value: Bytes, options?: CallOptions): Promise<void>;
   /** Revokes the lease, which deletes the key. The event's `cause` distinguishes this from an expiry. */
   leave(): Promise<void>;
 }
 
-const OPTIONS: OptionKinds<PresenceOptions> = { ttlMs: 'number', inspect: 'inspector' };
+const OPTIONS: OptionKinds<PresenceOptions> = { ttlMs: 'number', signal: 'signal', inspect: 'inspector' };
 const DEFAULT_TTL_MS = 10_000;
 /** The pause between two tries to put the key again. */
 const PAUSE_MS = 500;
@@ -49,13 +52,14 @@ export async function openPresence(
   options: PresenceOptions = {},
   atClose: 'leaves' | 'expires' = 'leaves',
 ): Promise<Presence & { readonly mayHavePutAfter: (revision: number) => boolean }> {
-  const { ttlMs = DEFAULT_TTL_MS, inspect } = optionsOf('register, join or startWork', options, OPTIONS);
+  const { ttlMs = DEFAULT_TTL_MS, signal, inspect } = optionsOf('register, join or startWork', options, OPTIONS);
   const leaving = new AbortController();
-  const kept = new KeptKey(client, key, value, { ttlMs, inspect, signal: leaving.signal });
+  const ended = signal ? AbortSignal.any([signal, leaving.signal]) : leaving.signal;
+  const kept = new KeptKey(client, key, value, { ttlMs, inspect, signal: ended });
   await kept.register();
   if (atClose === 'leaves') {
     const unhook = shutdownOf(client).onBegin(() => leaving.abort());
-    onAbort(leaving.signal, unhook);
+    whenAborted(ended, unhook);
   }
   const leave = (): Promise<void> => {
     leaving.abort();
@@ -65,7 +69,7 @@ export async function openPresence(
     get here() {
       return kept.exists;
     },
-    update: (next: Bytes) => kept.update(next),
+    update: async (next: Bytes, call?: CallOptions) => kept.update(next, callOptionsOf('update or report', call)),
     mayHavePutAfter: (revision: number) => kept.mayHavePutAfter(revision),
     leave,
   };
@@ -111,7 +115,7 @@ class KeptKey {
     const session = await openSession(this.client, this.sessionOptions);
     this.#current = { session, exists: false };
     try {
-      const revision = await shutdownOf(this.client).waitFor(this.#put());
+      const revision = await shutdownOf(this.client).waitFor(this.#put({ signal: this.sessionOptions.signal }));
       this.#lapse.end();
       void keepKey(this.#current, this.key, () => this.#value, revision, this.#lapse);
     } catch (error) {
@@ -122,11 +126,11 @@ class KeptKey {
     void session.lost.then(() => this.#replaceSession());
   }
 
-  async update(value: Bytes): Promise<void> {
+  async update(value: Bytes, call: CallOptions): Promise<void> {
     const update = { value };
     this.#values.push(update);
     try {
-      await this.#put();
+      await this.#put(call);
     } catch (error) {
       const mayBeApplied = error instanceof QuorateError && error.maybe_applied;
       if (!mayBeApplied) this.#values = this.#values.filter((each) => each !== update);
@@ -140,11 +144,13 @@ class KeptKey {
     return this.#current.session.close();
   }
 
-  /** Waits out a rate limit, and returns the revision of the put. */
-  async #put(): Promise<number> {
-    const put = () => this.client.kv.put(this.key, this.#value, { lease: this.#current.session.lease });
+  /** Returns the revision of the put. */
+  async #put(options: CallOptions): Promise<number> {
+    const { lease } = this.#current.session;
+    const scope = Scope.ofCall(this.client, options).with({ line: this.key });
+    const putting = scope.send(({ kv }, call) => kv.put(this.key, this.#value, { lease, ...call }));
     this.#putsInDoubt++;
-    const { header } = await withinLimits(this.client, put).catch((error: unknown) => {
+    const { header } = await putting.catch((error: unknown) => {
       if (error instanceof QuorateError && !error.maybe_applied) this.#putsInDoubt--;
       throw error;
     });
@@ -180,11 +186,13 @@ interface Registration {
 const isCanceled = (error: unknown): boolean => error instanceof QuorateError && error.code === 'Canceled';
 
 /** A lease without keys shows that even to a user who may not read them. */
-const mayHaveKeys = ({ client, lease, signal }: Session): Promise<boolean> =>
-  client.lease.timeToLive(lease, { keys: true, signal }).then(
-    ({ keys }) => keys.length > 0,
-    () => true,
-  );
+const mayHaveKeys = (scope: Scope, id: bigint): Promise<boolean> =>
+  scope
+    .send(({ lease }, call) => lease.timeToLive(id, { keys: true, ...call }))
+    .then(
+      ({ keys }) => keys.length > 0,
+      () => true,
+    );
 
 /** A lease that has just ended is replaced by the next try. */
 function noteFailure(lapse: Lapse, error: unknown): void {
@@ -204,29 +212,30 @@ async function keepKey(
   lapse: Lapse,
 ): Promise<void> {
   const { client, lease, signal } = registration.session;
-  const clock = clockOf(client);
+  // Each try puts the latest value, so one must not outlast an outage.
+  const scope = Scope.ofCall(client, { signal }).with({ line: key });
+  const { clock } = scope;
   let due_ms = 0;
   let refused_ms = PAUSE_MS;
   onAbort(signal, () => lapse.stopTimer());
   registration.exists = true;
   while (!signal.aborted) {
     try {
-      if (registration.exists) await awaitDeletion(client, key, revision + 1, signal);
+      if (registration.exists) await awaitDeletion(scope, key, revision + 1);
     } catch (error) {
       // A user who may not read the key cannot watch it. After any other error, the key is put if it is missing.
       if (isAboutRights(error)) {
         refused_ms = Math.min(2 * refused_ms, REFUSED_PAUSE_MAX_MS);
-        await pause(clock, refused_ms, signal, 'background').catch(() => undefined);
-        if (await mayHaveKeys(registration.session)) continue;
+        await scope.pause(refused_ms, 'background').catch(() => undefined);
+        if (await mayHaveKeys(scope, lease)) continue;
       }
     }
     registration.exists = false;
     try {
-      if (clock.now_ms() < due_ms) await pause(clock, due_ms - clock.now_ms(), signal);
+      if (clock.now_ms() < due_ms) await scope.pause(due_ms - clock.now_ms());
       if (signal.aborted) return;
       due_ms = clock.now_ms() + PAUSE_MS;
-      const put = op.put(key, value(), { lease });
-      const { header } = await client.kv.txn().if(keyMissing(key)).then(put).commit({ signal });
+      const { header } = await scope.commit([keyMissing(key)], [op.put(key, value(), { lease })]);
       revision = header.revision;
       registration.exists = true;
       lapse.end();

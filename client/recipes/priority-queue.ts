@@ -4,8 +4,6 @@ import { checkClient } from '../arguments/kinds.js';
 import { shownNumber } from '../arguments/numbers.js';
 import { callOptionsOf } from '../arguments/option-names.js';
 import { refuseOptions } from '../arguments/options.js';
-import { clockOf } from '../clock.js';
-import { pause, withinLimits } from '../connection/wait.js';
 import { toBytes } from '../convert/requests.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, KeyValue } from '../types.js';
@@ -14,6 +12,7 @@ import { dequeue, type Dequeuing, type ReadFirst } from './queue.js';
 import { QueueItems } from './queue-items.js';
 import { firstMatch, textOf } from './reads.js';
 import { inTurn } from './turns.js';
+import { Scope } from '../scope/scope.js';
 
 /** Lowest priority number first; among equals first in, first out. */
 export interface PriorityQueue extends Dequeuing {
@@ -33,8 +32,8 @@ export function createPriorityQueue(client: Client, prefix: string): PriorityQue
 export function createPriorityQueue(client: Client, prefix: string, surplus?: unknown): PriorityQueue {
   refuseOptions('createPriorityQueue', surplus);
   checkClient('createPriorityQueue', client, prefix);
-  const items = new QueueItems(client, prefix, ITEM_NAME);
-  const readFirst: ReadFirst = (limit, signal) => items.first(limit, { signal });
+  const items = new QueueItems(prefix, ITEM_NAME);
+  const readFirst: ReadFirst = (scope, limit) => items.first(scope, limit);
   return {
     enqueue: async (value, priority, given) => {
       const options = callOptionsOf('enqueue', given);
@@ -45,7 +44,7 @@ export function createPriorityQueue(client: Client, prefix: string, surplus?: un
       }
       const keys = `${prefix}/${String(priority).padStart(5, '0')}`;
       const bytes = toBytes('the value', value);
-      const put = () => withinLimits(client, () => putNext(client, keys, bytes, options), options);
+      const put = () => putNext(Scope.ofCall(client, options), keys, bytes);
       const turn = { signal: options.signal, limit_ms: options.timeoutMs };
       await inTurn(client, `enqueue ${keys}`, turn, put);
     },
@@ -65,10 +64,9 @@ function sequenceNumberOf(prefix: string, { key }: KeyValue): number | undefined
  * higher number since the read. After a loss, the call tries several numbers at once (contention.ts). Each put also
  * writes the key `__<prefix>`, which tells etcd's recipes that their read is outdated.
  */
-async function putNext(client: Client, prefix: string, value: Uint8Array, options?: CallOptions): Promise<void> {
-  const clock = clockOf(client);
+async function putNext(scope: Scope, prefix: string, value: Uint8Array): Promise<void> {
+  const { client, clock } = scope;
   const highestFirst: GetOptions = { prefix: true, sortTarget: 'key', sortOrder: 'descend', keysOnly: true };
-  const read = (range: GetOptions) => client.kv.get(`${prefix}/`, { ...range, ...options });
   const isNumbered = (kv: KeyValue): boolean => sequenceNumberOf(prefix, kv) !== undefined;
   // The numbers below this were found to be taken.
   let lowest = 0;
@@ -76,22 +74,19 @@ async function putNext(client: Client, prefix: string, value: Uint8Array, option
   const backoff = new Backoff(client);
   for (let losses = 0; ; losses++) {
     const began_ms = clock.now_ms();
-    const { kv, revision } = await firstMatch(read, highestFirst, isNumbered);
+    const { kv, revision } = await firstMatch(scope, `${prefix}/`, highestFirst, isNumbered);
     const highest = kv && sequenceNumberOf(prefix, kv);
     const first = Math.max(lowest, highest === undefined ? 0 : highest + 1);
     const width = losses === 0 ? 1 : limit.max;
     const choices = Array.from({ length: width }, (_, at) => numberChoice(prefix, first + at, value, revision));
     try {
-      const { responses, header } = await client.kv
-        .txn()
-        .then(...firstOf(choices))
-        .commit(options);
+      const { responses, header } = await scope.commit([], firstOf(choices));
       if (takenIn(responses[0]) !== undefined) return;
       lowest = first + width;
       limit.passed();
       backoff.lost(header, clock.now_ms() - began_ms);
       const pause_ms = backoff.pause_ms();
-      if (pause_ms > 0) await pause(clock, pause_ms, options?.signal);
+      if (pause_ms > 0) await scope.pause(pause_ms);
     } catch (error) {
       if (!limit.narrowsAfter(error, width)) throw error;
     }

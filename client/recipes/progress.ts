@@ -1,15 +1,15 @@
 /** The progress of a piece of work, 0 to 100 %, for everyone to follow. */
 import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { shownNumber } from '../arguments/numbers.js';
-import { SIGNAL_OPTION } from '../arguments/option-names.js';
+import { SIGNAL_OPTION, callOptionsOf } from '../arguments/option-names.js';
 import { checkOptions, optionsOf } from '../arguments/options.js';
 import { checkClient, stringOf } from '../arguments/kinds.js';
-import type { Client } from '../types.js';
+import type { CallOptions, Client } from '../types.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type PresenceOptions } from './presence.js';
 import { RECORD_OPTIONS, recordDecoder, type RecordOptions, toJson, validOnly } from './records.js';
-import { shutdownOf } from './shutdown.js';
-import { withinLimits } from '../connection/wait.js';
+import { shutdownOf } from '../hidden.js';
+import { Scope } from '../scope/scope.js';
 
 /** One report of progress. */
 export interface Progress {
@@ -21,7 +21,7 @@ export interface Progress {
 /** The worker's side of a progress report. */
 export interface WorkReporter {
   /** Reports progress. 100 finishes the work and is kept. Rejects if the progress goes backwards. */
-  report(percent: number, note?: string): Promise<void>;
+  report(percent: number, note?: string, options?: CallOptions): Promise<void>;
   /** Gives up: the report is deleted, and followers get an error. */
   abandon(): Promise<void>;
 }
@@ -32,7 +32,8 @@ export async function startWork(client: Client, key: string, options: PresenceOp
   let last = 0;
   const presence = await openPresence(client, key, toJson({ percent: 0, note: '' }), options);
   return {
-    report: async (percent, note) => {
+    report: async (percent, note, given) => {
+      const call = callOptionsOf('report', given);
       if (!Number.isInteger(percent) || percent < last || percent > 100) {
         throw badRequest(
           `client: the progress is ${shownNumber(percent)}; it must be a whole number from ${last} to 100`,
@@ -40,8 +41,9 @@ export async function startWork(client: Client, key: string, options: PresenceOp
       }
       const record = toJson({ percent, note: stringOf('the note', note ?? '') });
       last = percent;
-      if (percent < 100) return presence.update(record);
-      const putForGood = () => withinLimits(client, () => client.kv.put(key, record));
+      if (percent < 100) return presence.update(record, call);
+      const scope = Scope.ofCall(client, call).with({ line: key });
+      const putForGood = () => scope.send(({ kv }, put) => kv.put(key, record, put));
       const { header } = await putForGood();
       await presence.leave();
       // An earlier report that arrived late has put the key on the lease again, with which it was then deleted.

@@ -8,7 +8,6 @@
 import { checkClient } from '../arguments/kinds.js';
 import { callOptionsOf } from '../arguments/option-names.js';
 import { optionsOf, refuseOptions } from '../arguments/options.js';
-import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, GetResponse, KeyValue } from '../types.js';
 import {
@@ -23,19 +22,13 @@ import {
   WidthLimit,
 } from './contention.js';
 import { QueueItems } from './queue-items.js';
-import { shutdownOf } from './shutdown.js';
 import { inTurn } from './turns.js';
 import { putUnique } from './unique-key.js';
 import { awaitPut } from './wait-for-event.js';
-import {
-  pause,
-  retryAcrossRestores,
-  WAIT_OPTIONS,
-  type WaitOptions,
-  withinLimits,
-  withTimeout,
-} from '../connection/wait.js';
+import { WAIT_OPTIONS, type WaitOptions } from '../connection/wait.js';
 import { compareBytes, concatBytes, NUL } from '../../common/base/bytes.js';
+import { shutdownOf } from '../hidden.js';
+import { Scope } from '../scope/scope.js';
 
 /** The consumer's side of a queue. */
 export interface Dequeuing {
@@ -66,18 +59,18 @@ export function createQueue(client: Client, prefix: string): Queue;
 export function createQueue(client: Client, prefix: string, surplus?: unknown): Queue {
   refuseOptions('createQueue', surplus);
   checkClient('createQueue', client, prefix);
-  const reader = new OldestItemReader(new QueueItems(client, prefix, ITEM_NAME));
-  const readFirst: ReadFirst = (limit, signal) => reader.read(limit, signal);
+  const reader = new OldestItemReader(new QueueItems(prefix, ITEM_NAME));
+  const readFirst: ReadFirst = (scope, limit) => reader.read(scope, limit);
   return {
     enqueue: async (value, options) => {
-      await putUnique(client, prefix, value, callOptionsOf('enqueue', options));
+      await putUnique(Scope.ofCall(client, callOptionsOf('enqueue', options)), prefix, value);
     },
     dequeue: (options = {}) => dequeue(client, prefix, readFirst, options),
   };
 }
 
 /** Reads up to `limit` items, in the order in which they are to be taken. No item means that the queue is empty. */
-export type ReadFirst = (limit: number, signal: AbortSignal) => Promise<GetResponse>;
+export type ReadFirst = (scope: Scope, limit: number) => Promise<GetResponse>;
 
 /** The range of keys that holds the oldest items of a long queue. Later items have higher revisions. */
 interface Front {
@@ -104,15 +97,15 @@ class OldestItemReader {
     this.#items = items;
   }
 
-  async read(limit: number, signal: AbortSignal): Promise<GetResponse> {
+  async read(scope: Scope, limit: number): Promise<GetResponse> {
     for (;;) {
       if (this.#front !== undefined) {
-        const first = await this.#readFromFront(this.#front, limit, signal);
+        const first = await this.#readFromFront(scope, this.#front, limit);
         if (first !== undefined) return first;
       } else if (this.#isLong) {
-        await this.#findFront(signal);
+        await this.#findFront(scope);
       } else {
-        const first = await this.#items.first(limit, { ...OLDEST_FIRST, signal });
+        const first = await this.#items.first(scope, limit, OLDEST_FIRST);
         this.#isLong = isLong(first);
         return first;
       }
@@ -120,16 +113,16 @@ class OldestItemReader {
   }
 
   /** Undefined if the front is used up, or belongs to a cluster that was replaced. */
-  async #readFromFront(front: Front, limit: number, signal: AbortSignal): Promise<GetResponse | undefined> {
-    const first = await this.#items.first(limit, { ...OLDEST_FIRST, ...front.range, signal }, front.key);
+  async #readFromFront(scope: Scope, front: Front, limit: number): Promise<GetResponse | undefined> {
+    const first = await this.#items.first(scope, limit, { ...OLDEST_FIRST, ...front.range }, front.key);
     if (first.kvs.length > 0 && first.header.clusterId === front.clusterId) return first;
     // A concurrent read may have found the next front already.
     if (this.#front === front) this.#front = undefined;
     return undefined;
   }
 
-  async #findFront(signal: AbortSignal): Promise<void> {
-    const items = await this.#items.first(FRONT_ITEMS, { ...OLDEST_FIRST, keysOnly: true, signal });
+  async #findFront(scope: Scope): Promise<void> {
+    const items = await this.#items.first(scope, FRONT_ITEMS, { ...OLDEST_FIRST, keysOnly: true });
     this.#isLong = isLong(items);
     this.#front = frontOf(items);
   }
@@ -151,10 +144,8 @@ export async function dequeue(
   options: WaitOptions,
 ): Promise<Uint8Array> {
   options = optionsOf('dequeue', options, WAIT_OPTIONS);
-  return withTimeout(clockOf(client), `no item arrived in the queue ${prefix}`, options, (signal) =>
-    inTurn(client, `dequeue ${prefix}`, { signal }, () =>
-      new Consumer(client, `${prefix}/`, readFirst, signal).dequeue(),
-    ),
+  return Scope.ofWait(client, `no item arrived in the queue ${prefix}`, options, (scope) =>
+    inTurn(client, `dequeue ${prefix}`, scope, () => new Consumer(scope, `${prefix}/`, readFirst).dequeue()),
   );
 }
 
@@ -166,12 +157,11 @@ class Consumer {
   #losses = 0;
 
   constructor(
-    private readonly client: Client,
+    private readonly scope: Scope,
     private readonly keys: string,
     private readonly readFirst: ReadFirst,
-    private readonly signal: AbortSignal,
   ) {
-    this.#crowd = new Crowd(client, CALLER);
+    this.#crowd = new Crowd(scope.client, CALLER);
   }
 
   async dequeue(): Promise<Uint8Array> {
@@ -188,62 +178,52 @@ class Consumer {
 
   /** Several large items may not pass a slow link in time, so a failed read is repeated for one item. */
   async #read(): Promise<GetResponse> {
-    try {
-      return await this.readFirst(this.#width, this.signal);
-    } catch (error) {
-      if (this.#width === 1) throw error;
+    const { client, signal } = this.scope;
+    if (this.#width === 1) return this.readFirst(this.scope, 1);
+    return this.readFirst(Scope.ofCall(client, { signal }), this.#width).catch(() => {
       this.#width = 1;
       return this.#read();
-    }
+    });
   }
 
   /** Waits until there are items. After hesitating, it reads again, and may hesitate anew if all of them are gone. */
   async #candidates(): Promise<readonly KeyValue[]> {
-    const { client, keys, signal } = this;
-    const clock = clockOf(client);
+    const { scope, keys } = this;
     const readOrWait = async (): Promise<readonly KeyValue[]> => {
       const { kvs, header } = await this.#read();
-      if (kvs.length === 0) await awaitPut(client, keys, true, header.revision + 1, signal);
+      if (kvs.length === 0) await awaitPut(scope, keys, true, header.revision + 1);
       return kvs;
     };
     let seen: readonly KeyValue[] = [];
     for (;;) {
-      const items = await retryAcrossRestores(clock, signal, readOrWait);
+      const items = await scope.startOver(readOrWait);
       if (items.some((item) => seen.some(({ modRevision }) => modRevision === item.modRevision))) return items;
       seen = items;
       if (items.length === 0) continue;
       const hesitation_ms = this.#crowd.hesitation_ms(items.length);
       if (hesitation_ms === 0) return items;
-      await pause(clock, hesitation_ms, signal);
+      await scope.pause(hesitation_ms);
     }
   }
 
   /** Each item goes to only one of the consumers that saw it. */
   async #takeOneOf(items: readonly KeyValue[]): Promise<KeyValue | undefined> {
-    const { client, signal } = this;
+    const { client, clock } = this.scope;
     const choices = items.map(({ key, modRevision }): Choice => ({
       isFree: [compare.modRevision(key).equals(modRevision)],
       take: [op.delete(key)],
     }));
-    // An item would be lost if the connection closed before the response.
+    // An item that was removed must be returned, so neither the signal nor `client.close()` ends the request at once.
     const shutdown = shutdownOf(client);
-    const take = () => {
-      shutdown.signal.throwIfAborted();
-      return shutdown.waitFor(
-        client.kv
-          .txn()
-          .then(...firstOf(choices))
-          .commit(),
-      );
-    };
-    const began_ms = clockOf(client).now_ms();
-    // The signal ends a wait for a rate limit, but never the request: an item that was removed must be returned.
-    const { responses } = await withinLimits(client, take, { signal });
+    const taking = this.scope.orUntil(shutdown.signal).with({ afterAbort: 'timeout', isOnce: true });
+    taking.signal.throwIfAborted();
+    const began_ms = clock.now_ms();
+    const { responses } = await shutdown.waitFor(taking.commit([], firstOf(choices)));
     const taken = takenIn(responses[0]);
     if (taken !== undefined) return items[taken];
     this.#losses++;
     // A few consumers share a queue evenly only if none hesitates.
-    if (this.#losses >= LOSSES_MANY) this.#crowd.lost(items.length, clockOf(client).now_ms() - began_ms);
+    if (this.#losses >= LOSSES_MANY) this.#crowd.lost(items.length, clock.now_ms() - began_ms);
     const largest_bytes = Math.max(...items.map(({ value }) => value.length));
     this.#limit.passed();
     this.#width = Math.min(WIDTH_GROWTH * this.#width, widthFor(largest_bytes), this.#limit.max);

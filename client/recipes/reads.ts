@@ -1,26 +1,18 @@
 /** Reading keys and decoding responses, for all recipes. */
 import { fromText, toText } from '../../common/base/bytes.js';
 import { badRequest } from '../../common/api/errors.js';
-import { clockOf } from '../clock.js';
-import type { Bytes, Client, GetOptions, GetResponse, KeyValue, OpResponse } from '../types.js';
-import { retryUntilDone } from '../connection/wait.js';
-
-/** A read that is retried while the cluster is unavailable. */
-export const getWithRetry = (
-  client: Client,
-  key: Bytes,
-  options: GetOptions,
-  signal: AbortSignal,
-): Promise<GetResponse> => retryUntilDone(clockOf(client), signal, () => client.kv.get(key, { ...options, signal }));
+import type { Bytes, GetOptions, KeyValue, OpResponse } from '../types.js';
+import type { Scope } from '../scope/scope.js';
 
 /** The first key of a sorted range that matches. The whole range is read only if its first key does not. */
 export async function firstMatch(
-  read: (range: GetOptions) => Promise<Pick<GetResponse, 'kvs' | 'header'>>,
+  scope: Scope,
+  key: Bytes,
   range: GetOptions,
-  matches: (kv: KeyValue) => boolean = () => true,
+  matches: (kv: KeyValue) => boolean,
 ): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
-  const first = await read({ ...range, limit: 1 });
-  const { kvs, header } = first.kvs.every(matches) ? first : await read({ ...range, limit: 0 });
+  const first = await scope.get(key, { ...range, limit: 1 });
+  const { kvs, header } = first.kvs.every(matches) ? first : await scope.get(key, range);
   return { kv: kvs.find(matches), revision: header.revision };
 }
 

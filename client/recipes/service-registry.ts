@@ -3,13 +3,13 @@ import { badRequest } from '../../common/api/errors.js';
 import { callOptionsOf, SIGNAL_OPTION } from '../arguments/option-names.js';
 import { checkOptions, type OptionKinds, optionsOf } from '../arguments/options.js';
 import { checkClient, nameOf, objectOf, stringOf } from '../arguments/kinds.js';
-import { type Closing, disposable } from '../disposable.js';
+import { type Closing, disposable } from '../convert/disposable.js';
 import type { CallOptions, Client } from '../types.js';
 import { all, decodeEntry } from '../values/codec.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type Presence, type PresenceOptions } from './presence.js';
 import { RECORD_OPTIONS, toJson, recordDecoder, type RecordOptions, validOnly } from './records.js';
-import { withinLimits } from '../connection/wait.js';
+import { Scope } from '../scope/scope.js';
 
 /** One instance of a service. */
 export interface Endpoint {
@@ -23,7 +23,7 @@ export interface Endpoint {
 /** `await using` deregisters it. */
 export interface Registration extends Pick<Presence, 'here'>, Closing {
   /** Changes the address and metadata. */
-  update(change: Omit<Endpoint, 'id'>): Promise<void>;
+  update(change: Omit<Endpoint, 'id'>, options?: CallOptions): Promise<void>;
   /** Removes the endpoint at once. */
   deregister(): Promise<void>;
 }
@@ -62,14 +62,13 @@ export function createServiceRegistry(client: Client, service: string, options: 
         get here() {
           return presence.here;
         },
-        update: async (change) => presence.update(encode(id, change)),
+        update: async (change, call) => presence.update(encode(id, change), call),
         deregister: () => presence.leave(),
       };
       return disposable(registration, () => presence[Symbol.asyncDispose]());
     },
     list: async (given) => {
-      const call = callOptionsOf('list', given);
-      const { kvs } = await withinLimits(client, () => client.kv.get(prefix, { prefix: true, ...call }), call);
+      const { kvs } = await Scope.ofCall(client, callOptionsOf('list', given)).get(prefix, { prefix: true });
       const records = await all(kvs.map((kv) => decodeEntry(decode, kv)));
       return records.flatMap((record) => validOnly(record, options)?.value ?? []);
     },

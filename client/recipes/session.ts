@@ -7,17 +7,17 @@ import { deepCopy, notify } from '../arguments/callbacks.js';
 import { checkClient } from '../arguments/kinds.js';
 import { type OptionKinds, optionsOf } from '../arguments/options.js';
 import { rejectAtCaller } from '../connection/caller-stack.js';
-import { clockOf } from '../clock.js';
 import { closedClient } from '../connection/errors.js';
-import { canceledError, onAbort, withinLimits } from '../connection/wait.js';
+import { canceledError, onAbort } from '../connection/wait.js';
 import { withJson } from '../convert/to-json.js';
-import { type Closing, disposable } from '../disposable.js';
-import { SINCE, type TimedKeepAlive, type TimedOptions } from '../lease-keepalive.js';
+import { type Closing, disposable } from '../convert/disposable.js';
+import type { TimedKeepAlive } from '../lease-keepalive.js';
 import type { KeepAlive } from '../lease-types.js';
 import type { Client } from '../types.js';
 import { withTurns } from './locks/session-queues.js';
-import { shutdownOf } from './shutdown.js';
 import { checkOnRead } from './signals.js';
+import { clockOf, shutdownOf, withHidden } from '../hidden.js';
+import { Scope } from '../scope/scope.js';
 
 const DEFAULT_TTL_MS = 60_000;
 
@@ -122,7 +122,7 @@ function createChart(client: Client, options: SessionOptions, onRenewing: (renew
         return { id: opened.id, ttl_ms: opened.ttl_ms };
       }),
       keepAlive: fromCallback<SessionEvent, SessionLease>(({ input, sendBack }) => {
-        const timed: TimedOptions = { ttlMs: input.ttl_ms, [SINCE]: since_ms };
+        const timed = withHidden({ ttlMs: input.ttl_ms }, { since_ms });
         const renewals = client.lease.keepAlive(input.id, timed);
         onRenewing(renewals);
         void renewals.lost.then((error) => sendBack({ type: 'lost', error }));
@@ -207,24 +207,27 @@ interface OpenedLease extends SessionLease {
 
 /** A lease with less than a third of its TTL left is renewed first, or the session would be lost as it begins. */
 async function open(client: Client, options: SessionOptions): Promise<OpenedLease> {
-  const lease = await grantOrFind(client, options);
-  const sent_ms = clockOf(client).now_ms();
+  const scope = Scope.ofCall(client, { signal: options.signal });
+  const lease = await grantOrFind(scope, options);
+  const sent_ms = scope.clock.now_ms();
   const remaining_ms = lease.since_ms + lease.ttl_ms - sent_ms;
   if (remaining_ms > lease.ttl_ms / 3) return lease;
-  return client.lease.keepAliveOnce(lease.id, { signal: options.signal }).then(
-    () => ({ ...lease, since_ms: sent_ms }),
-    () => lease,
-  );
+  return scope
+    .send((client, call) => client.lease.keepAliveOnce(lease.id, call))
+    .then(
+      () => ({ ...lease, since_ms: sent_ms }),
+      () => lease,
+    );
 }
 
-async function grantOrFind(client: Client, options: SessionOptions): Promise<OpenedLease> {
-  const { ttlMs = DEFAULT_TTL_MS, lease, signal } = options;
-  const sent_ms = clockOf(client).now_ms();
+async function grantOrFind(scope: Scope, { ttlMs = DEFAULT_TTL_MS, lease }: SessionOptions): Promise<OpenedLease> {
+  const sent_ms = scope.clock.now_ms();
   if (lease === undefined) {
-    const granted = await withinLimits(client, () => client.lease.grant(ttlMs), { signal });
+    // A lease that is no longer wanted is revoked, which needs its id.
+    const granted = await scope.with({ afterAbort: 'timeout' }).send((client, call) => client.lease.grant(ttlMs, call));
     return { id: granted.id, ttl_ms: granted.ttlMs, since_ms: sent_ms };
   }
-  const found = await withinLimits(client, () => client.lease.timeToLive(lease, { signal }), { signal });
+  const found = await scope.send((client, call) => client.lease.timeToLive(lease, call));
   if (found.ttlMs < 0) throw errorOf('LeaseNotFound');
   const elapsed_ms = found.grantedTtlMs - found.ttlMs;
   return { id: lease, ttl_ms: found.grantedTtlMs, since_ms: sent_ms - elapsed_ms };
@@ -232,7 +235,7 @@ async function grantOrFind(client: Client, options: SessionOptions): Promise<Ope
 
 async function revoke(client: Client, lease: bigint): Promise<void> {
   try {
-    await client.lease.revoke(lease);
+    await Scope.ofCall(client).send((_, call) => client.lease.revoke(lease, call));
   } catch (error) {
     if (!isAnyError(error) || error.message !== errors.LeaseNotFound.message) throw error;
   }

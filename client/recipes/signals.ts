@@ -1,12 +1,4 @@
 /** The abort signals of sessions and locks. */
-import { onAbort } from '../connection/wait.js';
-
-/** Like `onAbort`, but it also calls back at once if the signal has aborted already. */
-export function whenAborted(signal: AbortSignal, callback: () => void): () => void {
-  if (!signal.aborted) return onAbort(signal, callback);
-  callback();
-  return () => undefined;
-}
 
 /**
  * [safety] Runs `check`, which may abort the signal, whenever the signal's state is read. After a process was frozen,

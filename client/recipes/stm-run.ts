@@ -1,12 +1,11 @@
 /** One run of the function of `transact`: it records the reads, collects the writes, and commits all or none. */
 import { badRequest } from '../../common/api/errors.js';
 import { checkOptions, type OptionKinds, withoutOptions } from '../arguments/options.js';
-import { clockOf } from '../clock.js';
-import { withinLimits } from '../connection/wait.js';
 import { toBytes } from '../convert/requests.js';
 import { compare, op } from '../txn.js';
-import type { Bytes, Client, Comparison, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
+import type { Bytes, Comparison, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
 import { kvsOf } from './reads.js';
+import type { Scope } from '../scope/scope.js';
 
 /**
  * The guarantees of a commit, strongest first:
@@ -54,13 +53,10 @@ interface Write {
 export type Reads = ReadonlyMap<string, Read>;
 
 /** Reads the keys in one transaction, so at one revision. */
-export async function readAll(client: Client, keys: readonly Uint8Array[], signal: AbortSignal): Promise<Reads> {
+export async function readAll(scope: Scope, keys: readonly Uint8Array[]): Promise<Reads> {
   if (keys.length === 0) return new Map();
-  const { responses } = await client.kv
-    .txn()
-    .then(...keys.map((key) => op.get(key)))
-    .commit({ signal });
-  return readsOf(keys, responses);
+  const gets = keys.map((key) => op.get(key));
+  return readsOf(keys, (await scope.commit([], gets)).responses);
 }
 
 function readsOf(keys: readonly Uint8Array[], responses: TxnResponse['responses']): Reads {
@@ -103,10 +99,9 @@ export class Run {
 
   /** `known` holds the keys that were read before this run. */
   constructor(
-    private readonly client: Client,
+    private readonly scope: Scope,
     private readonly isolation: Isolation,
     private readonly known: Reads,
-    private readonly signal: AbortSignal,
   ) {
     const [firstKnown] = known.values();
     this.#atOneRevision = isolation === 'serializableSnapshot' || isolation === 'serializable';
@@ -130,19 +125,16 @@ export class Run {
     });
     this.#requireNoWaiters();
     // Work that waits only for settled promises ends within this turn of the event loop.
-    await new Promise<void>((resolve) => clockOf(this.client).soon(resolve));
+    await new Promise<void>((resolve) => this.scope.clock.soon(resolve));
     this.#requireNoWaiters();
     return result;
   }
 
   commit(): Promise<TxnResponse> {
     this.#isCommitSent = true;
-    return this.client.kv
-      .txn()
-      .if(...this.#conditions())
-      .then(...this.#writes.values().map(({ operation }) => operation))
-      .else(...this.#reads.values().map(({ key }) => op.get(key)))
-      .commit({ signal: this.signal });
+    const writes = [...this.#writes.values()].map(({ operation }) => operation);
+    const gets = [...this.#reads.values()].map(({ key }) => op.get(key));
+    return this.scope.with({ isOnce: true }).commit(this.#conditions(), writes, gets);
   }
 
   /** The values that the failed commit read. The next run begins with them, which saves a round trip. */
@@ -198,11 +190,8 @@ export class Run {
   }
 
   async #fetch(key: Uint8Array): Promise<Read> {
-    const { client, signal } = this;
     const wanted = this.#revision;
-    const { kvs, header } = await withinLimits(client, () => client.kv.get(key, { revision: wanted, signal }), {
-      signal,
-    });
+    const { kvs, header } = await this.scope.get(key, { revision: wanted });
     const found = { key, kv: kvs[0], revision: wanted || header.revision };
     if (!this.#atOneRevision) return found;
     this.#revision ||= found.revision;

@@ -4,9 +4,10 @@
  */
 import { QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
-import { clockOf, setAwaitedTimeout } from '../clock.js';
+import { setAwaitedTimeout } from '../clock.js';
 import { unlessAborted } from '../connection/wait.js';
 import type { Client } from '../types.js';
+import { clockOf } from '../hidden.js';
 
 interface TurnOptions {
   /** Ends the wait for the turn. */
@@ -17,7 +18,7 @@ interface TurnOptions {
   readonly latest_ms?: number | undefined;
 }
 
-const linesOfClients = new WeakMap<Client, Map<string, Line>>();
+const turnsOfClients = new WeakMap<Client, Map<string, Turns>>();
 
 const isOutage = (error: unknown): boolean =>
   error instanceof QuorateError && (error.code === 'Unavailable' || error.code === 'DeadlineExceeded');
@@ -29,16 +30,16 @@ export async function inTurn<T>(
   options: TurnOptions,
   work: (hasWaited: boolean) => Promise<T>,
 ): Promise<T> {
-  const lines = linesOfClients.getOrInsertComputed(client, () => new Map());
-  const line = lines.getOrInsertComputed(name, () => new Line(clockOf(client)));
+  const byName = turnsOfClients.getOrInsertComputed(client, () => new Map());
+  const turns = byName.getOrInsertComputed(name, () => new Turns(clockOf(client)));
   try {
-    return await line.run(options, work);
+    return await turns.run(options, work);
   } finally {
-    if (line.isEmpty && lines.get(name) === line) lines.delete(name);
+    if (turns.isEmpty && byName.get(name) === turns) byName.delete(name);
   }
 }
 
-class Line {
+class Turns {
   /** The calls in order, each as the function that lets it begin. */
   readonly #calls = new Set<() => void>();
   /** When the first call's turn began. */

@@ -3,15 +3,15 @@ import { errorOf } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { compareBytes, EMPTY, fromText } from '../../common/base/bytes.js';
 import type { Eventually } from '../../common/base/eventually.js';
-import { clockOf } from '../clock.js';
-import { historyOf } from '../connection/timelines.js';
-import { canceledError, pause } from '../connection/wait.js';
+import { canceledError } from '../connection/wait.js';
 import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
 import { orPolling } from '../watch/watcher.js';
 import type { EventCause, Watcher, WatchResponse } from '../watch-types.js';
 import { all, type Decode, type Decoded, decodeEntry, isInvalid, keyText } from './codec.js';
 import type { Changes, CopyEnds, Page, PageRequest } from './paged-copy.js';
 import { getAfter } from './values.js';
+import { hiddenOf } from '../hidden.js';
+import type { Scope } from '../scope/scope.js';
 
 export interface CopyOptions<T> {
   readonly key: Bytes;
@@ -59,7 +59,7 @@ interface Copy<T> {
   bytes: number;
   /** The cluster that the copy was read from. NO_CLUSTER once that cluster has lost the copy's history. */
   clusterId: bigint;
-  /** The generation of the client's history (`historyOf`) when the first page had been read. */
+  /** The generation of the client's history when the first page had been read. */
   history: number;
 }
 
@@ -85,13 +85,6 @@ export function watchAfter<T>(client: Client, options: CopyOptions<T>, revision:
 
 const revisionOf = <T>(decoded: Decoded<T>): number => (isInvalid(decoded) ? decoded.revision : decoded.modRevision);
 
-/** How a read waits for the cluster and for the validator. */
-interface Reading {
-  readonly signal: AbortSignal;
-  readonly send: (get: () => Promise<GetResponse>) => Promise<GetResponse>;
-  readonly awaitValues: AwaitValues;
-}
-
 /** Reads and stores the pages of a new copy, as paged-copy.ts asks for them. */
 export class CopyBuilder<T> implements CopyEnds<GetResponse & Page> {
   #copy = emptyCopy<T>();
@@ -99,11 +92,11 @@ export class CopyBuilder<T> implements CopyEnds<GetResponse & Page> {
   #pagedKeys = 0;
 
   constructor(
-    private readonly client: Client,
+    private readonly scope: Scope,
     private readonly options: CopyOptions<T>,
     /** The previous copy. Its values are not decoded again. */
     private readonly known: Copy<T>,
-    private readonly reading: Reading,
+    private readonly awaitValues: AwaitValues,
   ) {}
 
   get copy(): Copy<T> {
@@ -124,16 +117,14 @@ export class CopyBuilder<T> implements CopyEnds<GetResponse & Page> {
   }
 
   async #readBelow(key: Bytes, { after, ...request }: PageRequest): Promise<GetResponse & Page> {
-    const { client } = this;
-    const { signal, send } = this.reading;
-    const { prefix } = this.options;
-    const page = await send(() =>
-      prefix ? getAfter(client.kv, key, after, { ...request, signal }) : client.kv.get(key, { signal }),
+    const page = await this.scope.send(({ kv }, call) =>
+      this.options.prefix ? getAfter(kv, key, after, { ...request, ...call }) : kv.get(key, call),
     );
+    const history = hiddenOf(this.scope.client).history();
     // All pages must be of one history. The error makes the reader start over.
     const isFirstPage = after === undefined;
-    if (isFirstPage) this.#copy.history = historyOf(client);
-    else if (this.#copy.history !== historyOf(client)) throw errorOf('ClusterIDMismatch');
+    if (isFirstPage) this.#copy.history = history;
+    else if (this.#copy.history !== history) throw errorOf('ClusterIDMismatch');
     return { ...page, clusterId: page.header.clusterId, revision: page.header.revision };
   }
 
@@ -144,19 +135,18 @@ export class CopyBuilder<T> implements CopyEnds<GetResponse & Page> {
     const { checkSize } = this.options;
     checkSize?.(this.#pagedKeys + count, this.#copy.bytes + page_bytes);
     this.#pagedKeys += kvs.length;
-    const values = await this.reading.awaitValues(all(kvs.map((kv) => this.#decodeIfChanged(kv))));
+    const values = await this.awaitValues(all(kvs.map((kv) => this.#decodeIfChanged(kv))));
     for (const [at, decoded] of values.entries()) store(this.#copy, kvs[at] as KeyValue, ifKept(decoded, this.options));
   }
 
   async latest(): Promise<number> {
     const { key, prefix } = this.options;
-    const { signal, send } = this.reading;
-    const { header } = await send(() => this.client.kv.get(key, { prefix, countOnly: true, signal }));
+    const { header } = await this.scope.get(key, { prefix, countOnly: true });
     return header.revision;
   }
 
   watchAfter(revision: number): Changes {
-    return watchDuringRead(this.client, this.options, this.#copy, revision, this.reading);
+    return watchDuringRead(this.scope, this.options, this.#copy, revision, this.awaitValues);
   }
 
   startOver(): void {
@@ -174,12 +164,13 @@ export class CopyBuilder<T> implements CopyEnds<GetResponse & Page> {
 
 /** Applies the changes to a copy whose pages are still being read, so that they can move on to a newer revision. */
 function watchDuringRead<T>(
-  client: Client,
+  scope: Scope,
   options: CopyOptions<T>,
   copy: Copy<T>,
   after: number,
-  { signal, awaitValues }: Reading,
+  awaitValues: AwaitValues,
 ): Changes {
+  const { client, signal } = scope;
   const watcher = watchAfter(client, options, after, signal);
   const responses = watcher[Symbol.asyncIterator]();
   return {
@@ -190,7 +181,7 @@ function watchDuringRead<T>(
       if (next.done === true) throw canceledError(signal.reason);
       if (next.value.header.clusterId !== copy.clusterId) throw errorOf('ClusterIDMismatch');
       const { revision, changes } = await applyResponse(copy, next.value, options, awaitValues);
-      if (changes.length === 0 && revision < wanted) await pause(clockOf(client), BEHIND_MS, signal);
+      if (changes.length === 0 && revision < wanted) await scope.pause(BEHIND_MS);
       return revision;
     },
     close: () => void watcher.cancel(),

@@ -5,11 +5,11 @@
 import { QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
 import { messageOf } from '../../common/base/realms.js';
-import { clockOf } from '../clock.js';
-import { closedSignalOf } from '../connection/lifecycle.js';
-import { needsPolling, onAbort, retryUntilDone } from '../connection/wait.js';
+import { needsPolling, onAbort } from '../connection/wait.js';
 import type { Client } from '../types.js';
 import type { Watcher } from '../watch-types.js';
+import { clockOf, hiddenOf } from '../hidden.js';
+import { Scope } from '../scope/scope.js';
 
 /** Longer than a change of leader, or a move to another NATS server. */
 const QUIET_MS = 10_000;
@@ -17,6 +17,7 @@ const QUIET_MS = 10_000;
 const kindOf = (cause: unknown): string => (cause instanceof QuorateError ? cause.code : 'Unavailable');
 
 export class Lapse {
+  readonly #client: Client;
   readonly #clock: Clock;
   readonly #closed: AbortSignal;
   readonly #what: string | undefined;
@@ -26,9 +27,10 @@ export class Lapse {
   #stopTimer: (() => void) | undefined;
 
   /** `what` names the live thing, as in `the view of "flags/"`. Without it, nothing is logged. */
-  constructor(client: object, what: string | undefined) {
+  constructor(client: Client, what: string | undefined) {
+    this.#client = client;
     this.#clock = clockOf(client);
-    this.#closed = closedSignalOf(client);
+    this.#closed = hiddenOf(client).closed;
     this.#what = what;
   }
 
@@ -49,12 +51,12 @@ export class Lapse {
    * Notes the outages of a watcher that continues a read. A member without a leader accepts watchers too, so only
    * `readLinearizably` shows that an outage is over.
    */
-  follow(watcher: Watcher, readLinearizably: (signal: AbortSignal) => Promise<unknown>): void {
+  follow(watcher: Watcher, readLinearizably: (scope: Scope) => Promise<unknown>): void {
     if (this.#what === undefined) return;
     /** Aborts at the next loss of a member. Undefined before the first. */
     let attachment: AbortController | undefined;
     const confirm = async ({ signal }: AbortController): Promise<void> => {
-      await retryUntilDone(this.#clock, signal, () => readLinearizably(signal)).catch(() => undefined);
+      await readLinearizably(Scope.until(this.#client, signal)).catch(() => undefined);
       if (!signal.aborted) this.end();
     };
     this.begin();
@@ -78,7 +80,7 @@ export class Lapse {
   }
 
   /** A client that passes each of its watchers to `follow`. */
-  following(client: Client, readLinearizably: (signal: AbortSignal) => Promise<unknown>): Client {
+  following(client: Client, readLinearizably: (scope: Scope) => Promise<unknown>): Client {
     const watch: Client['watch'] = (key, options) => {
       const watcher = client.watch(key, options);
       this.follow(watcher, readLinearizably);

@@ -12,11 +12,8 @@
  */
 import { asQuorateError, QuorateError } from '../../common/api/errors.js';
 import type { Eventually } from '../../common/base/eventually.js';
-import { clockOf } from '../clock.js';
-import { closedClient, isForeign } from '../connection/errors.js';
-import { closedSignalOf } from '../connection/lifecycle.js';
-import { historyOf } from '../connection/timelines.js';
-import { needsPolling, onAbort, pause, POLL_MS, retryUntilDone, withinLimits } from '../connection/wait.js';
+import { isForeign } from '../connection/errors.js';
+import { needsPolling, onAbort, pause, POLL_MS } from '../connection/wait.js';
 import type { Client, GetResponse, ResponseHeader } from '../types.js';
 import { isCompacted } from '../watch/watcher.js';
 import type { Watcher } from '../watch-types.js';
@@ -35,6 +32,8 @@ import {
 import { ViewTooLargeError } from './errors.js';
 import { Lapse } from './lapse.js';
 import { PagedCopy } from './paged-copy.js';
+import { hiddenOf, type HiddenParts } from '../hidden.js';
+import { Scope } from '../scope/scope.js';
 
 export type { Change, Step } from './copy.js';
 
@@ -77,6 +76,8 @@ class SlowValidatorError extends QuorateError {
 class Mirror<T> {
   readonly #signal: AbortSignal;
   readonly #lapse: Lapse;
+  readonly #scope: Scope;
+  readonly #hidden: HiddenParts;
   /** Always what the consumer has, since the next read yields only the differences from it. */
   #copy = emptyCopy<T>();
   /** The latest state of the cluster that was looked at. Undefined until the first read has succeeded. */
@@ -91,6 +92,8 @@ class Mirror<T> {
   ) {
     this.#signal = options.signal ?? new AbortController().signal;
     this.#lapse = new Lapse(client, options.what);
+    this.#scope = Scope.until(client, this.#signal).with({ onSetback: (error) => this.#lapse.begin(error) });
+    this.#hidden = hiddenOf(client);
   }
 
   async *steps(): AsyncGenerator<Step<T>, void> {
@@ -103,7 +106,7 @@ class Mirror<T> {
           const first = await this.#read();
           yield first;
           // [safety] The history may have been lost since the read. A watcher that starts after that would not notice.
-          if (historyOf(this.client) === this.#copy.history) yield* this.#watch(first.revision);
+          if (this.#hidden.history() === this.#copy.history) yield* this.#watch(first.revision);
         } catch (error) {
           isOutgrown = error instanceof ViewTooLargeError;
           await this.#recoverFrom(error);
@@ -121,14 +124,12 @@ class Mirror<T> {
     const isFirst = this.#seen === undefined;
     const failsFast = isFirst && options.failsFast === true;
     if (!failsFast) this.#lapse.begin();
-    const send = (get: () => Promise<GetResponse>) => (failsFast ? get() : this.#retry(get));
+    const scope = failsFast ? Scope.ofCall(client, { signal: this.#signal }) : this.#scope;
     // The first read has a caller that waits for it, and nothing to be out of date.
     const awaitValues: AwaitValues = (values) => (isFirst ? values : this.#awaitValues(values));
-    const builder = new CopyBuilder(client, options, this.#copy, { signal: this.#signal, send, awaitValues });
-    const reader = new PagedCopy(clockOf(client), builder);
-    const run = (): Promise<number> => reader.run(this.#signal);
-    const running = failsFast ? withinLimits(client, run, { signal: this.#signal }) : this.#retry(run);
-    const revision = await running.finally(() => reader.close());
+    const builder = new CopyBuilder(scope, options, this.#copy, awaitValues);
+    const reader = new PagedCopy(scope.clock, builder);
+    const revision = await scope.startOver(() => reader.run(this.#signal)).finally(() => reader.close());
     this.#lapse.stopTimer();
     const changes = differences(this.#copy, builder.copy, revision);
     const isNewHistory = !isSameHistory(builder.copy, this.#copy);
@@ -144,7 +145,7 @@ class Mirror<T> {
     const copy = this.#copy;
     const watcher = watchAfter(client, options, after, this.#signal);
     options.onWatcher?.(watcher);
-    this.#lapse.follow(watcher, (signal) => this.#count(signal));
+    this.#lapse.follow(watcher, (scope) => this.#count(scope));
     try {
       // The cluster may have been replaced since the read. A failure comes from the iterator.
       const created = await watcher.created.catch(() => undefined);
@@ -157,7 +158,7 @@ class Mirror<T> {
       }
     } catch (error) {
       if (isForeign(error)) copy.clusterId = NO_CLUSTER;
-      else if (needsPolling(error)) await pause(clockOf(client), POLL_MS, this.#signal);
+      else if (needsPolling(error)) await this.#scope.pause(POLL_MS);
       else if (!isCompacted(error)) throw error;
     } finally {
       options.onWatcher?.(undefined);
@@ -165,24 +166,15 @@ class Mirror<T> {
     }
   }
 
-  #retry<Result>(request: () => Promise<Result>): Promise<Result> {
-    return retryUntilDone(clockOf(this.client), this.#signal, () =>
-      request().catch((error: unknown) => {
-        this.#lapse.begin(error);
-        throw error;
-      }),
-    );
-  }
-
-  #count(signal: AbortSignal): Promise<GetResponse> {
+  #count(scope: Scope): Promise<GetResponse> {
     const { key, prefix } = this.options;
-    return this.client.kv.get(key, { prefix, countOnly: true, signal });
+    return scope.get(key, { prefix, countOnly: true });
   }
 
   /** Too many keys show without reading a value. */
   async #checkCount(): Promise<void> {
-    const { header, count } = await this.#retry(() => this.#count(this.#signal));
-    this.#seen = { revision: header.revision, clusterId: header.clusterId, history: historyOf(this.client) };
+    const { header, count } = await this.#count(this.#scope);
+    this.#seen = { revision: header.revision, clusterId: header.clusterId, history: this.#hidden.history() };
     this.options.checkSize?.(count, 0);
   }
 
@@ -191,7 +183,7 @@ class Mirror<T> {
     if (!(values instanceof Promise)) return values;
     const giveUp = async (signal: AbortSignal): Promise<never> => {
       const waited_ms = this.#patience_ms;
-      await pause(clockOf(this.client), waited_ms, signal, 'background');
+      await pause(this.#hidden.clock, waited_ms, signal, 'background');
       this.#patience_ms *= 2;
       throw new SlowValidatorError(waited_ms);
     };
@@ -200,18 +192,16 @@ class Mirror<T> {
 
   /** Returns when it is time for the next try. Throws if there is to be none. */
   async #recoverFrom(error: unknown): Promise<void> {
-    const { client, options } = this;
+    const { options } = this;
+    const { clock, closed } = this.#hidden;
     if (options.onFailure === undefined || this.#seen === undefined || this.#signal.aborted) throw error;
-    closedSignalOf(client).throwIfAborted();
+    closed.throwIfAborted();
     const failure = asQuorateError(error, 'Internal');
-    // A client of another version of the package may lack the signal.
-    if (failure.message === closedClient().message) throw failure;
     if (failure instanceof SlowValidatorError) return this.#lapse.report(failure);
     if (!this.#lapse.hasReported(failure)) options.onFailure(failure);
     if (this.#signal.aborted) return;
     this.#lapse.report(failure);
 
-    const clock = clockOf(client);
     if (clock.now_ms() - this.#failed_ms > CALM_MS) this.#failures = 0;
     this.#failed_ms = clock.now_ms();
     const isOutgrown = failure instanceof ViewTooLargeError;
@@ -225,7 +215,7 @@ class Mirror<T> {
   /** Waits until a key is deleted or overwritten, or that cannot be watched. New keys do not make the data fit. */
   async #awaitShrinking(signal: AbortSignal): Promise<void> {
     const seen = this.#seen;
-    if (seen?.history !== historyOf(this.client)) return;
+    if (seen?.history !== this.#hidden.history()) return;
     const watcher = watchAfter(this.client, this.options, seen.revision, signal);
     try {
       if ((await watcher.created).clusterId !== seen.clusterId) return;
@@ -241,7 +231,7 @@ class Mirror<T> {
 
   /** Gives `wait` a signal that aborts when the wait, the copy or the client ends, so that no timer is left behind. */
   async #whileOpen<Result>(wait: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
-    const closed = closedSignalOf(this.client);
+    const { closed } = this.#hidden;
     const ended = new AbortController();
     const unhooks = [this.#signal, closed].map((signal) => onAbort(signal, () => ended.abort()));
     if (this.#signal.aborted || closed.aborted) ended.abort();

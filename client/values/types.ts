@@ -1,6 +1,6 @@
 /** The public types of `client.text` and `client.json()`. */
 import type { Bytes, CallOptions, ResponseHeader } from '../base-types.js';
-import type { Closing } from '../disposable.js';
+import type { Closing } from '../convert/disposable.js';
 import type { DeleteOptions, DeleteResponse, GetOptions, PutOptions, PutResponse } from '../kv-types.js';
 import type { EventCause, WatchOptions } from '../watch-types.js';
 import type { InvalidValueError } from './errors.js';

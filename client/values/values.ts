@@ -7,8 +7,9 @@ import { CALL_OPTIONS, SELECTION_OPTIONS, WRITE_OPTIONS } from '../arguments/opt
 import { checkOptions, type OptionKinds, optionsOf } from '../arguments/options.js';
 import { rangeOf, toBytes } from '../convert/requests.js';
 import { copyOf } from '../convert/responses.js';
-import { BARE_PAIRS, withJson } from '../convert/to-json.js';
-import { disposable } from '../disposable.js';
+import { withJson } from '../convert/to-json.js';
+import { withHidden } from '../hidden.js';
+import { disposable } from '../convert/disposable.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, Client, GetOptions, Kv } from '../types.js';
 import type { Watcher, WatchEvent } from '../watch-types.js';
@@ -103,7 +104,7 @@ export function getAfter(
   after: Bytes | undefined,
   options: GetOptions & ValueGetOptions,
 ): ReturnType<Kv['get']> {
-  const bare = { ...options, [BARE_PAIRS]: true };
+  const bare = withHidden(options, { barePairs: true });
   if (after === undefined) return kv.get(prefix, { ...bare, prefix: true });
   const { sortTarget = 'key', sortOrder } = options;
   if (sortTarget !== 'key') {

@@ -1,7 +1,7 @@
 /** The public types of `openView`. */
 import type { QuorateError } from '../../common/api/errors.js';
 import type { ResponseHeader } from '../base-types.js';
-import type { Closing } from '../disposable.js';
+import type { Closing } from '../convert/disposable.js';
 import type { WaitOptions } from '../connection/wait.js';
 import type { EventCause } from '../watch-types.js';
 import type { InvalidValueError } from './errors.js';

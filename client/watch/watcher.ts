@@ -14,10 +14,11 @@ import { brandClass } from '../../common/base/copies.js';
 import { checkFunction } from '../arguments/kinds.js';
 import { checkChoice } from '../arguments/options.js';
 import { onAbort } from '../connection/wait.js';
+import { HIDDEN, type HiddenOptions, withHidden } from '../hidden.js';
 import { closedClient } from '../connection/errors.js';
 import type { ConnectionState } from '../connection/state.js';
 import { toHeader, toWatchResponse } from '../convert/responses.js';
-import { type Closing, disposable } from '../disposable.js';
+import { type Closing, disposable } from '../convert/disposable.js';
 import type { ResponseHeader } from '../types.js';
 import type { Watcher, WatcherEvents, WatchOptions, WatchResponse } from '../watch-types.js';
 import { type BufferOwner, WatchBuffer } from './buffer.js';
@@ -35,16 +36,7 @@ export class CompactedWatchError extends QuorateError {
   }
 }
 
-/** The option that `orPolling` sets. A registered symbol, so that all copies of the package share it. */
-const CAN_POLL = Symbol.for('quorate.watch.canPoll');
-
-/**
- * For a caller that polls after a rejection: the watcher fails when no member has memory for it, instead of waiting.
- */
-export const orPolling = (options: WatchOptions): WatchOptions & { readonly [CAN_POLL]: true } => ({
-  ...options,
-  [CAN_POLL]: true,
-});
+export const orPolling = (options: WatchOptions): WatchOptions => withHidden(options, { canPoll: true });
 
 interface WatcherParts {
   readonly create: WatchCreate;
@@ -174,7 +166,7 @@ export function createWatcher(parts: WatcherParts, options: WatchOptions): Watch
   const { signal } = options;
   const { lifecycle, clock } = parts.connection;
   const state = new WatcherState(parts);
-  state.subscription.canPoll = Object.hasOwn(options, CAN_POLL);
+  state.subscription.canPoll = (options as HiddenOptions)[HIDDEN]?.canPoll === true;
   const abort = (): void => {
     const error = lifecycle.isClosed ? (lifecycle.closedBy ?? closedClient()) : null;
     state.subscription.end(error);

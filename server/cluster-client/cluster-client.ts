@@ -18,7 +18,7 @@ import {
   requestLeaderlessStatus,
   type StreamPool,
   createStreamPool,
-  UNTIL_OUTCOME,
+  HIDDEN,
   type Watcher,
   createWatchApi,
 } from '../../client/internal.js';
@@ -73,13 +73,13 @@ export async function openClusterClient(
   const request = ownCalls({ ...own, connection, checkPermission, overNats, forwarding });
   /** A client that runs the steps of a lock in the name of its caller. */
   const clientOf = ({ principal, origin }: Contender): Client => {
-    const direct: Connection['request'] = (given, _write, _destination, options, read) =>
+    const direct: Connection['request'] = (given, write, _destination, options, read) =>
       request(given, {
         principal,
         origin,
         timeout_ms: state.timeout_ms,
         signal: options?.signal,
-        untilOutcome: options?.[UNTIL_OUTCOME],
+        untilOutcome: write && options?.[HIDDEN]?.awaitsOutcome?.(),
       }).then(read);
     const { watch } = createWatchApi(connection, streams, overNats(principal), origin);
     return { ...client, kv: createKvApi({ ...connection, request: direct }), watch };

@@ -11,9 +11,8 @@ import {
   canceledError,
   claim,
   type Client,
-  clockOf,
   type ResponseHeader,
-  retryUntilDone,
+  Scope,
   stillHolds,
   removeUnlessWon,
 } from '../../client/internal.js';
@@ -31,22 +30,21 @@ export async function contend(
 ): Promise<QueuedKey> {
   const queue = concatBytes([name, fromText('/')]);
   const key = concatBytes([queue, fromText(lease.toString(16))]);
-  const contestant = { client, lease };
+  const scope = Scope.until(client, signal);
   for (;;) {
-    const sent_ms = clockOf(client).now_ms();
-    // The signal does not abort the request: its outcome must be known, so that no key is left behind.
-    const { position, header } = await claim(contestant, queue, key, value, signal, {});
+    const sent_ms = scope.clock.now_ms();
+    // The outcome must be known, so that no key is left behind. The callers have no common order, and so no line.
+    const { position, header } = await claim(scope, { lease }, queue, key, value, { afterAbort: 'outcome' });
     try {
       if (signal.aborted) throw canceledError(signal.reason);
       const won = position.first
-        ? await stillHolds(client, position, sent_ms, signal)
-        : await awaitTurn(contestant, queue, position, value, signal);
+        ? await stillHolds(scope, position, sent_ms)
+        : await awaitTurn(scope, { lease }, queue, position, value);
       if (won) return { header: toWire(header), key, revision: position.revision };
       // The key is gone. It is put again if the win came too late, or if another call created it and has withdrawn it.
       if (!position.first && !position.found) throw errorOf('SessionExpired');
     } catch (error) {
-      if (!position.found)
-        await retryUntilDone(clockOf(client), new AbortController().signal, () => removeUnlessWon(client, position));
+      if (!position.found) await removeUnlessWon(Scope.until(client, new AbortController().signal), position);
       throw error;
     }
   }

@@ -19,7 +19,7 @@ import {
   needsRequestId,
   noteHeader,
   subjectOf,
-  UNTIL_OUTCOME,
+  HIDDEN,
 } from '../../client/internal.js';
 import type { Forwarding } from './forwarding.js';
 import type { CheckPermission } from './permissions.js';
@@ -187,7 +187,7 @@ function forward(router: Router, call: Call, id?: RequestId): Promise<Answered> 
     signal: options.signal,
     principal: router.overNats(options.principal),
     origin: options.origin,
-    [UNTIL_OUTCOME]: options.untilOutcome,
+    [HIDDEN]: { awaitsOutcome: () => options.untilOutcome === true },
   };
   const noteIndex = (answer: Answered): Answered => {
     const index = answer.header.raft_index;

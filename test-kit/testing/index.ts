@@ -5,7 +5,6 @@
 import { inspect } from 'node:util';
 import type { Logger } from '../../actors/shared/ports.js';
 import { checkRuntime } from '../../client/arguments/runtime.js';
-import { clockOf } from '../../client/clock.js';
 import type { Client } from '../../client/types.js';
 import { badArgument, checkOptions, durationOf, refuseFurtherTargets, testError, wholeNumberOf } from './arguments.js';
 import { Callers } from './callers.js';
@@ -25,6 +24,7 @@ import type {
   UntilOptions,
 } from './types.js';
 import { until } from './until.js';
+import { clockOf } from '../../client/hidden.js';
 
 export type * from './types.js';
 

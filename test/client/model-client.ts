@@ -2,8 +2,9 @@
  * A client on the model of the store, with leases that end when the test says so: for what recipes do when something
  * happens between two of their steps.
  */
-import { attachClock } from '../../client/clock.js';
 import type { Connection } from '../../client/connection/connection.js';
+import { Lines } from '../../client/connection/send/ordered-writes.js';
+import { HIDDEN, partsOn } from '../../client/hidden.js';
 import { createKvApi } from '../../client/kv.js';
 import type { KeepAlive } from '../../client/lease-types.js';
 import type { Client, KeyValue, ResponseHeader } from '../../client/types.js';
@@ -98,7 +99,8 @@ export function modelCluster(): ModelCluster {
     before: undefined,
     after: undefined,
   };
-  const connection: Pick<Connection, 'request' | 'close'> = {
+  const connection: Connection = {
+    state: only({ clock, lines: new Lines(clock), history: only({ generation: 0, objection: undefined }) }),
     request: async (request, _write, _destination, options, read) => {
       await Promise.resolve();
       await cluster.before?.(request);
@@ -147,7 +149,7 @@ export function modelCluster(): ModelCluster {
     };
   };
   const client: Client = only({
-    kv: createKvApi(connection as Connection),
+    kv: createKvApi(connection),
     lease: only({
       grant: (ttlMs) => {
         leases.set(++lastLease, { ttl_ms: ttlMs, keepers: new Set() });
@@ -168,7 +170,7 @@ export function modelCluster(): ModelCluster {
       watcherOn({ modelNow: () => model, header, watchers, causes, leaseOfPut }, key, options),
     close: () => Promise.resolve(),
   });
-  attachClock(client, clock);
+  Object.assign(client, { [HIDDEN]: partsOn(clock) });
   return Object.assign(cluster, {
     clock,
     client,

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type TestCluster, testCluster } from 'quorate/testing';
-import { clockOf } from '../../client/clock.js';
 import { pause } from '../../client/connection/wait.js';
 import { op } from '../../client/index.js';
 import { type Chance, createChance } from '../../test-kit/testing/simulated/random.js';
 import { Fleet, type Run, TTL_MS, untilAborted, type Worker } from '../client/recipes/partitions/fleet.js';
+import { clockOf } from '../../client/hidden.js';
 
 const SEEDS = 20;
 const STEPS = 30;

@@ -5,7 +5,7 @@ import { isError } from '../../../common/api/errors.js';
 import { loginOf } from '../../../server/config/client-settings.js';
 import type { CommandContext } from '../command-context.js';
 import { progressLines } from '../output/progress.js';
-import { pacer } from './pacer.js';
+import { paced } from '../../../client/connection/send/repeat.js';
 
 /** A round trip costs more than reading through a few small folders. */
 const READ_SIZES = { keys_per_child: 64, keys_max: 512 };
@@ -32,8 +32,8 @@ async function permittedReads(context: CommandContext, prefix: Uint8Array): Prom
   const { globals, terminal } = context;
   const { start, end } = rangeOfPrefix(prefix);
   const client = await context.client();
-  const paced = pacer(client, progressLines(terminal.complain));
-  const getAll: GetRange = (key, options) => paced(() => client.kv.get(key, options));
+  const call = paced(progressLines(terminal.complain));
+  const getAll: GetRange = (key, options) => client.kv.get(key, { ...options, ...call });
   try {
     await getAll(start, { rangeEnd: end, countOnly: true });
     return getAll;
@@ -41,7 +41,7 @@ async function permittedReads(context: CommandContext, prefix: Uint8Array): Prom
     const user = globals.asNatsUser || loginOf(globals).name;
     if (!isError(error, 'PermissionDenied') || user === '') throw error;
     const readable = new Readable(client, () => user);
-    const getReadable: GetRange = (key, options) => paced(() => readable.get(key, options));
+    const getReadable: GetRange = (key, options) => readable.get(key, { ...options, ...call });
     const { count } = await getReadable(start, { rangeEnd: end, countOnly: true });
     if (count === 0) throw error;
     terminal.complain(`Showing only the keys that user ${JSON.stringify(user)} may read.\n`);

@@ -1,6 +1,7 @@
 /** Holds a lock or an election's leadership on its own session, for `lock` and `elect`. */
 import { createElection, createMutex, openSession } from '../../../client/index.js';
 import type { Session } from '../../../client/index.js';
+import { Scope } from '../../../client/scope/scope.js';
 import { awaitGone } from '../../../client/recipes/locks/lock-queue.js';
 import type { Client } from '../../../client/types.js';
 
@@ -66,8 +67,8 @@ async function hold(
 }
 
 /** Watches the key: its deletion admits the next holder, but the session notices a revocation only when it renews. */
-function deletionOf(key: string, revision: number, { client, signal }: Session): Promise<Error> {
-  return awaitGone(client, { key, revision }, signal).then(
+function deletionOf(key: string, revision: number, session: Session): Promise<Error> {
+  return awaitGone(Scope.ofSession(session), { key, revision }).then(
     (cause) => new Error(`${key} was deleted${cause === undefined || cause === 'user' ? '' : ` (${cause})`}`),
     // If the watch fails, `session.lost` still reports the loss.
     () => new Promise(() => undefined),

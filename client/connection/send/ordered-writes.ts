@@ -6,63 +6,53 @@
  * one round. After it they wait here, and the oldest leave in a new round when the last round has its responses.
  */
 import { errorOf, isOverRate } from '../../../common/api/errors.js';
-import type { CallOptions } from '../../base-types.js';
-import { clockOf } from '../../clock.js';
-import { type RequestOptions, ROUND, type Round } from '../call.js';
-import { isLimitedForNow, onTimeoutOrAbort, withinLimits } from '../wait.js';
+import type { Clock } from '../../../common/base/clock.js';
+import type { Patience, Round } from '../../hidden.js';
+import { isLimitedForNow, onTimeoutOrAbort } from '../wait.js';
 
-interface OrderOptions {
-  /** A client's writes with the same name keep their order. */
-  readonly name: string;
-  readonly call: RequestOptions | undefined;
+/** A write's place in its line, over all its repetitions. */
+interface Place {
+  /** Makes one call, when the write's round has come. */
+  send<T>(call: (round: Round) => Promise<T>): Promise<T>;
+  leave(): void;
 }
 
-const linesOfClients = new WeakMap<object, Map<string, Line>>();
+export class Lines {
+  readonly #byName = new Map<string, Line>();
 
-/** Like `withinLimits`. `send` must make one request with the options that it gets, which are a copy of `call`. */
-export async function inOrder<T>(
-  client: object,
-  { name, call }: OrderOptions,
-  send: (call: CallOptions) => Promise<T>,
-): Promise<T> {
-  const clock = clockOf(client);
-  const lines = linesOfClients.getOrInsertComputed(client, () => new Map());
-  const line = lines.getOrInsertComputed(name, () => new Line());
-  const write = line.join();
-  const deadline_ms = clock.now_ms() + (call?.timeoutMs ?? Infinity);
-  const awaitRound = (): Promise<void> =>
-    new Promise((resolve, reject) => {
-      const timeoutMs = deadline_ms === Infinity ? undefined : Math.max(0, deadline_ms - clock.now_ms());
-      const unhook = onTimeoutOrAbort(
-        clock,
-        'a write was not sent',
-        { signal: call?.signal ?? undefined, timeoutMs },
-        (error) => reject(error.code === 'Canceled' ? error : line.rejection),
-      );
-      line.wait(write, () => {
-        unhook();
-        resolve();
+  constructor(private readonly clock: Clock) {}
+
+  /** Undefined if the request names no line. */
+  join({ line: name, signal, deadline_ms = Infinity }: Patience): Place | undefined {
+    if (name === undefined) return undefined;
+    const { clock } = this;
+    const line = this.#byName.getOrInsertComputed(name, () => new Line());
+    const write = line.join();
+    const awaitRound = (): Promise<void> =>
+      new Promise((resolve, reject) => {
+        const limits = { signal, timeoutMs: deadline_ms === Infinity ? undefined : deadline_ms - clock.now_ms() };
+        const giveUp = (error: Error): void => reject(signal?.aborted ? error : line.rejection);
+        const unhook = onTimeoutOrAbort(clock, 'a write was not sent', limits, giveUp);
+        line.wait(write, () => {
+          unhook();
+          resolve();
+        });
       });
-    });
-  const sendOnce = async (): Promise<T> => {
-    if (!line.admits(write)) await awaitRound();
-    // A spread leaves out inherited options, such as the signal of an AbortController.
-    const { signal, timeoutMs, member } = call ?? {};
-    const options: RequestOptions = { ...call, signal, timeoutMs, member, [ROUND]: line.round };
-    try {
-      return await send(options);
-    } catch (error) {
-      if (isOverRate(error)) line.rejected(write, error as Error);
-      // The rejection of a write that was resent ends as a timeout.
-      else if (error instanceof Error && isOverRate(error.cause)) line.endRound();
-      throw error;
-    }
-  };
-  try {
-    return await withinLimits(client, sendOnce, call);
-  } finally {
-    line.leave(write);
-    if (line.isEmpty) lines.delete(name);
+    return {
+      send: async (call) => {
+        if (!line.admits(write)) await awaitRound();
+        try {
+          return await call(line.round);
+        } catch (error) {
+          line.failed(write, error as Error);
+          throw error;
+        }
+      },
+      leave: () => {
+        line.leave(write);
+        if (line.isEmpty) this.#byName.delete(name);
+      },
+    };
   }
 }
 
@@ -111,17 +101,13 @@ class Line {
     this.#beginRound();
   }
 
-  /** After a rejection, the member would reject every further write of the round. */
-  endRound(): void {
-    this.#round = {};
-  }
-
-  rejected(write: Write, error: Error): void {
-    this.endRound();
+  failed(write: Write, error: Error): void {
+    this.#sent.delete(write);
+    // The member would reject every further write of the round. The rejection of a resent write ends as a timeout.
+    if (isOverRate(error) || isOverRate(error.cause)) this.#round = {};
     // A limit of 0 rejects each write for good, so none need wait for another.
     if (!isLimitedForNow(error)) return;
     this.#isOpen = false;
-    this.#sent.delete(write);
     this.#rejection = error;
     this.#round_max = 1;
   }

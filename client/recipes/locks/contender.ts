@@ -16,13 +16,13 @@ import {
 import { errorOf, errors, QuorateError } from '../../../common/api/errors.js';
 import { rejectAtCaller } from '../../connection/caller-stack.js';
 import { causedBy } from '../../connection/errors.js';
-import { clockOf } from '../../clock.js';
-import { canceledError, onAbort, onTimeoutOrAbort, retryUntilDone, type WaitOptions } from '../../connection/wait.js';
+import { canceledError, onAbort, type WaitOptions, whenAborted } from '../../connection/wait.js';
 import { LockHeldError } from './lock-errors.js';
 import { currentClaim, remove, removeUnlessWon } from './lock-queue.js';
 import { type Turns, turnsAt, type TurnTaker } from './session-queues.js';
 import { actorOptions, type Inspect, type Session } from '../session.js';
-import { shutdownOf } from '../shutdown.js';
+import { shutdownOf } from '../../hidden.js';
+import { Scope } from '../../scope/scope.js';
 
 export interface ContenderParts {
   readonly session: Session;
@@ -31,13 +31,10 @@ export interface ContenderParts {
   readonly inspect: Inspect | undefined;
   /** The key that the session's contenders for this name share in turn. Absent if each puts its own key. */
   readonly sharedKey?: string;
-  /**
-   * Puts or finds the contender's key, retrying until the outcome is certain or the signal aborts. If the caller may
-   * wait, `first` may be false when in doubt.
-   */
-  readonly claim: (signal: AbortSignal, mayWait: boolean) => Promise<Claim>;
+  /** Puts or finds the contender's key. If the caller may wait, `first` may be false when in doubt. */
+  readonly claim: (scope: Scope, mayWait: boolean) => Promise<Claim>;
   /** Resolves to true when the contender has won, and to false if its key is gone. */
-  readonly awaitTurn: (waiter: QueuePosition & { readonly found: boolean }, signal: AbortSignal) => Promise<boolean>;
+  readonly awaitTurn: (scope: Scope, waiter: QueuePosition & { readonly found: boolean }) => Promise<boolean>;
   /** The start of the error text on a timeout. */
   readonly timeoutText: string;
   /** The error of a call whose session has ended. */
@@ -82,19 +79,20 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
   const { session } = parts;
   const { client } = session;
   const shutdown = shutdownOf(client);
+  const scope = Scope.ofSession(session);
+  // The key of a session that was orphaned is still worth one try.
+  const cleanUp = scope.with({ afterAbort: 'timeout' });
   const rejectContending = (error: Error): void => pending.contending?.reject(error);
   const provided = contenderMachine.provide({
     actors: {
-      claim: fromPromise(({ input }) =>
-        shutdown.waitFor(currentClaim(session, (signal) => parts.claim(signal, input.patient))),
-      ),
-      awaitTurn: fromPromise(({ input, signal }) => parts.awaitTurn(waiterOf(input), signal)),
-      remove: fromPromise(({ input }) => shutdown.waitFor(remove(client, input))),
+      claim: fromPromise(({ input }) => shutdown.waitFor(currentClaim(scope, () => parts.claim(scope, input.patient)))),
+      awaitTurn: fromPromise(({ input, signal }) => parts.awaitTurn(Scope.until(client, signal), waiterOf(input))),
+      remove: fromPromise(({ input }) => shutdown.waitFor(remove(cleanUp, input))),
       withdraw: fromPromise(async ({ input }) => {
         // A key that another call created is left to that call.
         if (input.origin === 'found') return;
         const deleteKey = input.origin === 'won' ? remove : removeUnlessWon;
-        await shutdown.waitFor(retryUntilDone(clockOf(client), session.signal, () => deleteKey(client, input)));
+        await shutdown.waitFor(deleteKey(cleanUp, input));
       }),
     },
     actions: {
@@ -178,7 +176,6 @@ function createSessionTie(parts: ContenderParts, actor: Chart, pending: PendingC
 /** `holderTurns` is the order of the callers that share its holder object, if it has one. */
 export function createContender(parts: ContenderParts, holderTurns?: Turns): Contender {
   const { session } = parts;
-  const clock = clockOf(session.client);
   const pending: PendingCalls = { contending: undefined, leaving: undefined };
   const actor = startChart(parts, pending);
   const sessionTie = createSessionTie(parts, actor, pending, holderTurns);
@@ -191,7 +188,9 @@ export function createContender(parts: ContenderParts, holderTurns?: Turns): Con
     actor.send({ type: 'leave' });
     return promise.finally(() => (pending.leaving = undefined));
   };
-  const contend: Contender['contend'] = async (mayWait, options, prepared) => {
+  const contend: Contender['contend'] = (mayWait, options, prepared) =>
+    Scope.ofWait(session.client, parts.timeoutText, options, ({ signal }) => contendUntil(signal, mayWait, prepared));
+  const contendUntil = async (signal: AbortSignal, mayWait: boolean, prepared: Promise<void> | undefined) => {
     const promise = new Promise<QueuePosition>((resolve, reject) => (pending.contending = { resolve, reject }));
     let hasGivenUp = false;
     giveUp = (error) => {
@@ -199,7 +198,7 @@ export function createContender(parts: ContenderParts, holderTurns?: Turns): Con
       pending.contending?.reject(error);
       actor.send({ type: 'giveUp', error });
     };
-    const unhook = onTimeoutOrAbort(clock, parts.timeoutText, options, giveUp);
+    const unhook = whenAborted(signal, () => giveUp?.(signal.reason as Error));
     const unhookShutdown = shutdownOf(session.client).onBegin(() => giveUp?.(sessionEndedError(parts)));
     try {
       await Promise.race([promise, sessionTie.awaitOwnTurn(mayWait, prepared)]);
@@ -230,7 +229,7 @@ export function createContender(parts: ContenderParts, holderTurns?: Turns): Con
     },
     release: async () => {
       giveUp?.(canceledError(undefined));
-      await retryUntilDone(clock, session.signal, leave).catch((error: unknown) => {
+      await leave().catch((error: unknown) => {
         if (!session.signal.aborted) throw error;
       });
     },

@@ -1,27 +1,27 @@
 /** An election in etcd's key scheme: candidates queue under a prefix, and the first leads and publishes a value. */
 import { badRequest, errorOf, QuorateError } from '../../../common/api/errors.js';
 import { leaseKeyRule, leaseNamedBy } from '../../../common/api/lock-keys.js';
-import { CALL_OPTIONS, callOptionsOf, SIGNAL_OPTION } from '../../arguments/option-names.js';
+import { callOptionsOf, SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkClient, checkSession, describe, objectOf } from '../../arguments/kinds.js';
 import { shownNumber } from '../../arguments/numbers.js';
 import { checkOptions, optionsOf } from '../../arguments/options.js';
 import { causedBy, isForeign } from '../../connection/errors.js';
-import { inOrder } from '../../connection/send/ordered-writes.js';
 import { toBytes } from '../../convert/requests.js';
-import { type Closing, disposable } from '../../disposable.js';
+import { type Closing, disposable } from '../../convert/disposable.js';
 import { op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
 import type { ContenderParts } from './contender.js';
-import { checkNoOptions, Holder } from './holder.js';
+import { Holder } from './holder.js';
+import { type Release, releaseWaitOf } from './release.js';
 import { awaitTurn, claim, firstCreated, guardOf, isStill, keyUnder } from './lock-queue.js';
-import { firstMember, judgeBelow, retrying, type Send } from './members.js';
+import { firstMember, judgeBelow } from './members.js';
 import { RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
 import type { Session } from '../session.js';
 import { Lapse } from '../../values/lapse.js';
 import { firstEvent } from '../wait-for-event.js';
 import { isCompacted, orPolling } from '../../watch/watcher.js';
-import { needsPolling, pause, POLL_MS, WAIT_OPTIONS, type WaitOptions, withinLimits } from '../../connection/wait.js';
-import { clockOf } from '../../clock.js';
+import { needsPolling, POLL_MS, WAIT_OPTIONS, type WaitOptions } from '../../connection/wait.js';
+import { Scope } from '../../scope/scope.js';
 
 /** Callers that share it take turns. `await using` resigns, or ends a campaign. */
 export interface Election extends Closing {
@@ -39,7 +39,7 @@ export interface Election extends Closing {
   /** Changes the value while leading. Rejects with `election: not leader`. */
   proclaim(value: Bytes, options?: CallOptions): Promise<ResponseHeader>;
   /** Passes the leadership to the next candidate. Does nothing if it does not lead. */
-  resign(): Promise<void>;
+  readonly resign: Release;
   /** The current leader's key and value. Rejects with `election: no leader`. */
   leader(options?: CallOptions): Promise<KeyValue>;
   /** Yields the leader's key whenever its value or the leader changes. Intermediate values may be skipped. */
@@ -92,14 +92,14 @@ function checkResumed(session: Session, prefix: string, key: unknown, token: unk
 function candidateOf(session: Session, prefix: string, value: Bytes, { inspect }: RecipeOptions): ContenderParts {
   const queue = `${prefix}/`;
   const key = keyUnder(prefix, session);
-  const candidate = { client: session.client, lease: session.lease, judge: judgeBelow(queue, leaseKeyRule) };
+  const candidate = { lease: session.lease, judge: judgeBelow(queue, leaseKeyRule) };
   return {
     session,
     id: `election ${prefix}`,
     inspect,
     sharedKey: key,
-    claim: async (signal) => (await claim(candidate, queue, key, value, signal)).position,
-    awaitTurn: (waiter, signal) => awaitTurn(candidate, queue, waiter, value, signal),
+    claim: async (scope) => (await claim(scope, candidate, queue, key, value, { line: queue })).position,
+    awaitTurn: (scope, waiter) => awaitTurn(scope, candidate, queue, waiter, value),
     timeoutText: `the election ${prefix} was not won`,
     expiredError: () => new QuorateError('Unknown', 'quorate: election: session is expired'),
   };
@@ -123,24 +123,22 @@ function electionOf(session: Session, prefix: string, holder: Holder, recipeOpti
       return holder.enter(candidate, true, optionsOf('campaign', options, WAIT_OPTIONS));
     },
     proclaim: async (value, options) => {
-      checkOptions('proclaim', options, CALL_OPTIONS);
+      const scope = Scope.ofCall(client, callOptionsOf('proclaim', options));
       const held = holder.position;
       if (held === undefined || !holder.held) throw notLeader();
       const put = op.put(held.key, value, { lease: session.lease });
-      const { succeeded, header } = await inOrder(client, { name: held.key, call: options }, (call) =>
-        client.kv.txn().if(isStill(held)).then(put).commit(call),
-      );
+      const { succeeded, header } = await scope.with({ line: held.key }).commit([isStill(held)], [put]);
       if (succeeded) return header;
       holder.depose(held);
       throw notLeader();
     },
-    resign: async (options?: unknown) => {
-      checkNoOptions('resign', options);
+    resign: async (given?: unknown) => {
+      const awaitRelease = releaseWaitOf(client, 'resign', given);
       if (holder.isOnlyWaiting) {
         const advice = "abort the campaign's signal to end it";
         throw new QuorateError('FailedPrecondition', `quorate: the election ${prefix} is not won yet; ${advice}`);
       }
-      await holder.leave();
+      await awaitRelease(holder.leave());
     },
     leader: async (options) => leaderOf(client, prefix, callOptionsOf('leader', options)),
     observe: (options) => observeLeader(client, prefix, optionsOf('observe', options, SIGNAL_OPTION).signal),
@@ -155,52 +153,48 @@ function electionOf(session: Session, prefix: string, holder: Holder, recipeOpti
 /** The current leader's key and value. Rejects with `election: no leader`. */
 export async function leaderOf(client: Client, prefix: string, options: CallOptions = {}): Promise<KeyValue> {
   checkClient('leaderOf', client, prefix);
-  const { timeoutMs, signal, member } = callOptionsOf('leaderOf', options);
-  const call = { timeoutMs, signal, member };
-  const { kv } = await readLeader(client, prefix, (request) => withinLimits(client, () => request(call), call));
+  const { kv } = await readLeader(Scope.ofCall(client, callOptionsOf('leaderOf', options)), prefix);
   if (kv === undefined) throw errorOf('ElectionNoLeader');
   return kv;
 }
 
 /** Finds the oldest candidate, and only then reads a value. It leads for as long as its key exists. */
-async function readLeader(client: Client, prefix: string, send: Send) {
+async function readLeader(scope: Scope, prefix: string) {
   const queue = `${prefix}/`;
-  const get = (key: Bytes, range?: GetOptions) => send((call) => client.kv.get(key, { ...range, ...call }));
-  const read = (range: GetOptions) => get(queue, { ...firstCreated, ...range });
+  const read = (range: GetOptions) => scope.get(queue, { ...firstCreated, ...range });
   for (;;) {
-    const oldest = await firstMember(client, send, read, judgeBelow(queue, leaseKeyRule));
+    const oldest = await firstMember(scope, read, judgeBelow(queue, leaseKeyRule));
     if (oldest.kv === undefined) return oldest;
-    const { kvs, header } = await get(oldest.kv.key);
+    const { kvs, header } = await scope.get(oldest.kv.key);
     if (kvs[0]?.createRevision === oldest.kv.createRevision) return { kv: kvs[0], revision: header.revision };
   }
 }
 
 /** Waits for the put of a key that may be a candidate's. */
-async function awaitCandidate(client: Client, prefix: string, startRevision: number, signal: AbortSignal) {
+async function awaitCandidate(scope: Scope, prefix: string, startRevision: number) {
   const queue = `${prefix}/`;
   const judge = judgeBelow(queue, leaseKeyRule);
-  const puts = { prefix: true, startRevision, filters: ['nodelete'], signal } as const;
-  await firstEvent(client, queue, puts, ({ kv }) => judge(kv) !== false);
+  const puts = { prefix: true, startRevision, filters: ['nodelete'] } as const;
+  await firstEvent(scope, queue, puts, ({ kv }) => judge(kv) !== false);
 }
 
 /** Yields the leader's key whenever its value or the leader changes, until the signal aborts. */
 export async function* observeLeader(client: Client, prefix: string, signal?: AbortSignal): AsyncGenerator<KeyValue> {
   checkClient('observeLeader', client, prefix);
   checkOptions('observeLeader', { signal }, SIGNAL_OPTION);
-  const until = signal ?? new AbortController().signal;
   const lapse = new Lapse(client, `the observer of the election ${JSON.stringify(String(prefix))}`);
-  client = lapse.following(client, (signal) => client.kv.get(`${prefix}/`, { prefix: true, countOnly: true, signal }));
+  const following = lapse.following(client, (scope) => scope.get(`${prefix}/`, { prefix: true, countOnly: true }));
+  const scope = Scope.until(following, signal ?? new AbortController().signal);
   let last: KeyValue | undefined;
-  while (!until.aborted) {
+  while (!scope.signal.aborted) {
     try {
       lapse.begin();
-      const reading = readLeader(client, prefix, retrying(client, until));
-      const { kv: leader, revision } = await reading.finally(() => lapse.stopTimer());
+      const { kv: leader, revision } = await readLeader(scope, prefix).finally(() => lapse.stopTimer());
       if (leader === undefined) {
-        await awaitCandidate(client, prefix, revision + 1, until);
+        await awaitCandidate(scope, prefix, revision + 1);
         continue;
       }
-      for await (const kv of leaderValues(client, leader, revision + 1, until)) {
+      for await (const kv of leaderValues(scope, leader, revision + 1)) {
         // A new read finds the value that was yielded last, unless that has changed meanwhile.
         if (kv.modRevision !== last?.modRevision || kv.lease !== last.lease) yield kv;
         last = kv;
@@ -214,12 +208,8 @@ export async function* observeLeader(client: Client, prefix: string, signal?: Ab
 }
 
 /** The values of one leader, until its key is deleted. */
-async function* leaderValues(
-  client: Client,
-  leader: KeyValue,
-  startRevision: number,
-  signal: AbortSignal,
-): AsyncGenerator<KeyValue> {
+async function* leaderValues(scope: Scope, leader: KeyValue, startRevision: number): AsyncGenerator<KeyValue> {
+  const { client, signal } = scope;
   // The watch begins first: the cluster may be replaced while the consumer is busy.
   const watcher = client.watch(leader.key, orPolling({ startRevision, signal }));
   try {
@@ -231,7 +221,7 @@ async function* leaderValues(
       }
     }
   } catch (error) {
-    if (needsPolling(error)) await pause(clockOf(client), POLL_MS, signal);
+    if (needsPolling(error)) await scope.pause(POLL_MS);
     else if (!isCompacted(error)) throw error;
   } finally {
     void watcher.cancel();

@@ -3,13 +3,10 @@ import { badRequest, isError, QuorateError } from '../../../common/api/errors.js
 import { logFailure } from '../../arguments/callbacks.js';
 import { checkClient } from '../../arguments/kinds.js';
 import { type OptionKinds, optionsOf } from '../../arguments/options.js';
-import { clockOf } from '../../clock.js';
-import { pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../../connection/wait.js';
+import { pause, type WaitOptions, whenAborted } from '../../connection/wait.js';
 import { isForeign, isWithdrawn } from '../../connection/errors.js';
 import type { Client, Comparison } from '../../types.js';
 import { openTimedSession, type Session } from '../session.js';
-import { shutdownOf } from '../shutdown.js';
-import { whenAborted } from '../signals.js';
 import {
   awaitUnlessStopped,
   createGuard,
@@ -23,6 +20,8 @@ import {
 } from './guard.js';
 import { LockHeldError, LockLostError } from './lock-errors.js';
 import { mutexOf } from './mutex.js';
+import { clockOf, shutdownOf } from '../../hidden.js';
+import { Scope } from '../../scope/scope.js';
 
 /** What the work of `exclusively` is given. */
 export interface Exclusive {
@@ -112,12 +111,12 @@ const isLoss = (error: unknown): boolean => error instanceof LockLostError || is
 
 /** Waits for the lock. Queues again on a new lease if the lease is lost, or is close to expiry when the lock is won. */
 function awaitHold(client: Client, name: string, options: ExclusivelyOptions): Promise<Hold> {
-  const clock = clockOf(client);
   const { timeoutMs } = options;
   const limit = timeoutMs === 0 ? { signal: options.signal } : options;
-  return withTimeout(clock, `the lock ${name} was not acquired`, limit, (signal) => {
+  return Scope.ofWait(client, `the lock ${name} was not acquired`, limit, (scope) => {
+    const { signal } = scope;
     if (timeoutMs === 0) return queueOnce(client, name, options, { timeoutMs, signal });
-    return retryAcrossRestores(clock, signal, () => queueOnce(client, name, options, { signal }));
+    return scope.startOver(() => queueOnce(client, name, options, { signal }));
   });
 }
 

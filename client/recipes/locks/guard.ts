@@ -1,13 +1,14 @@
 /** Guards work that runs under a lock: its signal aborts before the lock can pass to another process. */
 import { QuorateError } from '../../../common/api/errors.js';
 import { isAnyError } from '../../../common/base/realms.js';
-import { clockOf } from '../../clock.js';
+import { ONE_TRY, Scope } from '../../scope/scope.js';
 import { withStall } from '../../connection/stalls.js';
 import type { Session, TimedSession } from '../session.js';
-import { shutdownOf } from '../shutdown.js';
-import { checkOnRead, whenAborted } from '../signals.js';
+import { checkOnRead } from '../signals.js';
 import { LockLostError, whyDeleted } from './lock-errors.js';
 import type { HeldLock } from './mutex.js';
+import { clockOf, shutdownOf } from '../../hidden.js';
+import { whenAborted } from '../../connection/wait.js';
 
 /** A lock that is held, with the session that was opened for it. */
 export interface Hold extends TimedSession {
@@ -87,12 +88,12 @@ export function createGuard(hold: Hold, caller: AbortSignal | undefined) {
       stop();
       if (lost !== undefined) throw lost;
       // If this check gets no response, the result counts: the work has finished within the lease's TTL.
-      const check = session.client.kv.txn().if(held.isOwner()).commit();
+      const scope = Scope.ofCall(session.client).with(ONE_TRY);
+      const check = scope.commit([held.isOwner()], []);
       const response = await awaitUnlessStopped(session, check, caller).catch(() => undefined);
       if (response?.succeeded !== false) return;
-      const lease = await awaitUnlessStopped(session, session.client.lease.timeToLive(session.lease), caller).catch(
-        () => undefined,
-      );
+      const lookUp = scope.send((client, call) => client.lease.timeToLive(session.lease, call));
+      const lease = await awaitUnlessStopped(session, lookUp, caller).catch(() => undefined);
       // A lease that is gone within its TTL was revoked.
       const isRevoked = lease !== undefined && lease.ttlMs < 0 && hold.remaining_ms() > 0;
       throw new LockLostError(held.key, whyDeleted(isRevoked ? 'lease revoked' : undefined));

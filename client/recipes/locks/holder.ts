@@ -6,24 +6,13 @@
  * false, and its `unlock` must not release the next caller's hold.
  */
 import type { QueuePosition } from '../../../machines/client/contender.machine.js';
-import { badRequest } from '../../../common/api/errors.js';
-import { isAnyError } from '../../../common/base/realms.js';
-import { WAIT_OPTIONS, type WaitOptions } from '../../connection/wait.js';
+import type { WaitOptions } from '../../connection/wait.js';
 import type { Session } from '../session.js';
 import { type Contender, type ContenderParts, createContender } from './contender.js';
 import { LockLostError } from './lock-errors.js';
 import { stillExists } from './lock-queue.js';
 import { createTurns } from './session-queues.js';
-
-/**
- * A release cannot be limited or canceled, because a key that stays would block the others. It takes any other
- * argument, since it may be a listener.
- */
-export function checkNoOptions(callName: string, given: unknown): void {
-  if (isAnyError(given)) return;
-  const option = Object.keys(WAIT_OPTIONS).find((name) => Object.hasOwn(Object(given) as object, name));
-  if (option !== undefined) throw badRequest(`client: ${callName} was given ${option}; it takes no options`);
-}
+import { Scope } from '../../scope/scope.js';
 
 interface Hold {
   readonly contender: Contender;
@@ -116,7 +105,8 @@ export class Holder {
     const hold = this.#inside;
     const isAloneBehind = (): boolean => hold === this.#inside && this.#waiting.size === 1;
     if (hold === undefined || !isAloneBehind() || !this.session.alive) return;
-    const isLost = !hold.contender.held || !(await stillExists(this.session.client, hold.position, signal));
+    const scope = Scope.until(this.session.client, signal);
+    const isLost = !hold.contender.held || !(await stillExists(scope, hold.position));
     if (!isLost || !isAloneBehind()) return;
     hold.contender.depose();
     throw new LockLostError(

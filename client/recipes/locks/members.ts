@@ -1,17 +1,8 @@
 /** Finds the members of a queue among the keys below its name, by a rule of common/api/lock-keys.ts. */
 import type { MemberRule, Membership } from '../../../common/api/lock-keys.js';
-import { clockOf } from '../../clock.js';
-import { retryUntilDone } from '../../connection/wait.js';
-import type { Bytes, CallOptions, Client, GetOptions, GetResponse, KeyValue } from '../../types.js';
+import type { Bytes, GetOptions, GetResponse, KeyValue } from '../../types.js';
 import { asBytes, textOf } from '../reads.js';
-
-/** Makes a request with the options and the retries of the call that it serves. */
-export type Send = <T>(request: (options: CallOptions) => Promise<T>) => Promise<T>;
-
-export const retrying =
-  (client: Client, signal: AbortSignal): Send =>
-  (request) =>
-    retryUntilDone(clockOf(client), signal, () => request({ signal }));
+import type { Scope } from '../../scope/scope.js';
 
 export type Judge = (kv: KeyValue) => Membership;
 
@@ -25,15 +16,14 @@ const LOOKUPS_MAX = 64;
 
 /** Yields the items that are members, in their order. */
 export async function* membersAmong<T>(
-  client: Client,
-  send: Send,
+  scope: Scope,
   items: readonly T[],
   judge: (item: T) => Membership,
 ): AsyncGenerator<T, undefined> {
   const isMember = async (item: T): Promise<boolean> => {
     const membership = judge(item);
     if (typeof membership === 'boolean') return membership;
-    const { ttlMs } = await send((options) => client.lease.timeToLive(membership, options));
+    const { ttlMs } = await scope.send(({ lease }, call) => lease.timeToLive(membership, call));
     return ttlMs >= 0;
   };
   const possible = items.filter((item) => judge(item) !== false);
@@ -46,14 +36,13 @@ export async function* membersAmong<T>(
 
 /** The first member of a sorted range, without its value. The whole range is read only if its first key is none. */
 export async function firstMember(
-  client: Client,
-  send: Send,
+  scope: Scope,
   read: (range: GetOptions) => Promise<Pick<GetResponse, 'kvs' | 'header'>>,
   judge: Judge = () => true,
 ): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
   const first = await read({ keysOnly: true, limit: 1 });
   if (first.kvs.every((kv) => judge(kv) === true)) return { kv: first.kvs[0], revision: first.header.revision };
   const { kvs, header } = await read({ keysOnly: true });
-  const { value: kv } = await membersAmong(client, send, kvs, judge).next();
+  const { value: kv } = await membersAmong(scope, kvs, judge).next();
   return { kv, revision: header.revision };
 }

@@ -12,16 +12,18 @@ import { isAnyError } from '../../../common/base/realms.js';
 import { checkSession } from '../../arguments/kinds.js';
 import { type OptionKinds, optionsOf } from '../../arguments/options.js';
 import { canceledError, onAbort, WAIT_OPTIONS, type WaitOptions } from '../../connection/wait.js';
-import { type Closing, disposable } from '../../disposable.js';
+import { type Closing, disposable } from '../../convert/disposable.js';
 import type { Comparison } from '../../types.js';
 import { type Contender, type ContenderParts, createContender } from './contender.js';
-import { checkNoOptions, Holder } from './holder.js';
+import { Holder } from './holder.js';
+import { type Release, releaseWaitOf } from './release.js';
 import { LockLostError, whyDeleted, whySessionEnded } from './lock-errors.js';
 import { awaitGone, awaitTurn, claim, guardOf, keyUnder } from './lock-queue.js';
 import { judgeBelow } from './members.js';
 import type { Inspect, Session } from '../session.js';
 import { checkOnRead } from '../signals.js';
 import { ownerRecord } from './lock-owner.js';
+import { Scope } from '../../scope/scope.js';
 
 /** Options of locks and elections. */
 export interface RecipeOptions {
@@ -42,8 +44,8 @@ export interface HeldLock extends Closing {
   readonly signal: AbortSignal;
   /** A comparison that is true while this hold lasts. Guard the holder's transactions with it. */
   readonly isOwner: () => Comparison;
-  /** Releases the lock, and retries for as long as the session lasts. Further calls do nothing. */
-  readonly release: () => Promise<void>;
+  /** Releases the lock. Further calls do nothing. */
+  readonly release: Release;
 }
 
 /**
@@ -72,11 +74,8 @@ export interface Lock extends Closing {
   lock(options?: WaitOptions): Promise<number>;
   /** Rejects with `LockHeldError` if another call holds the lock or waits for it, even on this object. */
   tryLock(options?: WaitOptions): Promise<number>;
-  /**
-   * Rejects with `mutex: lock has already been released` when there is nothing to release. It outlasts an outage,
-   * for as long as the session does.
-   */
-  unlock(): Promise<void>;
+  /** Rejects with `mutex: lock has already been released` when there is nothing to release. */
+  readonly unlock: Release;
   /** A comparison that is true while the lock is held. Guard the holder's transactions with it. */
   isOwner(): Comparison;
 }
@@ -92,9 +91,9 @@ export function createMutex(session: Session, prefix: string, options: RecipeOpt
 
 /** `isStandby` marks a waiter that is meant to wait for long, so that `quoratectl doctor` does not warn of it. */
 export function mutexOf(session: Session, prefix: string, isStandby: boolean, options: RecipeOptions = {}): Lock {
-  const { client, lease } = session;
+  const { lease } = session;
   const queue = `${prefix}/`;
-  const claimant = { client, lease, judge: judgeBelow(queue, lockKeyRule), defaultValue: ownerRecord(isStandby) };
+  const claimant = { lease, judge: judgeBelow(queue, lockKeyRule), defaultValue: ownerRecord(isStandby) };
   const key = keyUnder(prefix, session);
   return createLock(session, () => ({
     session,
@@ -102,8 +101,8 @@ export function mutexOf(session: Session, prefix: string, isStandby: boolean, op
     inspect: options.inspect,
     sharedKey: key,
     // A mutex never changes the value of a key that exists.
-    claim: async (signal) => (await claim(claimant, queue, key, null, signal)).position,
-    awaitTurn: (waiter, signal) => awaitTurn(claimant, queue, waiter, null, signal),
+    claim: async (scope) => (await claim(scope, claimant, queue, key, null, { line: queue })).position,
+    awaitTurn: (scope, waiter) => awaitTurn(scope, claimant, queue, waiter, null),
     timeoutText: `the lock ${prefix} was not acquired`,
     expiredError: () => errorOf('SessionExpired'),
   }));
@@ -130,9 +129,9 @@ export function createLock(session: Session, newParts: () => ContenderParts): Lo
     },
     lock: async (options) => holder.enter(newParts(), true, optionsOf('lock', options, WAIT_OPTIONS)),
     tryLock: async (options) => holder.enter(newParts(), false, optionsOf('tryLock', options, WAIT_OPTIONS)),
-    unlock: async (options?: unknown) => {
-      checkNoOptions('unlock', options);
-      const hasLeft = await holder.leave();
+    unlock: async (given?: unknown) => {
+      const awaitRelease = releaseWaitOf(session.client, 'unlock', given);
+      const hasLeft = await awaitRelease(holder.leave());
       if (!hasLeft) throw errorOf('LockReleased');
     },
     isOwner: () => {
@@ -159,7 +158,7 @@ function createHeldLock(session: Session, contender: Contender, position: QueueP
     onAbort(holdEnded.signal, unhookSession);
     // Reading the session's signal makes it check the clock, and abort if its lease may have expired.
     checkOnRead(holdEnded.signal, () => session.signal.aborted);
-    awaitGone(session.client, position, holdEnded.signal).then(
+    awaitGone(Scope.until(session.client, holdEnded.signal), position).then(
       (cause) => {
         // After a stall, the event of the expiry may be read before the timer of the renewals runs.
         const mayHaveExpired = cause === undefined || cause === 'lease expired';
@@ -170,10 +169,10 @@ function createHeldLock(session: Session, contender: Contender, position: QueueP
         lose(`its key can no longer be watched${isAnyError(error) ? `: ${error.message}` : ''}`, error),
     );
   };
-  const release = async (options?: unknown): Promise<void> => {
-    checkNoOptions('release', options);
+  const release = async (given?: unknown): Promise<void> => {
+    const awaitRelease = releaseWaitOf(session.client, 'release', given);
     holdEnded.abort(canceledError(errorOf('LockReleased')));
-    return contender.release();
+    return awaitRelease(contender.release());
   };
   const held = {
     key: position.key,

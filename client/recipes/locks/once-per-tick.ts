@@ -9,15 +9,14 @@ import { leaseKeyRule } from '../../../common/api/lock-keys.js';
 import { logFailure, warnIfSlow } from '../../arguments/callbacks.js';
 import { checkClient, checkFunction } from '../../arguments/kinds.js';
 import { type OptionKinds, optionsOf } from '../../arguments/options.js';
-import { clockOf } from '../../clock.js';
 import type { Client } from '../../types.js';
-import { getWithRetry } from '../reads.js';
-import { pause } from '../../connection/wait.js';
 import { type Exclusive, exclusively } from './exclusively.js';
 import { isAbortOf } from './guard.js';
 import { judgeBelow } from './members.js';
 import { claimTick, hasBegun, readRecord } from './tick-record.js';
 import { positiveMs } from '../../arguments/numbers.js';
+import { clockOf } from '../../hidden.js';
+import { Scope } from '../../scope/scope.js';
 
 /** What the work of `oncePerTick` is given. */
 export interface Tick extends Exclusive {
@@ -86,9 +85,10 @@ export async function oncePerTick(
     gaveWay?.last_ms === last_ms && clock.now_ms() - gaveWay.at_ms < GIVE_WAY_AGAIN_MS;
   let hasLogged = false;
   const lead = async (lock: Exclusive): Promise<void> => {
-    const isAwaited = (): Promise<boolean> => hasWaiter(client, `${name}/lock/`, lock.signal);
+    const scope = Scope.until(client, lock.signal);
+    const isAwaited = (): Promise<boolean> => hasWaiter(scope, `${name}/lock/`);
     while (!lock.signal.aborted) {
-      const record = await readRecord(client, name, everyMs, lock.signal);
+      const record = await readRecord(scope, name, everyMs);
       const startMs = currentTick();
       const { last_ms = startMs } = record;
       const isBehind = startMs < last_ms;
@@ -97,7 +97,7 @@ export async function oncePerTick(
       hasLogged = isFarBehind;
       const isSuspect = isBehind || startMs > last_ms + everyMs + TOLERANCE_MS;
       if (isSuspect && !gaveWayInVain(last_ms) && (await isAwaited())) return giveWay(last_ms);
-      const outcome = await claimTick(client, record, startMs, lock);
+      const outcome = await claimTick(scope, record, startMs, lock.isOwner());
       if (outcome === 'deposed') return;
       if (outcome === 'claimed') await run(lock, startMs);
       // A process with a better clock may come at any time.
@@ -106,7 +106,7 @@ export async function oncePerTick(
       const pause_max_ms = mayGiveWay ? BEHIND_PAUSE_MS : PAUSE_MAX_MS;
       do {
         const left_ms = currentTick() === startMs ? Math.ceil(startMs + everyMs - clock.wall_ms()) : 0;
-        if (left_ms > 0) await pause(clock, Math.min(pause_max_ms, left_ms), lock.signal, 'background');
+        if (left_ms > 0) await scope.pause(Math.min(pause_max_ms, left_ms), 'background');
         if (mayGiveWay && (await isAwaited())) return giveWay(last_ms);
       } while (currentTick() === startMs);
     }
@@ -114,8 +114,8 @@ export async function oncePerTick(
   await exclusively(client, `${name}/lock`, lead, { ttlMs, signal, repeat: true });
 }
 
-async function hasWaiter(client: Client, queue: string, signal: AbortSignal): Promise<boolean> {
-  const { kvs } = await getWithRetry(client, queue, { prefix: true, keysOnly: true }, signal);
+async function hasWaiter(scope: Scope, queue: string): Promise<boolean> {
+  const { kvs } = await scope.get(queue, { prefix: true, keysOnly: true });
   const judge = judgeBelow(queue, leaseKeyRule);
   return kvs.filter((kv) => judge(kv) === true).length > 1;
 }

@@ -28,7 +28,7 @@ export function createRwMutex(session: Session, prefix: string, options: RecipeO
 
 function createSide(session: Session, prefix: string, mode: 'read' | 'write', options: RecipeOptions): Lock {
   const queue = `${prefix}/`;
-  const writer: Claimant = { client: session.client, lease: session.lease, judge: judgeBelow(queue, lockKeyRule) };
+  const writer: Claimant = { lease: session.lease, judge: judgeBelow(queue, lockKeyRule) };
   // A reader skips the keys of the other readers, however many they are. Those of mutexes are numbers in hex.
   const ofMutexes = [`${queue}-`, `${queue}g`] as const;
   const ofWriters = [`${queue}write/`, `${queue}write0`] as const;
@@ -37,11 +37,11 @@ function createSide(session: Session, prefix: string, mode: 'read' | 'write', op
     session,
     id: `${mode} mutex ${prefix}`,
     inspect: options.inspect,
-    claim: async (signal) => {
-      const queued = await putUniqueOnLease(session, queue + mode, ownerRecord(false), signal);
-      return { ...queued, first: await isFirst(claimant, queue, queued, signal) };
+    claim: async (scope) => {
+      const queued = await putUniqueOnLease(session, queue + mode, ownerRecord(false));
+      return { ...queued, first: await isFirst(scope, claimant, queue, queued) };
     },
-    awaitTurn: (waiter, signal) => awaitTurn(claimant, queue, waiter, null, signal),
+    awaitTurn: (scope, waiter) => awaitTurn(scope, claimant, queue, waiter, null),
     timeoutText: `the lock ${prefix} was not acquired for ${mode === 'read' ? 'reading' : 'writing'}`,
     expiredError: () => errorOf('SessionExpired'),
   }));

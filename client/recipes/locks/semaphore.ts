@@ -9,22 +9,20 @@ import { compareBytes, concatBytes, NUL } from '../../../common/base/bytes.js';
 import { checkSession } from '../../arguments/kinds.js';
 import { shownNumber } from '../../arguments/numbers.js';
 import { optionsOf } from '../../arguments/options.js';
-import { clockOf, nextTimestamp } from '../../clock.js';
-import { UNTIL_OUTCOME } from '../../connection/call.js';
-import { inOrder } from '../../connection/send/ordered-writes.js';
-import { retryUntilDone } from '../../connection/wait.js';
 import { compare, keyMissing, op } from '../../txn.js';
-import type { CallOptions, Client, GetOptions, KeyValue } from '../../types.js';
-import { firstMatch, getWithRetry, kvsOf, textOf } from '../reads.js';
+import type { GetOptions, KeyValue } from '../../types.js';
+import { firstMatch, kvsOf, textOf } from '../reads.js';
 import type { Session } from '../session.js';
 import { firstEvent } from '../wait-for-event.js';
 import { ownerRecord } from './lock-owner.js';
 import { isStill, stillHolds } from './lock-queue.js';
 import { judgeBelow } from './members.js';
 import { createLock, type Lock, RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
+import { hiddenOf } from '../../hidden.js';
+import type { Scope } from '../../scope/scope.js';
 
 interface Semaphore {
-  readonly session: Session;
+  readonly lease: bigint;
   readonly prefix: string;
   readonly permits: number;
   /** The prefix of the contenders' keys. */
@@ -57,21 +55,21 @@ export function createSemaphore(session: Session, prefix: string, permits: numbe
   }
   const { inspect } = optionsOf('createSemaphore', options, RECIPE_OPTIONS);
   const isContender = judgeBelow(`${prefix}/permits/`, isPermit);
-  const semaphore = { session, prefix, permits, queue: `${prefix}/permits/${permits}/`, isContender };
+  const semaphore = { lease: session.lease, prefix, permits, queue: `${prefix}/permits/${permits}/`, isContender };
   return createLock(session, () => {
     let queued: Queued;
     return {
       session,
       id: `semaphore ${prefix}`,
       inspect,
-      claim: async (signal, mayWait) => {
-        queued = await join(semaphore, signal);
+      claim: async (scope, mayWait) => {
+        queued = await join(scope, semaphore);
         if (queued.first || mayWait) return queued;
         // The count includes keys that are no contender's.
-        const ahead = await readAhead(semaphore, queued, signal);
+        const ahead = await readAhead(scope, semaphore, queued);
         return { ...queued, first: ahead !== undefined && ahead.keys.length < permits };
       },
-      awaitTurn: (_, signal) => awaitPermit(semaphore, queued, signal),
+      awaitTurn: (scope) => awaitPermit(scope, semaphore, queued),
       timeoutText: `no permit of the semaphore ${prefix} was acquired`,
       expiredError: () => errorOf('SessionExpired'),
     };
@@ -79,28 +77,21 @@ export function createSemaphore(session: Session, prefix: string, permits: numbe
 }
 
 /** Puts a new key, and counts the queue in the same transaction. */
-async function join(semaphore: Semaphore, signal: AbortSignal): Promise<Queued> {
-  const { session, queue } = semaphore;
-  const { client, lease } = session;
-  const key = `${queue}${nextTimestamp(client)}-${lease.toString(16)}`;
+async function join(scope: Scope, semaphore: Semaphore): Promise<Queued> {
+  const { lease, queue } = semaphore;
+  const key = `${queue}${hiddenOf(scope.client).nextTimestamp()}-${lease.toString(16)}`;
   const putOnce = op.txn([keyMissing(key)], [op.put(key, ownerRecord(false), { lease })]);
   // The colon follows the digits.
   const getLast = op.get(`${queue}0`, { ...LAST_KEYS, rangeEnd: `${queue}:`, limit: 1 });
-  const order = { name: queue, call: { signal, [UNTIL_OUTCOME]: true } };
-  for (let checked = 0; ; checked = await checkAgreement(semaphore, signal)) {
+  for (let checked = 0; ; checked = await checkAgreement(scope, semaphore)) {
     const allAgree = otherQueues(semaphore).map(([from, end]) =>
       compare
         .createRevision(from)
         .less(checked + 1)
         .withRange(end),
     );
-    const send = (call: CallOptions) =>
-      client.kv
-        .txn()
-        .if(...allAgree)
-        .then(putOnce, op.get(key, { keysOnly: true }), getLast)
-        .commit(call);
-    const { responses } = await retryUntilDone(clockOf(client), signal, () => inOrder(client, order, send));
+    const steps = [putOnce, op.get(key, { keysOnly: true }), getLast];
+    const { responses } = await scope.with({ line: queue }).commit(allAgree, steps);
     const counted = responses[2];
     if (counted?.type !== 'get') continue;
     const [own] = kvsOf(responses[1]) as [KeyValue];
@@ -117,12 +108,11 @@ const otherQueues = ({ prefix, permits, queue }: Semaphore) =>
   ] as const;
 
 /** Rejects if a contender has another number of permits. Resolves to a revision at which none had. */
-async function checkAgreement(semaphore: Semaphore, signal: AbortSignal): Promise<number> {
-  const { session, prefix, permits, isContender } = semaphore;
+async function checkAgreement(scope: Scope, semaphore: Semaphore): Promise<number> {
+  const { prefix, permits, isContender } = semaphore;
   let checked = Infinity;
   for (const [from, rangeEnd] of otherQueues(semaphore)) {
-    const read = (range: GetOptions) => getWithRetry(session.client, from, range, signal);
-    const { kv, revision } = await firstMatch(read, { rangeEnd, keysOnly: true }, isContender);
+    const { kv, revision } = await firstMatch(scope, from, { rangeEnd, keysOnly: true }, isContender);
     checked = Math.min(checked, revision);
     if (kv === undefined) continue;
     const other = textOf(kv.key).split('/').at(-2);
@@ -146,12 +136,9 @@ const newestBefore = ({ revision }: Queued): GetOptions => ({
 const windowOf = ({ permits }: Semaphore): number => Math.min(2 * permits + 1, Number.MAX_SAFE_INTEGER);
 
 /** Reads keys of the queue, and returns those of older contenders. Undefined if the contender's own key is gone. */
-async function readOlder(semaphore: Semaphore, own: Queued, signal: AbortSignal, choice: GetOptions) {
-  const { client } = semaphore.session;
+async function readOlder(scope: Scope, semaphore: Semaphore, own: Queued, choice: GetOptions) {
   const read = op.get(semaphore.queue, { rangeEnd: own.rangeEnd, limit: windowOf(semaphore), ...choice });
-  const { succeeded, responses, header } = await retryUntilDone(clockOf(client), signal, () =>
-    client.kv.txn().if(isStill(own)).then(read).commit({ signal }),
-  );
+  const { succeeded, responses, header } = await scope.commit([isStill(own)], [read]);
   if (!succeeded) return undefined;
   const kvs = kvsOf(responses[0]);
   const older = kvs.filter((kv) => kv.createRevision < own.revision && semaphore.isContender(kv));
@@ -159,45 +146,44 @@ async function readOlder(semaphore: Semaphore, own: Queued, signal: AbortSignal,
 }
 
 /** Reads the nearest older contenders. [safety] It finds fewer than there are permits only if no more exist. */
-async function readAhead(semaphore: Semaphore, own: Queued, signal: AbortSignal) {
-  const nearest = await readOlder(semaphore, own, signal, newestBefore(own));
+async function readAhead(scope: Scope, semaphore: Semaphore, own: Queued) {
+  const nearest = await readOlder(scope, semaphore, own, newestBefore(own));
   const mayHideSome = nearest !== undefined && nearest.isCut && nearest.keys.length < semaphore.permits;
-  return mayHideSome ? readOlder(semaphore, own, signal, { ...newestBefore(own), limit: 0 }) : nearest;
+  return mayHideSome ? readOlder(scope, semaphore, own, { ...newestBefore(own), limit: 0 }) : nearest;
 }
 
 /**
  * A waiter watches only the keys that it has read, and reads again when fewer of them are left than there are permits.
  * So the cost of a release does not grow with the queue. [safety] As for a mutex, only a read grants the permit.
  */
-async function awaitPermit(semaphore: Semaphore, own: Queued, signal: AbortSignal): Promise<boolean> {
-  const { session, permits } = semaphore;
+async function awaitPermit(scope: Scope, semaphore: Semaphore, own: Queued): Promise<boolean> {
+  const { permits } = semaphore;
   // Sorting by age reads all keys ahead, so a waiter first waits for the keys before its own by name, as a hint.
-  const last = await readOlder(semaphore, own, signal, { ...LAST_KEYS, rangeEnd: own.key });
+  const last = await readOlder(scope, semaphore, own, { ...LAST_KEYS, rangeEnd: own.key });
   if (last !== undefined && last.keys.length >= permits) {
-    await awaitFewer(session.client, last.keys, permits, last.revision + 1, signal);
+    await awaitFewer(scope, last.keys, permits, last.revision + 1);
   }
   for (;;) {
-    const sent_ms = clockOf(session.client).now_ms();
-    const ahead = await readAhead(semaphore, own, signal);
+    const sent_ms = scope.clock.now_ms();
+    const ahead = await readAhead(scope, semaphore, own);
     if (ahead === undefined) return false;
-    if (ahead.keys.length < permits) return stillHolds(session.client, own, sent_ms, signal);
-    await awaitFewer(session.client, ahead.keys, permits, ahead.revision + 1, signal);
+    if (ahead.keys.length < permits) return stillHolds(scope, own, sent_ms);
+    await awaitFewer(scope, ahead.keys, permits, ahead.revision + 1);
   }
 }
 
 /** Resolves when fewer than `count` of the keys are left, or when the watch ends early, as after a compaction. */
 async function awaitFewer(
-  client: Client,
+  scope: Scope,
   keys: readonly Uint8Array[],
   count: number,
   startRevision: number,
-  signal: AbortSignal,
 ): Promise<void> {
   const left = new Set(keys.map(textOf));
   // Keys begin with their creation time, so few other keys lie in this range.
   const sorted = keys.toSorted(compareBytes);
   const rangeEnd = after(sorted.at(-1) ?? NUL);
-  await firstEvent(client, sorted[0] ?? NUL, { rangeEnd, startRevision, filters: ['noput'], signal }, ({ kv }) => {
+  await firstEvent(scope, sorted[0] ?? NUL, { rangeEnd, startRevision, filters: ['noput'] }, ({ kv }) => {
     left.delete(textOf(kv.key));
     return left.size < count;
   });

@@ -3,9 +3,9 @@
  * that key, in the order of their calls. So do the contenders that share a holder object (holder.ts).
  */
 import type { QueuePosition } from '../../../machines/client/contender.machine.js';
-import { namespacePrefixOf } from '../../namespace.js';
 import { asBytes } from '../reads.js';
 import type { Client } from '../../types.js';
+import { hiddenOf, HIDDEN } from '../../hidden.js';
 
 /** A contender, as seen by the others of its session. Other package copies call these methods: keep their names. */
 export interface TurnTaker {
@@ -27,27 +27,24 @@ export interface Turns {
   leave(taker: TurnTaker): void;
 }
 
-/** The session's property that holds its queues. Other copies of this package find it by the registered symbol. */
-const TURNS = Symbol.for('quorate.turns');
-
 /** The contenders of one session, by the full key of their lock. A key without contenders has no entry. */
 type Queues = Map<string, Set<TurnTaker>>;
 
 /** Gives a new session its queues, so that copies of the session share them. */
-export const withTurns = <T extends object>(session: T): T => Object.assign(session, { [TURNS]: new Map() });
+export const withTurns = <T extends object>(session: T): T => Object.assign(session, { [HIDDEN]: new Map() });
 
 const firstOf = (queue: ReadonlySet<TurnTaker> | undefined): TurnTaker | undefined => queue?.values().next().value;
 
 /** A session that was not made by `withTurns` gets its queues here. */
 function queuesOf(session: object): Queues {
-  const holder = session as { [TURNS]?: Queues };
-  holder[TURNS] ??= new Map();
-  return holder[TURNS];
+  const holder = session as { [HIDDEN]?: Queues };
+  holder[HIDDEN] ??= new Map();
+  return holder[HIDDEN];
 }
 
 /** The order of the session's contenders for `key`. */
 export const turnsAt = (session: { readonly client: Client }, key: string): Turns =>
-  turnsIn(queuesOf(session), namespacePrefixOf(session.client).toHex() + asBytes(key).toHex());
+  turnsIn(queuesOf(session), hiddenOf(session.client).prefix.toHex() + asBytes(key).toHex());
 
 /** An order that belongs to no session. */
 export const createTurns = (): Turns => turnsIn(new Map(), '');

@@ -4,13 +4,11 @@
  * - `NAME/last` has the latest tick. [safety] It never goes back, because clients of 0.11.0 run any tick after it.
  * - `NAME/begun` has all ticks, as JSON spans. So the ticks before one that a fast clock has recorded can still run.
  */
-import { clockOf } from '../../clock.js';
-import { retryUntilDone } from '../../connection/wait.js';
 import { compare, op } from '../../txn.js';
-import type { Client, KeyValue } from '../../types.js';
+import type { Comparison, KeyValue } from '../../types.js';
 import { decodeJson } from '../../values/codec.js';
-import { getWithRetry, textOf } from '../reads.js';
-import type { Exclusive } from './exclusively.js';
+import { textOf } from '../reads.js';
+import type { Scope } from '../../scope/scope.js';
 
 /** The starts of a first and a last tick. All ticks from one to the other count as begun. */
 type Span = readonly [first_ms: number, last_ms: number];
@@ -45,13 +43,8 @@ function spansIn(kv: KeyValue | undefined): readonly Span[] {
   return list.filter((span): span is Span => Array.isArray(span) && span.length === 2 && span.every(Number.isFinite));
 }
 
-export async function readRecord(
-  client: Client,
-  name: string,
-  every_ms: number,
-  signal: AbortSignal,
-): Promise<TickRecord> {
-  const read = async (key: string) => (await getWithRetry(client, `${name}/${key}`, {}, signal)).kvs[0];
+export async function readRecord(scope: Scope, name: string, every_ms: number): Promise<TickRecord> {
+  const read = async (key: string) => (await scope.get(`${name}/${key}`)).kvs[0];
   const [last, begun] = await Promise.all([read('last'), read('begun')]);
   const revisions = { last: last?.modRevision ?? 0, begun: begun?.modRevision ?? 0 };
   // An operator deletes `NAME/last` to start the record anew.
@@ -60,8 +53,7 @@ export async function readRecord(
   if (last === undefined || includes(record.spans, record.last_ms)) return record;
 
   // A client of 0.11.0 has recorded ticks.
-  const readHistory = () => client.kv.history(`${name}/last`, { limit: HISTORY_MAX, signal });
-  const { events } = await retryUntilDone(clockOf(client), signal, readHistory);
+  const { events } = await scope.send(({ kv }, call) => kv.history(`${name}/last`, { limit: HISTORY_MAX, ...call }));
   const ticks = [last, ...events.map(({ kv }) => kv)].flatMap((kv) => timeIn(kv) ?? []);
   const spans = [...record.spans, ...ticks.map((tick_ms): Span => [tick_ms, tick_ms])];
   const oldest = events.at(-1)?.kv ?? last;
@@ -88,7 +80,7 @@ function joined(spans: readonly Span[], every_ms: number): readonly Span[] {
  * Records the tick as begun. Returns `claimed`, `taken` if it was recorded before, or `deposed` if the lock is lost.
  * [safety] The lock guards the record, because a process that was paused may still believe that it leads.
  */
-export async function claimTick(client: Client, record: TickRecord, start_ms: number, { signal, isOwner }: Exclusive) {
+export async function claimTick(scope: Scope, record: TickRecord, start_ms: number, isOwner: Comparison) {
   const { name, last_ms = -Infinity, revisions } = record;
   if (hasBegun(record, start_ms)) return 'taken';
   const spans = joined([...record.spans, [start_ms, start_ms]], record.every_ms);
@@ -97,12 +89,6 @@ export async function claimTick(client: Client, record: TickRecord, start_ms: nu
     op.txn([compare.modRevision(`${name}/${key}`).equals(revisions[key])], [op.put(`${name}/${key}`, value)]);
   const puts = [putIfUnchanged('begun', JSON.stringify(spans))];
   if (start_ms > last_ms) puts.push(putIfUnchanged('last', String(start_ms)));
-  const commit = () =>
-    client.kv
-      .txn()
-      .if(isOwner())
-      .then(...puts)
-      .commit({ signal });
-  const { succeeded } = await retryUntilDone(clockOf(client), signal, commit);
+  const { succeeded } = await scope.commit([isOwner], puts);
   return succeeded ? 'claimed' : 'deposed';
 }

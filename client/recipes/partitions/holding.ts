@@ -3,13 +3,13 @@ import { createActor } from 'xstate';
 import type { QueuePosition } from '../../../machines/client/contender.machine.js';
 import { type PartitionInput, partitionMachine } from '../../../machines/client/partition.machine.js';
 import { QuorateError } from '../../../common/api/errors.js';
-import { clockOf } from '../../clock.js';
 import type { Exclusive } from '../locks/exclusively.js';
 import { createGuard, isAbortOf, overdueError, REPEAT_PAUSE_MS, safeTimeLeft, stopTimeOf } from '../locks/guard.js';
 import { LockLostError } from '../locks/lock-errors.js';
 import { guardOf } from '../locks/lock-queue.js';
 import { actorOptions, type Inspect, type TimedSession } from '../session.js';
-import { whenAborted } from '../signals.js';
+import { clockOf } from '../../hidden.js';
+import { whenAborted } from '../../connection/wait.js';
 
 /** What all sessions of one call share. A partition has the name that it has in keys. */
 export interface Job {

@@ -10,9 +10,8 @@
  * is therefore run or released like any other. It makes one write at a time, and then waits for the roster to show it.
  */
 import { isError, QuorateError } from '../../../common/api/errors.js';
-import { clockOf } from '../../clock.js';
 import { isForeign } from '../../connection/errors.js';
-import { pause, retryUntilDone } from '../../connection/wait.js';
+import { whenAborted } from '../../connection/wait.js';
 import { compare, keyExists, op } from '../../txn.js';
 import type { Comparison, Op } from '../../types.js';
 import { decodeBytes } from '../../values/codec.js';
@@ -22,10 +21,8 @@ import { REPEAT_PAUSE_MS } from '../locks/guard.js';
 import { whyDeleted, whySessionEnded } from '../locks/lock-errors.js';
 import { ownerRecord } from '../locks/lock-owner.js';
 import { isStill, keyUnder } from '../locks/lock-queue.js';
-import { membersAmong, retrying } from '../locks/members.js';
+import { membersAmong } from '../locks/members.js';
 import type { TimedSession } from '../session.js';
-import { shutdownOf } from '../shutdown.js';
-import { whenAborted } from '../signals.js';
 import { Holding, type Job } from './holding.js';
 import { RollCall } from './roll-call.js';
 import {
@@ -38,6 +35,8 @@ import {
   Roster,
   workerRecord,
 } from './roster.js';
+import { shutdownOf } from '../../hidden.js';
+import { Scope } from '../../scope/scope.js';
 
 export interface WorkerJob extends Job {
   readonly list: PartitionList;
@@ -61,6 +60,7 @@ const BATCH_MAX = 64;
 export class PartitionWorker {
   readonly #job: WorkerJob;
   readonly #timed: TimedSession;
+  readonly #scope: Scope;
   readonly #keys: Keys;
   readonly #key: string;
   readonly #wholeListText: string;
@@ -80,6 +80,7 @@ export class PartitionWorker {
     const id = timed.session.lease.toString(16);
     this.#job = job;
     this.#timed = timed;
+    this.#scope = Scope.ofSession(timed.session);
     this.#keys = keysOf(job.name);
     this.#key = this.#keys.workers + id;
     this.#wholeListText = JSON.stringify(job.list);
@@ -130,10 +131,7 @@ export class PartitionWorker {
 
   /** A key that is no claim counts as missing. */
   async #withoutData(step: Step<Uint8Array>): Promise<Step<Uint8Array>> {
-    const { client, signal } = this.#timed.session;
-    const members = membersAmong(client, retrying(client, signal), step.changes, (change) =>
-      membershipOf(this.#keys, change),
-    );
+    const members = membersAmong(this.#scope, step.changes, (change) => membershipOf(this.#keys, change));
     const kept = new Set(await Array.fromAsync(members));
     const changes = step.changes.map((change) => (kept.has(change) ? change : { ...change, now: undefined }));
     return { ...step, changes };
@@ -143,7 +141,7 @@ export class PartitionWorker {
   readonly #updateSoon = (): void => {
     if (this.#isUpdateDue) return;
     this.#isUpdateDue = true;
-    clockOf(this.#timed.session.client).soon(() => {
+    this.#scope.clock.soon(() => {
       this.#isUpdateDue = false;
       if (!this.#timed.session.signal.aborted) this.#update();
     });
@@ -247,18 +245,10 @@ export class PartitionWorker {
   }
 
   async #send({ guards = [], steps, leavesOut = false }: Write): Promise<void> {
-    const { client, signal } = this.#timed.session;
-    const clock = clockOf(client);
     const seen = this.#roster.revision;
     this.#awaitedRevision = Infinity;
     try {
-      const commit = () =>
-        client.kv
-          .txn()
-          .if(...guards)
-          .then(...steps)
-          .commit({ signal });
-      const { responses, header } = await retryUntilDone(clock, signal, commit);
+      const { responses, header } = await this.#scope.commit(guards, steps);
       const hasWritten = responses.some((response) => response.type === 'txn' && response.succeeded);
       // A comparison fails only after a change that the roster has yet to show.
       this.#awaitedRevision = hasWritten ? header.revision : seen + 1;
@@ -269,7 +259,7 @@ export class PartitionWorker {
         this.#mayLeaveOut = false;
       } else if (!this.#width.narrowsAfter(error, steps.length)) {
         this.#handleFailure(error);
-        await pause(clock, REPEAT_PAUSE_MS, signal, 'background').catch(() => undefined);
+        await this.#scope.pause(REPEAT_PAUSE_MS, 'background').catch(() => undefined);
       }
       this.#awaitedRevision = seen;
     }

@@ -9,8 +9,7 @@
  *
  * [safety] The claims of an absent worker stay until its lease ends. If it was only slow, it puts its key again.
  */
-import { clockOf } from '../../clock.js';
-import { pause } from '../../connection/wait.js';
+import { ONE_TRY, Scope } from '../../scope/scope.js';
 import type { Session } from '../session.js';
 import type { Roster } from './roster.js';
 
@@ -20,7 +19,8 @@ const PAUSES_MS = [0, 0, 0, 50, 200, 750];
 const CALLED_MAX = 8;
 
 export class RollCall {
-  readonly #session: Session;
+  readonly #scope: Scope;
+  readonly #lease: bigint;
   readonly #roster: Roster;
   readonly #onOver: () => void;
   readonly #started_ms: number;
@@ -29,11 +29,12 @@ export class RollCall {
   #answeredRevision = 0;
 
   constructor(session: Session, roster: Roster, isNewcomer: boolean, onOver: () => void) {
-    this.#session = session;
+    this.#scope = Scope.ofCall(session.client, { signal: session.signal }).with(ONE_TRY);
+    this.#lease = session.lease;
     this.#roster = roster;
     this.#state = isNewcomer ? 'due' : 'over';
     this.#onOver = onOver;
-    this.#started_ms = clockOf(session.client).now_ms();
+    this.#started_ms = this.#scope.clock.now_ms();
   }
 
   /** A worker calls only once, so that two slow workers cannot delete each other's keys for ever. */
@@ -60,16 +61,14 @@ export class RollCall {
   }
 
   #answer(): void {
-    const { client, lease, signal } = this.#session;
-    client.lease.keepAliveOnce(lease, { signal }).catch(() => undefined);
+    this.#scope.send(({ lease }, call) => lease.keepAliveOnce(this.#lease, call)).catch(() => undefined);
   }
 
   async #collectAnswers(called: readonly bigint[]): Promise<void> {
-    const { client, signal } = this.#session;
     this.#state = 'calling';
     let silent = called;
     for (const pause_ms of PAUSES_MS) {
-      if (pause_ms > 0) await pause(clockOf(client), pause_ms, signal, 'background').catch(() => undefined);
+      if (pause_ms > 0) await this.#scope.pause(pause_ms, 'background').catch(() => undefined);
       const areSilent = await Promise.all(silent.map((lease) => this.#isSilent(lease)));
       silent = silent.filter((_, at) => areSilent[at]);
       if (silent.length === 0) break;
@@ -81,11 +80,10 @@ export class RollCall {
 
   /** Whether the lease was last renewed before this worker started. False if that cannot be told. */
   async #isSilent(id: bigint): Promise<boolean> {
-    const { client, signal } = this.#session;
-    const lease = await client.lease.timeToLive(id, { signal }).catch(() => undefined);
+    const lease = await this.#scope.send((client, call) => client.lease.timeToLive(id, call)).catch(() => undefined);
     if (lease === undefined || lease.ttlMs < 0) return false;
     // The remaining time is rounded down.
     const unrenewed_ms = lease.grantedTtlMs - (lease.ttlMs + 1);
-    return unrenewed_ms > clockOf(client).now_ms() - this.#started_ms;
+    return unrenewed_ms > this.#scope.clock.now_ms() - this.#started_ms;
   }
 }

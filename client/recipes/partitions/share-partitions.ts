@@ -3,17 +3,16 @@ import { badRequest } from '../../../common/api/errors.js';
 import { logFailure, notify } from '../../arguments/callbacks.js';
 import { checkClient, checkFunction, describe } from '../../arguments/kinds.js';
 import { type OptionKinds, optionsOf } from '../../arguments/options.js';
-import { clockOf } from '../../clock.js';
 import type { Client } from '../../types.js';
 import { type LastingWork, workAcrossSessions } from '../lasting-sessions.js';
 import type { Exclusive } from '../locks/exclusively.js';
 import { DEFAULT_TTL_MS, REPEAT_PAUSE_MS } from '../locks/guard.js';
 import type { Inspect } from '../session.js';
-import { shutdownOf } from '../shutdown.js';
-import { whenAborted } from '../signals.js';
 import { SpaceWaiter } from '../space.js';
 import { PartitionWorker, type WorkerJob } from './partition-worker.js';
 import { escapeName, type PartitionList, PARTITIONS_MAX } from './roster.js';
+import { clockOf, shutdownOf } from '../../hidden.js';
+import { whenAborted } from '../../connection/wait.js';
 
 /** What the function of `sharePartitions` is given. Its signal also aborts when the partition is to move. */
 export interface OwnedPartition<P extends number | string = number | string> extends Exclusive {

@@ -5,13 +5,11 @@
 import { createActor, waitFor } from 'xstate';
 import { type StoredState, taskMachine, type TaskSteps } from '../../../machines/client/task.machine.js';
 import { QuorateError } from '../../../common/api/errors.js';
-import { clockOf } from '../../clock.js';
-import { retryAcrossRestores } from '../../connection/wait.js';
+import { whenAborted } from '../../connection/wait.js';
 import { compare, op } from '../../txn.js';
 import type { Op } from '../../types.js';
 import { remove } from '../locks/lock-queue.js';
 import { actorOptions, type Session } from '../session.js';
-import { whenAborted } from '../signals.js';
 import { isNoSpace } from '../space.js';
 import { Call } from './call.js';
 import type { Claimed } from './claims.js';
@@ -29,11 +27,13 @@ import {
   wallTimeOf,
   WORKER_GONE,
 } from './task-records.js';
+import { Scope } from '../../scope/scope.js';
 
 /** All its state is private, because a program's `inspect` gets the chart's input. */
 export class Attempt implements TaskSteps {
   readonly #job: Job;
   readonly #session: Session;
+  readonly #scope: Scope;
   /** Aborts when the worker stops. That ends a wait for space, but not the work. */
   readonly #stop: AbortSignal;
   readonly #claimed: Claimed;
@@ -45,6 +45,7 @@ export class Attempt implements TaskSteps {
   constructor(job: Job, session: Session, stop: AbortSignal, claimed: Claimed) {
     this.#job = job;
     this.#session = session;
+    this.#scope = Scope.ofSession(session).with({ afterAbort: 'timeout' });
     this.#stop = stop;
     this.#claimed = claimed;
     this.#claimKey = claimKey(job.prefix, claimed.task.name);
@@ -131,7 +132,7 @@ export class Attempt implements TaskSteps {
 
   /** The wait counts towards the delay, for which a lease may be refused. A worker that stops gives the task up. */
   async #waitForSpace(record: Task): Promise<Task | null> {
-    const clock = clockOf(this.#session.client);
+    const { clock } = this.#scope;
     const due_ms = clock.now_ms() + retryDelayOf(record);
     const stored = await this.#job.space.retry(this.#stop, async (isLastTry) => {
       // A full store refuses the write before it compares the claim, so the write cannot tell that the task is deleted.
@@ -144,7 +145,7 @@ export class Attempt implements TaskSteps {
   }
 
   async #isStillClaimed(): Promise<boolean> {
-    const { kvs } = await this.#retry(() => this.#session.client.kv.get(this.#claimKey));
+    const { kvs } = await this.#scope.get(this.#claimKey);
     return kvs[0]?.modRevision === this.#claimed.fencingToken;
   }
 
@@ -158,25 +159,14 @@ export class Attempt implements TaskSteps {
   async #write(record: Task, more: readonly Op[]): Promise<Task | null> {
     if (this.#isCanceled) return null;
     const isStillClaimed = compare.modRevision(this.#claimKey).equals(this.#claimed.fencingToken);
-    const { succeeded } = await this.#retry(() =>
-      this.#session.client.kv
-        .txn()
-        .if(isStillClaimed)
-        .then(putRecord(this.#job.prefix, record), ...more)
-        .commit(),
-    );
+    const { succeeded } = await this.#scope.commit([isStillClaimed], [putRecord(this.#job.prefix, record), ...more]);
     return succeeded ? record : null;
   }
 
   /** Deletes the claim, which would keep other workers away for as long as the session lasts. */
   async #release(): Promise<void> {
     const claim = { key: this.#claimKey, revision: this.#claimed.fencingToken };
-    await this.#retry(() => remove(this.#session.client, claim)).catch(() => undefined);
-  }
-
-  #retry<T>(request: () => Promise<T>): Promise<T> {
-    const { client, signal } = this.#session;
-    return retryAcrossRestores(clockOf(client), signal, request);
+    await remove(this.#scope, claim).catch(() => undefined);
   }
 
   #report(reason: string): void {

@@ -1,16 +1,17 @@
 /** One call of the program's `run`: its signal, its time limit, and its outcome. */
 import { QuorateError } from '../../../common/api/errors.js';
 import type { Clock } from '../../../common/base/clock.js';
-import { clockOf } from '../../clock.js';
 import { parse, stringify } from '../../values/json.js';
 import { isAbortOf } from '../locks/guard.js';
 import type { Session } from '../session.js';
-import { checkOnRead, whenAborted } from '../signals.js';
+import { checkOnRead } from '../signals.js';
 import type { Claimed } from './claims.js';
 import { outcomeOfThrown } from './failures.js';
 import type { Job } from './job.js';
 import { unstoredResult } from './refusals.js';
 import { copyOf, isDelay, type Outcome } from './task-records.js';
+import { clockOf } from '../../hidden.js';
+import { whenAborted } from '../../connection/wait.js';
 
 /** How long `run` gets to return after its time limit or a cancellation. The worker then goes on without it. */
 const RETURN_MS = 1_000;

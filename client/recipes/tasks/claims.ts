@@ -7,23 +7,20 @@
  * oldest tasks, so this worker gets the tasks right after them.
  */
 import { isTooLarge, QuorateError } from '../../../common/api/errors.js';
-import { clockOf } from '../../clock.js';
-import { type RequestOptions, UNTIL_OUTCOME } from '../../connection/call.js';
-import { pause, retryAcrossRestores } from '../../connection/wait.js';
+import { pause } from '../../connection/wait.js';
 import { compare, op } from '../../txn.js';
 import { CANDIDATES_MAX, type Choice, Crowd, firstOf, takenIn, WidthLimit, WORKER } from '../contention.js';
-import { getWithRetry, textOf } from '../reads.js';
+import { textOf } from '../reads.js';
 import type { Session } from '../session.js';
 import type { Backlog, OpenTask } from './backlog.js';
 import type { Job } from './job.js';
 import { claimedBy, claimKey, encodeTask, isOpen, type Task } from './task-records.js';
+import { Scope } from '../../scope/scope.js';
 
 /** The most tasks that one transaction claims. */
 const CLAIMS_MAX = 16;
 /** The candidates of all lists together. The response must be short enough to be kept for a resend. */
 const WIDTH_MAX = 128;
-/** Long, so that a claim is resent under its request id through an outage, and gets its first outcome. */
-const CLAIM_TIMEOUT_MS = 60_000;
 
 export interface Claimed {
   /** The record for this attempt. It is `Failed` if the last attempt was abandoned, and none is left. */
@@ -40,6 +37,7 @@ interface Taken {
 }
 
 export class Claimer {
+  readonly #scope: Scope;
   readonly #crowd: Crowd;
   readonly #limit = new WidthLimit(WIDTH_MAX);
   /** The backlog has seen the effect of the last transaction once it has this revision. */
@@ -52,6 +50,7 @@ export class Claimer {
     /** Gets a task whose claim alone is too large for a request. */
     private readonly onTooLarge: (task: OpenTask, refusal: unknown) => void,
   ) {
+    this.#scope = Scope.ofSession(session);
     this.#crowd = new Crowd(session.client, WORKER);
   }
 
@@ -66,7 +65,7 @@ export class Claimer {
     const seen = this.#candidates(count);
     const hesitation_ms = this.#crowd.hesitation_ms(seen.length);
     if (hesitation_ms === 0) return this.#claimAmong(seen, count);
-    await pause(clockOf(this.session.client), hesitation_ms, stop).catch(() => undefined);
+    await pause(this.#scope.clock, hesitation_ms, stop).catch(() => undefined);
     if (stop.aborted || !seen.some((task) => this.backlog.isFree(task)) || !this.isReady) return [];
     return this.#claimAmong(this.#candidates(count), count);
   }
@@ -80,7 +79,7 @@ export class Claimer {
   }
 
   async #claimAmong(candidates: readonly OpenTask[], count: number): Promise<Claimed[]> {
-    const clock = clockOf(this.session.client);
+    const { clock } = this.#scope;
     const seenRevision = this.backlog.revision;
     const began_ms = clock.now_ms();
     // A record is as large as its task's input, so only a sole candidate's is rewritten as `Starting`. It counts as a
@@ -89,7 +88,7 @@ export class Claimer {
     const choices = candidates.map((candidate) => this.#choiceOf(candidate, withRecord));
     let taken: Taken[];
     try {
-      taken = await retryAcrossRestores(clock, this.session.signal, () => this.#commit(candidates, choices, count));
+      taken = await this.#commit(candidates, choices, count);
     } catch (error) {
       if (this.#limit.narrowsAfter(error, withRecord ? 2 : candidates.length)) return [];
       if (!isTooLarge(error)) throw error;
@@ -110,24 +109,18 @@ export class Claimer {
 
   /** Returns the tasks that it has claimed, oldest first. */
   async #commit(candidates: readonly OpenTask[], choices: readonly Choice[], count: number): Promise<Taken[]> {
-    const { client, signal } = this.session;
     const lists = Array.from({ length: count }, (_, list) => choices.filter((_, index) => index % count === list));
-    const options: RequestOptions = { timeoutMs: CLAIM_TIMEOUT_MS, signal, [UNTIL_OUTCOME]: true };
     try {
-      const { header, responses } = await client.kv
-        .txn()
-        .then(...lists.flatMap(firstOf))
-        .commit(options);
+      const { header, responses } = await this.#scope.with({ isOnce: true }).commit([], lists.flatMap(firstOf));
       const indexes = responses.flatMap((response, list) => {
         const place = takenIn(response);
         return place === undefined ? [] : place * count + list;
       });
       return indexes.sort((a, b) => a - b).map((index) => ({ index, revision: header.revision }));
     } catch (error) {
-      const isInDoubt = error instanceof QuorateError && error.maybe_applied && !signal.aborted;
-      const found = isInDoubt ? await this.#findOwn(candidates) : [];
-      if (found.length === 0) throw error;
-      return found;
+      if (!(error instanceof QuorateError && error.maybe_applied)) throw error;
+      const found = await this.#findOwn(candidates);
+      return found.length > 0 ? found : this.#commit(candidates, choices, count);
     }
   }
 
@@ -144,10 +137,8 @@ export class Claimer {
 
   /** After a lost response: the candidates whose claim has this worker's lease and name. */
   async #findOwn(candidates: readonly OpenTask[]): Promise<Taken[]> {
-    const { client, lease, signal } = this.session;
-    const reads = candidates.map(({ value }) =>
-      getWithRetry(client, claimKey(this.job.prefix, value.name), {}, signal),
-    );
+    const { lease } = this.session;
+    const reads = candidates.map(({ value }) => this.#scope.get(claimKey(this.job.prefix, value.name)));
     return (await Promise.all(reads)).flatMap(({ kvs: [claim] }, index) => {
       const isOwn = claim?.lease === lease && textOf(claim.value) === this.job.name;
       return isOwn ? { index, revision: claim.modRevision } : [];

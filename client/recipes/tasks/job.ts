@@ -1,9 +1,8 @@
 /** One call of `work`: its options, and what the workers of all its sessions share. */
-import { type QuorateError } from '../../../common/api/errors.js';
+import type { QuorateError } from '../../../common/api/errors.js';
 import { logFailure, notify } from '../../arguments/callbacks.js';
 import { checkFunction } from '../../arguments/kinds.js';
 import type { OptionKinds } from '../../arguments/options.js';
-import { clockOf } from '../../clock.js';
 import type { Client } from '../../types.js';
 import type { RecordOptions } from '../records.js';
 import type { Inspect } from '../session.js';
@@ -11,6 +10,7 @@ import { SpaceWaiter } from '../space.js';
 import { Places } from './places.js';
 import { copyOf, type Task } from './task-records.js';
 import { atLeast } from '../../arguments/numbers.js';
+import { clockOf } from '../../hidden.js';
 
 /** A worker's claim on the task that it runs. */
 export interface TaskHold {

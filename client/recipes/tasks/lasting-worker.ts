@@ -12,9 +12,9 @@ import type { Client } from '../../types.js';
 import { workAcrossSessions } from '../lasting-sessions.js';
 import type { RecordOptions } from '../records.js';
 import type { Session } from '../session.js';
-import { shutdownOf } from '../shutdown.js';
 import { type Job, withJob, WORKER_OPTIONS, type WorkerOptions } from './job.js';
 import { Worker } from './task-worker.js';
+import { shutdownOf } from '../../hidden.js';
 
 /** Options of `work` without a session. */
 export interface LastingWorkerOptions<Work = unknown> extends WorkerOptions<Work> {

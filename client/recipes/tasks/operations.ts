@@ -1,7 +1,6 @@
 /** Reads, retries and cancels tasks, for the scheduler and for `quoratectl tasks`. */
 import { badRequest } from '../../../common/api/errors.js';
-import { clockOf } from '../../clock.js';
-import { canceledError, withinLimits, withTimeout } from '../../connection/wait.js';
+import { canceledError } from '../../connection/wait.js';
 import { compare, op } from '../../txn.js';
 import type { CallOptions, Client, Op } from '../../types.js';
 import { type Decoded, decodeEntry, isInvalid } from '../../values/codec.js';
@@ -17,9 +16,10 @@ import {
   taskDecoder,
   wallTimeOf,
 } from './task-records.js';
+import { Scope } from '../../scope/scope.js';
 
-export async function readTask(client: Client, prefix: string, name: string, call?: CallOptions) {
-  const { kvs } = await withinLimits(client, () => client.kv.get(recordKey(prefix, name), call), call);
+export async function readTask(scope: Scope, prefix: string, name: string) {
+  const { kvs } = await scope.get(recordKey(prefix, name));
   const record = kvs[0] && (await decodeEntry(taskDecoder(prefix), kvs[0]));
   if (record === undefined || !isInvalid(record)) return record;
   throw badRequest(`client: ${record.key} is not a valid task: ${record.reason}`);
@@ -32,7 +32,7 @@ export function readTasks<T>(
   reading: Pick<MirrorOptions<T>, 'decode' | 'keeps'>,
   call: CallOptions = {},
 ): Promise<Decoded<T>[]> {
-  return withTimeout(clockOf(client), 'the tasks were not read', call, async (signal) => {
+  return Scope.ofWait(client, 'the tasks were not read', call, async ({ signal }) => {
     const steps = mirror(client, { ...reading, key: recordKey(prefix, ''), prefix: true, failsFast: true, signal });
     for await (const { changes } of steps) return changes.flatMap(({ now }) => now ?? []);
     throw canceledError(signal.reason);
@@ -41,13 +41,13 @@ export function readTasks<T>(
 
 /** False unless the task had failed. */
 export const retryTask = (client: Client, prefix: string, name: string, call?: CallOptions): Promise<boolean> =>
-  change(client, prefix, name, call, (task) =>
+  change(Scope.ofCall(client, call), prefix, name, (task) =>
     task.state === 'Failed' ? [putRecord(prefix, afterRetry(task, wallTimeOf(client)))] : undefined,
   );
 
 /** False unless the task was open. [safety] Without its claim, no worker of any version can write the record again. */
 export const cancelTask = (client: Client, prefix: string, name: string, call?: CallOptions): Promise<boolean> =>
-  change(client, prefix, name, call, (task) =>
+  change(Scope.ofCall(client, call), prefix, name, (task) =>
     isOpen(task)
       ? [putRecord(prefix, afterCancel(task, wallTimeOf(client))), op.delete(claimKey(prefix, name))]
       : undefined,
@@ -55,23 +55,16 @@ export const cancelTask = (client: Client, prefix: string, name: string, call?: 
 
 /** Applies the operations that `decide` gives for the current record, and starts over if that changes meanwhile. */
 async function change(
-  client: Client,
+  scope: Scope,
   prefix: string,
   name: string,
-  call: CallOptions | undefined,
   decide: (task: Task) => readonly Op[] | undefined,
 ): Promise<boolean> {
   for (;;) {
-    const record = await readTask(client, prefix, name, call);
+    const record = await readTask(scope, prefix, name);
     const operations = record && decide(record.value);
     if (record === undefined || operations === undefined) return false;
     const isUnchanged = compare.modRevision(record.key).equals(record.modRevision);
-    const commit = () =>
-      client.kv
-        .txn()
-        .if(isUnchanged)
-        .then(...operations)
-        .commit(call);
-    if ((await withinLimits(client, commit, call)).succeeded) return true;
+    if ((await scope.commit([isUnchanged], operations)).succeeded) return true;
   }
 }

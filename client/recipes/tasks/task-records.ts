@@ -1,13 +1,13 @@
 /** How tasks are stored: a record for each, and a claim key of the worker that runs it. */
 import type { TaskState } from '../../../machines/client/task.machine.js';
 import { limits } from '../../../common/limits.js';
-import { clockOf } from '../../clock.js';
 import { PLAUSIBLE_TTL_MS } from '../../convert/requests.js';
 import { op } from '../../txn.js';
 import type { Op } from '../../types.js';
 import type { Decode } from '../../values/codec.js';
 import { parse } from '../../values/json.js';
 import { toJson, recordDecoder } from '../records.js';
+import { clockOf } from '../../hidden.js';
 
 /** An attempt at a task that threw, or whose worker died. */
 export interface FailedAttempt {

@@ -3,8 +3,7 @@ import type { TaskState } from '../../../machines/client/task.machine.js';
 import { badRequest, isError, QuorateError } from '../../../common/api/errors.js';
 import { CALL_OPTIONS, callOptionsOf, SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkOptions, type OptionKinds, optionsOf } from '../../arguments/options.js';
-import { checkClient, checkSession, isSession, nameOf } from '../../arguments/kinds.js';
-import { inOrder } from '../../connection/send/ordered-writes.js';
+import { checkClient, checkSession, isSession, stringOf } from '../../arguments/kinds.js';
 import { keyExists, keyMissing, op } from '../../txn.js';
 import type { CallOptions, Client, Op } from '../../types.js';
 import { isInvalid } from '../../values/codec.js';
@@ -27,8 +26,9 @@ import {
   wallTimeOf,
 } from './task-records.js';
 import { Worker } from './task-worker.js';
-import { WAIT_OPTIONS, type WaitOptions, withinLimits } from '../../connection/wait.js';
+import { WAIT_OPTIONS, type WaitOptions } from '../../connection/wait.js';
 import { atLeast } from '../../arguments/numbers.js';
+import { Scope } from '../../scope/scope.js';
 
 /** Options of `schedule`. */
 export interface ScheduleOptions extends CallOptions {
@@ -79,10 +79,6 @@ export interface TaskScheduler<Work = unknown> {
   work(options: LastingWorkerOptions<Work>): Promise<void>;
   /** Like `work` without a session, but it also resolves when the session ends, as after a long outage. */
   work(session: Session, options: WorkerOptions<Work>): Promise<void>;
-}
-
-/** What `createTaskScheduler` returns: a scheduler that also lists, retries and cancels its tasks. */
-export interface ManagedTaskScheduler<Work = unknown> extends TaskScheduler<Work> {
   /** The tasks, the oldest first. It reads every record, so do not call it for each task. */
   list(options?: TaskListOptions): Promise<Task<Work>[]>;
   /**
@@ -110,7 +106,7 @@ const LIST_OPTIONS: OptionKinds<TaskListOptions> = { state: STATES, ...WAIT_OPTI
 
 const DEFAULT_ATTEMPTS = 3;
 
-const taskName = (given: string): string => nameOf('the name of the task', given);
+const taskName = (given: string): string => stringOf('the name of the task', given);
 
 /**
  * The tasks below `<prefix>/`. Workers and `follow` skip values that are no task records. `Work` is the type of
@@ -120,28 +116,25 @@ export function createTaskScheduler<Work = unknown>(
   client: Client,
   prefix: string,
   records?: RecordOptions,
-): ManagedTaskScheduler<Work>;
-export function createTaskScheduler(client: Client, prefix: string, records: RecordOptions = {}): ManagedTaskScheduler {
+): TaskScheduler<Work>;
+export function createTaskScheduler(client: Client, prefix: string, records: RecordOptions = {}): TaskScheduler {
   checkClient('createTaskScheduler', client, prefix);
   records = optionsOf('createTaskScheduler', records, RECORD_OPTIONS);
   return {
     schedule: createSchedule(client, prefix),
-    task: async (name, call) => (await readTask(client, prefix, taskName(name), callOptionsOf('task', call)))?.value,
+    task: async (name, call) => {
+      const scope = Scope.ofCall(client, callOptionsOf('task', call));
+      return (await readTask(scope, prefix, taskName(name)))?.value;
+    },
     list: (options) => list(client, prefix, records, options),
     retry: async (name, call) => retryTask(client, prefix, taskName(name), callOptionsOf('retry', call)),
     cancel: async (name, call) => cancelTask(client, prefix, taskName(name), callOptionsOf('cancel', call)),
     delete: async (name, given) => {
-      const call = callOptionsOf('delete', given);
+      const scope = Scope.ofCall(client, callOptionsOf('delete', given));
       const key = recordKey(prefix, taskName(name));
       // [safety] Without its claim, a worker cannot write the record again.
       const deletes = [op.delete(key), op.delete(claimKey(prefix, name))];
-      const commit = () =>
-        client.kv
-          .txn()
-          .if(keyExists(key))
-          .then(...deletes)
-          .commit(call);
-      return (await withinLimits(client, commit, call)).succeeded;
+      return (await scope.commit([keyExists(key)], deletes)).succeeded;
     },
     async *follow(name, options) {
       const { signal } = optionsOf('follow', options, SIGNAL_OPTION);
@@ -211,15 +204,8 @@ function createSchedule(client: Client, prefix: string): TaskScheduler['schedule
     const record = op.put(recordKey(prefix, name), toJson(newTask(name, work, settings), 'the input of a task'));
     const puts = delay_ms === 0 ? [record] : [record, delayClaim(prefix, name, delay_ms)];
     const spareClaim = op.txn([isNew], [op.put(claimKey(prefix, ''), '')]);
-    const commit = (...otherwise: readonly Op[]) =>
-      inOrder(client, { name: prefix, call }, (ordered) =>
-        client.kv
-          .txn()
-          .if(isNew)
-          .then(...puts)
-          .else(...otherwise)
-          .commit(ordered),
-      );
+    const scope = Scope.ofCall(client, call).with({ line: prefix });
+    const commit = (...otherwise: readonly Op[]) => scope.commit([isNew], puts, otherwise);
     const leavesSpace = mayWriteClaims && settings.removeAfterMs !== undefined && delay_ms === 0;
     const { succeeded } = await (leavesSpace ? commit(spareClaim) : commit()).catch((error: unknown) => {
       if (!leavesSpace || !isError(error, 'PermissionDenied')) throw error;

@@ -4,16 +4,15 @@
  * claims.ts), and starts an attempt for each (attempt.ts).
  */
 import { isTooLarge, QuorateError } from '../../../common/api/errors.js';
-import { clockOf } from '../../clock.js';
 import { onAbort, POLL_MS } from '../../connection/wait.js';
 import { mirror } from '../../values/mirror.js';
 import type { Session } from '../session.js';
-import { shutdownOf } from '../shutdown.js';
 import { Attempt } from './attempt.js';
 import { Backlog, type OpenTask } from './backlog.js';
 import { type Claimed, Claimer } from './claims.js';
 import type { Job } from './job.js';
 import { TOO_LARGE } from './refusals.js';
+import { clockOf, shutdownOf } from '../../hidden.js';
 
 export class Worker {
   readonly #backlog: Backlog;

@@ -212,8 +212,8 @@ export const CALLS: Readonly<Record<string, Row>> = {
   ...methods('Dequeuing', ({ client }) => quorate.createQueue(client, 'q'), { dequeue: [OPTIONS] }),
   ...methods('PriorityQueue', ({ client }) => quorate.createPriorityQueue(client, 'q'), { enqueue: ['v', 1, OPTIONS] }),
   ...methods('ServiceRegistry', registry, { register: [endpoint, OPTIONS], list: [OPTIONS], watch: [OPTIONS] }),
-  ...methods('Registration', (stage) => registry(stage).register(endpoint), { update: [{ address: 'b:80' }] }),
-  ...methods('ManagedTaskScheduler', tasks, { list: [OPTIONS], retry: ['a', OPTIONS], cancel: ['a', OPTIONS] }),
+  ...methods('Registration', (stage) => registry(stage).register(endpoint), { update: [{ address: 'b:80' }, OPTIONS] }),
+  ...methods('TaskScheduler', tasks, { list: [OPTIONS], retry: ['a', OPTIONS], cancel: ['a', OPTIONS] }),
   ...methods('TaskScheduler', tasks, {
     schedule: ['a', 1, OPTIONS],
     task: ['a', OPTIONS],
@@ -221,7 +221,7 @@ export const CALLS: Readonly<Record<string, Row>> = {
     follow: ['a', OPTIONS],
     work: [new Options({ name: 'worker', run: work })],
   }),
-  ...methods('WorkReporter', ({ client }) => quorate.startWork(client, 'work'), { report: [1, 'note'] }),
+  ...methods('WorkReporter', ({ client }) => quorate.startWork(client, 'work'), { report: [1, 'note', OPTIONS] }),
   ...methods('UndoPlan', ({ client }) => quorate.planUndo(client, 'k', { to: 1 }), { write: [OPTIONS] }),
   ...methods('View', ({ client }) => quorate.openView(client, 'k'), { reached: [1, OPTIONS], onChange: [work] }),
   'Stm.get': inTransaction('get', 'k'),
@@ -234,6 +234,9 @@ export const CALLS: Readonly<Record<string, Row>> = {
 
 /** The calls without a row, and why. */
 export const NO_ROW: Readonly<Record<string, string>> = {
+  'HeldLock.release': 'it may be a listener, and so takes anything that has none of its options',
+  'Lock.unlock': 'the same',
+  'Election.resign': 'the same',
   'Watcher.off': 'it removes nothing that `on` has refused',
   'ClientLink.': 'a port, which only our simulations provide',
   'StreamHandlers.': 'a part of that port',

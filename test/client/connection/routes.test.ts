@@ -70,7 +70,7 @@ async function run({ voters, subject = 'c.batch', served_ms = Infinity, ttl_ms, 
   check.protectLeases(keeper.renewalNeeded_ms);
   if (ttl_ms !== undefined) {
     // The silent request is a renewal, which is sent a third of the TTL after the last one.
-    keeper.keep(1n, { ttlMs: ttl_ms, [Symbol.for('quorate.keepAlive.since')]: since_ms - ttl_ms / 3 });
+    keeper.keep(1n, { ttlMs: ttl_ms, [Symbol.for('quorate.hidden')]: { since_ms: since_ms - ttl_ms / 3 } });
   }
   await clock.pass(1_000);
   const silence = { subject, since_ms, lasts: () => !isServed() };

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createQueue, type GetOptions } from '../../../client/index.js';
-import { clockOf } from '../../../client/clock.js';
 import { pause } from '../../../client/connection/wait.js';
 import { errorOf } from '../../../common/api/errors.js';
 import { numbers, startCrowd } from './crowd.js';
+import { clockOf } from '../../../client/hidden.js';
 
 test('after a loss it reads only a few items, and only one if their read times out', async (t) => {
   const { client, clients, run } = await startCrowd(t, 1);

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import * as quorate from '../../../client/index.js';
-import { clockOf } from '../../../client/clock.js';
 import { pause } from '../../../client/connection/wait.js';
 import { toText } from '../../../common/base/bytes.js';
 import { numbers, startCrowd } from './crowd.js';
+import { clockOf } from '../../../client/hidden.js';
 
 type Client = quorate.Client;
 type Crowd = Awaited<ReturnType<typeof startCrowd>>;

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Client, compare, op, type Stm, transact } from '../../../client/index.js';
-import { clockOf } from '../../../client/clock.js';
 import { pause } from '../../../client/connection/wait.js';
 import { numbers, startCrowd } from './crowd.js';
+import { clockOf } from '../../../client/hidden.js';
 
 const WORK_MS = 30;
 

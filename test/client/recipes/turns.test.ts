@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createPriorityQueue, createQueue, type Stm, transact } from '../../../client/index.js';
-import { clockOf } from '../../../client/clock.js';
 import { pause } from '../../../client/connection/wait.js';
 import { errorOf } from '../../../common/api/errors.js';
 import { toText } from '../../../common/base/bytes.js';
 import { numbers, startCrowd } from './crowd.js';
+import { clockOf } from '../../../client/hidden.js';
 
 const append = async (stm: Stm, text: string): Promise<void> =>
   stm.put('list', `${toText((await stm.get('list')) ?? new Uint8Array())}${text},`);

@@ -1,6 +1,7 @@
 /** Unique keys, when answers are lost and other processes choose the same timestamps. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Scope } from '../../../client/scope/scope.js';
 import type { Session } from '../../../client/recipes/session.js';
 import { putUnique, putUniqueOnLease } from '../../../client/recipes/unique-key.js';
 import { errorOf } from '../../../common/api/errors.js';
@@ -31,9 +32,10 @@ async function runSeed(seed: number): Promise<void> {
     if (op === 'kv.txn' && hasLease && chance.happens(0.5)) throw errorOf('Timeout', true);
   };
 
-  const session = only<Session>({ client, lease });
-  const { signal } = new AbortController();
-  const put = follow(hasLease ? putUniqueOnLease(session, 'q/a', 'own', signal) : putUnique(client, 'q/a', 'own'));
+  const session = only<Session>({ client, lease, signal: new AbortController().signal });
+  const put = follow(
+    hasLease ? putUniqueOnLease(session, 'q/a', 'own') : putUnique(Scope.ofCall(client), 'q/a', 'own'),
+  );
   while (put.state === 'open') await clock.pass(1_000);
   assert.ifError(put.error);
 

@@ -5,6 +5,7 @@ import { fromText } from '../../../common/base/bytes.js';
 import { revision } from '../../../common/raft-types.js';
 import { type WatchEvent, watchResponse } from '../../../common/api/watch-types.js';
 import type { CompactedWatchError, WatchOptions, WatchResponse } from '../../../client/index.js';
+import { Scope } from '../../../client/scope/scope.js';
 import { awaitDeletion } from '../../../client/recipes/wait-for-event.js';
 import { NO_MEMORY_FOR_WATCHER } from '../../../common/api/errors.js';
 import { benchOf } from '../client-of.js';
@@ -363,7 +364,7 @@ test('watchers that a full member rejects wait, and only one retries at each hea
 
 test('a recipe reads again when its watcher cannot resume for lack of memory', async () => {
   const { client, link, clock } = await benchOf({ replica: 'edge' });
-  const deleted = awaitDeletion(client, 'k', 5, new AbortController().signal);
+  const deleted = awaitDeletion(Scope.until(client, new AbortController().signal), 'k', 5);
   await turn();
   link.opened[0]?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 9, { created: true })] });
   link.opened[0]?.send({ number: 9, heartbeat: null, responses: [] });

@@ -1,12 +1,9 @@
 /** Rules for how every recipe reads. A run meets the race that a breach loses far less often than the breach itself. */
 import type { Client } from '../../../client/index.js';
-import { orPolling } from '../../../client/watch/watcher.js';
+import { HIDDEN } from '../../../client/hidden.js';
 import { SimulationFailure } from '../checks/failure.js';
 import type { Cluster } from '../engine/cluster.js';
 import type { KeyHistory } from './key-history.js';
-
-/** The option that only recipes give to a watch. */
-const [OF_RECIPE = Symbol()] = Object.getOwnPropertySymbols(orPolling({}));
 
 export function checkReads(client: Client, cluster: Cluster, keys: KeyHistory): void {
   const { watch, kv } = client;
@@ -19,7 +16,8 @@ export function checkReads(client: Client, cluster: Cluster, keys: KeyHistory): 
     const { startRevision = 0 } = options;
     const followsRead = startRevision > 1 && startRevision <= keys.revision + 1;
     const facts = { key, startRevision, revision: keys.revision };
-    check(followsRead || !(OF_RECIPE in options), 'a recipe watches from just after what it has read', facts);
+    // Only recipes give a watch hidden options.
+    check(followsRead || !(HIDDEN in options), 'a recipe watches from just after what it has read', facts);
     return watch(key, options);
   };
   const checkedGet: Client['kv']['get'] = (key, options) => {

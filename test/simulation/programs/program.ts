@@ -3,7 +3,6 @@
 import { getEventListeners } from 'node:events';
 import type * as index from '../../../client/index.js';
 import type { Client, Session, WaitOptions } from '../../../client/index.js';
-import { shutdownOf } from '../../../client/recipes/shutdown.js';
 import { isError, QuorateError } from '../../../common/api/errors.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { createIncarnation, type Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
@@ -13,6 +12,7 @@ import type { Cluster } from '../engine/cluster.js';
 import { checkReads } from './check-reads.js';
 import type { KeyHistory } from './key-history.js';
 import { TroubledLink } from './troubled-link.js';
+import { shutdownOf } from '../../../client/hidden.js';
 
 /** The package, or a copy of it with a slip. */
 export type Quorate = typeof index;

@@ -2,7 +2,6 @@
  * The work of a mirror: copies the state at one revision, then applies each later revision as a transaction. It also
  * finds the "surplus": keys that exist only at the destination.
  */
-import { withinLimits } from '../../../../client/connection/wait.js';
 import { op } from '../../../../client/txn.js';
 import type { Client, KeyValue } from '../../../../client/types.js';
 import type { Watcher, WatchEvent } from '../../../../client/watch-types.js';
@@ -12,6 +11,7 @@ import { PAGE_SIZES, pagesFrom } from '../../../../common/api/pages.js';
 import { concatBytes, NUL, prefixEnd } from '../../../../common/base/bytes.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
 import { quote } from '../../go-format/quote.js';
+import { paced } from '../../../../client/connection/send/repeat.js';
 
 export interface MirrorSettings {
   /** The source prefix, and its replacement at the destination. */
@@ -69,7 +69,7 @@ async function copyState(
   const surplus = createSurplus(source, destination, settings);
   const options = { rangeEnd: prefixEnd(from), timeoutMs: timeout_ms };
   const readAt = (revision: number, key: Uint8Array, limit: number) =>
-    withinLimits(source, () => source.kv.get(key, { ...options, limit, revision }));
+    source.kv.get(key, { ...options, limit, revision, ...paced() });
   let revision = 0;
   const read = (key: Uint8Array, limit: number) =>
     readAt(revision, key, limit).catch((error: unknown) => {
@@ -118,13 +118,13 @@ function writerTo(destination: Client, settings: MirrorSettings, reports: Mirror
     if (operations.length > most) return inHalves(operations, Math.min(most, operations.length));
     const send = (): Promise<unknown> =>
       operations.length === 1 && first.value !== null
-        ? destination.kv.put(first.key, first.value)
+        ? destination.kv.put(first.key, first.value, paced())
         : destination.kv
             .txn()
             .then(...operations.map(opOf))
-            .commit();
+            .commit(paced());
     try {
-      await withinLimits(destination, send);
+      await send();
     } catch (error) {
       const isTooMuch = isError(error, 'TooManyOps') || isError(error, 'RequestTooLarge');
       if (!isTooMuch) throw error;
@@ -196,7 +196,7 @@ function createSurplus(source: Client, destination: Client, settings: MirrorSett
       const known = new Set(there.map(({ key }) => textOf(key)));
       const rangeEnd = last === undefined ? prefixEnd(to) : concatBytes([moved(last), NUL]);
       const read = (key: Uint8Array, limit: number) =>
-        withinLimits(destination, () => destination.kv.get(key, { rangeEnd, limit, keysOnly: true }));
+        destination.kv.get(key, { rangeEnd, limit, keysOnly: true, ...paced() });
       for await (const { kvs } of pagesFrom(firstKey(moved(first)), read, MIRROR_PAGES)) {
         // [safety] A mirror attaches no lease, so a key with one is the destination's own, and may be a lock.
         for (const kv of kvs.filter(({ lease }) => lease === 0n)) {

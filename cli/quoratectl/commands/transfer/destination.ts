@@ -2,14 +2,14 @@
 import { PLAUSIBLE_TTL_MS } from '../../../../client/convert/requests.js';
 import { batchBytes, BatchLimits, halvesOf } from '../../../../client/history/txn-batches.js';
 import { compare, op } from '../../../../client/txn.js';
-import type { Kv, Op, OpResponse } from '../../../../client/types.js';
+import { paced } from '../../../../client/connection/send/repeat.js';
+import type { CallOptions, Kv, Op, OpResponse } from '../../../../client/types.js';
 import { isError } from '../../../../common/api/errors.js';
 import { EMPTY } from '../../../../common/base/bytes.js';
 import { limits } from '../../../../common/limits.js';
 import { counted, grouped, sizeText } from '../../../../common/text/amounts.js';
 import { shownBytes } from '../../../../common/text/escaping.js';
 import { realClock } from '../../../../server/system/clock.js';
-import { type Paced, pacer } from '../../cluster/pacer.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
 import type { Pair, Spool } from './spool.js';
 
@@ -28,7 +28,7 @@ export class Destination {
   readonly #batches = new Batches(BATCH_KEYS);
   readonly #singles = new Batches(1);
   readonly #kv: Kv;
-  readonly #paced: Paced;
+  readonly #call: CallOptions;
   #written = 0;
 
   constructor(
@@ -38,7 +38,7 @@ export class Destination {
     private readonly renewsTtls = false,
   ) {
     this.#kv = client.kv;
-    this.#paced = pacer(client, report);
+    this.#call = paced(report);
   }
 
   get written(): number {
@@ -106,13 +106,11 @@ export class Destination {
       this.renewsTtls && expires_ms !== undefined
         ? compare.modRevision(key).equals(NEVER)
         : compare.value(key).equals(value);
-    const { succeeded, responses } = await this.#paced(() =>
-      this.#kv
-        .txn()
-        .if(...batch.map(isEqual))
-        .else(...batch.map(({ key }) => op.get(key, { keysOnly: true })))
-        .commit(),
-    );
+    const { succeeded, responses } = await this.#kv
+      .txn()
+      .if(...batch.map(isEqual))
+      .else(...batch.map(({ key }) => op.get(key, { keysOnly: true })))
+      .commit(this.#call);
     if (succeeded) return [];
     return batch.map((pair, at) => ({ ...pair, seen: modRevisionIn(responses[at]) }));
   }
@@ -133,13 +131,11 @@ export class Destination {
   }
 
   async #transact(batch: readonly Change[]): Promise<boolean> {
-    const { succeeded } = await this.#paced(() =>
-      this.#kv
-        .txn()
-        .if(...batch.map(({ key, seen }) => compare.modRevision(key).equals(seen)))
-        .then(...batch.map(putOf))
-        .commit(),
-    );
+    const { succeeded } = await this.#kv
+      .txn()
+      .if(...batch.map(({ key, seen }) => compare.modRevision(key).equals(seen)))
+      .then(...batch.map(putOf))
+      .commit(this.#call);
     return succeeded;
   }
 }

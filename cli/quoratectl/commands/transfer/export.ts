@@ -2,10 +2,10 @@
 import { isCompacted } from '../../../../client/history/undo-plan.js';
 import { rangeOfPrefix } from '../../../../client/listing/children.js';
 import { pagesFrom } from '../../../../common/api/pages.js';
-import type { Client, GetResponse, KeyValue, Kv } from '../../../../client/types.js';
+import { paced } from '../../../../client/connection/send/repeat.js';
+import type { CallOptions, Client, GetResponse, KeyValue, Kv } from '../../../../client/types.js';
 import { bytesAsJson, fromText } from '../../../../common/base/bytes.js';
 import { counted, grouped } from '../../../../common/text/amounts.js';
-import { type Paced, pacer } from '../../cluster/pacer.js';
 import type { CommandContext } from '../../command-context.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
 import { escapeInJson } from '../../go-format/json.js';
@@ -20,11 +20,11 @@ export async function exportKeys(context: CommandContext, prefix: string, includ
   let first: GetResponse | undefined;
   let exported = 0;
   let leased = 0;
-  const paced = pacer(client, report);
-  for await (const page of pagesOfOneRevision(client.kv, fromText(prefix), paced)) {
+  const call = paced(report);
+  for await (const page of pagesOfOneRevision(client.kv, fromText(prefix), call)) {
     if (first === undefined) terminal.out(opening(prefix, page.header.revision));
     first ??= page;
-    const ttls = await ttlsOf(client, includeLeased ? page.kvs : [], paced);
+    const ttls = await ttlsOf(client, includeLeased ? page.kvs : [], call);
     for (const kv of page.kvs) {
       if (kv.lease !== 0n && !includeLeased) {
         leased += 1;
@@ -49,14 +49,14 @@ export async function exportKeys(context: CommandContext, prefix: string, includ
  * [safety] If the first page's revision is compacted meanwhile, the rest is read at the latest revision. That is the
  * same state if no key of the rest is newer, and the total shows that none is missing. Otherwise the export fails.
  */
-async function* pagesOfOneRevision(kv: Kv, prefix: Uint8Array, paced: Paced): AsyncGenerator<GetResponse> {
+async function* pagesOfOneRevision(kv: Kv, prefix: Uint8Array, call: CallOptions): AsyncGenerator<GetResponse> {
   const { start, end } = rangeOfPrefix(prefix);
   let revision = 0;
   let missing = 0;
   const read = (key: Uint8Array, limit: number): Promise<GetResponse> =>
-    paced(() => kv.get(key, { rangeEnd: end, limit, revision })).catch((error: unknown) => {
+    kv.get(key, { rangeEnd: end, limit, revision, ...call }).catch((error: unknown) => {
       if (!isCompacted(error)) throw error;
-      return paced(() => kv.get(key, { rangeEnd: end, limit }));
+      return kv.get(key, { rangeEnd: end, limit, ...call });
     });
   for await (const page of pagesFrom(start, read)) {
     if (revision === 0) {
@@ -77,11 +77,11 @@ async function* pagesOfOneRevision(kv: Kv, prefix: Uint8Array, paced: Paced): As
 const LOOKUPS_MAX = 64;
 
 /** The time that each lease of these keys has left. For a lease that has ended since the revision, it is 1 ms. */
-async function ttlsOf(client: Pick<Client, 'lease'>, kvs: readonly KeyValue[], paced: Paced) {
+async function ttlsOf(client: Pick<Client, 'lease'>, kvs: readonly KeyValue[], call: CallOptions) {
   const ids = [...new Set(kvs.map(({ lease }) => lease))].filter((id) => id !== 0n);
   const ttls = new Map<bigint, number>();
   const lookUp = async (id: bigint): Promise<void> => {
-    const { ttlMs } = await paced(() => client.lease.timeToLive(id));
+    const { ttlMs } = await client.lease.timeToLive(id, call);
     ttls.set(id, Math.max(ttlMs, 1));
   };
   for (let at = 0; at < ids.length; at += LOOKUPS_MAX) await Promise.all(ids.slice(at, at + LOOKUPS_MAX).map(lookUp));

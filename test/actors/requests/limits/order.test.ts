@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as quorate from '../../../../client/index.js';
-import { clockOf } from '../../../../client/clock.js';
 import { pause } from '../../../../client/connection/wait.js';
 import type { LimitValues } from '../../../../common/api/limit-rules.js';
 import { toText } from '../../../../common/base/bytes.js';
 import { numbers } from '../../../client/recipes/crowd.js';
 import { start } from './limited-cluster.js';
+import { clockOf } from '../../../../client/hidden.js';
 
 const CALLS = 24;
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createMutex, type Lock } from '../../../../client/recipes/locks/mutex.js';
+import { Scope } from '../../../../client/scope/scope.js';
 import { claim } from '../../../../client/recipes/locks/lock-queue.js';
 import { openSession } from '../../../../client/recipes/session.js';
 import { op } from '../../../../client/txn.js';
@@ -247,7 +248,14 @@ test('a waiting mutex keeps its place when another of its lease tries and leaves
 
 test('a key whose first answers were lost is known as the own: it is one request that is sent again', async () => {
   const { client, sent, clock } = await benchOf();
-  const claiming = claim({ client, lease: 5n }, '/lock/', '/lock/5', null, new AbortController().signal);
+  const claiming = claim(
+    Scope.until(client, new AbortController().signal),
+    { lease: 5n },
+    '/lock/',
+    '/lock/5',
+    null,
+    {},
+  );
   const numbers = new Set<number>();
   for (let second = 0; second < 20; second++) {
     for (const { requests } of await sent()) for (const { number } of requests) numbers.add(number);

@@ -82,11 +82,11 @@ for (const [name, create] of Object.entries(HOLDERS)) {
     }
   });
 
-  test(`[safety] ${name}: a stray release, or one with options, does not touch the next caller`, async (t) => {
+  test(`[safety] ${name}: a stray release, or one with wrong options, does not touch the next caller`, async (t) => {
     const { holder, states } = await start(t, create);
     await holder.enter();
     const calls = [follow(holder.enter()), follow(holder.enter())];
-    await assert.rejects(holder.leave({ timeoutMs: 1 }), /(unlock|resign) was given timeoutMs; it takes no options/);
+    await assert.rejects(holder.leave({ timeoutMs: '1' }), /timeoutMs of (unlock|resign) is a string/);
     await Promise.allSettled([holder.leave(), holder.leave()]);
     await Promise.allSettled([holder.leave(), holder.dispose()]);
     assert.throws(() => holder.guard(), /already been released|not leader/);

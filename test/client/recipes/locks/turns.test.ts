@@ -85,7 +85,7 @@ test('each acquire of one Lock is a hold of its own, and the session keeps nothi
   await Promise.all([shared, shared, shared, mutex()].map(request));
   await request(createMutex(session, '/other'));
   assert.deepEqual(cluster.keys(), []);
-  assert.deepEqual(Reflect.get(session, Symbol.for('quorate.turns')), new Map());
+  assert.deepEqual(Reflect.get(session, Symbol.for('quorate.hidden')), new Map());
   assert.deepEqual(getEventListeners(session.signal, 'abort'), []);
 });
 

@@ -1,7 +1,6 @@
 /** What shared partitions and a semaphore cost in log entries, requests and watches, among 64 participants. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { clockOf } from '../../../../client/clock.js';
 import { pause } from '../../../../client/connection/wait.js';
 import {
   type Client,
@@ -13,6 +12,7 @@ import {
 import { follow } from '../../client-of.js';
 import { numbers, startCrowd } from '../crowd.js';
 import { untilAborted } from './fleet.js';
+import { clockOf } from '../../../../client/hidden.js';
 
 const PARTITIONS = 1_024;
 const WORKERS = 64;

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { testCluster } from 'quorate/testing';
-import { clockOf } from '../../../../client/clock.js';
 import { pause } from '../../../../client/connection/wait.js';
 import { type Client, exclusively } from '../../../../client/index.js';
 import { bySize } from '../../../size.js';
@@ -10,6 +9,7 @@ import { follow } from '../../client-of.js';
 import { numbers } from '../crowd.js';
 import { Fleet, type Run, TTL_MS, untilAborted } from './fleet.js';
 import { crashInLoops, recoverFromFaults } from './unruly-groups.js';
+import { clockOf } from '../../../../client/hidden.js';
 
 const SEEDS = numbers(bySize(5, 15)).map((n) => n + 1);
 

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { clockOf } from '../../../../client/clock.js';
 import { pause } from '../../../../client/connection/wait.js';
 import type { Task, TaskHold } from '../../../../client/index.js';
 import { never, stage } from './stage.js';
+import { clockOf } from '../../../../client/hidden.js';
 
 /** An upper-case task crashes its worker, and `h` hangs. */
 for (const { names, attemptsMax = 3, workers = 1, crash_ms = 200, work_ms = 1_000 } of [

@@ -4,13 +4,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import {
-  createTaskScheduler,
-  type Task,
-  type TaskHold,
-  type TaskScheduler,
-  UnrecoverableError,
-} from '../../../../client/index.js';
+import { createTaskScheduler, type Task, type TaskHold, UnrecoverableError } from '../../../../client/index.js';
 import { outcomeOfThrown } from '../../../../client/recipes/tasks/failures.js';
 import { projectRoot } from '../../../support/directories.js';
 import { never, stage } from './stage.js';
@@ -165,14 +159,14 @@ test('a task that is canceled at any moment never runs on, and runs again after 
   }
 });
 
-test('a name runs as its text, or is refused', async (t) => {
+test('a name is a string', async (t) => {
   const { cluster, tasks, work, namesIn, scheduleAll } = await stage(t);
-  await scheduleAll([17, 18n, '', 'a/b', '\uFEFF😀'] as string[]);
-  for (const name of [undefined, null, true, NaN, {}, ['a'], new Date(), new Uint8Array(1), '\uD800'])
+  await scheduleAll(['', 'a/b', '\uFEFF😀']);
+  for (const name of [17, 18n, undefined, null, true, NaN, {}, ['a'], new Date(), new Uint8Array(1), '\uD800'])
     await assert.rejects(tasks.schedule(name as string, null), { code: 'InvalidArgument' });
   work({ run: () => undefined });
   await cluster.advance('1s');
-  assert.deepEqual(await namesIn('Finished'), ['17', '18', '', 'a/b', '\uFEFF😀']);
+  assert.deepEqual(await namesIn('Finished'), ['', 'a/b', '\uFEFF😀']);
 });
 
 test('the records of released versions run, and a value that is none is reported', async (t) => {
@@ -210,12 +204,4 @@ test('a worker needs no permission beside its records and claims, however many t
   await cluster.advance('1m');
   await (await cluster.client({ username: 'root', userPassword: 'secret' })).auth.disable();
   assert.deepEqual(await namesIn('Finished'), [...names, 'now']);
-});
-
-test('a stand-in for a TaskScheduler needs no list, retry or cancel', async (t) => {
-  const { tasks } = await stage(t);
-  const older: Omit<typeof tasks, 'list' | 'retry' | 'cancel'> = tasks;
-  const standIn: TaskScheduler = older;
-  await standIn.schedule('a', 1);
-  assert.equal((await tasks.list()).length, 1);
 });

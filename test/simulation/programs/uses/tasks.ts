@@ -2,7 +2,7 @@
  * Programs schedule, run, follow, cancel, retry and delete tasks under few names, with workers of one name. A task's
  * input is a unique number, which tells the tasks of one name apart.
  */
-import type { Task, TaskHold, ManagedTaskScheduler } from '../../../../client/index.js';
+import type { Task, TaskHold, TaskScheduler } from '../../../../client/index.js';
 import { QuorateError } from '../../../../common/api/errors.js';
 import { must } from '../../checks/failure.js';
 import type { Change, Stored } from '../key-history.js';
@@ -65,7 +65,7 @@ export class Tasks implements Use {
   }
 
   /** Schedules the task if there is none, and deletes it if it has ended. */
-  async #tend(program: Program, tasks: ManagedTaskScheduler<Work>, name: string): Promise<unknown> {
+  async #tend(program: Program, tasks: TaskScheduler<Work>, name: string): Promise<unknown> {
     if (program.misbehaves(0.2)) return this.#cancelOrRetry(tasks, name, program.chance.pick(['cancel', 'retry']));
     if (program.misbehaves(0.1)) return this.#list(tasks);
     const task = await tasks.task(name);
@@ -74,7 +74,7 @@ export class Tasks implements Use {
     return !isOpen(task) || program.misbehaves(0.1) ? tasks.delete(name) : undefined;
   }
 
-  async #cancelOrRetry(tasks: ManagedTaskScheduler<Work>, name: string, call: 'cancel' | 'retry'): Promise<void> {
+  async #cancelOrRetry(tasks: TaskScheduler<Work>, name: string, call: 'cancel' | 'retry'): Promise<void> {
     const { keys, count } = this.#scene;
     const began = keys.revision;
     const taskAt = (revision: number) => taskIn(keys.get(RECORDS + name, revision));
@@ -90,7 +90,7 @@ export class Tasks implements Use {
     if (isDone) count(call);
   }
 
-  async #list(tasks: ManagedTaskScheduler<Work>): Promise<void> {
+  async #list(tasks: TaskScheduler<Work>): Promise<void> {
     const { keys } = this.#scene;
     const began = keys.revision;
     const listed = (await tasks.list()).map(lineOf).join();
@@ -99,7 +99,7 @@ export class Tasks implements Use {
     must(at !== undefined, 'a list of tasks is the state of one revision', { listed, began });
   }
 
-  async #schedule(program: Program, tasks: ManagedTaskScheduler<Work>, name: string): Promise<void> {
+  async #schedule(program: Program, tasks: TaskScheduler<Work>, name: string): Promise<void> {
     const { chance } = program;
     const id = this.#scene.count('scheduled');
     const options = {
@@ -118,7 +118,7 @@ export class Tasks implements Use {
     must(this.#stored.has(id), 'a write that has succeeded is stored', { name, id });
   }
 
-  async #work(program: Program, tasks: ManagedTaskScheduler<Work>, signal: AbortSignal): Promise<void> {
+  async #work(program: Program, tasks: TaskScheduler<Work>, signal: AbortSignal): Promise<void> {
     const concurrency = program.chance.pick([1, 1, 3]);
     const running = new Map<AbortSignal, Task<Work>>();
     /** A signal that a lost session has aborted does not show that the time limit has passed as well. */
@@ -143,7 +143,7 @@ export class Tasks implements Use {
 
   async #run(
     program: Program,
-    tasks: ManagedTaskScheduler<Work>,
+    tasks: TaskScheduler<Work>,
     task: Task<Work>,
     { signal, fencingToken }: TaskHold,
   ): Promise<number> {
@@ -181,7 +181,7 @@ export class Tasks implements Use {
   /** If that ends its claim, the run waits for its signal. Unless that aborts, its worker never stops. */
   async #cancelItself(
     program: Program,
-    tasks: ManagedTaskScheduler<Work>,
+    tasks: TaskScheduler<Work>,
     name: string,
     claim: Stored,
     signal: AbortSignal,
@@ -197,7 +197,7 @@ export class Tasks implements Use {
   }
 
   /** Another task of its name takes the place of the one that runs. */
-  async #replace(program: Program, tasks: ManagedTaskScheduler<Work>, name: string): Promise<void> {
+  async #replace(program: Program, tasks: TaskScheduler<Work>, name: string): Promise<void> {
     await tasks.delete(name);
     await this.#schedule(program, tasks, name);
   }
@@ -230,7 +230,7 @@ export class Tasks implements Use {
     this.#scene.count('finished');
   }
 
-  async #follow(program: Program, tasks: ManagedTaskScheduler<Work>, name: string): Promise<void> {
+  async #follow(program: Program, tasks: TaskScheduler<Work>, name: string): Promise<void> {
     const { keys } = this.#scene;
 
     let seen = keys.revision;

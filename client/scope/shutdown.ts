@@ -3,17 +3,15 @@
  * keys and revoke their leases. Requests, watches and renewals go on meanwhile, so a lock stays held until its work has
  * stopped. What is left after the grace period expires with its lease.
  */
-import { type ClientClock, clockOf, setAwaitedTimeout } from '../clock.js';
+import { type ClientClock, setAwaitedTimeout } from '../clock.js';
 import { closedClient } from '../connection/errors.js';
-import { whenAborted } from './signals.js';
+import { whenAborted } from '../connection/wait.js';
 
 const GRACE_MS = 1_000;
 /** Over a slow link the grace period is longer, because a key that is being put takes two round trips to withdraw. */
 const GRACE_MAX_MS = 3_000;
 
-/**
- * One for each client. Recipes from another copy of the package call it too, so its public members keep their names.
- */
+/** One for each client. */
 export class Shutdown {
   readonly #clock: ClientClock;
   readonly #roundTrip_ms: () => number;
@@ -88,13 +86,3 @@ export class Shutdown {
     return Math.min(GRACE_MS + 2 * this.#roundTrip_ms(), GRACE_MAX_MS);
   }
 }
-
-const SHUTDOWN = Symbol.for('quorate.shutdown');
-
-export function attachShutdown(client: object, shutdown: Shutdown): void {
-  Object.assign(client, { [SHUTDOWN]: shutdown });
-}
-
-/** A program's stand-in for a client has no `Shutdown`, and closes at once. */
-export const shutdownOf = (client: object): Shutdown =>
-  (client as { [SHUTDOWN]?: Shutdown })[SHUTDOWN] ?? new Shutdown(clockOf(client));
