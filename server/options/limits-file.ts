@@ -126,15 +126,7 @@ export class LimitsFile implements LimitsSource {
 
   /** Checks the file every second, for as long as the process runs. */
   follow(): this {
-    // One check at a time: calls to a hanging file system would occupy the threads that the store needs.
-    let isChecking = false;
-    every(CHECK_INTERVAL_MS, () => {
-      if (isChecking) return;
-      isChecking = true;
-      void this.check().finally(() => {
-        isChecking = false;
-      });
-    });
+    every(CHECK_INTERVAL_MS, () => this.check());
     return this;
   }
 

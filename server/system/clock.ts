@@ -2,6 +2,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { orTimeout, type ProcessClock, type Random, sleep, withAnyDelay } from '../../common/base/clock.js';
+import { after, type Eventually } from '../../common/base/eventually.js';
 
 export const realClock: ProcessClock = {
   now_ms: () => performance.now(),
@@ -30,13 +31,9 @@ export const blockThread = (for_ms: number): void =>
 /** A timer that does not keep the process alive. */
 export const later = (delay_ms: number, work: () => void): void => void setTimeout(work, delay_ms).unref();
 
-/** Runs `work` again and again, for as long as something else keeps the process alive. */
-export function every(delay_ms: number, work: () => void): void {
-  const again = (): void => {
-    work();
-    later(delay_ms, again);
-  };
-  later(delay_ms, again);
+/** Runs `work` again and again, for as long as something else keeps the process alive. Runs never overlap. */
+export function every(delay_ms: number, work: () => Eventually<void>): void {
+  later(delay_ms, () => void after(work(), () => every(delay_ms, work)));
 }
 
 /** `orTimeout`, by default on the real clock. */

@@ -28,7 +28,6 @@ export class ExpiryWatch {
   #handshakes_ms: number | undefined;
   /** When each warning was last logged. */
   #logged_ms: ReadonlyMap<string, number> = new Map();
-  #isChecking = false;
 
   constructor(
     flags: CertificateFlags,
@@ -49,15 +48,12 @@ export class ExpiryWatch {
 
   /** Checks now, and then for as long as the process runs. SIGHUP makes it check the NATS servers again. */
   follow(): this {
-    void this.#check();
-    every(CHECK_MS, () => void this.#check());
+    void this.#check().then(() => every(CHECK_MS, () => this.#check()));
     onReload(() => (this.#handshakes_ms = -Infinity));
     return this;
   }
 
   async #check(): Promise<void> {
-    if (this.#isChecking) return;
-    this.#isChecking = true;
     const inFiles = await this.#files.read();
     this.#inFiles = inFiles.map(({ flag, file, ...expiry }) => ({ source: flag, location: file, ...expiry }));
     if (this.#areHandshakesDue()) {
@@ -66,7 +62,6 @@ export class ExpiryWatch {
       await this.#shown.refresh(which);
     }
     this.#logWarnings();
-    this.#isChecking = false;
   }
 
   /** Never while no server has used TLS. */

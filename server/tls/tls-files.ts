@@ -129,7 +129,7 @@ export const TLS_CHECK_MS = 1_000;
 export function keepTlsCurrent(first: ListenerTls, renew: RenewTls, logger: Logger): void {
   const check = followTlsFiles(first, renew, logger);
   onReload(() => void check());
-  every(TLS_CHECK_MS, () => void check());
+  every(TLS_CHECK_MS, check);
 }
 
 /** Returns a function that calls `renew` if the files have changed, or an authority has become valid or expired. */

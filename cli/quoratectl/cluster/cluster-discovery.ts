@@ -45,7 +45,6 @@ export function searchCluster({
   const absent = `no cluster ${JSON.stringify(cluster)} answers at ${servers}`;
   let link: Promise<ClientLink> | undefined;
   let isOver = false;
-  let isLooking = false;
   let suspicion: string | undefined;
   const { promise: suspected, resolve: suspect } = Promise.withResolvers<string>();
   const { promise: known, reject: fail } = Promise.withResolvers<never>();
@@ -81,17 +80,9 @@ export function searchCluster({
     isOver = true;
     fail(new CommandFailure(exitCodes.error, suspicion));
   };
-  every(LOOK_EVERY_MS, () => {
-    if (isOver || isLooking) return;
-    isLooking = true;
-    look()
-      .catch(() => {
-        // If the search is not allowed, the command's own error is shown.
-        isOver = true;
-      })
-      .finally(() => {
-        isLooking = false;
-      });
+  every(LOOK_EVERY_MS, async () => {
+    // If the search is not allowed, the command's own error is shown.
+    if (!isOver) await look().catch(() => (isOver = true));
   });
   return { suspected, known, suspicion: () => suspicion, stop };
 }
