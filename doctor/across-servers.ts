@@ -1,4 +1,5 @@
 /** Examines a cluster through a NATS server that reaches it, and finds the known servers that do not. */
+import { portState } from '../server/listening/listen.js';
 import { isLoginRejected } from '../transport/nats/errors.js';
 import { hostAndPort, isAddress } from '../transport/nats/server-urls.js';
 import { type ClientLink, LinkError } from '../transport/ports/link.js';
@@ -6,7 +7,6 @@ import { clusterSubject, memberSubject, nobodySubject } from '../transport/subje
 import { probeService } from '../transport/wire/probe.js';
 import { pause, within } from '../server/system/clock.js';
 import { type ExamineOptions, surveyCluster, type Surveyed, versionAt } from './examine.js';
-import { portState } from './local-node.js';
 import { failedFor, Questions } from './questions.js';
 import { findCongestedRoutes } from './route-test.js';
 import type { CongestedRoute, Examination } from './rules/examination.js';

@@ -1,15 +1,12 @@
 /** Looks at the node of a data directory on this machine, without its help. */
 import { existsSync } from 'node:fs';
 import { readFile, statfs } from 'node:fs/promises';
-import { connect } from 'node:net';
 import { join } from 'node:path';
 import type { LocalNode } from './rules/examination.js';
 import { parseIdentity, PATH } from '../store/identity-format.js';
-import { type ListenAddress, listenAddressOf } from '../server/listening/listen.js';
+import { listenAddressOf, portState } from '../server/listening/listen.js';
 import { filesIn, readJson } from '../server/own-nats/files.js';
 import { ageOf, isRunningIn, NO_RUN, readLastRun, withAges } from '../server/serve/last-run.js';
-
-const DIAL_MS = 600;
 
 /** Undefined unless a node of this cluster has used the directory. The peers that have `answered` are not dialled. */
 export async function localNode(
@@ -47,19 +44,3 @@ const peersOf = (directory: string) =>
   Object.entries(readJson(filesIn(directory).routes) ?? {}).flatMap(([name, urls]) =>
     (Array.isArray(urls) ? urls.map(String) : []).filter((url) => URL.canParse(url)).map((url) => ({ name, url })),
   );
-
-type PortState = LocalNode['peers'][number]['port'];
-
-export function portState(address: ListenAddress): Promise<PortState> {
-  return new Promise((resolve) => {
-    const socket = connect(address);
-    const end = (state: PortState): void => {
-      socket.destroy();
-      resolve(state);
-    };
-    socket.once('connect', () => end('open')).setTimeout(DIAL_MS, () => end('silent'));
-    socket.once('error', ({ code, syscall }: NodeJS.ErrnoException) =>
-      end(code === 'ECONNREFUSED' ? 'closed' : syscall === 'getaddrinfo' ? 'unresolved' : 'silent'),
-    );
-  });
-}

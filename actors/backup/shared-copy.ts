@@ -1,5 +1,6 @@
 /** One copy of the state in a scratch file, for the downloads that waited for it together. */
 import { EMPTY } from '../../common/base/bytes.js';
+import { orTimeout } from '../../common/base/clock.js';
 import { badRequest, type QuorateError } from '../../common/api/errors.js';
 import type { ResultBody } from '../../common/operations/registry.js';
 import type { CopyFile, ExportProgress, ExportResult } from '../../store/ports.js';
@@ -15,20 +16,19 @@ export class SharedCopy {
   #ready: { readonly file: CopyFile; readonly result: ExportResult } | null = null;
   #error: QuorateError | null = null;
   readonly #cancel = new AbortController();
-  /** Wakes each read that waits for the file. */
-  readonly #polls = new Set<() => void>();
+  /** Resolves when the copy is ready or has failed. */
+  readonly #ended: Promise<void>;
 
   constructor(
     private readonly ports: CopyPorts,
     queue: CopyQueue,
   ) {
-    void queue
+    this.#ended = queue
       .run((signal) => this.#write(signal), this.#cancel)
       .catch((error: unknown) => {
         this.#error = asCopyError(error);
         ports.logger.warn('failed to write a snapshot for a client', { reason: this.#error.message });
-      })
-      .then(() => this.#polls.forEach((wake) => wake()));
+      });
   }
 
   get isWaiting(): boolean {
@@ -36,7 +36,7 @@ export class SharedCopy {
   }
 
   async read(offset: number, limit: number): Promise<ResultBody<'snapshot.read'>> {
-    if (this.#ready === null && this.#error === null) await this.#poll();
+    if (this.#ready === null && this.#error === null) await orTimeout(this.ports.clock, POLL_MS, this.#ended);
     if (this.#error !== null) throw this.#error;
     if (this.#ready === null) {
       const { phase = 'waiting', done_bytes = 0, total_bytes = 0 } = this.#progress ?? {};
@@ -81,19 +81,5 @@ export class SharedCopy {
       await file.close();
       throw error;
     }
-  }
-
-  /** Resolves when the copy has ended, or after POLL_MS. */
-  #poll(): Promise<void> {
-    const { clock } = this.ports;
-    return new Promise((resolve) => {
-      const wake = (): void => {
-        clock.clearTimeout(timer);
-        this.#polls.delete(wake);
-        resolve();
-      };
-      const timer = clock.setTimeout(wake, POLL_MS);
-      this.#polls.add(wake);
-    });
   }
 }

@@ -1,7 +1,7 @@
 /** Finds ports of the loopback interface that nothing listens on. */
-import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { realRandom } from '../system/clock.js';
+import { portState } from './listen.js';
 
 /**
  * These ports are below the range for outgoing connections, so a server that is down for a while finds its port free
@@ -45,13 +45,6 @@ export async function problemOf(port: number): Promise<NodeJS.ErrnoException | u
 
 /** macOS lets us bind a port of 127.0.0.1 that another program has on every address, and gives us its clients. */
 async function listenerOn(port: number): Promise<NodeJS.ErrnoException | undefined> {
-  const socket = connect(port, '127.0.0.1');
-  try {
-    await once(socket, 'connect');
-    return Object.assign(new Error(`another program listens on port ${port}`), { code: 'EADDRINUSE' });
-  } catch {
-    return undefined;
-  } finally {
-    socket.destroy();
-  }
+  if ((await portState({ host: '127.0.0.1', port })) !== 'open') return undefined;
+  return Object.assign(new Error(`another program listens on port ${port}`), { code: 'EADDRINUSE' });
 }

@@ -120,3 +120,19 @@ export function closeServer(server: HttpServer): Promise<void> {
     server.closeAllConnections();
   });
 }
+
+const DIAL_MS = 600;
+
+type PortState = 'open' | 'closed' | 'silent' | 'unresolved';
+
+/** Dials a port, and hangs up at once. */
+export function portState(address: ListenAddress, timeout_ms = DIAL_MS): Promise<PortState> {
+  const socket = connect(address);
+  return new Promise<PortState>((resolve) => {
+    socket.once('connect', () => resolve('open')).setTimeout(timeout_ms, () => resolve('silent'));
+    socket.once('error', ({ code, syscall }: NodeJS.ErrnoException) => {
+      if (code === 'ECONNREFUSED') resolve('closed');
+      else resolve(syscall === 'getaddrinfo' ? 'unresolved' : 'silent');
+    });
+  }).finally(() => socket.destroy());
+}

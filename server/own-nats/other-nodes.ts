@@ -1,16 +1,16 @@
 /** Greets the other nodes that run embedded NATS servers, and waits for the routes to them and for the peer key. */
 import { randomBytes } from 'node:crypto';
-import { connect } from 'node:net';
 import { START_ALL } from '../../actors/node/bootstrap.js';
 import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
 import { pause, realClock } from '../system/clock.js';
-import { listenAddressOf } from '../listening/listen.js';
+import { listenAddressOf, portState } from '../listening/listen.js';
 import type { Greeting } from './greetings.js';
 import { callerLogin, memberLogin, type RouteLogin } from './route-login.js';
 import { type Routes, SILENT_MS } from './routes.js';
 import type { Secrets } from './secrets.js';
 
 const POLL_MS = 50;
+const DIAL_MS = 1_000;
 /** NATS gives up a dial after one second, and a TLS handshake after two seconds. */
 const ROUTE_MS_MAX = 3_000;
 /** Round trips that are added for a peer that listens: TCP, TLS, the login and a greeting, after one collision. */
@@ -122,9 +122,9 @@ export class OtherNodes {
     this.#heard.clear();
     const awaited = new Set(urls);
     for (const url of urls) {
-      void isListening(url).then((listens) => {
-        if (listens) until_ms = began_ms + ROUTE_MS_MAX + ROUTE_ROUND_TRIPS * (realClock.now_ms() - began_ms);
-        else awaited.delete(url);
+      void portState(listenAddressOf(url), DIAL_MS).then((state) => {
+        if (state !== 'open') awaited.delete(url);
+        else until_ms = began_ms + ROUTE_MS_MAX + ROUTE_ROUND_TRIPS * (realClock.now_ms() - began_ms);
       });
     }
     for (let round = 0; awaited.size > 0 && !isOutdated() && realClock.now_ms() < until_ms; round++) {
@@ -163,15 +163,4 @@ export class OtherNodes {
     }
     return secrets.key;
   }
-}
-
-function isListening(url: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(listenAddressOf(url));
-    const end = (listens: boolean) => (): void => {
-      socket.destroy();
-      resolve(listens);
-    };
-    socket.once('connect', end(true)).once('error', end(false)).setTimeout(1_000, end(false));
-  });
 }

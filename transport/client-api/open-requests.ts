@@ -1,10 +1,10 @@
 /** Counts unanswered requests and the large answers that are being sent, so that a node that stops can await them. */
-import type { Clock } from '../../common/base/clock.js';
+import { type Clock, orTimeout } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 
 export class OpenRequests {
   private count = 0;
-  private readonly waiting = new Set<() => void>();
+  private idle: PromiseWithResolvers<void> | undefined;
 
   constructor(private readonly clock: Clock) {}
 
@@ -18,20 +18,15 @@ export class OpenRequests {
 
   end(): void {
     this.count -= 1;
-    if (this.count === 0) for (const resolve of [...this.waiting]) resolve();
+    if (this.count > 0) return;
+    this.idle?.resolve();
+    this.idle = undefined;
   }
 
   /** Resolves when nothing is open, or after limits.drain_max_ms. */
-  settled(): Promise<void> {
-    return new Promise((resolve) => {
-      if (this.count === 0) return resolve();
-      const done = () => {
-        this.clock.clearTimeout(timer);
-        this.waiting.delete(done);
-        resolve();
-      };
-      const timer = this.clock.setTimeout(done, limits.drain_max_ms);
-      this.waiting.add(done);
-    });
+  async settled(): Promise<void> {
+    if (this.count === 0) return;
+    this.idle ??= Promise.withResolvers();
+    await orTimeout(this.clock, limits.drain_max_ms, this.idle.promise);
   }
 }
