@@ -33,6 +33,7 @@
  * then (B, 95) becomes `furthest`, A joins `earlier`, and the message is delivered.
  */
 import type { QuorateError } from '../../common/api/errors.js';
+import { isFinal } from './wait.js';
 import type { Header } from '../../common/api/store-types.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { Position, Verdict } from '../../common/operations/timeline.js';
