@@ -2,7 +2,7 @@
  * The chart of a contender for a mutex or an election. As in etcd, the keys under a prefix form a queue, and the key
  * with the smallest create revision is the holder. A contender serves one call.
  */
-import { assign, fromPromise, setup, stateIn } from 'xstate';
+import { assign, type DoneActorEvent, type ErrorActorEvent, fromPromise, setup, stateIn } from 'xstate';
 import { errorFrom } from '../../common/base/realms.js';
 import { InvariantError, notProvided } from '../../common/base/invariant.js';
 
@@ -13,32 +13,25 @@ export interface QueuePosition {
   readonly revision: number;
 }
 
-export interface Claim extends QueuePosition {
-  /** The queue was empty, so there is no need to wait. */
-  readonly first: boolean;
+export interface OwnKey extends QueuePosition {
   /** Another call of the same session created the key, and may hold the lock with it. */
   readonly found?: boolean;
 }
 
-/** How the contender got its key. A caller that gives up does not delete a key that it only found. */
-export type KeyOrigin = 'put' | 'found' | 'won';
-
-export interface OwnKey extends QueuePosition {
-  readonly origin: KeyOrigin;
+export interface Claim extends OwnKey {
+  /** The queue was empty, so there is no need to wait. */
+  readonly first: boolean;
 }
 
 export interface ContenderContext {
-  readonly position: QueuePosition | null;
-  readonly origin: KeyOrigin;
-  /** Whether to wait in the queue, or to leave it at once. */
-  readonly patient: boolean;
-  /** The session has ended: no more claims are possible, and another client may hold the lock. */
-  readonly sessionOver: boolean;
+  readonly position: OwnKey | null;
 }
 
 export type ContenderEvent =
-  /** Sent by `lock`, `tryLock` and `campaign`. */
-  | { readonly type: 'contend'; readonly patient: boolean }
+  /** Sent by `lock` and `campaign`, which wait in the queue. */
+  | { readonly type: 'contend' }
+  /** Sent by `tryLock`, which leaves the queue at once unless it is first. */
+  | { readonly type: 'try' }
   /** Takes over a key that won earlier, for example before a restart. */
   | { readonly type: 'resume'; readonly position: QueuePosition }
   /** The caller no longer waits. */
@@ -53,26 +46,17 @@ const base = setup({
   types: { context: {} as ContenderContext, events: {} as ContenderEvent },
   actors: {
     /** Creates or finds the key. Finishes only when it is certain whether the key exists, or when the session ends. */
-    claim: fromPromise<Claim, Pick<ContenderContext, 'patient'>>(() => notProvided('claim')),
-    /** Waits until no key is ahead. False if its own key is gone. A key that was only found then counts as won. */
+    claim: fromPromise<Claim, { readonly mayWait: boolean }>(() => notProvided('claim')),
+    /** Waits until no key is ahead. False if its own key is gone. */
     awaitTurn: fromPromise<boolean, OwnKey>(() => notProvided('awaitTurn')),
-    /** Deletes the contender's key. */
-    remove: fromPromise<void, QueuePosition>(() => notProvided('remove')),
-    /**
-     * Deletes its key, retrying while the session lasts, because an abandoned key would block the queue. Keeps a key
-     * that was only found, or with which another call has won meanwhile.
-     */
+    /** Deletes the key with which it has won. */
+    remove: fromPromise<void, OwnKey>(() => notProvided('remove')),
+    /** Deletes its key, which would block the queue. Keeps one that it only found, or with which another call has won. */
     withdraw: fromPromise<void, OwnKey>(() => notProvided('withdraw')),
   },
   actions: {
-    startContending: assign((_, patient: boolean) => ({ patient })),
-    keepPosition: assign((_, { key, revision, found }: QueuePosition & Pick<Claim, 'found'>) => ({
-      position: { key, revision },
-      origin: found === true ? ('found' as const) : ('put' as const),
-    })),
-    noteWon: assign({ origin: 'won' }),
+    keepPosition: assign((_, { key, revision, found = false }: OwnKey) => ({ position: { key, revision, found } })),
     forgetPosition: assign({ position: null }),
-    noteSessionOver: assign({ sessionOver: true }),
     reportFirst: () => notProvided('reportFirst'),
     reportRefused: (_, _error: Error) => notProvided('reportRefused'),
     reportOccupied: () => notProvided('reportOccupied'),
@@ -82,18 +66,29 @@ const base = setup({
   },
   guards: {
     isUnwanted: stateIn('#contender.claiming.unwanted'),
-    isFound: ({ context }) => context.origin === 'found',
+    isTrying: stateIn('#contender.claiming.wanted.trying'),
+    isExpired: stateIn('#contender.leaving.expired'),
+    isFound: ({ context }) => context.position?.found === true,
     isFirst: (_, claim: Claim) => claim.first,
-    isImpatient: ({ context }) => !context.patient,
-    sessionOver: ({ context }) => context.sessionOver,
     stillThere: (_, there: boolean) => there,
   },
 });
 
+const outputOf = <Output>({ event }: { readonly event: DoneActorEvent<Output> }): Output => event.output;
+const errorOf = ({ event }: { readonly event: Pick<ErrorActorEvent, 'error'> }): Error => errorFrom(event.error);
+
+function positionOf({ context: { position } }: { readonly context: ContenderContext }): OwnKey {
+  if (position === null) throw new InvariantError('a contender in the queue has a position', {});
+  return position;
+}
+
+const keepClaim = { type: 'keepPosition', params: outputOf<Claim> } as const;
+const reportRefused = { type: 'reportRefused', params: errorOf } as const;
+const reportStays = { type: 'reportStays', params: errorOf } as const;
+
 export const contenderMachine = base.createMachine({
   id: 'contender',
-  context: { position: null, origin: 'put', patient: true, sessionOver: false },
-  on: { sessionEnded: { actions: 'noteSessionOver' } },
+  context: { position: null },
   initial: 'out',
   states: {
     out: {
@@ -101,10 +96,8 @@ export const contenderMachine = base.createMachine({
       tags: 'settled',
       entry: 'forgetPosition',
       on: {
-        contend: [
-          { guard: 'sessionOver', actions: 'reportExpired' },
-          { target: 'claiming', actions: { type: 'startContending', params: ({ event }) => event.patient } },
-        ],
+        contend: 'claiming',
+        try: 'claiming.wanted.trying',
         resume: { target: 'held', actions: { type: 'keepPosition', params: ({ event }) => event.position } },
         leave: { actions: 'reportLeft' },
       },
@@ -114,40 +107,30 @@ export const contenderMachine = base.createMachine({
       invoke: {
         src: 'claim',
         id: 'claim',
-        input: ({ context }) => ({ patient: context.patient }),
+        input: ({ event }) => ({ mayWait: event.type !== 'try' }),
         onDone: [
-          {
-            guard: 'isUnwanted',
-            target: 'withdrawing',
-            actions: { type: 'keepPosition', params: ({ event }) => event.output },
-          },
-          {
-            guard: { type: 'isFirst', params: ({ event }) => event.output },
-            target: 'held',
-            actions: [{ type: 'keepPosition', params: ({ event }) => event.output }, 'reportFirst'],
-          },
-          {
-            guard: 'isImpatient',
-            target: 'withdrawing',
-            actions: [{ type: 'keepPosition', params: ({ event }) => event.output }, 'reportOccupied'],
-          },
-          { target: 'waiting', actions: { type: 'keepPosition', params: ({ event }) => event.output } },
+          { guard: 'isUnwanted', target: 'withdrawing', actions: keepClaim },
+          { guard: { type: 'isFirst', params: outputOf<Claim> }, target: 'held', actions: [keepClaim, 'reportFirst'] },
+          { guard: 'isTrying', target: 'withdrawing', actions: [keepClaim, 'reportOccupied'] },
+          { target: 'waiting', actions: keepClaim },
         ],
         onError: [
           { guard: 'isUnwanted', target: 'out' },
-          { target: 'out', actions: { type: 'reportRefused', params: ({ event }) => errorFrom(event.error) } },
+          { target: 'out', actions: reportRefused },
         ],
       },
       initial: 'wanted',
       states: {
         wanted: {
           description: 'The caller waits for it.',
-          always: { guard: 'sessionOver', target: 'unwanted', actions: 'reportExpired' },
           on: {
-            giveUp: {
-              target: 'unwanted',
-              actions: { type: 'reportRefused', params: ({ event }) => event.error },
-            },
+            giveUp: { target: 'unwanted', actions: reportRefused },
+            sessionEnded: { target: 'unwanted', actions: 'reportExpired' },
+          },
+          initial: 'queuing',
+          states: {
+            queuing: { description: 'The caller will wait in the queue too.' },
+            trying: { description: 'The caller wants the key only if it is first.' },
           },
         },
         unwanted: { description: 'The call has failed; the key, once there, is withdrawn.' },
@@ -159,75 +142,64 @@ export const contenderMachine = base.createMachine({
       invoke: {
         src: 'awaitTurn',
         id: 'awaitTurn',
-        input: ({ context }) => keyOf(context),
+        input: positionOf,
         onDone: [
-          {
-            guard: { type: 'stillThere', params: ({ event }) => event.output },
-            target: 'held',
-            actions: 'reportFirst',
-          },
+          { guard: { type: 'stillThere', params: outputOf<boolean> }, target: 'held', actions: 'reportFirst' },
           { guard: 'isFound', target: 'claiming' },
           { target: 'out', actions: 'reportExpired' },
         ],
-        onError: {
-          target: 'withdrawing',
-          actions: { type: 'reportRefused', params: ({ event }) => errorFrom(event.error) },
-        },
+        onError: { target: 'withdrawing', actions: reportRefused },
       },
-      always: { guard: 'sessionOver', target: 'withdrawing', actions: 'reportExpired' },
       on: {
-        giveUp: { target: 'withdrawing', actions: { type: 'reportRefused', params: ({ event }) => event.error } },
+        giveUp: { target: 'withdrawing', actions: reportRefused },
+        sessionEnded: { target: 'withdrawing', actions: 'reportExpired' },
       },
+    },
+    withdrawing: {
+      description: 'The call has failed; the key that it put there is being taken out of the queue.',
+      invoke: { src: 'withdraw', id: 'withdraw', input: positionOf, onDone: 'out', onError: 'out' },
     },
     held: {
       description: 'First in the queue, for as long as the session lives and the key stays.',
       tags: 'settled',
-      entry: 'noteWon',
-      always: { guard: 'sessionOver', target: 'lost' },
-      on: {
-        leave: 'leaving',
-        deposed: 'lost',
-      },
+      on: { leave: 'leaving', deposed: 'lost.deposed', sessionEnded: 'lost.expired' },
     },
     leaving: {
       description: 'Its key is being deleted.',
       invoke: {
         src: 'remove',
         id: 'remove',
-        input: ({ context }) => positionOf(context),
+        input: positionOf,
         onDone: { target: 'out', actions: 'reportLeft' },
-        onError: {
-          target: 'held',
-          actions: { type: 'reportStays', params: ({ event }) => errorFrom(event.error) },
-        },
+        onError: [
+          { guard: 'isExpired', target: 'lost.expired', actions: reportStays },
+          { target: 'held', actions: reportStays },
+        ],
       },
-    },
-    withdrawing: {
-      description: 'The call has failed; the key that it put there is being taken out of the queue.',
-      invoke: {
-        src: 'withdraw',
-        id: 'withdraw',
-        input: ({ context }) => keyOf(context),
-        onDone: 'out',
-        onError: 'out',
+      initial: 'alive',
+      states: {
+        alive: { description: 'Its session lives.', on: { sessionEnded: 'expired' } },
+        expired: { description: 'Its session has ended meanwhile.' },
       },
     },
     lost: {
       description: 'It was held; now another may hold it.',
       tags: 'settled',
-      on: {
-        leave: [
-          { guard: 'sessionOver', target: 'withdrawing', actions: 'reportLeft' },
-          { target: 'out', actions: 'reportLeft' },
-        ],
+      initial: 'deposed',
+      states: {
+        deposed: {
+          description: "The key is gone, or is another contender's.",
+          on: { leave: { target: '#contender.out', actions: 'reportLeft' } },
+        },
+        expired: {
+          description: 'The session has ended, but the key may still exist.',
+          on: { leave: { target: '#contender.discarding', actions: 'reportLeft' } },
+        },
       },
+    },
+    discarding: {
+      description: 'The key of an ended session is being deleted, and no caller waits for that.',
+      invoke: { src: 'remove', id: 'discard', input: positionOf, onDone: 'out', onError: 'out' },
     },
   },
 });
-
-function positionOf({ position }: ContenderContext): QueuePosition {
-  if (position === null) throw new InvariantError('a contender in the queue has a position', {});
-  return position;
-}
-
-const keyOf = (context: ContenderContext): OwnKey => ({ ...positionOf(context), origin: context.origin });

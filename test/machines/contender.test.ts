@@ -2,17 +2,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { initialTransition, transition } from 'xstate';
-import { type ContenderEvent, type QueuePosition, contenderMachine } from '../../machines/client/contender.machine.js';
+import { type ContenderEvent, type OwnKey, contenderMachine } from '../../machines/client/contender.machine.js';
 
-const position: QueuePosition = { key: '/lock/1', revision: 7 };
+const position: OwnKey = { key: '/lock/1', revision: 7, found: false };
 const error = new Error('no');
 
 /** The events that the chart's child actors send when they finish or fail. */
 const done = (actor: string, output?: unknown) => ({ type: `xstate.done.actor.${actor}`, output });
 const failed = (actor: string) => ({ type: `xstate.error.actor.${actor}`, error });
 
-const contend = { type: 'contend', patient: true } as const;
-const tryIt = { type: 'contend', patient: false } as const;
+const contend = { type: 'contend' } as const;
+const tryIt = { type: 'try' } as const;
 const leave = { type: 'leave' } as const;
 const giveUp = { type: 'giveUp', error } as const;
 const sessionEnded = { type: 'sessionEnded' } as const;
@@ -31,15 +31,7 @@ function after(...events: readonly ChartEvent[]) {
   return { state: snapshot.value, reports, position: snapshot.context.position, settled: snapshot.hasTag('settled') };
 }
 
-/** How the contender got the key that it is withdrawing after these events. */
-function originAfter(...events: readonly ChartEvent[]) {
-  let [snapshot] = initialTransition(contenderMachine);
-  for (const event of events) [snapshot] = transition(contenderMachine, snapshot, event as ContenderEvent);
-  assert.equal(snapshot.value, 'withdrawing');
-  return snapshot.context.origin;
-}
-
-const claiming = (inner: 'wanted' | 'unwanted') => ({ claiming: inner });
+const claiming = (inner: 'wanted' | 'unwanted') => ({ claiming: inner === 'wanted' ? { wanted: 'queuing' } : inner });
 
 test('a free lock is acquired at once', () => {
   assert.deepEqual(after(contend), { state: claiming('wanted'), reports: [], position: null, settled: false });
@@ -63,15 +55,6 @@ test('a contender stops waiting as soon as its session ends, whether it is claim
     assert.deepEqual(after(...before, sessionEnded).reports, ['reportExpired']);
   }
   assert.equal(after(contend, queued, sessionEnded).state, 'withdrawing');
-});
-
-test('a contender whose session has ended fails every new attempt', () => {
-  assert.deepEqual(after(sessionEnded, contend), {
-    state: 'out',
-    reports: ['reportExpired'],
-    position: null,
-    settled: true,
-  });
 });
 
 test('an attempt that may not wait withdraws at once if another contender is ahead', () => {
@@ -119,7 +102,7 @@ test('a failed claim or wait is reported once, and a queued key is withdrawn', (
 });
 
 test('releasing a lock deletes its key, and the lock stays held if the delete fails', () => {
-  assert.equal(after(contend, first, leave).state, 'leaving');
+  assert.deepEqual(after(contend, first, leave).state, { leaving: 'alive' });
   assert.deepEqual(after(contend, first, leave, done('remove')), {
     state: 'out',
     reports: ['reportLeft'],
@@ -129,26 +112,30 @@ test('releasing a lock deletes its key, and the lock stays held if the delete fa
   const stays = after(contend, first, leave, failed('remove'));
   assert.deepEqual([stays.state, stays.reports], ['held', ['reportStays']]);
   const over = after(contend, first, leave, sessionEnded, failed('remove'));
-  assert.deepEqual([over.state, over.reports], ['lost', ['reportStays']]);
+  assert.deepEqual([over.state, over.reports], [{ lost: 'expired' }, ['reportStays']]);
 });
 
 test('a lost lock keeps its position so that guarded writes fail, and can be released without an error', () => {
-  for (const end of [sessionEnded, deposed]) {
-    assert.deepEqual(after(contend, first, end), { state: 'lost', reports: [], position, settled: true });
-    assert.deepEqual(after(contend, first, end, leave).reports, ['reportLeft']);
+  const ends = [
+    [sessionEnded, 'expired', 'discarding'],
+    // Another contender may have resumed the key, so it is not deleted.
+    [deposed, 'deposed', 'out'],
+  ] as const;
+  for (const [end, lost, next] of ends) {
+    assert.deepEqual(after(contend, first, end), { state: { lost }, reports: [], position, settled: true });
+    const { state, reports } = after(contend, first, end, leave);
+    assert.deepEqual([state, reports], [next, ['reportLeft']]);
   }
-  assert.equal(after(contend, first, deposed, leave).state, 'out', 'another contender may have resumed the key');
 });
 
 test('a position from before a restart is resumed as held', () => {
   assert.deepEqual(after({ type: 'resume', position }), { state: 'held', reports: [], position, settled: true });
 });
 
-test('a contender that withdraws records whether its key was new, already existed, or held the lock', () => {
-  assert.equal(originAfter(contend, queued, giveUp), 'put');
-  assert.equal(originAfter(contend, giveUp, found), 'found');
-  assert.equal(originAfter(tryIt, found), 'found');
-  assert.equal(originAfter(contend, first, sessionEnded, leave), 'won');
+test('a contender that withdraws records whether its key already existed', () => {
+  assert.equal(after(contend, queued, giveUp).position?.found, false);
+  assert.equal(after(contend, giveUp, found).position?.found, true);
+  assert.equal(after(tryIt, found).position?.found, true);
 });
 
 test('a waiter that found an existing key claims again when that key is deleted', () => {

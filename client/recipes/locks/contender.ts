@@ -7,12 +7,7 @@
  * Those of one holder object take turns there too (holder.ts).
  */
 import { createActor, fromPromise, waitFor } from 'xstate';
-import {
-  type Claim,
-  type OwnKey,
-  type QueuePosition,
-  contenderMachine,
-} from '../../../machines/client/contender.machine.js';
+import { type Claim, type QueuePosition, contenderMachine } from '../../../machines/client/contender.machine.js';
 import { errorOf, errors, QuorateError } from '../../../common/api/errors.js';
 import { rejectAtCaller } from '../../connection/caller-stack.js';
 import { causedBy } from '../../connection/errors.js';
@@ -73,8 +68,6 @@ interface PendingCalls {
 /** How long a call with a `timeoutMs` of 0 waits to learn whether the lock is free. */
 const RESPONSE_MS = 5_000;
 
-const waiterOf = ({ key, revision, origin }: OwnKey) => ({ key, revision, found: origin === 'found' });
-
 function startChart(parts: ContenderParts, pending: PendingCalls) {
   const { session } = parts;
   const { client } = session;
@@ -85,14 +78,14 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
   const rejectContending = (error: Error): void => pending.contending?.reject(error);
   const provided = contenderMachine.provide({
     actors: {
-      claim: fromPromise(({ input }) => shutdown.waitFor(currentClaim(scope, () => parts.claim(scope, input.patient)))),
-      awaitTurn: fromPromise(({ input, signal }) => parts.awaitTurn(Scope.until(client, signal), waiterOf(input))),
+      claim: fromPromise(({ input }) => shutdown.waitFor(currentClaim(scope, () => parts.claim(scope, input.mayWait)))),
+      awaitTurn: fromPromise(({ input, signal }) =>
+        parts.awaitTurn(Scope.until(client, signal), { found: false, ...input }),
+      ),
       remove: fromPromise(({ input }) => shutdown.waitFor(remove(cleanUp, input))),
       withdraw: fromPromise(async ({ input }) => {
         // A key that another call created is left to that call.
-        if (input.origin === 'found') return;
-        const deleteKey = input.origin === 'won' ? remove : removeUnlessWon;
-        await shutdown.waitFor(deleteKey(cleanUp, input));
+        if (!input.found) await shutdown.waitFor(removeUnlessWon(cleanUp, input));
       }),
     },
     actions: {
@@ -109,6 +102,8 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
   return createActor(provided, actorOptions(parts.id, parts.inspect)).start();
 }
 
+const HOLDING = ['held', 'leaving', 'lost'] as const;
+
 type Chart = ReturnType<typeof startChart>;
 
 /**
@@ -122,7 +117,7 @@ function createSessionTie(parts: ContenderParts, actor: Chart, pending: PendingC
   const ownTurn = Promise.withResolvers<void>();
   /** Stops listening for the end of the session. */
   let unhook: (() => void) | undefined;
-  const isHolding = (): boolean => ['held', 'leaving', 'lost'].some((state) => actor.getSnapshot().value === state);
+  const isHolding = (): boolean => HOLDING.some((state) => actor.getSnapshot().matches(state));
   const taker: TurnTaker = {
     isWanted: () => pending.contending !== undefined || isHolding(),
     begin: () => {
@@ -202,7 +197,7 @@ export function createContender(parts: ContenderParts, holderTurns?: Turns): Con
     const unhookShutdown = shutdownOf(session.client).onBegin(() => giveUp?.(sessionEndedError(parts)));
     try {
       await Promise.race([promise, sessionTie.awaitOwnTurn(mayWait, prepared)]);
-      if (!hasGivenUp) actor.send({ type: 'contend', patient: mayWait });
+      if (!hasGivenUp && !session.signal.aborted) actor.send({ type: mayWait ? 'contend' : 'try' });
       return await promise;
     } catch (error) {
       return rejectAtCaller(error);
