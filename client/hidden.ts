@@ -44,7 +44,7 @@ export interface Patience {
 }
 
 /** Writes that must not pass each other under a rate limit (connection/send/ordered-writes.ts). */
-export interface Round {
+export interface WriteGroup {
   /** The number of its first call, which sets it. */
   number?: number;
 }
@@ -55,7 +55,7 @@ export interface HiddenOptions {
     readonly patience?: Patience | undefined;
     /** While this is true, a write that may have reached a node is resent under its id, beyond its timeout. */
     readonly awaitsOutcome?: (() => boolean) | undefined;
-    readonly round?: Round | undefined;
+    readonly group?: WriteGroup | undefined;
     /** For a get whose pairs no user will see. They get no `toJSON`, which costs a tenth of reading one. */
     readonly barePairs?: true;
     /** For a watch whose caller can poll: it fails when no member has memory for it, instead of waiting. */

@@ -85,8 +85,8 @@ export class Call {
   /** The call's timeout. */
   readonly budget_ms: number;
   readonly isInternal: boolean;
-  /** The number of its `Round`. */
-  readonly round: number | undefined;
+  /** The number of its `WriteGroup`. */
+  readonly group: number | undefined;
 
   readonly #owner: Owner;
   /** Null once settled, so that the result can be collected. */
@@ -117,9 +117,9 @@ export class Call {
     this.origin = options?.origin;
     this.bytes = terms.bytes;
     this.budget_ms = terms.budget_ms;
-    const round = options?.[HIDDEN]?.round;
-    if (round !== undefined) round.number ??= terms.number;
-    this.round = round?.number;
+    const group = options?.[HIDDEN]?.group;
+    if (group !== undefined) group.number ??= terms.number;
+    this.group = group?.number;
     this.#owner = owner;
     this.#caller = submission;
     this.#destination = submission.destination;

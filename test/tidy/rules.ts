@@ -94,7 +94,7 @@ export const layers: readonly Layer[] = [
       'transport/wire/batch.ts',
       'transport/wire/member-info.ts',
       'transport/wire/origins.ts',
-      'transport/wire/rounds.ts',
+      'transport/wire/write-groups.ts',
       'transport/wire/piece-headers.ts',
       'transport/wire/probe.ts',
       'transport/wire/watch-responses.ts',

@@ -30,7 +30,7 @@ import {
 import { tooLarge } from '../ports/message-size.js';
 import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { decodeBatch } from '../wire/batch.js';
-import { readRounds } from '../wire/rounds.js';
+import { decodeGroups } from '../wire/write-groups.js';
 import { decodeRequest, type Encoding, encodingOf, headerNames } from '../wire/codec.js';
 import { createMessageBudgets, type HeldMessages } from '../held-messages.js';
 import { acknowledgingStream } from '../wire/jetstream-ack.js';
@@ -236,7 +236,7 @@ export class RequestHandler {
     const { client, items, encoding } = decodeBatch(message.body, !mayBeOurClient(message));
     const originAt = originsIn(message);
     const senders = sendersInBatch(message, items.length, originAt);
-    const rounds = readRounds(message.header(headerNames.rounds), items.length);
+    const groups = decodeGroups(message.header(headerNames.groups), items.length);
     const orderedBy = message.header(headerNames.unordered) === '' ? client : null;
     const shared = principalIn(message);
     const principals = items.map((item) => ('token' in item ? principalIn(message, item.token) : shared));
@@ -282,7 +282,7 @@ export class RequestHandler {
         sender: senders[at],
         isPublisher: message.isPublished,
         id: client !== null && isWrite(item.request) ? { client, number, since: item.since } : null,
-        round: rounds[at],
+        group: groups[at],
         batch,
         arrived_ms,
         deadline_ms,

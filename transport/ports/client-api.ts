@@ -83,8 +83,8 @@ export interface PendingRequest<Op extends Operation = Operation> extends TimeLi
   readonly arrived_ms?: number | undefined;
   /** A request that reaches the node with a trace is logged by the etcd API, and not by the node. */
   trace?: RequestTrace | undefined;
-  /** A write must not pass an earlier write of its client and round that a rate limit has rejected. */
-  readonly round?: number | undefined;
+  /** A write must not pass an earlier write of its client and group that a rate limit has rejected. */
+  readonly group?: number | undefined;
   /** The batch that it came in. */
   readonly batch?: {
     /** The id of a client that expects its requests to run in order. */

@@ -72,8 +72,8 @@ export const headerNames = {
   timeline: 'Quorate-Timeline',
   /** `yes`: the requests of the batch come from independent callers, so one may pass another that waits. */
   unordered: 'Quorate-Unordered',
-  /** The writes of the batch that must not pass each other under a rate limit (rounds.ts). */
-  rounds: 'Quorate-Rounds',
+  /** The writes of the batch that must not pass each other under a rate limit (write-groups.ts). */
+  groups: 'Quorate-Rounds',
   /** Announces a request of this size, which follows in pieces. */
   requestBytes: 'Quorate-Request-Bytes',
   /** `<n>/<total>`, from 1. */

@@ -24,8 +24,8 @@ const WAIT_MS = 900;
 const SHARE_OF_TIMEOUT = 0.75;
 /** The interval at which waiting requests are tried again. */
 const CHECK_MS = 25;
-/** How many rounds with a rejected write are remembered. */
-const ROUNDS_MAX = 4_096;
+/** How many groups with a rejected write are remembered. */
+const GROUPS_MAX = 4_096;
 /** The size of the requests that may wait for one meter. */
 const WAITING_BYTES_MAX = 4 * 1024 * 1024;
 /** About the memory that an empty request or operation takes. */
@@ -56,31 +56,31 @@ function laneOf({ batch, principal }: PendingRequest): string | null {
 }
 
 /**
- * A client repeats the rejected writes of a *round* (client/connection/send/ordered-writes.ts). So that none is passed,
- * the later writes of its round are rejected too, also those that were still on their way.
+ * A client repeats the rejected writes of a *group* (client/connection/send/ordered-writes.ts). So that none is passed,
+ * the later writes of its group are rejected too, also those that were still on their way.
  */
-class RejectedRounds {
-  /** The rejected write with the lowest number in each round. */
+class RejectedGroups {
+  /** The rejected write with the lowest number in each group. */
   readonly #first = new Map<string, { readonly number: number; readonly meter: Meter }>();
 
   note(pending: PendingRequest, meter: Meter): void {
-    const round = roundOf(pending);
-    if (round === null || pending.id === null) return;
+    const group = groupOf(pending);
+    if (group === null || pending.id === null) return;
     // A write that finds no space to wait is rejected before the earlier writes, which still wait.
     if (this.meterBefore(pending) !== undefined) return;
-    setNewest(this.#first, round, { number: pending.id.number, meter }, ROUNDS_MAX);
+    setNewest(this.#first, group, { number: pending.id.number, meter }, GROUPS_MAX);
   }
 
-  /** The meter that has rejected an earlier write of the request's round. */
+  /** The meter that has rejected an earlier write of the request's group. */
   meterBefore(pending: PendingRequest): Meter | undefined {
-    const round = roundOf(pending);
-    const first = round === null ? undefined : this.#first.get(round);
+    const group = groupOf(pending);
+    const first = group === null ? undefined : this.#first.get(group);
     return first !== undefined && first.number < (pending.id?.number ?? 0) ? first.meter : undefined;
   }
 }
 
-function roundOf({ round, id }: PendingRequest): string | null {
-  return round === undefined || id === null ? null : `${toName(id.client)}${round}`;
+function groupOf({ group, id }: PendingRequest): string | null {
+  return group === undefined || id === null ? null : `${toName(id.client)}${group}`;
 }
 
 export class RateGate {
@@ -90,7 +90,7 @@ export class RateGate {
   readonly #blocked = new Set<Meter>();
   /** The lanes that have a waiter, each with the meter that holds it back. */
   readonly #lanes = new Map<string, Meter>();
-  readonly #rejectedRounds = new RejectedRounds();
+  readonly #rejectedGroups = new RejectedGroups();
   #timer: unknown = null;
   /** A check is already requested ahead of the timer. */
   #checksSoon = false;
@@ -111,7 +111,7 @@ export class RateGate {
     const { op, body } = pending.request;
     const operation = pending.principal.type === 'member' ? null : declarationOf(op).keys.chargedAs(body);
     if (operation === null) return true;
-    const rejectedBy = this.#rejectedRounds.meterBefore(pending);
+    const rejectedBy = this.#rejectedGroups.meterBefore(pending);
     if (rejectedBy !== undefined) {
       exits.reject(pending, rejectedBy);
       return false;
@@ -124,7 +124,7 @@ export class RateGate {
     }
     const bytes = txnBytes({ compare: [], success: [operation], failure: [] }, OVERHEAD_BYTES);
     if (heldBy.waiting_bytes >= WAITING_BYTES_MAX) {
-      this.#rejectedRounds.note(pending, heldBy);
+      this.#rejectedGroups.note(pending, heldBy);
       exits.reject(pending, heldBy);
       return false;
     }
@@ -145,7 +145,7 @@ export class RateGate {
     this.clear();
     for (const waiter of waiters) {
       const { pending, costs, exits, lane } = waiter;
-      const rejectedBy = this.#rejectedRounds.meterBefore(pending);
+      const rejectedBy = this.#rejectedGroups.meterBefore(pending);
       const blocker = rejectedBy ?? (admitsAll ? undefined : this.#blockingMeter(costs, lane, now_ms));
       if (blocker !== undefined && rejectedBy === undefined && now_ms < waiter.end_ms) {
         this.#addWaiter(waiter, blocker);
@@ -155,7 +155,7 @@ export class RateGate {
       pending.trace?.enter('queue', now_ms);
       pending.stage = undefined;
       if (blocker !== undefined) {
-        this.#rejectedRounds.note(pending, blocker);
+        this.#rejectedGroups.note(pending, blocker);
         exits.reject(pending, blocker);
         continue;
       }

@@ -1,19 +1,19 @@
 /**
  * Keeps a recipe's concurrent writes in order, although a rate limit rejects some of them and they are repeated.
  *
- * Each write is sent in a *round*. A member that rejects a write rejects the rest of its round too
+ * Each write is sent in a *group*. A member that rejects a write rejects the rest of its group too
  * (actors/requests/limits/rate-gate.ts), so no write passes another. Until a rejection, all writes are sent at once, in
- * one round. After it they wait here, and the oldest leave in a new round when the last round has its responses.
+ * one group. After it they wait here, and the oldest leave in a new group when the last group has its responses.
  */
 import { errorOf, isOverRate } from '../../../common/api/errors.js';
 import type { Clock } from '../../../common/base/clock.js';
-import type { Patience, Round } from '../../hidden.js';
+import type { Patience, WriteGroup } from '../../hidden.js';
 import { isLimitedForNow, onTimeoutOrAbort } from '../wait.js';
 
 /** A write's place in its line, over all its repetitions. */
 interface Place {
-  /** Makes one call, when the write's round has come. */
-  send<T>(call: (round: Round) => Promise<T>): Promise<T>;
+  /** Makes one call, when the write's group has come. */
+  send<T>(call: (group: WriteGroup) => Promise<T>): Promise<T>;
   leave(): void;
 }
 
@@ -28,7 +28,7 @@ export class Lines {
     const { clock } = this;
     const line = this.#byName.getOrInsertComputed(name, () => new Line());
     const write = line.join();
-    const awaitRound = (): Promise<void> =>
+    const awaitGroup = (): Promise<void> =>
       new Promise((resolve, reject) => {
         const limits = { signal, timeoutMs: deadline_ms === Infinity ? undefined : deadline_ms - clock.now_ms() };
         const giveUp = (error: Error): void => reject(signal?.aborted ? error : line.rejection);
@@ -40,9 +40,9 @@ export class Lines {
       });
     return {
       send: async (call) => {
-        if (!line.admits(write)) await awaitRound();
+        if (!line.admits(write)) await awaitGroup();
         try {
-          return await call(line.round);
+          return await call(line.group);
         } catch (error) {
           line.failed(write, error as Error);
           throw error;
@@ -57,7 +57,7 @@ export class Lines {
 }
 
 interface Write {
-  /** Set while it waits for its round. */
+  /** Set while it waits for its group. */
   begin: (() => void) | undefined;
 }
 
@@ -65,22 +65,22 @@ class Line {
   /** The writes without an outcome, oldest first. */
   readonly #writes = new Set<Write>();
   readonly #sent = new Set<Write>();
-  /** No write waits, so a new write joins the current round at once. */
+  /** No write waits, so a new write joins the current group at once. */
   #isOpen = true;
-  #round: Round = {};
-  /** After a rejection a round has one write, and each further round has twice as many. */
-  #round_max = 1;
+  #group: WriteGroup = {};
+  /** After a rejection a group has one write, and each further group has twice as many. */
+  #group_max = 1;
   #rejection: Error | undefined;
 
-  get round(): Round {
-    return this.#round;
+  get group(): WriteGroup {
+    return this.#group;
   }
 
   get isEmpty(): boolean {
     return this.#writes.size === 0;
   }
 
-  /** The error for a write whose time is up before its round. */
+  /** The error for a write whose time is up before its group. */
   get rejection(): Error {
     return this.#rejection ?? errorOf('RequestTooManyRequests');
   }
@@ -98,38 +98,38 @@ class Line {
 
   wait(write: Write, begin: () => void): void {
     write.begin = begin;
-    this.#beginRound();
+    this.#beginGroup();
   }
 
   failed(write: Write, error: Error): void {
     this.#sent.delete(write);
-    // The member would reject every further write of the round. The rejection of a resent write ends as a timeout.
-    if (isOverRate(error) || isOverRate(error.cause)) this.#round = {};
+    // The member would reject every further write of the group. The rejection of a resent write ends as a timeout.
+    if (isOverRate(error) || isOverRate(error.cause)) this.#group = {};
     // A limit of 0 rejects each write for good, so none need wait for another.
     if (!isLimitedForNow(error)) return;
     this.#isOpen = false;
     this.#rejection = error;
-    this.#round_max = 1;
+    this.#group_max = 1;
   }
 
   leave(write: Write): void {
     this.#sent.delete(write);
     this.#writes.delete(write);
-    this.#beginRound();
+    this.#beginGroup();
   }
 
-  /** A round ends before a rejected write that still pauses. */
-  #beginRound(): void {
+  /** A group ends before a rejected write that still pauses. */
+  #beginGroup(): void {
     if (this.#sent.size > 0) return;
     for (const write of this.#writes) {
-      if (write.begin === undefined || this.#sent.size >= this.#round_max) break;
+      if (write.begin === undefined || this.#sent.size >= this.#group_max) break;
       this.#sent.add(write);
       write.begin();
       write.begin = undefined;
     }
     if (this.#sent.size === 0) return;
-    this.#round = {};
-    this.#round_max = Math.max(this.#round_max, 2 * this.#sent.size);
+    this.#group = {};
+    this.#group_max = Math.max(this.#group_max, 2 * this.#sent.size);
     this.#isOpen = this.#sent.size === this.#writes.size;
   }
 }

@@ -36,7 +36,7 @@ export async function repeat<T, Options extends HiddenOptions>(
   try {
     for (let failures = 1; ; failures++) {
       try {
-        return await (place?.send((round) => send(withHidden(options, { round }))) ?? send(options));
+        return await (place?.send((group) => send(withHidden(options, { group }))) ?? send(options));
       } catch (error) {
         if (!mayPass(error)) throw error;
         await pauseAfter(error as Error, failures, clock, patience);

@@ -8,7 +8,7 @@ import type { LinkMessage } from '../../../transport/ports/link.js';
 import { headerNames } from '../../../transport/wire/codec.js';
 import { writeOrigins } from '../../../transport/wire/origins.js';
 import { PROBE_BODY, PROBE_HEADERS } from '../../../transport/wire/probe.js';
-import { writeRounds } from '../../../transport/wire/rounds.js';
+import { encodeGroups } from '../../../transport/wire/write-groups.js';
 import type { Attempt } from '../attempt.js';
 import { bounds } from '../call.js';
 import { announce, type Outgoing, sendLarge, wholeBytes } from './large-request.js';
@@ -131,7 +131,7 @@ function requestHeaders(
   if (token !== '') fields.set(headerNames.token, token);
   const origins = writeOrigins(calls, free_bytes);
   if (origins !== '') fields.set(headerNames.origins, origins);
-  const rounds = writeRounds(calls, free_bytes - origins.length);
-  if (rounds !== '') fields.set(headerNames.rounds, rounds);
+  const groups = encodeGroups(calls, free_bytes - origins.length);
+  if (groups !== '') fields.set(headerNames.groups, groups);
   return fields;
 }

@@ -52,7 +52,7 @@ const ofRequests: Record<RequestHeader, object> = {
   marks: yes('The client returns the marks of its watch stream.'),
   connection: text("A name for the client's connection, for requests through an import."),
   unordered: yes('A request of this batch may pass earlier requests that wait for a rate limit.'),
-  rounds: text('Runs of a batch, as `COUNT:ROUND,…`. A rate limit that rejects a write rejects the rest of its round.'),
+  groups: text('Runs of a batch, as `COUNT:GROUP,…`. A rate limit that rejects a write rejects the rest of its group.'),
   oneResponse: yes('NATS passes on only one response to this client, so its batch gets no notices.'),
   probe: yes('The member sends an empty answer with this header, and does not run the request.'),
   declined: yes('With an empty message to a session: the client no longer waits for the responses.'),

@@ -17,12 +17,12 @@ test("[safety] a recipe's writes are applied in the order of the calls", async (
     const [clock, chance] = [manualClock(), createChance(seed)];
     const state = only<ConnectionState>({ clock, lines: new Lines(clock), history: only({ generation: 0 }) });
     const applied: number[] = [];
-    const rejectedRounds = new Set<unknown>();
-    /** As a member does, it rejects the rest of a round too. */
+    const rejectedGroups = new Set<unknown>();
+    /** As a member does, it rejects the rest of a group too. */
     const send = async (number: number, options: HiddenOptions): Promise<void> => {
-      const round = options[HIDDEN]?.round;
-      if (chance.happens(0.2)) rejectedRounds.add(round);
-      const isRejected = rejectedRounds.has(round);
+      const group = options[HIDDEN]?.group;
+      if (chance.happens(0.2)) rejectedGroups.add(group);
+      const isRejected = rejectedGroups.has(group);
       if (!isRejected) applied.push(number);
       await new Promise<void>((resolve) => clock.setTimeout(resolve, 10));
       if (isRejected) throw overRate;

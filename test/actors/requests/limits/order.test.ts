@@ -70,7 +70,7 @@ for (const [name, call] of Object.entries(calls)) {
   });
 }
 
-test('a write that waits for its round ends with its timeout or signal, and the later ones go on', async (t) => {
+test('a write that waits for its group ends with its timeout or signal, and the later ones go on', async (t) => {
   const { client, cluster, run } = await start(t, { '/a/': { 'writes-per-second': 1 } });
   const session = await run(quorate.openSession(client));
   const pool = quorate.createSemaphore(session, '/a/pool', 10);

@@ -39,8 +39,8 @@ const kinds: readonly Kind[] = [
 interface Client {
   readonly id: Uint8Array;
   readonly isOrdered: boolean;
-  round: number;
-  /** The number of the first rejected request of each round. */
+  group: number;
+  /** The number of the first rejected request of each group. */
   readonly rejected: Map<number | undefined, number>;
 }
 
@@ -66,7 +66,7 @@ function runSeed(seed: number): void {
   const clients = [true, true, false].map((isOrdered, n): Client => ({
     id: Uint8Array.of(n),
     isOrdered,
-    round: 1,
+    group: 1,
     rejected: new Map(),
   }));
   const open = new Map<PendingRequest, Sent>();
@@ -85,7 +85,7 @@ function runSeed(seed: number): void {
     const passed = [...open.values()].filter((each) => each.number < number);
     const isPassed = (earlier: Sent): boolean => client.isOrdered && earlier.client === client;
     assert.ok(!passed.some(isPassed), "a client's requests keep their order");
-    assert.ok(number < (client.rejected.get(pending.round) ?? Infinity), 'a rejected write is not passed');
+    assert.ok(number < (client.rejected.get(pending.group) ?? Infinity), 'a rejected write is not passed');
     for (const prefix of writes) {
       const waitsForIt = (earlier: Sent): boolean => !earlier.client.isOrdered && earlier.writes.join() === prefix;
       assert.ok(!passed.some(waitsForIt), 'the oldest request gets the tokens');
@@ -96,10 +96,10 @@ function runSeed(seed: number): void {
   };
   const reject = (pending: PendingRequest): void => {
     const { client, number } = leave(pending);
-    const { round } = pending;
-    if (round === undefined) return;
-    client.rejected.set(round, Math.min(number, client.rejected.get(round) ?? Infinity));
-    world.after(chance.pick([1, 300]), () => (client.round = Math.max(client.round, round + 1)));
+    const { group } = pending;
+    if (group === undefined) return;
+    client.rejected.set(group, Math.min(number, client.rejected.get(group) ?? Infinity));
+    world.after(chance.pick([1, 300]), () => (client.group = Math.max(client.group, group + 1)));
   };
   const exits: Exits = { admit: (requests) => requests.forEach(admit), reject };
   const send = (client: Client, kind: Kind): boolean => {
@@ -111,7 +111,7 @@ function runSeed(seed: number): void {
       term: null,
       timeout_ms: chance.pick([100, 5_000, 5_000]),
       answer: ignore,
-      ...(client.isOrdered && { round: client.round, batch: { orderedBy: client.id, held: ignore } }),
+      ...(client.isOrdered && { group: client.group, batch: { orderedBy: client.id, held: ignore } }),
     };
     open.set(pending, { ...kind, client, number, sent_ms: world.now_ms() });
     const passes = gate.pass(pending, exits, world.now_ms());
