@@ -12,8 +12,9 @@
  * All pauses are multiples of the time that the lost attempt took. A client that never loses never pauses.
  */
 import { type ErrorCode, QuorateError } from '../../common/api/errors.js';
+import type { Scope } from '../scope/scope.js';
 import { op } from '../txn.js';
-import type { Client, Comparison, Op, OpResponse, ResponseHeader } from '../types.js';
+import type { Client, Comparison, Op, OpResponse, ResponseHeader, TxnResponse } from '../types.js';
 import { hiddenOf } from '../hidden.js';
 
 /** Each candidate nests a transaction. This many stay within the limits on nesting and on operations. */
@@ -67,16 +68,18 @@ export class WidthLimit {
     return this.#max;
   }
 
+  /** Commits a transaction of this width. A wide one gets the mark by which members know it (`isWide`). */
+  async commit(scope: Scope, width: number, guards: readonly Comparison[], steps: readonly Op[]): Promise<TxnResponse> {
+    const response = await scope.commit(guards, width > 1 ? [...steps, op.txn([], [])] : steps);
+    this.#max = Math.min(2 * this.#max, this.widest);
+    return { ...response, responses: response.responses.slice(0, steps.length) };
+  }
+
   /** Whether a transaction of this width that has failed is worth repeating at once, within the new `max`. */
   narrowsAfter(error: unknown, width: number): boolean {
     if (width <= 1 || !mayBeTooWide(error)) return false;
     this.#max = 1;
     return true;
-  }
-
-  /** Records a transaction that the cluster has run, whatever its comparisons found. */
-  passed(): void {
-    this.#max = Math.min(2 * this.#max, this.widest);
   }
 }
 

@@ -80,10 +80,9 @@ async function putNext(scope: Scope, prefix: string, value: Uint8Array): Promise
     const width = losses === 0 ? 1 : limit.max;
     const choices = Array.from({ length: width }, (_, at) => numberChoice(prefix, first + at, value, revision));
     try {
-      const { responses, header } = await scope.commit([], firstOf(choices));
+      const { responses, header } = await limit.commit(scope, width, [], firstOf(choices));
       if (takenIn(responses[0]) !== undefined) return;
       lowest = first + width;
-      limit.passed();
       backoff.lost(header, clock.now_ms() - began_ms);
       const pause_ms = backoff.pause_ms();
       if (pause_ms > 0) await scope.pause(pause_ms);

@@ -218,14 +218,13 @@ class Consumer {
     const taking = this.scope.orUntil(shutdown.signal).with({ afterAbort: 'timeout', isOnce: true });
     taking.signal.throwIfAborted();
     const began_ms = clock.now_ms();
-    const { responses } = await shutdown.waitFor(taking.commit([], firstOf(choices)));
+    const { responses } = await shutdown.waitFor(this.#limit.commit(taking, items.length, [], firstOf(choices)));
     const taken = takenIn(responses[0]);
     if (taken !== undefined) return items[taken];
     this.#losses++;
     // A few consumers share a queue evenly only if none hesitates.
     if (this.#losses >= LOSSES_MANY) this.#crowd.lost(items.length, clock.now_ms() - began_ms);
     const largest_bytes = Math.max(...items.map(({ value }) => value.length));
-    this.#limit.passed();
     this.#width = Math.min(WIDTH_GROWTH * this.#width, widthFor(largest_bytes), this.#limit.max);
     return undefined;
   }

@@ -37,6 +37,18 @@ export function deletesRange(operation: TxnOperation): boolean {
   return 'delete' in operation && operation.delete.range_end.length > 0;
 }
 
+/**
+ * Whether the client has marked a transaction as *wide*: if a limit rejects it, the client tries again with fewer keys.
+ * Such a rejection does not show that the limit is reached, so it is neither counted nor logged.
+ *
+ * The mark is an empty transaction as the last operation. Unlike a new field, every member and replica accepts that.
+ */
+export function isWide(operation: TxnOperation): boolean {
+  const last = 'txn' in operation ? operation.txn.success.at(-1) : undefined;
+  if (last === undefined || !('txn' in last)) return false;
+  return last.txn.compare.length + last.txn.success.length + last.txn.failure.length === 0;
+}
+
 /** Visits the puts, deletes and ranges of both branches, at any depth. */
 export function forEachOperation(
   txn: TxnRequest,

@@ -14,13 +14,13 @@ import {
 import { fromName, toName } from '../../../common/api/ranges.js';
 import { pairBytes } from '../../../common/api/sizes.js';
 import type { PutRequest, TxnOperation, TxnRequest } from '../../../common/api/store-types.js';
+import { isWide } from '../../../common/api/transactions.js';
 import { mayPerform } from '../../../common/auth/key-rules.js';
 import { deny } from '../../../common/auth/rights.js';
 import { scopeText } from '../../../common/listings/usage.js';
 import { plural, sizeText } from '../../../common/text/amounts.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import type { NodePorts } from '../../shared/ports.js';
-import { isWideTransaction } from './wide-transactions.js';
 
 type SizeLimit = 'bytes' | 'keys';
 
@@ -79,7 +79,7 @@ export class SizeLimits {
     for (const [id, growth] of growths) {
       const limit = exceededLimit(view, growth, this.#inFlight.get(id) ?? noneInFlight());
       if (limit === null) continue;
-      if (!isWideTransaction(request)) this.#countRejection(growth.size, limit, ports.clock.now_ms());
+      if (!isWide(operation)) this.#countRejection(growth.size, limit, ports.clock.now_ms());
       return { error: errorFor(growth.size, limit) };
     }
     this.#addInFlight(growths, 1);

@@ -2,7 +2,7 @@
 import { detailedError, type ErrorName, isError, type QuorateError } from '../../../common/api/errors.js';
 import { memoryCosts, newKeyBytes } from '../../../common/api/memory.js';
 import type { PutRequest } from '../../../common/api/store-types.js';
-import { deletesRange, isKeyOperation, putsOf } from '../../../common/api/transactions.js';
+import { deletesRange, isKeyOperation, isWide, putsOf } from '../../../common/api/transactions.js';
 import { limits } from '../../../common/limits.js';
 import type { CommandBody } from '../../../common/operations/commands.js';
 import { sizeText } from '../../../common/text/amounts.js';
@@ -11,7 +11,6 @@ import type { NodePorts } from '../../shared/ports.js';
 import type { Context } from '../context.js';
 import { LeaseLimit } from './lease-limit.js';
 import { SizeLimits, type Verdict } from './size-limits.js';
-import { isWideTransaction } from './wide-transactions.js';
 
 type WriteVerdict =
   /** The write fits, and holds its space until `release` is called. */
@@ -47,7 +46,8 @@ export class WriteLimits {
     if (size?.error) {
       memory?.release();
       const { message } = size.error;
-      if (!isWideTransaction(pending.request)) services.logs.prefixFull.note(message, { error: message });
+      const willNarrow = isKeyOperation(operation) && isWide(operation);
+      if (!willNarrow) services.logs.prefixFull.note(message, { error: message });
       return { error: size.error, loggedAs: 'NoSpace' };
     }
     const leases = this.#leases.check(ports, settings.quota_bytes, pending, operation);

@@ -248,11 +248,10 @@ export class PartitionWorker {
     const seen = this.#roster.revision;
     this.#awaitedRevision = Infinity;
     try {
-      const { responses, header } = await this.#scope.commit(guards, steps);
+      const { responses, header } = await this.#width.commit(this.#scope, steps.length, guards, steps);
       const hasWritten = responses.some((response) => response.type === 'txn' && response.succeeded);
       // A comparison fails only after a change that the roster has yet to show.
       this.#awaitedRevision = hasWritten ? header.revision : seen + 1;
-      this.#width.passed();
       this.#hasReportedLimit = false;
     } catch (error) {
       if (leavesOut && isError(error, 'RequestTooLarge')) {

@@ -95,7 +95,6 @@ export class Claimer {
       this.onTooLarge(candidates[0] as OpenTask, error);
       return [];
     }
-    this.#limit.passed();
     const last = taken.at(-1);
     if (last === undefined) this.#crowd.lost(candidates.length, clock.now_ms() - began_ms);
     else this.#crowd.won(candidates.length, last.index + 1 - taken.length);
@@ -111,7 +110,8 @@ export class Claimer {
   async #commit(candidates: readonly OpenTask[], choices: readonly Choice[], count: number): Promise<Taken[]> {
     const lists = Array.from({ length: count }, (_, list) => choices.filter((_, index) => index % count === list));
     try {
-      const { header, responses } = await this.#scope.with({ isOnce: true }).commit([], lists.flatMap(firstOf));
+      const once = this.#scope.with({ isOnce: true });
+      const { header, responses } = await this.#limit.commit(once, choices.length, [], lists.flatMap(firstOf));
       const indexes = responses.flatMap((response, list) => {
         const place = takenIn(response);
         return place === undefined ? [] : place * count + list;

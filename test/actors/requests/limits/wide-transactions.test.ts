@@ -54,9 +54,9 @@ test('a partition worker is counted for the partition that does not fit, and not
   assert.deepEqual(await rejections(), { counted: 1, isLogged: true });
 });
 
-test("a program's own nested transactions are counted", async (t) => {
+test("a program's own nested transactions are counted, whatever their keys are called", async (t) => {
   const { client, run, rejections } = await stage(t, 20);
-  const steps = numbers(30).map((n) => op.txn([], [op.put(`/a/${n}`, '')]));
+  const steps = numbers(30).map((n) => op.txn([], [op.put(`/a/q/00001/${String(n).padStart(16, '0')}`, '')]));
   await assert.rejects(
     run(
       client.kv
