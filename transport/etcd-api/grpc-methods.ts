@@ -11,8 +11,7 @@ import type { Logins } from './auth/logins.js';
 import { type Connection, originAt } from './connections.js';
 import { isLong, writeLong, writeParts } from './long-responses.js';
 import type { Pacer } from './pacer.js';
-import { encodeMessage } from './protobuf-writer.js';
-import { type Message, type MethodSchema, methodsOf } from './schema.js';
+import { encodeMessage, type Message, type MethodSchema, methodsOf } from './schema.js';
 import {
   callAs,
   type Caller,

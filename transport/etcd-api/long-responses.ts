@@ -7,8 +7,7 @@
 import protobuf from 'protobufjs';
 import { runInTurns, type TakeTurn } from '../../common/base/time-slices.js';
 import { LongList } from '../wire/long-lists.js';
-import { encodeMessage } from './protobuf-writer.js';
-import type { Message } from './schema.js';
+import { encodeMessage, type Message } from './schema.js';
 
 const { Writer } = protobuf;
 /** The size of a slice: about a millisecond of work. */

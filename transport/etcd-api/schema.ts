@@ -1,6 +1,7 @@
 /** etcd's services and messages, read from the .proto files: how each goes over gRPC, and over HTTP as JSON. */
 import { fileURLToPath } from 'node:url';
 import protobuf from 'protobufjs';
+import { EMPTY } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 
 const folder = fileURLToPath(new URL('../../../transport/etcd-api/proto/', import.meta.url));
@@ -30,6 +31,20 @@ const types = new Map<string, protobuf.Type>();
 
 export function messageType(name: string): protobuf.Type {
   return types.getOrInsertComputed(name, () => root().lookupType(name));
+}
+
+/** A writer is used again, because growing a new one's buffer would add half to the CPU time of a long list. */
+let spareWriter: protobuf.Writer | undefined;
+const KEPT_BYTES_MAX = 512 * 1024;
+
+/** `tail`: further fields of the message, encoded already. */
+export function encodeMessage(type: protobuf.Type, message: Message, tail: Uint8Array = EMPTY): Uint8Array {
+  const writer = spareWriter ?? protobuf.Writer.create();
+  // An exception may leave the writer within a nested message.
+  spareWriter = undefined;
+  const bytes = type.encode(message, writer).raw(tail).finish();
+  if (bytes.length <= KEPT_BYTES_MAX) spareWriter = writer.reset();
+  return bytes;
 }
 
 /** The names of the messages that a method takes and answers. */

@@ -2,8 +2,7 @@
 import { grouped } from '../../../common/api/sizes.js';
 import type { WatchEvent } from '../../../common/api/watch-types.js';
 import { writePair } from './kv-responses.js';
-import { encodeMessage } from '../protobuf-writer.js';
-import { type Message, messageType } from '../schema.js';
+import { encodeMessage, type Message, messageType } from '../schema.js';
 
 const DELETE = 1;
 /** How much of a large revision is written to a stream in one turn of the event loop. */
