@@ -1,5 +1,5 @@
 /**
- * Encodes and decodes the messages of a watch stream. An event is encoded once per encoding, for all watchers.
+ * Encodes and decodes the messages of a watch stream. An event is prepared once per encoding, for all watchers.
  *
  * A *message* is what a member sends at a time. It holds *responses*, each with events and the ids of the watchers that
  * they are for.
@@ -12,7 +12,6 @@ import { isMap, readFlag, readInteger, readList, readMap, readText } from '../..
 import { withoutDefaults } from '../../common/fields/kv-request-codec.js';
 import { readEvent, writeEvent } from '../../common/fields/watch-fields.js';
 import type { Position } from '../../common/operations/timeline.js';
-import { verbatim } from './encoders/encoder.js';
 import { readError } from './responses.js';
 import { readHeader, writeHeader } from './response-header.js';
 import { encoders, type Encoding, parseAnswer, print } from './values.js';
@@ -33,20 +32,15 @@ const headOf = ({ header, number, heartbeat, ended }: WatchMessage): Fields => (
 export function encodeWatchMessage(message: WatchMessage, encoding: Encoding): Uint8Array {
   const responses = message.responses.map((response) => ({
     ...frameOf(response),
-    events: response.events.map((event) => encodedOnce(event, encoding)),
+    events: response.events.map((event) => preparedOnce(event, encoding)),
   }));
   return print({ ...headOf(message), responses }, encoding);
 }
 
-const encodedEvents = { json: new WeakMap<WatchEvent, Value>(), msgpack: new WeakMap<WatchEvent, Value>() };
+const preparedEvents = { json: new WeakMap<WatchEvent, Value>(), msgpack: new WeakMap<WatchEvent, Value>() };
 
-function encodedOnce(event: WatchEvent, encoding: Encoding): Value {
-  const known = encodedEvents[encoding].get(event);
-  if (known !== undefined) return known;
-  const encoded = verbatim(print(writeEvent(event), encoding));
-  encodedEvents[encoding].set(event, encoded);
-  return encoded;
-}
+const preparedOnce = (event: WatchEvent, encoding: Encoding): Value =>
+  preparedEvents[encoding].getOrInsertComputed(event, () => encoders[encoding].prepare(writeEvent(event)));
 
 /** Encodes a message with one response, whose events come part by part. */
 export class LongMessage {

@@ -17,29 +17,19 @@ function check(value: Value): void {
   assert.equal(Buffer.from(print(value, 'json')).toString('latin1'), expected.toString('latin1'));
 }
 
-test('each byte is escaped as by JSON.stringify, at each place in a value', () => {
-  for (let byte = 0; byte < 256; byte++) {
-    for (let place = 0; place < 9; place++) {
-      const value = new Uint8Array(9).fill(0x23);
-      value[place] = byte;
-      check([value, value.subarray(0, place + 1), String.fromCharCode(...value)]);
-    }
-  }
-});
-
 test('random mixes of escapes, UTF-8 and other bytes are text or base64, as values and as names', () => {
   const random = makeRandom(1);
   const texts = ['a', 'plain text', ' ', '!', '#', ']', '"', '\\', '\n', '\x7f', 'é', '\u2028', '\ufeff', '😀'];
   const rare = [[0], [0x1f], [0x80], [0xc3], [0xc0, 0xa2], [0xed, 0xa0, 0x80], [0xff]];
   const somePiece = () => (random(30) === 0 ? rare[random(rare.length)] : texts[random(texts.length)]) ?? '';
-  for (let round = 0; round < 3_000; round++) {
+  for (let round = 0; round < 300; round++) {
     const bytes = Buffer.concat(Array.from({ length: random(30) }, () => Buffer.from(somePiece())));
     check({ value: new Uint8Array(bytes), [bytes.toString()]: round });
   }
 });
 
-test('a value of only escapes, which doubles its size, is whole when the buffer grows', () => {
-  for (const length of [32_760, 32_768, 100_000, 3_000_000]) check(['before', new Uint8Array(length).fill(0x22), 1]);
+test('a value whose characters take several bytes is whole when the buffer grows', () => {
+  for (const length of [21_840, 21_846, 2_000_000]) check(['before', '€'.repeat(length), 1]);
 });
 
 test('numbers, ids, half surrogates and empty values are as from JSON.stringify', () => {

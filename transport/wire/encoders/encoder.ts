@@ -4,13 +4,6 @@ import type { Value } from '../../../common/decoding/msgpack-decode.js';
 const KEPT_BYTES = 64 * 1024;
 const KEPT_BYTES_MAX = 4 * 1024 * 1024;
 
-export class Verbatim {
-  constructor(readonly bytes: Uint8Array) {}
-}
-
-/** A value that is encoded already. Only the encoder that made the bytes can encode the result. */
-export const verbatim = (bytes: Uint8Array): Value => new Verbatim(bytes) as unknown as Value;
-
 /** Lists and maps can be written whole, or step by step. All users share the buffer, so each begins with `clear`. */
 export abstract class Encoder {
   protected bytes = new Uint8Array(KEPT_BYTES);
@@ -18,6 +11,8 @@ export abstract class Encoder {
   protected end = 0;
 
   abstract write(value: Value): void;
+  /** Returns a stand-in that this encoder writes with less work, for a value that goes into many messages. */
+  abstract prepare(value: Value): Value;
   abstract beginList(length: number): void;
   abstract beginMap(length: number): void;
   abstract beginField(position: number, name: string): void;

@@ -6,10 +6,15 @@
  */
 import { isBytes } from '../../../common/base/realms.js';
 import type { Fields, Value } from '../../../common/decoding/msgpack-decode.js';
-import { Encoder, Verbatim } from './encoder.js';
+import { Encoder } from './encoder.js';
 
 const TWO_32 = 2 ** 32;
 const toUtf8 = new TextEncoder();
+
+/** A value that is encoded already. */
+class Verbatim {
+  constructor(readonly bytes: Uint8Array) {}
+}
 
 /** `bigint` always takes 8 bytes, a `number` as few as it can. */
 class MessagePackEncoder extends Encoder {
@@ -23,6 +28,10 @@ class MessagePackEncoder extends Encoder {
     else if (Array.isArray(value)) this.#writeList(value);
     else if (value instanceof Verbatim) this.append(value.bytes);
     else this.#writeMap(value as Fields);
+  }
+
+  prepare(value: Value): Value {
+    return new Verbatim(this.encode(value)) as unknown as Value;
   }
 
   beginList(length: number): void {
