@@ -25,8 +25,7 @@ const readMaps = {
 /** nats.js, with the modules of it that are imported by their paths, and its own packages. */
 export const natsPackages = [
   'nats',
-  'nats/lib/nats-base-client/parser.js',
-  'nats/lib/nats-base-client/protocol.js',
+  'nats/lib/nats-base-client/internal_mod.js',
   'nats/lib/src/node_transport.js',
   'nkeys.js',
   'tweetnacl',

@@ -1,4 +1,4 @@
-/** The client patches classes of nats.js. An application's own connections must behave as they do without it. */
+/** The client uses private parts of nats.js. An application's own connections must behave as they do without it. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
@@ -18,11 +18,12 @@ const failureOf = (connecting: Promise<NatsConnection>): Promise<string> =>
   );
 
 /** The events of a restart of the server, and whether a subscription survives it. */
-async function acrossRestart(): Promise<readonly string[]> {
+async function acrossRestart(meanwhile: () => Promise<void>): Promise<readonly string[]> {
   const nats = await connect({ ...login, reconnectTimeWait: 20, maxReconnectAttempts: -1 });
   nats.subscribe('echo', { callback: (_, message) => void message.respond('again') });
   const seen = new Set<string>();
   const statuses = nats.status();
+  await meanwhile();
   await server.restart({ config: 'authorization { user: app, password: right }' });
   for await (const { type } of statuses) {
     seen.add(type);
@@ -33,8 +34,8 @@ async function acrossRestart(): Promise<readonly string[]> {
   return [...seen, echoed];
 }
 
-/** Each of these takes another way through the patched methods, where our own connections differ. */
-async function behaviour() {
+/** Our own connections differ in each of these. */
+async function behaviour(beforeRestart = () => Promise.resolve()) {
   const [closedPort] = await freePorts(1);
   const closing = createServer((socket) => {
     socket.write('INFO {"max_payload":1024}\r\n');
@@ -47,7 +48,7 @@ async function behaviour() {
     wrongPassword: await failureOf(connect({ ...login, pass: 'wrong' })),
     tlsRequired: await failureOf(connect({ ...login, tls: {} })),
     closedAtLogin: await failureOf(connect({ servers: closesAtLogin, timeout: 2_000, reconnect: false })),
-    restart: await acrossRestart(),
+    restart: await acrossRestart(beforeRestart),
   };
   closing.close();
   return found;
@@ -59,9 +60,10 @@ test("an application's connections behave the same before the client is loaded a
   await import('../../../client/index.js');
   const { connectLink } = await import('../../../transport/nats/link.js');
   const { clientClock } = await import('../../../client/clock.js');
-  const link = await connectLink({ servers: [server.url], user: 'app', password: 'right' }, clientClock);
+  const dial = () => connectLink({ servers: [server.url], user: 'app', password: 'right' }, clientClock);
+  const link = await dial();
   try {
-    assert.deepEqual(await behaviour(), before);
+    assert.deepEqual(await behaviour(async () => (await dial()).close()), before);
   } finally {
     await link.close();
   }

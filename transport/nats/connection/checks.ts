@@ -9,8 +9,8 @@ import type { ConnectionEvent, Server } from '../../../machines/nats/connection.
 import { LinkError } from '../../ports/link.js';
 import { childOf } from '../dial/attempts.js';
 import { type Choice, type Dialler, SLOW_LOGIN_MS } from '../dial/dialler.js';
-import { silenceOf } from '../dial/handshake.js';
 import type { Login } from '../dial/login.js';
+import { silenceOf } from '../dial/start-tls.js';
 import { isLoss } from '../errors.js';
 import type { Pings } from './pings.js';
 

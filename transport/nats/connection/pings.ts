@@ -2,8 +2,8 @@
 import type { Clock } from '../../../common/base/clock.js';
 import type { RoundTrip } from '../../../common/network/round-trip.js';
 import { STAGGER_MS } from '../dial/attempts.js';
-import { silenceOf } from '../dial/handshake.js';
 import type { Login } from '../dial/login.js';
+import { silenceOf } from '../dial/start-tls.js';
 
 const ROUND_TRIP_MS_MAX = 1_000;
 /** The shortest of this many round trips counts. With fewer, a busy process might have delayed all of them. */

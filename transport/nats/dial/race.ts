@@ -1,7 +1,7 @@
 /** Finds a near server for the first dial: connects to all at once, and takes the first that accepts. */
 import { isLoopback } from '../../../common/base/hosts.js';
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
-import { open, type Opened } from './handshake.js';
+import { open, type Opened } from './open.js';
 import { hostAndPort } from '../server-urls.js';
 
 /** A server that is earlier in the order may take longer by this share, so that equally far servers share clients. */

@@ -18,10 +18,13 @@ import { RoundTrip } from '../../../common/network/round-trip.js';
 import type { ConnectionEvent, Server } from '../../../machines/nats/connection.machine.js';
 import { hostAndPort, isAddress, readAddress } from '../server-urls.js';
 import { childOf, firstOf } from './attempts.js';
+import { lookUpInBackground } from './background-lookup.js';
 import type { Expiry } from './certificates.js';
-import { handshake, infoIn, type Measured, open, type Opened, type Target } from './handshake.js';
+import { infoIn } from './greeting.js';
+import { handshake, type Measured, type Target } from './handshake.js';
 import { hangUp, HELD_MS_MAX, timeHangUp } from './hang-up.js';
-import { lookUp, lookUpAnnounced, lookUpInBackground } from './lookup.js';
+import { lookUp, lookUpAnnounced } from './lookup.js';
+import { open, type Opened } from './open.js';
 import { type Accepted, race } from './race.js';
 
 export interface Reached extends Measured {
@@ -240,7 +243,7 @@ export class ServerPool {
     const socket = opened ?? (await open(target, signal));
     const shown = (expiries: readonly Expiry[]): void =>
       setNewest(this.#certificates, server.address, expiries, REMEMBERED_MAX);
-    const measured = await handshake(socket, { ...target, shown }, signal, guessFailed);
+    const measured = await handshake(socket, { ...target, shown, guessFailed }, signal);
     if (isIP(identities[0]) === 0) this.#hostname = identities[0];
     this.#noteGreeting(server, { info: infoIn(measured.greeting), round_trip_ms: measured.round_trip_ms });
     return { ...measured, server };

@@ -4,7 +4,8 @@ import dns from 'node:dns/promises';
 import files from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { test, type TestContext } from 'node:test';
-import { lookUpAnnounced, lookUpInBackground } from '../../../../transport/nats/dial/lookup.js';
+import { lookUpInBackground } from '../../../../transport/nats/dial/background-lookup.js';
+import { lookUpAnnounced } from '../../../../transport/nats/dial/lookup.js';
 
 /** DNS knows the names in `zone`, and is silent about all others. Returns the names that it is asked for. */
 function mockDns(t: TestContext, resolvConf: string, zone: Readonly<Record<string, string>>): readonly string[] {
