@@ -2,9 +2,9 @@
  * A 53-bit digest of a command, which detects that a request id is reused for a different command.
  * [safety] It is replicated state.
  */
+import { crc32c } from '@node-rs/crc32';
 import { type Author, type CommandBody, commandOf } from '../../common/operations/commands.js';
 import type { Digest } from '../../common/operations/command.js';
-import { shortCrc, shortTextCrc } from '../engine/short-crc.js';
 
 const UINT32 = 2 ** 32;
 
@@ -31,11 +31,11 @@ class Lanes implements Digest {
 
   bytes(value: Uint8Array): this {
     this.#mix(value.length);
-    return value.length === 0 ? this : this.#mix(shortCrc(value) | 0);
+    return value.length === 0 ? this : this.#mix(crc32c(value) | 0);
   }
 
   text(value: string): this {
-    return this.#mix(value.length).#mix(shortTextCrc(value) | 0);
+    return this.#mix(value.length).#mix(crc32c(value) | 0);
   }
 
   #mix(word: number): this {

@@ -7,8 +7,8 @@
  *     m base 0          what the rest of the store calls `m base`
  *     any other key     value | crc32c of key and value:4
  */
+import { crc32c } from '@node-rs/crc32';
 import { putUint32 } from '../../common/base/bytes.js';
-import { shortCrc } from './short-crc.js';
 import { asBuffer } from '../rows/bytes.js';
 import { nameKey } from '../rows/keys.js';
 import { DamagedStateError, DirectoryError } from '../errors.js';
@@ -104,7 +104,7 @@ const storedKeyOf = (key: Uint8Array): Uint8Array => (isFormatKey(key) ? movedKe
 const keyAt = (storedKey: Uint8Array): Uint8Array =>
   storedKey.length === movedKey.length && movedKey.equals(storedKey) ? formatKey : storedKey;
 
-const checksumOf = (key: Uint8Array, value: Uint8Array): number => shortCrc(value, shortCrc(key));
+const checksumOf = (key: Uint8Array, value: Uint8Array): number => crc32c(value, crc32c(key));
 
 function checkedWrite(write: EngineWrite): EngineWrite {
   const key = storedKeyOf(write.key);

@@ -1,5 +1,5 @@
 /** A row as it is found in RocksDB's files, and the checks that distinguish it from damaged bytes. */
-import { shortCrc } from '../engine/short-crc.js';
+import { crc32c } from '@node-rs/crc32';
 import { keyLayout } from '../rows/keys.js';
 import { baseKey } from '../state/store-state.js';
 
@@ -28,7 +28,7 @@ export function checkedPut(sequence: number, storedKey: Buffer, stored: Buffer):
   if (storedKey.equals(baseKey)) return { sequence, key: Buffer.alloc(0), value: stored };
   const key = storedKey.equals(storedBaseKey) ? baseKey : storedKey;
   const value = stored.subarray(0, end);
-  return stored.readUInt32BE(end) === shortCrc(value, shortCrc(key)) ? { sequence, key, value } : undefined;
+  return stored.readUInt32BE(end) === crc32c(value, crc32c(key)) ? { sequence, key, value } : undefined;
 }
 
 /** A deletion has no checksum, so only the shape of its key can be checked. */
