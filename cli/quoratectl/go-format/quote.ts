@@ -1,5 +1,5 @@
 /** Bytes as Go's %q writes them, and read back: double quotes and Go's escapes, or back quotes around plain text. */
-import { fromText } from '../../../common/base/bytes.js';
+import { fromText, toText } from '../../../common/base/bytes.js';
 
 const short: Readonly<Record<string, number>> = {
   a: 0x07,
@@ -19,17 +19,18 @@ shortOf.delete(0x27);
 
 /** Go prints these unescaped: the Unicode categories L, M, N, P and S, and the ASCII space. */
 const printable = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+/** In latin-1: what may be a longer character of UTF-8, or else a byte that needs an escape. */
+const SEQUENCE = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^ !#-[\]-~]/g;
 
 /** The bytes in double quotes; a byte that is no UTF-8 becomes \x… */
 export function quote(bytes: Uint8Array): string {
-  let quoted = '"';
-  for (let at = 0; at < bytes.length;) {
-    const character = characterAt(bytes, at);
-    quoted += character === undefined ? escapeHex(bytes[at] ?? 0, 'x', 2) : quoteCharacter(character);
-    at += character === undefined ? 1 : fromText(character).length;
-  }
-  return `${quoted}"`;
+  const latin1 = Buffer.from(bytes).toString('latin1');
+  const inner = latin1.replace(SEQUENCE, (found) => {
+    const sequence = Buffer.from(found, 'latin1');
+    const character = toText(sequence);
+    return character === undefined ? sequence.toHex().replace(/../g, '\\x$&') : quoteCharacter(character);
+  });
+  return `"${inner}"`;
 }
 
 export const quoteText = (text: string): string => quote(fromText(text));
@@ -47,25 +48,6 @@ function quoteCharacter(character: string): string {
   if (printable.test(character)) return character;
   if (code < 0x20 || code === 0x7f) return escapeHex(code, 'x', 2);
   return code < 0x10000 ? escapeHex(code, 'u', 4) : escapeHex(code, 'U', 8);
-}
-
-/** How many bytes a character outside ASCII has in UTF-8, by its first byte. */
-function sequenceLength(first: number): number {
-  if (first >= 0xf0) return 4;
-  return first >= 0xe0 ? 3 : 2;
-}
-
-/** The character that begins here, or undefined when the bytes are not UTF-8. */
-function characterAt(bytes: Uint8Array, at: number): string | undefined {
-  const first = bytes[at] ?? 0;
-  if (first < 0x80) return String.fromCharCode(first);
-  const length = sequenceLength(first);
-  if (at + length > bytes.length) return undefined;
-  try {
-    return decoder.decode(bytes.subarray(at, at + length));
-  } catch {
-    return undefined;
-  }
 }
 
 /** The unquoted text, and the length of its quoted form. Undefined if `text` does not begin with a quoted text. */

@@ -8,10 +8,7 @@ export function agoText(ms: number): string {
 }
 
 /** A time of day. */
-export function clockText(at_ms: number): string {
-  const time = new Date(at_ms);
-  return [time.getHours(), time.getMinutes(), time.getSeconds()].map((part) => String(part).padStart(2, '0')).join(':');
-}
+export const clockText = (at_ms: number): string => new Date(at_ms).toTimeString().slice(0, 8);
 
 /** A time of day with milliseconds. */
 export const timeText = (at_ms: number): string =>
