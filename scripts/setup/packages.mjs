@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, lstatSync, mkdirSync, readdirSync, renameSync, unlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { bindPrebuilds } from '../bind-locally.mjs';
-import { fail, isInstalled, report, run } from './commands.mjs';
+import { fail, report, run } from './commands.mjs';
 import { inRoot, readJson, readStamp, remove, root, stamps, versionOf, writeStamp } from './sources.mjs';
 
 export const bindingFolder = inRoot('node_modules', 'rocksdb');
@@ -122,9 +122,9 @@ function storageLoads() {
 
 async function compileStorage() {
   if (process.arch === 'arm64') fail(`RocksDB does not load on arm64: ${loadError('@harperfast/rocksdb-js')}`);
-  report('RocksDB has no prebuilt binary for this machine: compiling it, which takes a while');
-  const missing = ['make', 'c++', 'python3'].filter((program) => !isInstalled(program));
-  if (missing.length > 0) fail(`that needs ${missing.join(', ')}. On Debian: sudo apt-get install g++ make python3`);
+  report(
+    'RocksDB has no prebuilt binary for this machine: compiling it, which is slow and needs g++, make and python3',
+  );
   await npm(['rebuild', 'rocksdb', '--foreground-scripts', '--no-ignore-scripts']);
   const cause = loadError('rocksdb');
   if (cause !== undefined) {
