@@ -25,32 +25,20 @@ const globalProcess = {
   transform: (code) => replaceInLines(code, "import process from 'node:process';", ''),
 };
 
-const sharedPackages = ['@jest/diff-sequences', '@msgpack/msgpack', 'commander', ...natsPackages, 'xstate', 'yaml'];
+const packages = ['@jest/diff-sequences', '@msgpack/msgpack', 'commander', 'sorted-btree', 'xstate', 'yaml'];
 
-await bundle(staging, {
-  input: { quorate: join(dist, 'cli', 'main.js'), 'quorate-etcd': join(dist, 'cli', 'quorate-etcd', 'main.js') },
+const options = {
   // The package has these maps too, for the stacks in the log.
   sourcemap: true,
-  packages: [...sharedPackages, 'reflect-metadata', 'sorted-btree', 'tslib', 'tsyringe'],
+  packages: [...packages, ...natsPackages, 'reflect-metadata', 'tslib', 'tsyringe'],
   plugins: [plainRequire, globalProcess],
   output: { comments: false, chunkFileNames: '[name].js' },
-});
+};
 
-// CommonJS, which starts sooner than ES modules. It has the packages that a put needs.
-await bundle(join(staging, 'ctl'), {
-  input: { main: join(dist, 'cli', 'quoratectl', 'main.js') },
-  sourcemap: true,
-  packages: sharedPackages,
-  plugins: [plainRequire, globalProcess],
-  output: {
-    format: 'cjs',
-    strict: true,
-    comments: false,
-    dynamicImportInCjs: false,
-    entryFileNames: '[name].cjs',
-    chunkFileNames: '[name].cjs',
-  },
-});
+const servers = { quorate: join(dist, 'cli', 'main.js'), 'quorate-etcd': join(dist, 'cli', 'quorate-etcd', 'main.js') };
+await bundle(staging, { ...options, input: servers });
+// Apart, because the many files that it would share with the servers slow its start.
+await bundle(join(staging, 'ctl'), { ...options, input: { main: join(dist, 'cli', 'quoratectl', 'main.js') } });
 
 rmSync(join(dist, 'bundle'), { recursive: true, force: true });
 renameSync(staging, join(dist, 'bundle'));

@@ -14,7 +14,7 @@ process.once('beforeExit', () => {
 });
 
 const terminal = processTerminal();
-// No top-level await: the bundle is CommonJS.
+// A top-level await would make the bundler split the program into more files, which start more slowly.
 void runCommandLine(process.argv.slice(2), {
   terminal,
   environment: process.env,

@@ -22,7 +22,7 @@ const tsc = 'node_modules/typescript/bin/tsc';
 const declarations = 'dist/client/index.d.ts';
 const isOfPage = (path) => /^\w+\/page\//.test(path);
 const listModules = () => listSources().filter((path) => !path.startsWith('test/') && !isOfPage(path));
-const bundleOutput = 'dist/bundle/ctl/main.cjs';
+const bundleOutput = 'dist/bundle/ctl/main.js';
 
 /**
  * Whether no source of the programs is newer than their build. Unlike the stamps' versions, this survives `npm prune`,

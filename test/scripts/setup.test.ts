@@ -41,7 +41,7 @@ beforeEach(() => {
   write('npm.cjs', standIn('npm', install));
   write('registry/typescript/bin/tsc', standIn('tsc', "put('dist/client/index.d.ts'); put('dist/store/source.js')"));
   write('scripts/transpile.mjs', standIn('transpile', ''));
-  write('scripts/bundle.mjs', standIn('bundle', "put('dist/bundle/ctl/main.cjs')"));
+  write('scripts/bundle.mjs', standIn('bundle', "put('dist/bundle/ctl/main.js')"));
   write('scripts/build-page.mjs', standIn('page', "put('dist/inspector/page/index.html')"));
   write('bin/nats-server', '#!/bin/sh\n');
   write(
