@@ -22,43 +22,54 @@ interface OutagePolicy {
 }
 
 /** Resolves to true if the watch should end for lack of a leader, and to false after it has ended otherwise. */
-export async function losesLeader(
-  kv: Kv,
-  key: Uint8Array,
-  watcher: Watcher,
-  { outage_ms_max, complain }: OutagePolicy,
-): Promise<boolean> {
+export async function losesLeader(kv: Kv, key: Uint8Array, watcher: Watcher, policy: OutagePolicy): Promise<boolean> {
   let hasBegun = false;
   let hasEnded = false;
   let isInDoubt = false;
-  let outageBegan_ms: number | undefined;
-  let checksLeft = CHECKS_MAX.usually;
   watcher.on('connected', () => (hasBegun = true));
   watcher.on('disconnected', () => (isInDoubt = true));
   watcher.on('end', () => (hasEnded = true));
+  const patience = new Patience(policy);
   for (;;) {
     await sleep(CHECK_MS, undefined, { ref: false });
     if (hasEnded) return false;
-    const mustAsk = isInDoubt || !hasBegun;
+    if (hasBegun && !isInDoubt) continue;
     isInDoubt = false;
     const asked_ms = performance.now();
-    const state = mustAsk ? await stateOf(kv, key) : 'serving';
+    const state = await stateOf(kv, key);
     if (hasEnded) return false;
+    if (state === 'unreachable' && !hasBegun) return true;
     if (state !== 'serving') isInDoubt = true;
-    if (state === 'serving') checksLeft = CHECKS_MAX.usually;
-    else if (state === 'leaderless') checksLeft--;
-    else if (hasBegun) checksLeft = CHECKS_MAX.afterOutage;
-    else return true;
-    if (checksLeft < 0) return true;
-    if (state === 'unreachable' && outageBegan_ms === undefined) {
-      outageBegan_ms = asked_ms;
-      complain('Warning: no member of the cluster responds; waiting for one\n');
+    patience.note(state, asked_ms);
+    if (patience.isOver) return true;
+  }
+}
+
+/** How much longer a watch waits for a cluster that does not serve. It tells the user when an outage begins and ends. */
+class Patience {
+  #checksLeft = CHECKS_MAX.usually;
+  /** Infinity outside an outage. */
+  #outageBegan_ms = Infinity;
+
+  constructor(private readonly policy: OutagePolicy) {}
+
+  get isOver(): boolean {
+    return this.#checksLeft < 0 || performance.now() - this.#outageBegan_ms >= this.policy.outage_ms_max;
+  }
+
+  note(state: ClusterState, asked_ms: number): void {
+    const isOutage = this.#outageBegan_ms !== Infinity;
+    if (state === 'leaderless') {
+      this.#checksLeft--;
+    } else if (state === 'unreachable') {
+      if (!isOutage) this.policy.complain('Warning: no member of the cluster responds; waiting for one\n');
+      this.#checksLeft = CHECKS_MAX.afterOutage;
+      this.#outageBegan_ms = Math.min(this.#outageBegan_ms, asked_ms);
+    } else {
+      if (isOutage) this.policy.complain('The cluster responds again\n');
+      this.#checksLeft = CHECKS_MAX.usually;
+      this.#outageBegan_ms = Infinity;
     }
-    if (outageBegan_ms === undefined) continue;
-    if (state === 'serving') {
-      outageBegan_ms = undefined;
-      complain('The cluster responds again\n');
-    } else if (performance.now() - outageBegan_ms >= outage_ms_max) return true;
   }
 }
 
