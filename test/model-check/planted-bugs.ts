@@ -348,8 +348,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'no-op-of-earlier-term-counts',
     within: 'machines/raft/leadership.ts',
-    right: '    noOpIndex,\n',
-    wrong: '    noOpIndex: c.noOpIndex || noOpIndex,\n',
+    right: 'noOpIndex, isServing',
+    wrong: 'noOpIndex: c.noOpIndex || noOpIndex, isServing',
     foundIn: 'leader-again',
     violates: 'Fresh Reads',
   },
