@@ -19,9 +19,8 @@ export interface EtcdContents {
   readonly revision: number;
   /** -1 before any compaction. An interrupted compaction counts as done, but `history` still has its leftovers. */
   readonly compact_revision: number;
-  /** The last entry of etcd's Raft log that is applied, and its term; 0 where the file has none. */
+  /** The last entry of etcd's Raft log that is applied; 0 where the file has none. */
   readonly consistent_index: number;
-  readonly term: number;
   /** Empty before etcd 3.6, and in Quorate's files. */
   readonly storage_version: string;
   readonly auth_enabled: boolean;
@@ -59,7 +58,6 @@ export function contentsOf(database: BoltReader, refuse: Refuse): EtcdContents {
     revision: Math.max(1, last.main, compact_revision),
     compact_revision,
     consistent_index: counter('consistent_index'),
-    term: counter('term'),
     storage_version: database.get('meta', 'storageVersion')?.toString() ?? '',
     auth_enabled: isAuthEnabled(database),
     hasCorruptAlarm: () =>

@@ -17,7 +17,6 @@ export interface Curve {
 }
 export interface Graph {
   readonly curves: readonly Curve[];
-  readonly top: number;
 }
 interface Sample {
   readonly at_ms: number;
@@ -123,7 +122,7 @@ function drawGraph(
     const colour = names.indexOf(member) % colours;
     return { member, colour, value, path: pathOf(samples, bottom, highest, stretch, size) };
   });
-  return { curves: curves.sort((a, b) => a.member.localeCompare(b.member)), top: highest };
+  return { curves: curves.sort((a, b) => a.member.localeCompare(b.member)) };
 }
 
 function pathOf(

@@ -59,7 +59,6 @@ export interface Member {
   readonly at_ms: number;
   readonly actors: ReadonlyMap<string, Actor>;
   readonly summary: MemberSummaryReport | null;
-  readonly drill: boolean;
   readonly ended: string;
   /** The past states of the Raft chart. */
   readonly trail: readonly PastState[];
@@ -77,7 +76,6 @@ export const unheard = (name: string): Member => ({
   at_ms: 0,
   actors: new Map(),
   summary: null,
-  drill: false,
   ended: '',
   trail: [],
   activity: noActivity,
@@ -90,7 +88,7 @@ export function afterFrame(before: Member, frame: InspectionFrame, until_ms = In
       ? before
       : { ...unheard(frame.member), id: before.id, life: frame.life, trail: before.trail };
   const actors = new Map(known.actors);
-  let next: Member = { ...known, actors, drill: frame.drill };
+  let next: Member = { ...known, actors };
   let reported_ms = known.at_ms;
   for (const report of frame.events) {
     const at_ms = Number(report.createdAt);
