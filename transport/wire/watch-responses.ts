@@ -1,5 +1,5 @@
 /**
- * Encodes and decodes the messages of a watch stream. An event is prepared once per encoding, for all watchers.
+ * Encodes and decodes the messages of a watch stream. An event is encoded once per encoding, for all watchers.
  *
  * A *message* is what a member sends at a time. It holds *responses*, each with events and the ids of the watchers that
  * they are for.
@@ -12,6 +12,7 @@ import { isMap, readFlag, readInteger, readList, readMap, readText } from '../..
 import { withoutDefaults } from '../../common/fields/kv-request-codec.js';
 import { readEvent, writeEvent } from '../../common/fields/watch-fields.js';
 import type { Position } from '../../common/operations/timeline.js';
+import type { Encoder } from './encoders/encoder.js';
 import { readError } from './responses.js';
 import { readHeader, writeHeader } from './response-header.js';
 import { encoders, type Encoding, parseAnswer, print } from './values.js';
@@ -30,17 +31,36 @@ const headOf = ({ header, number, heartbeat, ended }: WatchMessage): Fields => (
 });
 
 export function encodeWatchMessage(message: WatchMessage, encoding: Encoding): Uint8Array {
+  // These come first, because they use the encoder too.
   const responses = message.responses.map((response) => ({
-    ...frameOf(response),
-    events: response.events.map((event) => preparedOnce(event, encoding)),
+    frame: frameOf(response),
+    events: response.events.map((event) => encodedOnce(event, encoding)),
   }));
-  return print({ ...headOf(message), responses }, encoding);
+  const encoder = encoders[encoding];
+  encoder.clear();
+  encoder.write({ ...headOf(message), responses: [] });
+  fillLastList(encoder, responses, ({ frame, events }) => {
+    encoder.write({ ...frame, events: [] });
+    fillLastList(encoder, events, (bytes) => encoder.append(bytes));
+  });
+  return encoder.take().slice();
 }
 
-const preparedEvents = { json: new WeakMap<WatchEvent, Value>(), msgpack: new WeakMap<WatchEvent, Value>() };
+/** Puts items into the empty list that ends the map which the encoder has just written. */
+function fillLastList<Item>(encoder: Encoder, items: readonly Item[], write: (item: Item) => void): void {
+  encoder.reopenList(items.length);
+  for (const [position, item] of items.entries()) {
+    encoder.beginItem?.(position);
+    write(item);
+  }
+  encoder.endList?.();
+  encoder.endMap?.();
+}
 
-const preparedOnce = (event: WatchEvent, encoding: Encoding): Value =>
-  preparedEvents[encoding].getOrInsertComputed(event, () => encoders[encoding].prepare(writeEvent(event)));
+const encodedEvents = { json: new WeakMap<WatchEvent, Uint8Array>(), msgpack: new WeakMap<WatchEvent, Uint8Array>() };
+
+const encodedOnce = (event: WatchEvent, encoding: Encoding): Uint8Array =>
+  encodedEvents[encoding].getOrInsertComputed(event, () => print(writeEvent(event), encoding));
 
 /** Encodes a message with one response, whose events come part by part. */
 export class LongMessage {

@@ -11,8 +11,8 @@ export abstract class Encoder {
   protected end = 0;
 
   abstract write(value: Value): void;
-  /** Returns a stand-in that this encoder writes with less work, for a value that goes into many messages. */
-  abstract prepare(value: Value): Value;
+  /** What was last written is a map that ends with an empty list. This opens both again, for `length` items. */
+  abstract reopenList(length: number): void;
   abstract beginList(length: number): void;
   abstract beginMap(length: number): void;
   abstract beginField(position: number, name: string): void;
@@ -42,6 +42,12 @@ export abstract class Encoder {
     return written;
   }
 
+  /** Adds bytes that need no encoding. */
+  append(bytes: Uint8Array): void {
+    const start = this.reserve(bytes.length);
+    this.bytes.set(bytes, start);
+  }
+
   /** Adds `count` bytes, and returns where they begin. It may replace `bytes` and `view`. */
   protected reserve(count: number): number {
     const start = this.end;
@@ -53,11 +59,6 @@ export abstract class Encoder {
   protected appendByte(byte: number): void {
     const start = this.reserve(1);
     this.bytes[start] = byte;
-  }
-
-  protected append(bytes: Uint8Array): void {
-    const start = this.reserve(bytes.length);
-    this.bytes.set(bytes, start);
   }
 
   #replaceBuffer(size: number, kept: number): void {

@@ -26,8 +26,8 @@ class JsonEncoder extends Encoder {
     this.#appendText(JSON.stringify(asJson(value)));
   }
 
-  prepare(value: Value): Value {
-    return asJson(value);
+  reopenList(): void {
+    this.end -= ']}'.length;
   }
 
   beginList(): void {

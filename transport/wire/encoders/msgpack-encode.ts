@@ -11,11 +11,6 @@ import { Encoder } from './encoder.js';
 const TWO_32 = 2 ** 32;
 const toUtf8 = new TextEncoder();
 
-/** A value that is encoded already. */
-class Verbatim {
-  constructor(readonly bytes: Uint8Array) {}
-}
-
 /** `bigint` always takes 8 bytes, a `number` as few as it can. */
 class MessagePackEncoder extends Encoder {
   write(value: Value): void {
@@ -26,12 +21,13 @@ class MessagePackEncoder extends Encoder {
     else if (value === null) this.appendByte(0xc0);
     else if (isBytes(value)) this.#writeBytes(value);
     else if (Array.isArray(value)) this.#writeList(value);
-    else if (value instanceof Verbatim) this.append(value.bytes);
     else this.#writeMap(value as Fields);
   }
 
-  prepare(value: Value): Value {
-    return new Verbatim(this.encode(value)) as unknown as Value;
+  reopenList(length: number): void {
+    // An empty list is one byte, and nothing closes a map.
+    this.end -= 1;
+    this.beginList(length);
   }
 
   beginList(length: number): void {
