@@ -47,7 +47,7 @@ export async function logIn({ socket, greeting, server }: Reached, options: Conn
   }
 }
 
-/** The protocol asks a factory of the whole process for its transport. That is ours only until this function returns. */
+/** The protocol gets its transport from the process's one factory, which is ours only while this function runs. */
 function dialOver(transport: NodeTransport, protocol: ProtocolHandler): Promise<void> {
   protocol.server = protocol.servers.getCurrentServer();
   setTransportFactory({ factory: () => transport });
@@ -81,8 +81,8 @@ class GreetedTransport extends NodeTransport {
   override connect(_server: unknown, options: ConnectionOptions): Promise<void> {
     const socket = this.#socket;
     socket.on('data', (bytes: Buffer) => (this.#received += bytes.toString()));
-    // nats.js removes all listeners from a socket that it closes. The error of a write that has just failed comes a tick
-    // later, and without a listener it would crash the process.
+    // nats.js removes all listeners from a socket that it closes. The error of a write that has just failed comes a
+    // tick later, and without a listener it would crash the process.
     const removeAllListeners = socket.removeAllListeners.bind(socket);
     socket.removeAllListeners = (...event: [string?]) => removeAllListeners(...event).on('error', () => undefined);
     // nats.js writes CONNECT and PING separately. If a full server has closed by then, the second write would fail, and
