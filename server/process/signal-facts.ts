@@ -1,7 +1,7 @@
 /** What Node.js does not expose: whether SIGHUP was ignored at the start, and whether a SIGINT came from Ctrl-C. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, constants, openSync } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { isatty } from 'node:tty';
 import { within } from '../system/clock.js';
@@ -25,7 +25,12 @@ delete process.env['_QUORATE_SIGHUP'];
 export function hangupAtStart(): Hangup {
   if (launcherSays === 'ignored' || launcherSays === 'default') return launcherSays;
   // `nohup` redirects outputs that are terminals, and on Linux the input too. So a terminal there rules it out.
-  return isatty(1) || isatty(2) || (isatty(0) && process.platform === 'linux') ? 'default' : 'unknown';
+  if (isatty(1) || isatty(2) || (isatty(0) && process.platform === 'linux')) return 'default';
+  // A task runner at a terminal connects all three streams to pipes. `nohup` leaves a file in place of one.
+  const isPiped = [0, 1, 2]
+    .map((descriptor) => fstatSync(descriptor))
+    .every((each) => each.isFIFO() || each.isSocket());
+  return isPiped && hasControllingTerminal() ? 'default' : 'unknown';
 }
 
 export function hasControllingTerminal(): boolean {
