@@ -51,7 +51,7 @@ const base = setup({
     awaitTurn: fromPromise<boolean, OwnKey>(() => notProvided('awaitTurn')),
     /** Deletes the key with which it has won. */
     remove: fromPromise<void, OwnKey>(() => notProvided('remove')),
-    /** Deletes its key, which would block the queue. Keeps one that it only found, or with which another call has won. */
+    /** Deletes its key, unless it only found that key, or another call has won with it. */
     withdraw: fromPromise<void, OwnKey>(() => notProvided('withdraw')),
   },
   actions: {

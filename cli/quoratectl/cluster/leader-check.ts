@@ -45,7 +45,7 @@ export async function losesLeader(kv: Kv, key: Uint8Array, watcher: Watcher, pol
   }
 }
 
-/** How much longer a watch waits for a cluster that does not serve. It tells the user when an outage begins and ends. */
+/** How much longer a watch waits for a cluster that does not serve. It reports when an outage begins and ends. */
 class Patience {
   #checksLeft = CHECKS_MAX.usually;
   /** Infinity outside an outage. */

@@ -1,6 +1,6 @@
 /**
- * Repeats the request of a recipe (scope/scope.ts), where that of a program would fail: after a rate limit has rejected it,
- * and in an outage. Each repetition is a call with a request id of its own.
+ * Repeats the request of a recipe (scope/scope.ts), where that of a program would fail: after a rate limit has
+ * rejected it, and in an outage. Each repetition is a call with a request id of its own.
  *
  * [safety] A write is not applied twice, because a call that may have reached a node stays open until it has its
  * outcome. Only after a very long outage, the members may have forgotten that outcome. A write is then repeated unless
