@@ -30,15 +30,14 @@ export function readJsonTree(text: string, numberOf: NumberOf): JsonNode | undef
   let unreadNames = punctuation.replace(/[^:]/g, '').length;
   const revive = (_name: string, value: unknown, { source = '' } = {}): JsonNode => {
     const node = nodeOf(value, source, numberOf);
-    if (node.height > HEIGHT_MAX) throw new RangeError('the JSON is nested too deeply');
     unreadNames -= node.fields?.size ?? 0;
     return node;
   };
   try {
     const tree = JSON.parse(text, revive) as JsonNode;
-    return unreadNames === 0 ? tree : undefined;
+    return unreadNames === 0 && tree.height <= HEIGHT_MAX ? tree : undefined;
   } catch {
-    return undefined;
+    return undefined; // no JSON, or too deep for the stack
   }
 }
 
