@@ -32,7 +32,7 @@ test('a program compiles with an older lib and without Node’s types', () => {
 });
 
 test('down-levelled code disposes in a context to which Node.js has not added the symbol', async () => {
-  const source = `${readFileSync(built('disposable'), 'utf8')}
+  const source = `${readFileSync(built('convert/disposable'), 'utf8')}
     export async function run() {
       let closed = false;
       { await using handle = disposable({}, async () => { closed = true; }); }
