@@ -51,10 +51,6 @@ export function createDoubleBarrier(session: Session, key: string, count: number
   let readyRevision = Infinity;
   const listParticipants = (scope: Scope) => participantsBelow(scope, `${waiters}/`);
   const isOwn = ({ createRevision }: KeyValue): boolean => createRevision === entered?.revision;
-  /** Deletes a participant's key. After its session has ended, the key goes with the lease. */
-  const withdraw = async (own: UniqueKey | undefined, scope = Scope.ofSession(session)): Promise<void> => {
-    if (own !== undefined && !session.signal.aborted) await remove(scope, own);
-  };
 
   /** [safety] A participant with two keys would count twice, and begin the round without one of the others. */
   const enterOnce = async (scope: Scope): Promise<void> => {
@@ -74,7 +70,7 @@ export function createDoubleBarrier(session: Session, key: string, count: number
       readyRevision = await awaitOthers(scope, key, count, queued);
       entered = queued;
     } catch (error) {
-      const deleting = shutdown.waitFor(putting.then((queued) => withdraw(queued)));
+      const deleting = shutdown.waitFor(putting.then((queued) => withdraw(session, queued)));
       withdrawing = deleting.catch(() => undefined);
       // A caller that gave up gets its error at once, without waiting for the cluster.
       if (!scope.signal.aborted) await deleting;
@@ -101,14 +97,14 @@ export function createDoubleBarrier(session: Session, key: string, count: number
       if (isLowest && participants.length === 1) return endRound(scope, ready, lowest);
       // The lowest key waits for the highest, and all others for the lowest. A dead process's key expires.
       const other = isLowest ? highest : lowest;
-      if (!isLowest) await withdraw(entered, scope);
+      if (!isLowest) await withdraw(session, entered, scope);
       await awaitDeletion(scope, other.key, revision + 1);
     }
   };
   const leaveOrWithdraw = (scope: Scope): Promise<void> =>
     leave(scope).catch((error: unknown) => {
       // The others would wait for this key for as long as the session lasts.
-      withdrawing = shutdown.waitFor(withdraw(entered)).catch(() => undefined);
+      withdrawing = shutdown.waitFor(withdraw(session, entered)).catch(() => undefined);
       throw error;
     });
   return {
@@ -123,6 +119,11 @@ function checkCount(count: number): void {
   if (Number.isSafeInteger(count) && count > 0) return;
   const given = shownNumber(count);
   throw badRequest(`client: the count of createDoubleBarrier is ${given}; it must be a whole number above 0`);
+}
+
+/** Deletes a participant's key. After its session has ended, the key goes with the lease. */
+async function withdraw(session: Session, own: UniqueKey | undefined, scope = Scope.ofSession(session)): Promise<void> {
+  if (own !== undefined && !session.signal.aborted) await remove(scope, own);
 }
 
 /** The participants' keys, the oldest first. */

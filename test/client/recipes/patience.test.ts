@@ -79,7 +79,7 @@ for (const [name, prepare] of Object.entries({ ...waitingOrReleasing, ...others 
   });
 }
 
-test('[safety] a commit that an outage leaves in doubt is applied once, and a release goes on after its timeout', async () => {
+test('[safety] a commit that an outage leaves in doubt applies once, and a release outlasts its timeout', async () => {
   await using cluster = await testCluster({ members: 2, seed: 1 });
   const client = await cluster.client();
   const held = await quorate.createMutex(await quorate.openSession(client, { ttlMs: 600_000 }), 'm').acquire();
