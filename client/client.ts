@@ -17,6 +17,8 @@ import { createKvApi } from './kv.js';
 import { createLeaseApi, createTimeToLive } from './lease.js';
 import { createMaintenanceApi } from './maintenance.js';
 import { confineConnection, createNamespace } from './namespace.js';
+import { call } from './operation-call.js';
+import { ClusterClock } from './scope/cluster-clock.js';
 import type { Client, ConnectOptions } from './types.js';
 import { withValues } from './values/values.js';
 import { createWatchApi } from './watch.js';
@@ -84,6 +86,7 @@ export function createClient(
   };
   const hidden: HiddenParts = {
     ...partsOn(state.clock, state.random),
+    time: new ClusterClock(state.clock, (timeoutMs) => askTime(connection, timeoutMs)),
     shutdown,
     closed: state.lifecycle.closedSignal,
     history: () => state.history.generation,
@@ -105,6 +108,9 @@ export function createClient(
   };
   return client;
 }
+
+const askTime = async (connection: Connection, timeoutMs: number | undefined): Promise<number> =>
+  (await call(connection, 'kv.timeline', { timeline: 0, revision: 0 }, { timeoutMs })).timeMs;
 
 function requirePositive(option: string, value: number): number {
   if (!(value > 0)) throw badRequest(`client: ${option} is ${String(value)}; it must be above 0`);

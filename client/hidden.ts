@@ -5,6 +5,7 @@
 import { EMPTY } from '../common/base/bytes.js';
 import type { Clock, Random } from '../common/base/clock.js';
 import { clientClock, clientRandom } from './clock.js';
+import { ClusterClock } from './scope/cluster-clock.js';
 import { Shutdown } from './scope/shutdown.js';
 
 export const HIDDEN = Symbol.for('quorate.hidden');
@@ -12,6 +13,7 @@ export const HIDDEN = Symbol.for('quorate.hidden');
 /** What a client carries. */
 export interface HiddenParts {
   readonly clock: Clock;
+  readonly time: ClusterClock;
   readonly random: Random;
   readonly shutdown: Shutdown;
   /** Aborts when the connection closes. It ends the timers of background work, which would keep the program running. */
@@ -78,6 +80,7 @@ const lastTimestamps = new WeakMap<Clock, bigint>();
 /** The parts of a client that is no namespace, and never closes. */
 export const partsOn = (clock: Clock, random: Random = clientRandom): HiddenParts => ({
   clock,
+  time: new ClusterClock(clock, () => Promise.resolve(0)),
   random,
   shutdown: new Shutdown(clock),
   closed: new AbortController().signal,

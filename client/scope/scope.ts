@@ -17,6 +17,7 @@ import type { Bytes, CallOptions, Client, Comparison, GetOptions, GetResponse, O
 import { rejectAtCaller } from '../connection/caller-stack.js';
 import { pauseAfter } from '../connection/send/repeat.js';
 import { isFinal, isLimitedForNow, onTimeoutOrAbort, pause, type WaitOptions } from '../connection/wait.js';
+import type { Time } from './cluster-clock.js';
 
 /** How a scope sends. */
 export interface Manner extends Omit<Patience, 'signal'>, Pick<CallOptions, 'timeoutMs' | 'member'> {
@@ -117,6 +118,13 @@ export class Scope {
         .else(...failure)
         .commit(call),
     );
+  }
+
+  /** The cluster's time. It asks unless it has done so within `fresh_ms`. */
+  time(fresh_ms?: number): Promise<Time> {
+    const { outlastsOutages, timeoutMs } = this.manner;
+    const read = () => hiddenOf(this.client).time.read({ signal: this.signal, timeoutMs }, fresh_ms);
+    return outlastsOutages ? this.startOver(read) : read();
   }
 
   /** Rejects when the scope ends. */

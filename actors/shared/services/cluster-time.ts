@@ -1,6 +1,6 @@
 /**
- * The time by which tokens expire. One member signs a token and another checks it, so they go by the median of all
- * members' wall clocks. A minority of wrong clocks then changes nothing.
+ * The time by which tokens expire and tasks are due. One member tells it and another checks it, so it is the median of
+ * all members' wall clocks. A minority of wrong clocks then changes nothing.
  */
 import type { Clock } from '../../../common/base/clock.js';
 import type { MemberId } from '../../../common/raft-types.js';

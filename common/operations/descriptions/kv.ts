@@ -143,10 +143,13 @@ export const kvDescriptions: Descriptions<'kv'> = {
     response: { revision_then: "the store's revision at that time" },
   },
   'kv.timeline': {
-    summary: 'Checks that a position you have seen is still part of the history.',
+    summary: 'Checks that a position you have seen is still part of the history, and tells the time.',
     example: { timeline: 1, revision: 1 },
     request: { timeline: 'the `timeline` of an earlier header', revision: 'the `revision` of that header' },
-    response: { verdict: '`valid`, `lost` if the history went back, or `compacted` if it is too old to tell' },
+    response: {
+      verdict: '`valid`, `lost` if the history went back, or `compacted` if it is too old to tell',
+      time_ms: "the median of the members' clocks, in milliseconds since 1970",
+    },
   },
   'kv.compact': {
     summary: 'Discards the history before a revision, for good.',
