@@ -5,7 +5,7 @@ import { ArgumentTypeError } from '../arguments/kinds.js';
 import { type OptionKinds } from '../arguments/options.js';
 import { type Decode, type Decoded, decodeJson, isInvalid } from '../values/codec.js';
 import type { InvalidValueError } from '../values/errors.js';
-import { stringify } from '../values/json.js';
+import { parse, stringify } from '../values/json.js';
 import type { Entry } from '../values/types.js';
 
 /** Options of the recipes that read JSON records. */
@@ -25,6 +25,9 @@ export function toJson(record: unknown, place = 'the value'): string {
     throw new ArgumentTypeError(`client: ${place} cannot be stored: ${cause.message}`, { cause });
   }
 }
+
+/** The value as JSON will give it back. A program's later changes do not reach the copy. */
+export const jsonCopy = <T extends object>(value: T, place?: string): T => parse(toJson(value, place)) as T;
 
 /** Decodes JSON objects. `read` returns the record, or a text that says why there is none. */
 export const recordDecoder =

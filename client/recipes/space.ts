@@ -19,10 +19,10 @@ export class SpaceWaiter {
   ) {}
 
   /** Repeats the write until there is space. When `stop` aborts, it tries once more. */
-  async retry<T>(stop: AbortSignal, write: (isLastTry: boolean) => Promise<T>): Promise<T | 'stopped'> {
+  async retry<T>(stop: AbortSignal, write: () => Promise<T>): Promise<T | 'stopped'> {
     for (let isLastTry = false; ; isLastTry = stop.aborted) {
       try {
-        return await write(isLastTry);
+        return await write();
       } catch (error) {
         if (isLastTry && isNoSpace(error)) return 'stopped';
         await this.waitAfter(error, stop);
@@ -30,12 +30,17 @@ export class SpaceWaiter {
     }
   }
 
+  /** Reports a refusal, unless it belongs to those before. */
+  note(refusal: QuorateError): void {
+    const isNew = this.clock.now_ms() - this.#refused_ms > QUIET_MS;
+    this.#refused_ms = this.clock.now_ms();
+    if (isNew) this.report(refusal);
+  }
+
   /** Pauses after a refusal for lack of space. Throws any other error. */
   async waitAfter(error: unknown, stop: AbortSignal): Promise<void> {
     if (!isNoSpace(error)) throw error;
-    const isNew = this.clock.now_ms() - this.#refused_ms > QUIET_MS;
-    this.#refused_ms = this.clock.now_ms();
-    if (isNew) this.report(error);
+    this.note(error);
     await pause(this.clock, POLL_MS, stop, 'background').catch(() => undefined);
   }
 }

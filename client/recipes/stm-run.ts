@@ -1,11 +1,13 @@
 /** One run of the function of `transact`: it records the reads, collects the writes, and commits all or none. */
-import { badRequest } from '../../common/api/errors.js';
+import { compareBytes } from '../../common/base/bytes.js';
+import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { checkOptions, type OptionKinds, withoutOptions } from '../arguments/options.js';
 import { toBytes } from '../convert/requests.js';
 import { compare, op } from '../txn.js';
-import type { Bytes, Comparison, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
+import type { Bytes, Client, Comparison, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
 import { kvsOf } from './reads.js';
 import type { Scope } from '../scope/scope.js';
+import { hiddenOf, HIDDEN } from '../hidden.js';
 
 /**
  * The guarantees of a commit, strongest first:
@@ -27,6 +29,24 @@ export interface Stm {
   put(key: Bytes, value: Bytes, options?: Pick<PutOptions, 'lease' | 'ttlMs' | 'ignoreLease'>): void;
   /** Deletes the key when the transaction commits. */
   delete(key: Bytes): void;
+}
+
+interface HiddenStm {
+  readonly scope: Scope;
+  readonly isolation: Isolation;
+}
+
+/** The scope of a program's transaction, for a recipe of `client` that joins it. */
+export function scopeOfStm(stm: Stm, client: Client): Scope {
+  const hidden = (stm as { readonly [HIDDEN]?: HiddenStm })[HIDDEN];
+  if (hidden === undefined) throw badRequest('client: the option stm must be the argument that transact has passed');
+  if (compareBytes(hiddenOf(hidden.scope.client).prefix, hiddenOf(client).prefix) !== 0) {
+    throw badRequest('client: the option stm is from another namespace; give transact the client of the recipe');
+  }
+  if (hidden.isolation === 'readCommitted') {
+    throw badRequest('client: the option stm has the isolation readCommitted; a recipe needs a stronger one');
+  }
+  return hidden.scope;
 }
 
 const PUT: OptionKinds<NonNullable<Parameters<Stm['put']>[2]>> = {
@@ -102,6 +122,7 @@ export class Run {
     private readonly scope: Scope,
     private readonly isolation: Isolation,
     private readonly known: Reads,
+    private readonly guard: Comparison | undefined,
   ) {
     const [firstKnown] = known.values();
     this.#atOneRevision = isolation === 'serializableSnapshot' || isolation === 'serializable';
@@ -114,7 +135,7 @@ export class Run {
 
   /** [safety] Rejects if the function has left work behind, whose writes would miss the commit. */
   async perform<T>(apply: (stm: Stm) => T | Promise<T>): Promise<T> {
-    const result = await apply({
+    const stm: Stm = {
       get: withoutOptions('stm.get', (key) => this.#track(this.#get(key))),
       revision: withoutOptions('stm.revision', (key) => this.#track(this.#modRevision(key))),
       put: (key, value, options) => {
@@ -122,7 +143,9 @@ export class Run {
         this.#write(key, toBytes('the value', value), op.put(key, value, options));
       },
       delete: withoutOptions('stm.delete', (key) => this.#write(key, undefined, op.delete(key))),
-    });
+    };
+    const hidden: HiddenStm = { scope: this.scope, isolation: this.isolation };
+    const result = await apply(Object.assign(stm, { [HIDDEN]: hidden }));
     this.#requireNoWaiters();
     // Work that waits only for settled promises ends within this turn of the event loop.
     await new Promise<void>((resolve) => this.scope.clock.soon(resolve));
@@ -130,11 +153,18 @@ export class Run {
     return result;
   }
 
-  commit(): Promise<TxnResponse> {
+  /** Rejects if the guard is false, which no further run would change. */
+  async commit(): Promise<TxnResponse> {
     this.#isCommitSent = true;
     const writes = [...this.#writes.values()].map(({ operation }) => operation);
     const gets = [...this.#reads.values()].map(({ key }) => op.get(key));
-    return this.scope.with({ isOnce: true }).commit(this.#conditions(), writes, gets);
+    const guards = this.guard === undefined ? [] : [this.guard];
+    const checks = guards.map((guard) => op.txn([guard], []));
+    const once = this.scope.with({ isOnce: true });
+    const response = await once.commit([...guards, ...this.#conditions()], writes, [...gets, ...checks]);
+    const check = response.succeeded ? undefined : response.responses[gets.length];
+    if (check?.type !== 'txn' || check.succeeded) return response;
+    throw new QuorateError('FailedPrecondition', 'quorate: the guard of transact is false, so nothing was written');
   }
 
   /** The values that the failed commit read. The next run begins with them, which saves a round trip. */

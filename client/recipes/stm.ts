@@ -8,7 +8,7 @@ import { checkClient, checkFunction } from '../arguments/kinds.js';
 import { type OptionKinds, optionsOf } from '../arguments/options.js';
 import { toBytes } from '../convert/requests.js';
 import { withJson } from '../convert/to-json.js';
-import type { Bytes, Client, TxnResponse } from '../types.js';
+import type { Bytes, Client, Comparison, TxnResponse } from '../types.js';
 import { LOSSES_MANY } from './contention.js';
 import { type Contestant, Rivals, type Try } from './stm-rivals.js';
 import { type Isolation, readAll, type Reads, Run, type Stm } from './stm-run.js';
@@ -21,12 +21,15 @@ export interface StmOptions extends WaitOptions {
   readonly isolation?: Isolation | undefined;
   /** Keys to read at once at the beginning. */
   readonly prefetch?: readonly Bytes[] | undefined;
+  /** Such as `isOwner()`. If it is false at the commit, the call writes nothing and rejects with `FailedPrecondition`. */
+  readonly guard?: Comparison | undefined;
 }
 
 const OPTIONS: OptionKinds<StmOptions> = {
   ...WAIT_OPTIONS,
   isolation: ['serializableSnapshot', 'serializable', 'repeatableReads', 'readCommitted'],
   prefetch: 'list',
+  guard: 'object',
 };
 
 /** The result of `transact`. */
@@ -48,9 +51,9 @@ export async function transact<T>(
   checkClient('transact', client);
   checkFunction('the callback of transact', apply);
   options = optionsOf('transact', options, OPTIONS);
-  const { isolation = 'serializableSnapshot', prefetch = [], timeoutMs } = options;
+  const { isolation = 'serializableSnapshot', prefetch = [], guard, timeoutMs } = options;
   return Scope.ofWait(client, 'the transaction did not commit', options, async (scope) => {
-    const transaction = new Transaction(scope, apply, isolation);
+    const transaction = new Transaction(scope, apply, isolation, guard);
     const rivals = new Rivals(scope, transaction, timeoutMs);
     await transaction.read(prefetch.map((key) => toBytes('a key to prefetch', key)));
     const first = await transaction.tryOnce();
@@ -68,6 +71,7 @@ class Transaction<T> implements Contestant<Transacted<T>> {
     private readonly scope: Scope,
     private readonly apply: (stm: Stm) => T | Promise<T>,
     private readonly isolation: Isolation,
+    private readonly guard: Comparison | undefined,
   ) {}
 
   async read(keys: readonly Uint8Array[]): Promise<void> {
@@ -79,7 +83,7 @@ class Transaction<T> implements Contestant<Transacted<T>> {
   }
 
   async tryOnce(): Promise<Try<Transacted<T>>> {
-    const run = new Run(this.scope, this.isolation, this.#known);
+    const run = new Run(this.scope, this.isolation, this.#known, this.guard);
     try {
       const result = await unlessAborted(run.perform(this.apply), this.scope.signal);
       const response = await run.commit();

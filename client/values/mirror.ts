@@ -13,10 +13,11 @@
 import { asQuorateError, QuorateError } from '../../common/api/errors.js';
 import type { Eventually } from '../../common/base/eventually.js';
 import { isForeign } from '../connection/errors.js';
-import { needsPolling, onAbort, pause, POLL_MS } from '../connection/wait.js';
+import { needsPolling, onAbort, pause, POLL_MS, canceledError, type WaitOptions } from '../connection/wait.js';
 import type { Client, GetResponse, ResponseHeader } from '../types.js';
 import { isCompacted } from '../watch/watcher.js';
 import type { Watcher } from '../watch-types.js';
+import type { Decoded } from './codec.js';
 import {
   applyResponse,
   type AwaitValues,
@@ -65,6 +66,20 @@ const PATIENCE_MS = 10_000;
 /** Yields the first read as one step, and then the changes. A slow consumer fills only the watcher's buffer. */
 export function mirror<T>(client: Client, options: MirrorOptions<T>): AsyncGenerator<Step<T>, void> {
   return new Mirror(client, options).steps();
+}
+
+/** The values of the first read alone. `what` begins the text of a timeout. */
+export function readOnce<T>(
+  client: Client,
+  what: string,
+  source: CopyOptions<T>,
+  options: WaitOptions,
+): Promise<Decoded<T>[]> {
+  return Scope.ofWait(client, what, options, async ({ signal }) => {
+    for await (const { changes } of mirror(client, { ...source, failsFast: true, signal }))
+      return changes.flatMap(({ now }) => now ?? []);
+    throw canceledError(signal.reason);
+  });
 }
 
 class SlowValidatorError extends QuorateError {

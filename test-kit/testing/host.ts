@@ -12,6 +12,8 @@ export class Host {
   isCutOff = false;
   /** How long its messages take to the NATS server, and from there. */
   latency_ms = 0;
+  /** How far its wall clock is ahead. */
+  skipped_ms = 0;
   /** How often a fault began or ended, and when last. */
   changes = 0;
   changed_ms = 0;
@@ -33,7 +35,7 @@ export class Host {
     return {
       ...this.incarnation.clock,
       now_ms: () => world.now_ms(),
-      wall_ms: () => WALL_START_MS + Math.floor(world.now_ms()),
+      wall_ms: () => WALL_START_MS + Math.floor(world.now_ms() + this.skipped_ms),
     };
   }
 

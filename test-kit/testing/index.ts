@@ -108,6 +108,10 @@ class RunningCluster implements TestCluster {
     return this.#moving(() => this.#core.advance(durationOf('the duration of advance()', duration)));
   }
 
+  skip(duration: Duration): Promise<void> {
+    return this.#moving(() => this.#core.skip(durationOf('the duration of skip()', duration)));
+  }
+
   settle(): Promise<void> {
     return this.advance(0);
   }

@@ -14,6 +14,9 @@ const TICKS_PER_ADVANCE = 1_000;
 const EXACT_MS = 10_000;
 /** Clients leave a member whose watch stream misses three heartbeats. */
 const WATCHED_TICK_MS_MAX = 2 * limits.watch_heartbeat_ms;
+/** Members tell each other their time within this span, and a waiting client looks at its clock within the next. */
+const AGREE_MS = limits.client_urls_interval_ms + 500;
+const NOTICE_MS = 1_500;
 export const MEMBERS_MAX = 9;
 export const RESERVED_NAMES = ['server', 'leader', 'follower'];
 const START_MS_MAX = 3_600_000;
@@ -114,6 +117,7 @@ export class MemoryCluster {
     if (this.#hosts.has(name) || RESERVED_NAMES.includes(name))
       throw badArgument('name', name, 'a name that is not in use');
     const host = new Host(name, this.scheduler);
+    host.skipped_ms = this.members[0]?.skipped_ms ?? 0;
     this.#hosts.set(name, host);
     const clock = host.newClock();
     return {
@@ -182,6 +186,16 @@ export class MemoryCluster {
     } finally {
       span.to_ms = 0;
     }
+  }
+
+  /** Sets the members' wall clocks first, so that they agree when the clients notice the jump and ask for the time. */
+  async skip(span_ms: number): Promise<void> {
+    const skipped_ms = (this.members[0]?.skipped_ms ?? 0) + span_ms - AGREE_MS - NOTICE_MS;
+    if (span_ms <= 2 * (AGREE_MS + NOTICE_MS)) return this.advance(span_ms);
+    for (const member of this.members) member.skipped_ms = skipped_ms;
+    await this.advance(AGREE_MS);
+    for (const host of this.#hosts.values()) host.skipped_ms = skipped_ms;
+    await this.advance(NOTICE_MS);
   }
 
   /** False if the condition did not hold in time. */

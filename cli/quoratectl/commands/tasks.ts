@@ -1,8 +1,10 @@
-/** `tasks`: the number of tasks in each state, the failed tasks, and their retry. */
+/** `tasks`: the number of tasks in each state, the overdue and the failed tasks, and their retry. */
 import type { Command } from 'commander';
 import { fromText } from '../../../common/base/bytes.js';
 import { counted, grouped } from '../../../common/text/amounts.js';
+import { durationText } from '../../../common/text/durations.js';
 import { printable, shownBytes } from '../../../common/text/escaping.js';
+import { nameMeantBy, retryEach } from '../cluster/recipe-calls.js';
 import type { TaskRow, TaskSummary } from '../cluster/task-summary.js';
 import { type CommandContext, defineCommand, type Run } from '../command-context.js';
 import { badArguments, CommandFailure, exitCodes, usageWithExample } from '../command-error.js';
@@ -47,9 +49,9 @@ const tasks: Run<TasksFlags> = async (context, [typed, ...names], { limit, retry
   if (limit < 0) throw badArguments(`--limit is ${limit}; it must be 0 or more`);
   const format = context.format();
   if (!(format in (retry || retryAll ? retriedOutput : listingOutput))) throw unsupportedFormat(format);
-  const { prefixMeantBy, summarize } = await import('../cluster/task-summary.js');
+  const { summarize } = await import('../cluster/task-summary.js');
   const client = await context.client();
-  const prefix = await prefixMeantBy(client, typed);
+  const prefix = await nameMeantBy(client, typed, 'task/');
   if (retry) return retryTasks(context, prefix, [...new Set(names)]);
   const summary = await summarize(client, prefix);
   if (retryAll) {
@@ -65,8 +67,9 @@ const tasks: Run<TasksFlags> = async (context, [typed, ...names], { limit, retry
 };
 
 async function retryTasks(context: CommandContext, prefix: string, names: readonly string[]): Promise<void> {
-  const { retryEach } = await import('../cluster/task-summary.js');
-  const retried = new Set(await retryEach(await context.client(), prefix, names));
+  const { retry } = await import('../cluster/task-summary.js');
+  const client = await context.client();
+  const retried = await retryEach(names, (name) => retry(client, prefix, name));
   await context.print(retriedOutput, [...retried]);
   const others = names.filter((name) => !retried.has(name));
   if (others.length === 0) return;
@@ -95,8 +98,13 @@ const tableOf = (listing: Listing): Rows => ({
   rows: listing.shown.map(cellsOf),
 });
 
-function notesOf({ prefix, counts, failed, shown: rows, invalid }: Listing): string[] {
+function notesOf({ prefix, counts, failed, shown: rows, overdue, invalid }: Listing): string[] {
   const notes: string[] = [];
+  const [longest] = overdue;
+  if (longest !== undefined) {
+    const example = `"${shown(longest.name)}", by ${durationText(longest.overdue_ms)}`;
+    notes.push(`Overdue: ${counted(overdue.length, 'task')}, such as ${example}. Start a worker, or add more.`);
+  }
   const [first] = invalid;
   if (first !== undefined) {
     const example = `${shown(first.key)}: ${first.reason}`;
@@ -116,8 +124,9 @@ const listingOutput: Output<Listing> = {
     return [countsLine(listing), ...table, ...notesOf(listing)];
   },
   table: tableOf,
-  json: ({ counts, failed, shown: rows, invalid }) => ({
+  json: ({ counts, failed, shown: rows, overdue, invalid }) => ({
     counts,
+    overdue: { count: overdue.length, ...overdue[0] },
     failed: rows.map(({ name, attempt, canceled, endedAtMs, failure }) => {
       const { worker, error, causes, stack } = failure ?? {};
       return { name, attempt, canceled, ended_at_ms: endedAtMs, worker, error, causes, stack };

@@ -6,9 +6,8 @@ import { createActor, waitFor } from 'xstate';
 import { type StoredState, taskMachine, type TaskSteps } from '../../../machines/client/task.machine.js';
 import { QuorateError } from '../../../common/api/errors.js';
 import { whenAborted } from '../../connection/wait.js';
-import { compare, op } from '../../txn.js';
+import { op } from '../../txn.js';
 import type { Op } from '../../types.js';
-import { remove } from '../locks/lock-queue.js';
 import { actorOptions, type Session } from '../session.js';
 import { isNoSpace } from '../space.js';
 import { Call } from './call.js';
@@ -22,9 +21,8 @@ import {
   isOpen,
   type Outcome,
   putRecord,
-  retryDelayOf,
+  startOf,
   type Task,
-  wallTimeOf,
   WORKER_GONE,
 } from './task-records.js';
 import { Scope } from '../../scope/scope.js';
@@ -82,7 +80,7 @@ export class Attempt implements TaskSteps {
   async confirmClaim(): Promise<boolean> {
     const { task } = this.#claimed;
     if (isOpen(task)) return true;
-    const state = await this.#store({ ...task, endedAtMs: wallTimeOf(this.#session.client) });
+    const state = await this.#store({ ...task, endedAtMs: await this.#now_ms() });
     if (state !== null) this.#report(`${WORKER_GONE}, and no attempt is left`);
     return false;
   }
@@ -99,7 +97,7 @@ export class Attempt implements TaskSteps {
   async storeOutcome(): Promise<StoredState> {
     const outcome = await this.#outcome;
     if (outcome === undefined) return null;
-    return this.#store(afterAttempt(this.#claimed.task, outcome, wallTimeOf(this.#session.client)));
+    return this.#store(afterAttempt(this.#claimed.task, outcome, await this.#now_ms()));
   }
 
   /** Reports it if the record had to give way to a failure. */
@@ -120,7 +118,7 @@ export class Attempt implements TaskSteps {
       return stored;
     } catch (refusal) {
       this.#session.signal.throwIfAborted();
-      const other = insteadOfRefused(this.#claimed.task, record, refusal, wallTimeOf(this.#session.client));
+      const other = insteadOfRefused(this.#claimed.task, record, refusal, await this.#now_ms());
       if (!isNoSpace(refusal)) {
         if (other === undefined) throw refusal;
         return this.#storeOrReplace(other, true);
@@ -130,14 +128,12 @@ export class Attempt implements TaskSteps {
     }
   }
 
-  /** The wait counts towards the delay, for which a lease may be refused. A worker that stops gives the task up. */
+  /** A worker that stops gives the task up. */
   async #waitForSpace(record: Task): Promise<Task | null> {
-    const { clock } = this.#scope;
-    const due_ms = clock.now_ms() + retryDelayOf(record);
-    const stored = await this.#job.space.retry(this.#stop, async (isLastTry) => {
+    const stored = await this.#job.space.retry(this.#stop, async () => {
       // A full store refuses the write before it compares the claim, so the write cannot tell that the task is deleted.
       if (!(await this.#isStillClaimed())) return null;
-      return this.#write(record, this.#claimChange(record, isLastTry ? 0 : due_ms - clock.now_ms()));
+      return this.#write(record, this.#claimChange(record));
     });
     if (stored !== 'stopped') return stored;
     await this.#release();
@@ -149,24 +145,29 @@ export class Attempt implements TaskSteps {
     return kvs[0]?.modRevision === this.#claimed.fencingToken;
   }
 
-  /** After an attempt, the claim is deleted: at once, or when the next attempt is due. */
-  #claimChange(record: Task, delay_ms = retryDelayOf(record)): Op[] {
+  /** After an attempt, the claim is deleted, or else it passes to nobody until the next attempt is due. */
+  #claimChange(record: Task): Op[] {
     if (record.state === 'Running') return [];
-    return [delay_ms > 0 ? delayClaim(this.#job.prefix, record.name, delay_ms) : op.delete(this.#claimKey)];
+    return [startOf(record) > 0 ? delayClaim(this.#job.prefix, record.name) : op.delete(this.#claimKey)];
   }
 
   /** [safety] Writes only if the claim is unchanged, so that a worker that was paused for too long changes nothing. */
   async #write(record: Task, more: readonly Op[]): Promise<Task | null> {
     if (this.#isCanceled) return null;
-    const isStillClaimed = compare.modRevision(this.#claimKey).equals(this.#claimed.fencingToken);
-    const { succeeded } = await this.#scope.commit([isStillClaimed], [putRecord(this.#job.prefix, record), ...more]);
+    const { prefix, onEnd } = this.#job;
+    const puts = isOpen(record) || onEnd === undefined ? [putRecord(prefix, record)] : onEnd(record);
+    const { succeeded } = await this.#scope.commit([this.#claimed.isOwner()], [...puts, ...more]);
     return succeeded ? record : null;
   }
 
   /** Deletes the claim, which would keep other workers away for as long as the session lasts. */
   async #release(): Promise<void> {
-    const claim = { key: this.#claimKey, revision: this.#claimed.fencingToken };
-    await remove(this.#scope, claim).catch(() => undefined);
+    await this.#scope.commit([this.#claimed.isOwner()], [op.delete(this.#claimKey)]).catch(() => undefined);
+  }
+
+  /** The time of an outcome, from which the delay of a further attempt counts. */
+  async #now_ms(): Promise<number> {
+    return (await this.#scope.time()).latest_ms;
   }
 
   #report(reason: string): void {

@@ -1,10 +1,19 @@
-/** A worker's copy of the open tasks. It finds the oldest unclaimed task without looking at the others. */
+/** A worker's copy of the open tasks. It finds the oldest free task, and the next that is due, without a search. */
 import { countLeading } from '../../../common/base/binary-search.js';
-import type { Decode } from '../../values/codec.js';
+import { type Decode, isInvalid } from '../../values/codec.js';
 import type { MirrorOptions, Step } from '../../values/mirror.js';
 import type { Entry } from '../../values/types.js';
 import { type RecordOptions, validOnly } from '../records.js';
-import { claimKey, isCanceled, isOpen, recordKey, type Task, taskDecoder } from './task-records.js';
+import {
+  claimKey,
+  isCanceled,
+  isDelayClaim,
+  isOpen,
+  recordKey,
+  startOf,
+  type Task,
+  taskDecoder,
+} from './task-records.js';
 
 export type OpenTask = Entry<Task>;
 
@@ -15,6 +24,46 @@ const INSERTIONS_MAX = 64;
 function newestFirst(a: OpenTask, b: OpenTask): number {
   if (a.key === b.key) return 0;
   return b.createRevision - a.createRevision || (a.key < b.key ? 1 : -1);
+}
+
+const latestFirst = (a: OpenTask, b: OpenTask): number => startOf(b.value) - startOf(a.value) || newestFirst(a, b);
+
+/** Tasks in an order. The next is last, where it is cheapest to remove. */
+class SortedTasks {
+  #tasks: OpenTask[] = [];
+
+  constructor(private readonly order: (a: OpenTask, b: OpenTask) => number) {}
+
+  get next(): OpenTask | undefined {
+    return this.#tasks.at(-1);
+  }
+
+  *nextFirst(): Generator<OpenTask> {
+    for (let at = this.#tasks.length - 1; at >= 0; at--) yield this.#tasks[at] as OpenTask;
+  }
+
+  has(task: OpenTask): boolean {
+    return this.#tasks[this.#placeOf(task)] === task;
+  }
+
+  add(tasks: readonly OpenTask[]): void {
+    if (tasks.length > INSERTIONS_MAX) this.#tasks = this.#tasks.concat(tasks).sort(this.order);
+    else for (const task of tasks) this.#tasks.splice(this.#placeOf(task), 0, task);
+  }
+
+  delete(task: OpenTask): void {
+    if (this.has(task)) this.#tasks.splice(this.#placeOf(task), 1);
+  }
+
+  /** Removes the next tasks that match, and returns them. */
+  takeWhile(matches: (task: OpenTask) => boolean): OpenTask[] {
+    return this.#tasks.splice(countLeading(this.#tasks, (task) => !matches(task)));
+  }
+
+  /** The index that the task has, or would have. */
+  #placeOf(task: OpenTask): number {
+    return countLeading(this.#tasks, (other) => this.order(other, task) < 0);
+  }
 }
 
 /** The tasks that the worker is running. */
@@ -29,10 +78,11 @@ export class Backlog {
   readonly #decodeTask: Decode<Task>;
   /** By name. */
   readonly #open = new Map<string, OpenTask>();
-  /** The names of the tasks that have a claim key. */
-  readonly #claimed = new Set<string>();
-  /** The open tasks without a claim. The oldest is last, where it is cheapest to remove. */
-  #free: OpenTask[] = [];
+  /** By the name of their task. */
+  readonly #claims = new Map<string, Entry<unknown>>();
+  /** The open tasks that no worker has claimed: those that may start, and those that wait for their time. */
+  readonly #free = new SortedTasks(newestFirst);
+  readonly #waiting = new SortedTasks(latestFirst);
   #revision = 0;
 
   constructor(
@@ -61,12 +111,28 @@ export class Backlog {
   }
 
   get hasFree(): boolean {
-    return this.#free.length > 0;
+    return this.#free.next !== undefined;
+  }
+
+  /** When the next waiting task is due. */
+  get nextDue_ms(): number {
+    const { next } = this.#waiting;
+    return next === undefined ? Infinity : startOf(next.value);
   }
 
   /** The free tasks. */
-  *oldestFirst(): Generator<OpenTask> {
-    for (let at = this.#free.length - 1; at >= 0; at--) yield this.#free[at] as OpenTask;
+  oldestFirst(): Iterable<OpenTask> {
+    return this.#free.nextFirst();
+  }
+
+  /** Frees the tasks that are due. */
+  reach(now_ms: number): void {
+    this.#free.add(this.#waiting.takeWhile(({ value }) => startOf(value) <= now_ms));
+  }
+
+  /** The mod revision of the task's claim; 0 if it has none. */
+  claimRevisionOf(name: string): number {
+    return this.#claims.get(name)?.modRevision ?? 0;
   }
 
   /** Leaves the task out until its record changes. */
@@ -76,7 +142,7 @@ export class Backlog {
   }
 
   isFree(task: OpenTask): boolean {
-    return this.#freeTask(task.value.name) === task;
+    return this.#free.has(task);
   }
 
   apply({ revision, changes }: Step<Task | null>): void {
@@ -87,10 +153,12 @@ export class Backlog {
       if (!changed.has(name)) this.#withdraw(name);
       changed.add(name);
       if (isRecord) this.#setRecord(name, validOnly(now, this.records) as OpenTask | undefined);
-      else if (now === undefined) this.#claimed.delete(name);
-      else this.#claimed.add(name);
+      else if (now === undefined || isInvalid(now)) this.#claims.delete(name);
+      else this.#claims.set(name, now);
     }
-    this.#offer([...changed].flatMap((name) => this.#freeTask(name) ?? []));
+    const unclaimed = [...changed].flatMap((name) => this.#unclaimed(name) ?? []);
+    this.#free.add(unclaimed.filter(({ value }) => startOf(value) <= 0));
+    this.#waiting.add(unclaimed.filter(({ value }) => startOf(value) > 0));
     this.#revision = revision;
   }
 
@@ -100,22 +168,16 @@ export class Backlog {
     if (task !== undefined && isCanceled(task.value)) this.running.cancel(task);
   }
 
-  #freeTask(name: string): OpenTask | undefined {
-    return this.#claimed.has(name) ? undefined : this.#open.get(name);
+  #unclaimed(name: string): OpenTask | undefined {
+    const task = this.#open.get(name);
+    const claim = this.#claims.get(name);
+    return task === undefined || claim === undefined || isDelayClaim(claim, task) ? task : undefined;
   }
 
   #withdraw(name: string): void {
-    const task = this.#freeTask(name);
-    if (task !== undefined) this.#free.splice(this.#placeOf(task), 1);
-  }
-
-  #offer(tasks: readonly OpenTask[]): void {
-    if (tasks.length > INSERTIONS_MAX) this.#free = this.#free.concat(tasks).sort(newestFirst);
-    else for (const task of tasks) this.#free.splice(this.#placeOf(task), 0, task);
-  }
-
-  /** The index in `#free` that the task has, or would have. */
-  #placeOf(task: OpenTask): number {
-    return countLeading(this.#free, (other) => newestFirst(other, task) < 0);
+    const task = this.#open.get(name);
+    if (task === undefined) return;
+    this.#free.delete(task);
+    this.#waiting.delete(task);
   }
 }

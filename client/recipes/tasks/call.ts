@@ -56,11 +56,11 @@ export class Call {
   }
 
   async #callProgram(): Promise<Outcome> {
-    const { task, fencingToken } = this.claimed;
+    const { task, fencingToken, isOwner } = this.claimed;
     // Reading the session's signal makes it check the clock, and abort if its lease may have expired.
     const signal = checkOnRead(this.#aborter.signal, () => this.session.signal.aborted);
     try {
-      const result: unknown = await this.job.run(copyOf(task), { signal, fencingToken });
+      const result: unknown = await this.job.run(copyOf(task), { signal, fencingToken, isOwner });
       return this.#interruption ?? this.#outcomeOf(result);
     } catch (error) {
       // The outcome comes first, because `onError` may change the error.

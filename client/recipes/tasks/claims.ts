@@ -8,7 +8,8 @@
  */
 import { isTooLarge, QuorateError } from '../../../common/api/errors.js';
 import { pause } from '../../connection/wait.js';
-import { compare, op } from '../../txn.js';
+import { anchored, compare, op } from '../../txn.js';
+import type { Comparison } from '../../types.js';
 import { CANDIDATES_MAX, type Choice, Crowd, firstOf, takenIn, WidthLimit, WORKER } from '../contention.js';
 import { textOf } from '../reads.js';
 import type { Session } from '../session.js';
@@ -16,6 +17,7 @@ import type { Backlog, OpenTask } from './backlog.js';
 import type { Job } from './job.js';
 import { claimedBy, claimKey, encodeTask, isOpen, type Task } from './task-records.js';
 import { Scope } from '../../scope/scope.js';
+import { hiddenOf } from '../../hidden.js';
 
 /** The most tasks that one transaction claims. */
 const CLAIMS_MAX = 16;
@@ -28,6 +30,7 @@ export interface Claimed {
   /** The record as the backlog had it. */
   readonly source: OpenTask;
   readonly fencingToken: number;
+  readonly isOwner: () => Comparison;
 }
 
 /** A candidate that this worker has got, by its index. */
@@ -102,7 +105,9 @@ export class Claimer {
     this.#dueRevision = last?.revision ?? seenRevision + 1;
     return taken.map(({ index, revision }) => {
       const source = candidates[index] as OpenTask;
-      return { task: claimedBy(source.value, this.job.name), source, fencingToken: revision };
+      const isUnchanged = compare.modRevision(claimKey(this.job.prefix, source.value.name)).equals(revision);
+      const isOwner = () => anchored(isUnchanged, hiddenOf(this.session.client).prefix);
+      return { task: claimedBy(source.value, this.job.name), source, fencingToken: revision, isOwner };
     });
   }
 
@@ -129,8 +134,9 @@ export class Claimer {
     const claim = claimKey(this.job.prefix, value.name);
     const task = claimedBy(value, this.job.name);
     const record = withRecord && isOpen(task) ? [op.put(key, encodeTask(task))] : [];
+    const isUnclaimed = compare.modRevision(claim).equals(this.backlog.claimRevisionOf(value.name));
     return {
-      isFree: [compare.createRevision(claim).equals(0), compare.modRevision(key).equals(modRevision)],
+      isFree: [isUnclaimed, compare.modRevision(key).equals(modRevision)],
       take: [...record, op.put(claim, task.worker ?? '', { lease: this.session.lease })],
     };
   }

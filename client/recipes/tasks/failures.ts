@@ -30,7 +30,7 @@ export function outcomeOfThrown(thrown: unknown): Outcome {
   let isFinal = false;
   try {
     isFinal = thrown instanceof UnrecoverableError;
-    failure = { error: shortened(textOf(thrown), MESSAGE_LENGTH_MAX) };
+    failure = { error: shortened(textOfThrown(thrown), MESSAGE_LENGTH_MAX) };
     failure = { ...failure, causes: causesOf(thrown), stack: stackOf(thrown) };
   } catch {
     // The record keeps what could be read.
@@ -38,14 +38,26 @@ export function outcomeOfThrown(thrown: unknown): Outcome {
   return { failure, isFinal };
 }
 
-function textOf(thrown: unknown): string {
+export function textOfThrown(thrown: unknown): string {
   const text = String((isAnyError(thrown) && thrown.message) || thrown);
   if (text !== '[object Object]') return text;
   const { message } = thrown as { readonly message?: unknown };
   return typeof message === 'string' ? message : JSON.stringify(thrown);
 }
 
-const summaryOf = (thrown: unknown): string => shortened(isAnyError(thrown) ? String(thrown) : textOf(thrown));
+/** What JSON can keep of an error: its name, its message, and those of its own fields that are plain values. */
+export function plainError(thrown: unknown): object | string {
+  if (typeof thrown === 'string') return thrown;
+  const isPlain = (value: unknown): boolean => ['string', 'boolean'].includes(typeof value) || Number.isFinite(value);
+  const fields = Object.entries(Object(thrown) as object).filter(([, value]) => isPlain(value));
+  return {
+    ...(isAnyError(thrown) && { name: thrown.name }),
+    message: textOfThrown(thrown),
+    ...Object.fromEntries(fields),
+  };
+}
+
+const summaryOf = (thrown: unknown): string => shortened(isAnyError(thrown) ? String(thrown) : textOfThrown(thrown));
 
 /** The nearest causes come first. A cause that leads back to an earlier error ends the chain. */
 function causesOf(thrown: unknown): string[] | undefined {

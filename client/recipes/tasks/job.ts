@@ -3,7 +3,7 @@ import type { QuorateError } from '../../../common/api/errors.js';
 import { logFailure, notify } from '../../arguments/callbacks.js';
 import { checkFunction } from '../../arguments/kinds.js';
 import type { OptionKinds } from '../../arguments/options.js';
-import type { Client } from '../../types.js';
+import type { Client, Comparison, Op } from '../../types.js';
 import type { RecordOptions } from '../records.js';
 import type { Inspect } from '../session.js';
 import { SpaceWaiter } from '../space.js';
@@ -17,6 +17,8 @@ export interface TaskHold {
   /** Aborts when the claim may be lost, the task is canceled, or the attempt reaches its time limit. */
   readonly signal: AbortSignal;
   readonly fencingToken: number;
+  /** A comparison that is true while this attempt has the task. Guard its transactions with it. */
+  readonly isOwner: () => Comparison;
 }
 
 /** Options of `work`. */
@@ -59,7 +61,14 @@ export const WORKER_OPTIONS: OptionKinds<WorkerOptions> = {
   inspect: 'inspector',
 };
 
-export interface Job extends Pick<WorkerOptions, 'name' | 'run' | 'attemptTimeoutMs' | 'inspect'> {
+/** What the workers of one scheduler have in common. */
+export interface Keeping extends RecordOptions {
+  /** The operations that replace the put of a record that has finished or failed. */
+  readonly onEnd?: ((task: Task) => readonly Op[]) | undefined;
+}
+
+export interface Job
+  extends Pick<WorkerOptions, 'name' | 'run' | 'attemptTimeoutMs' | 'inspect'>, Pick<Keeping, 'onEnd'> {
   readonly prefix: string;
   readonly records: RecordOptions;
   readonly places: Places;
@@ -75,7 +84,7 @@ export async function withJob(
   client: Client,
   prefix: string,
   options: WorkerOptions,
-  records: RecordOptions,
+  records: Keeping,
   work: (job: Job) => Promise<void>,
 ): Promise<void> {
   checkWorkerOptions(options);
@@ -104,6 +113,7 @@ export async function withJob(
     inspect,
     prefix,
     records: { onInvalid: records.onInvalid ?? report },
+    onEnd: records.onEnd,
     places: new Places(clock, options.concurrency ?? 1),
     space: new SpaceWaiter(clock, (error) => notify('the onFull of work', () => onFull(error), fail)),
     stop: signal ? AbortSignal.any([signal, ended.signal]) : ended.signal,

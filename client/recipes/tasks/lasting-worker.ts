@@ -10,9 +10,8 @@ import { isError } from '../../../common/api/errors.js';
 import { type OptionKinds, optionsOf } from '../../arguments/options.js';
 import type { Client } from '../../types.js';
 import { workAcrossSessions } from '../lasting-sessions.js';
-import type { RecordOptions } from '../records.js';
 import type { Session } from '../session.js';
-import { type Job, withJob, WORKER_OPTIONS, type WorkerOptions } from './job.js';
+import { type Job, type Keeping, withJob, WORKER_OPTIONS, type WorkerOptions } from './job.js';
 import { Worker } from './task-worker.js';
 import { shutdownOf } from '../../hidden.js';
 
@@ -30,7 +29,7 @@ export async function workUntilStopped(
   client: Client,
   prefix: string,
   given: LastingWorkerOptions,
-  records: RecordOptions,
+  records: Keeping,
 ): Promise<void> {
   const { ttlMs = DEFAULT_TTL_MS } = optionsOf('work', given, OPTIONS);
   await withJob(client, prefix, given, records, async (job) => {

@@ -1,13 +1,14 @@
-/** How tasks are stored: a record for each, and a claim key of the worker that runs it. */
+/** How tasks are stored: a record for each, and a claim key of the worker that runs it. Times are the cluster's. */
 import type { TaskState } from '../../../machines/client/task.machine.js';
 import { limits } from '../../../common/limits.js';
+import { stringOf } from '../../arguments/kinds.js';
 import { PLAUSIBLE_TTL_MS } from '../../convert/requests.js';
-import { op } from '../../txn.js';
+import { keyExists, op } from '../../txn.js';
 import type { Op } from '../../types.js';
 import type { Decode } from '../../values/codec.js';
-import { parse } from '../../values/json.js';
-import { toJson, recordDecoder } from '../records.js';
-import { clockOf } from '../../hidden.js';
+import type { Entry } from '../../values/types.js';
+import { jsonCopy, toJson, recordDecoder } from '../records.js';
+import { hiddenOf } from '../../hidden.js';
 
 /** An attempt at a task that threw, or whose worker died. */
 export interface FailedAttempt {
@@ -59,6 +60,8 @@ export interface Task<Work = unknown> {
 
 type Settings = 'attemptsMax' | 'retryDelayMs' | 'removeAfterMs' | 'attemptTimeoutMs' | 'scheduledAtMs' | 'dueAtMs';
 
+export const taskName = (given: string): string => stringOf('the name of the task', given);
+
 export const recordKey = (prefix: string, name: string): string => `${prefix}/task/${name}`;
 /** Attached to the worker's lease, so that it is deleted when the worker dies. */
 export const claimKey = (prefix: string, name: string): string => `${prefix}/claim/${name}`;
@@ -84,15 +87,22 @@ const DOUBLED_DELAY_MS_MAX = 3_600_000;
 export const isDelay = (given: unknown): boolean => Number.isSafeInteger(given) && (given as number) >= 0;
 
 /** How long to wait after the task's last attempt, if another follows. */
-export function retryDelayOf({ state, attempt, retryDelayMs = DEFAULT_RETRY_DELAY_MS }: Task): number {
+function retryDelayOf({ state, attempt, retryDelayMs = DEFAULT_RETRY_DELAY_MS }: Task): number {
   if (state !== 'Scheduled' || retryDelayMs === 0) return 0;
   return Math.max(retryDelayMs, Math.min(retryDelayMs * 2 ** (attempt - 1), DOUBLED_DELAY_MS_MAX));
+}
+
+/** When an open task may start. 0 if it has no delay, because its times are then those of a clock that may be wrong. */
+export function startOf(task: Task): number {
+  const { state, attempt, scheduledAtMs, dueAtMs } = task;
+  const isDelayed = attempt === 0 ? state === 'Scheduled' && dueAtMs !== scheduledAtMs : retryDelayOf(task) > 0;
+  return isDelayed && typeof dueAtMs === 'number' ? dueAtMs : 0;
 }
 
 export const encodeTask = (task: Task): string => toJson(task);
 
 /** [safety] A program gets only copies, so that its changes never reach the stored record. */
-export const copyOf = (task: Task): Task => parse(encodeTask(task)) as Task;
+export const copyOf = (task: Task): Task => jsonCopy(task);
 
 /** Workers and followers skip a record in any other state, so none can be added. */
 export const STATES: readonly TaskState[] = ['Scheduled', 'Starting', 'Running', 'Finished', 'Failed'];
@@ -164,20 +174,28 @@ export function afterRetry(task: Task, now_ms: number): Task {
   return { ...task, state: 'Scheduled', attemptsMax, canceled: undefined, dueAtMs: now_ms, endedAtMs: undefined };
 }
 
-/** The time for a record. */
-export const wallTimeOf = (client: object): number => Math.floor(clockOf(client).wall_ms());
+/** A time for a record that only informs. */
+export const timeOf = (client: object): number => hiddenOf(client).time.estimate().earliest_ms;
 
-/** The options of a put whose key expires after this time, on a lease that nobody renews. */
-function expiringAfter(delay_ms: number): { readonly ttlMs: number } {
-  return { ttlMs: Math.min(Math.max(Math.ceil(delay_ms), PLAUSIBLE_TTL_MS), limits.lease_ttl_ms_max) };
+/** A claim that belongs to nobody. It keeps a delayed task from the workers of 0.11.0, which would run it at once. */
+export const delayClaim = (prefix: string, name: string): Op => op.put(claimKey(prefix, name), '');
+
+/** Whether a worker may replace the claim once the task is due. That of 0.11.0 has a lease, and came with the record. */
+export const isDelayClaim = (claim: Entry<unknown>, record: Entry<Task>): boolean =>
+  claim.lease === 0n || (claim.modRevision === record.modRevision && startOf(record.value) > 0);
+
+/** The options of the record's put. That of a finished or failed task expires after its `removeAfterMs`. */
+export function expiryOf(task: Task): { readonly ttlMs?: number } {
+  if (isOpen(task) || !isDelay(task.removeAfterMs)) return {};
+  return { ttlMs: Math.min(Math.max(task.removeAfterMs ?? 0, PLAUSIBLE_TTL_MS), limits.lease_ttl_ms_max) };
 }
 
-/** A claim that belongs to nobody. It delays the next attempt without a clock, and for workers of every version. */
-export const delayClaim = (prefix: string, name: string, delay_ms: number): Op =>
-  op.put(claimKey(prefix, name), '', expiringAfter(delay_ms));
+export const putRecord = (prefix: string, task: Task): Op =>
+  op.put(recordKey(prefix, task.name), encodeTask(task), expiryOf(task));
 
-/** Stores the record. The record of a finished or failed task expires after its `removeAfterMs`. */
-export function putRecord(prefix: string, task: Task): Op {
-  const expires = !isOpen(task) && isDelay(task.removeAfterMs);
-  return op.put(recordKey(prefix, task.name), encodeTask(task), expires ? expiringAfter(task.removeAfterMs ?? 0) : {});
+/** Deletes a task unread. If a worker runs it, a canceled record stays for a moment, which aborts its signal. */
+export function dropTask(prefix: string, name: string): Op {
+  const claim = claimKey(prefix, name);
+  const canceled = putRecord(prefix, afterCancel(newTask(name, null, { attemptsMax: 1, removeAfterMs: 0 }), 0));
+  return op.txn([keyExists(claim)], [canceled, op.delete(claim)], [op.delete(recordKey(prefix, name))]);
 }

@@ -1,11 +1,12 @@
 /**
- * A worker runs tasks until its session ends. Two loops share its backlog (backlog.ts). One loop keeps the backlog
- * current, also while tasks run. The other claims the oldest tasks whenever the worker has a free place (places.ts,
- * claims.ts), and starts an attempt for each (attempt.ts).
+ * A worker runs tasks until its session ends. Three loops share its backlog (backlog.ts). One keeps it current, also
+ * while tasks run, and one frees the delayed tasks when they are due. The third claims the oldest tasks whenever the
+ * worker has a free place (places.ts, claims.ts), and starts an attempt for each (attempt.ts).
  */
 import { isTooLarge, QuorateError } from '../../../common/api/errors.js';
 import { onAbort, POLL_MS } from '../../connection/wait.js';
 import { mirror } from '../../values/mirror.js';
+import { Alarm } from '../alarm.js';
 import type { Session } from '../session.js';
 import { Attempt } from './attempt.js';
 import { Backlog, type OpenTask } from './backlog.js';
@@ -13,10 +14,12 @@ import { type Claimed, Claimer } from './claims.js';
 import type { Job } from './job.js';
 import { TOO_LARGE } from './refusals.js';
 import { clockOf, shutdownOf } from '../../hidden.js';
+import { Scope } from '../../scope/scope.js';
 
 export class Worker {
   readonly #backlog: Backlog;
   readonly #claimer: Claimer;
+  readonly #alarm: Alarm;
   readonly #attempts = new Set<Promise<void>>();
   /** Aborts with the first error. The worker throws that error when its other tasks have finished. */
   readonly #failed = new AbortController();
@@ -34,6 +37,7 @@ export class Worker {
     this.#stop = AbortSignal.any([session.signal, this.#failed.signal, job.stop]);
     this.#closing = shutdownOf(session.client).signal;
     this.#backlog = new Backlog(job.prefix, job.records, job.places);
+    this.#alarm = new Alarm(Scope.until(session.client, this.#stop));
     this.#claimer = new Claimer(job, session, this.#backlog, (task, refusal) => this.#skip(task, refusal));
   }
 
@@ -49,6 +53,9 @@ export class Worker {
       const isExpected = this.session.signal.aborted || (this.#stop.aborted && this.#closing.aborted);
       if (!isExpected) this.#failed.abort(error);
     });
+    this.#freeDueTasks().catch((error: unknown) => {
+      if (!this.#stop.aborted && !this.#closing.aborted) this.#failed.abort(error);
+    });
     await this.#claimTasks().catch((error: unknown) => this.#failed.abort(error));
     await Promise.all(this.#attempts);
     done.abort();
@@ -61,6 +68,15 @@ export class Worker {
   async #follow(signal: AbortSignal): Promise<void> {
     for await (const step of mirror(this.session.client, { ...this.#backlog.source, signal })) {
       this.#backlog.apply(step);
+      this.#alarm.set(this.#backlog.nextDue_ms);
+      this.#wake();
+    }
+  }
+
+  async #freeDueTasks(): Promise<never> {
+    for (;;) {
+      this.#backlog.reach(await this.#alarm.ring());
+      this.#alarm.set(this.#backlog.nextDue_ms);
       this.#wake();
     }
   }

@@ -15,12 +15,13 @@ const record = (name: string, state: string): string =>
 test('it gives the open tasks without a claim, the oldest first, and its copy has no finished task', async () => {
   const { chance } = createWorld(1, () => undefined);
   const { client } = modelCluster();
+  const { id: lease } = await client.lease.grant(60_000);
   const changeOf = (name: string) =>
     [
       op.put(`t/task/${name}`, record(name, 'Scheduled')),
       op.put(`t/task/${name}`, record(name, 'Running')),
       op.put(`t/task/${name}`, record(name, 'Finished')),
-      op.put(`t/claim/${name}`, ''),
+      op.put(`t/claim/${name}`, '', { lease }),
       op.delete(`t/claim/${name}`),
       op.delete(`t/task/${name}`),
     ][chance.below(0, 6)] ?? assert.fail();

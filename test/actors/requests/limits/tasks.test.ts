@@ -91,24 +91,6 @@ test('a worker waits for the lease of its session', async (t) => {
   assert.deepEqual([await stateOf('a'), onFull.mock.callCount()], ['Finished', 1]);
 });
 
-test('a worker that is refused a lease for a retry delay waits itself', async (t) => {
-  const { cluster, client, run, tasks, work } = await stage(t, {});
-  const { connection } = client;
-  const request = connection.request.bind(connection);
-  const hasOwnLease = (body: object): boolean =>
-    /"ttl_ms":[1-9]/.test(JSON.stringify(body, (_, value: unknown) => (typeof value === 'bigint' ? 0 : value)));
-  const refusing: typeof request = (sent, ...rest) =>
-    sent.op === 'kv.txn' && hasOwnLease(sent.body) ? Promise.reject(errorOf('NoSpace')) : request(sent, ...rest);
-  t.mock.method(connection, 'request', refusing);
-  const attempts = t.mock.fn(() => assert.fail('the mail server is down'));
-  work(attempts);
-  await run(tasks.schedule('a', ''));
-  await cluster.advance(4_000);
-  assert.deepEqual([attempts.mock.callCount(), (await run(tasks.task('a')))?.state], [1, 'Running']);
-  await cluster.advance(2_000);
-  assert.equal(attempts.mock.callCount(), 2);
-});
-
 test('workers and queues do with few operations in a transaction', async (t) => {
   const { cluster, client, run, served, tasks, work } = await stage(t, {}, { settings: { txn_ops_max: 4 } });
   const queue = createPriorityQueue(client, '/q');

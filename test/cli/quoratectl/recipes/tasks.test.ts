@@ -1,9 +1,10 @@
 /** `tasks` on a cluster in memory. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { stage } from '../../client/recipes/tasks/stage.js';
-import { wordsOf } from '../../support/words.js';
-import { fakeCluster, runCtl } from './fake-cluster.js';
+import { createTaskScheduler } from '../../../../client/index.js';
+import { stage } from '../../../client/recipes/tasks/stage.js';
+import { wordsOf } from '../../../support/words.js';
+import { fakeCluster, runCtl } from '../fake-cluster.js';
 
 const ODD_NAME = 'b\u001b[2J\n';
 
@@ -23,7 +24,7 @@ async function withTasks(t: TestContext) {
     assert.equal(code, expectedCode, `${line}: ${stderr}`);
     return stdout + stderr;
   };
-  return { client, ctl, namesIn };
+  return { cluster, client, ctl, namesIn };
 }
 
 test('it shows the counts, and the latest failures with their causes, as plain text', async (t) => {
@@ -50,6 +51,16 @@ test('it shows the counts, and the latest failures with their causes, as plain t
   assert.deepEqual(json.counts, { Scheduled: 1, Starting: 0, Running: 0, Finished: 1, Failed: 4 });
   assert.equal(json.failed[2]?.name, ODD_NAME);
   assert.match(json.failed[2]?.stack ?? '', /tasks\.test/);
+});
+
+test('it shows the tasks that no worker has started although they are due', async (t) => {
+  const { cluster, client, ctl } = await withTasks(t);
+  await createTaskScheduler(client, 't').schedule('later', null, { delayMs: 60_000 });
+  await cluster.advance('30s');
+  assert.match(await ctl('t'), /Overdue: 1 task, such as "waiting", by 30 ?s/);
+  await cluster.advance('40s');
+  const { overdue } = JSON.parse(await ctl('t -w json')) as { overdue: object };
+  assert.deepEqual(overdue, { count: 2, name: 'waiting', overdue_ms: 70_000 });
 });
 
 test('it retries the named tasks, or all that were not canceled, and bad input changes nothing', async (t) => {
