@@ -30,14 +30,21 @@ export { type StmOptions, transact, type Transacted } from './recipes/stm.js';
 export type { Isolation, Stm } from './recipes/stm-run.js';
 export type { FailedAttempt, Task } from './recipes/tasks/task-records.js';
 export { UnrecoverableError } from './recipes/tasks/failures.js';
-export {
-  createTaskScheduler,
-  type ScheduleOptions,
-  type TaskListOptions,
-  type TaskScheduler,
-} from './recipes/tasks/task-scheduler.js';
+export { createTaskScheduler, type TaskListOptions, type TaskScheduler } from './recipes/tasks/task-scheduler.js';
+export type { JoiningOptions, ScheduleOptions } from './recipes/tasks/scheduling.js';
 export type { LastingWorkerOptions } from './recipes/tasks/lasting-worker.js';
 export type { TaskHold, WorkerOptions } from './recipes/tasks/job.js';
+export { createWorkflow } from './recipes/workflows/workflow.js';
+export type {
+  InstanceListOptions,
+  InstanceSnapshot,
+  RetryOptions,
+  SendOptions,
+  StoredSnapshot,
+  Workflow,
+  WorkflowOptions,
+  WorkflowWorkerOptions,
+} from './recipes/workflows/types.js';
 export { followWork, type Progress, startWork, type WorkReporter } from './recipes/progress.js';
 export { type Inspect, openSession, type Session, type SessionOptions } from './recipes/session.js';
 export { type ErrorCode, QuorateError } from '../common/api/errors.js';

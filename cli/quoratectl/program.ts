@@ -41,6 +41,7 @@ import { usageOf } from './output/usage.js';
 import { usageCommand } from './commands/diagnostics/usage.js';
 import { versionCommand } from './commands/version.js';
 import { watchCommand } from './commands/watch.js';
+import { workflowsCommand } from './commands/workflows.js';
 import { topCommand } from './commands/diagnostics/top.js';
 
 const examples = examplesOf('quoratectl', [
@@ -59,7 +60,7 @@ export function buildProgram(): Command {
     Keys: [getCommand(), putCommand(), delCommand(), lsCommand(), txnCommand(), watchCommand()],
     History: [logCommand(), diffCommand(), undoCommand(), compactionCommand()],
     'Leases and locks': [leaseCommand(), lockCommand(), locksCommand(), electCommand()],
-    Recipes: [tasksCommand()],
+    Recipes: [tasksCommand(), workflowsCommand()],
     Diagnostics: [doctorCommand(), topCommand(), usageCommand(), endpointCommand(), checkCommand(), profileCommand()],
     Cluster: [memberCommand(), moveLeaderCommand(), replicaCommand(), defragCommand()],
     'Backups and copies': [snapshotCommand(), archiveCommand(), exportCommand(), importCommand(), makeMirrorCommand()],

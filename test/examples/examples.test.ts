@@ -158,6 +158,18 @@ test('10-schedule: no tick runs twice when the holder is killed or paused', asyn
   assert.deepEqual(ticks, [...new Set(ticks)]);
 });
 
+test('15-orders: another worker repeats the charge of a killed one, under the same key', async () => {
+  const first = startProgram(cluster, '15-orders', 'work');
+  for (const command of ['place', 'pay'])
+    assert.equal(await startProgram(cluster, '15-orders', command, '17').ended, 0);
+  await first.prints(/^charging/);
+  first.child.kill('SIGKILL');
+  const second = startProgram(cluster, '15-orders', 'work');
+  await second.prints(/is paid$/);
+  second.child.kill('SIGTERM');
+  assert.deepEqual([await second.ended, second.lines], [0, [first.lines[0], '17 is paid']]);
+});
+
 test('12-xstate: settings reach both processes, and the standby leads after a clean stop', async () => {
   const a = startProgram(cluster, '12-xstate', 'a');
   await a.prints(/leading/);
@@ -197,8 +209,8 @@ test('14-cron: it waits for 03:00 in Berlin, and makes up for missed runs once',
 test('every example is run here, or in partitions.test.ts', () => {
   const folder = fileURLToPath(new URL('../../../examples/', import.meta.url));
   const programs = readdirSync(folder).filter((file) => /^\d\d-.*\.ts$/.test(file));
-  assert.equal(programs.length, 14);
+  assert.equal(programs.length, 15);
   const others = ['04-election', '05-discovery', '06-configuration', '08-tasks', '09-progress', '10-schedule'];
-  const known = [...Object.keys(printed), ...others, '12-xstate', '13-partitions', '14-cron'];
+  const known = [...Object.keys(printed), ...others, '12-xstate', '13-partitions', '14-cron', '15-orders'];
   assert.deepEqual(programs.map((file) => file.replace(/\.ts$/, '')).sort(), known.sort());
 });

@@ -8,7 +8,7 @@ import { compile, pointAt, promisedBy, read, run } from './documents.js';
 import { startProgram } from './program.js';
 
 /** The blocks of each of these pages are one program. */
-const pages = ['client', 'locks', 'partitions', 'recipes', 'client-in-production'];
+const pages = ['client', 'locks', 'partitions', 'recipes', 'workflows', 'client-in-production'];
 const programOf = (path: string): string => blocks(read(path), 'ts').join('\n');
 
 const sources = new Map([

@@ -1,4 +1,5 @@
 /** Every public call that takes arguments, with arguments that it understands. */
+import { createMachine } from 'xstate';
 import * as quorate from '../../../client/index.js';
 
 export interface Stage {
@@ -159,6 +160,7 @@ export const CALLS: Readonly<Record<string, Row>> = {
     createQueue: ['name'],
     createServiceRegistry: ['name', OPTIONS],
     createTaskScheduler: ['name', OPTIONS],
+    createWorkflow: ['name', createMachine({}), OPTIONS],
     exclusively: ['name', work, OPTIONS],
     followWork: ['name', new AbortController().signal, OPTIONS],
     leaderOf: ['name', OPTIONS],
@@ -220,6 +222,14 @@ export const CALLS: Readonly<Record<string, Row>> = {
     delete: ['a', OPTIONS],
     follow: ['a', OPTIONS],
     work: [new Options({ name: 'worker', run: work })],
+  }),
+  ...methods('Workflow', ({ client }) => quorate.createWorkflow(client, 'w', createMachine({})), {
+    start: ['a', 1, OPTIONS],
+    send: ['a', { type: 'go' }, OPTIONS],
+    snapshot: ['a', OPTIONS],
+    list: [OPTIONS],
+    retry: ['a', OPTIONS],
+    work: [OPTIONS],
   }),
   ...methods('WorkReporter', ({ client }) => quorate.startWork(client, 'work'), { report: [1, 'note', OPTIONS] }),
   ...methods('UndoPlan', ({ client }) => quorate.planUndo(client, 'k', { to: 1 }), { write: [OPTIONS] }),

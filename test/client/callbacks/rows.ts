@@ -1,4 +1,5 @@
 /** A small program for each function that a program can hand to the client. contract.test.ts makes it misbehave. */
+import { createMachine } from 'xstate';
 import * as quorate from '../../../client/index.js';
 import type { Client, ConnectOptions, Inspect } from '../../../client/index.js';
 import type { LimitValues } from '../../../common/api/limit-rules.js';
@@ -40,6 +41,8 @@ export const NO_CALLBACKS: Readonly<Record<string, string>> = {
   'Random.': STAND_IN,
   'ClientLink.': STAND_IN,
   'LinkStream.': STAND_IN,
+  'WorkflowOptions.migrate':
+    'like a part of the machine, it must return at once, and its failure sets the instance aside',
   'TestClusterOptions.': 'its failure must fail the test, even one that never closes its cluster',
   'NatsConnectionLike.': 'the methods of a NATS library; transport/nats/ turns their failures into errors of calls',
 };
@@ -271,7 +274,20 @@ const lockRows: readonly Row[] = [
   },
 ];
 
+async function runWorkflow({ client, signal }: Stage, options: quorate.WorkflowOptions, more = {}): Promise<void> {
+  const machine = createMachine({
+    context: { items: [1, 2] },
+    initial: 'a',
+    states: { a: { after: { 1: 'b' } }, b: { entry: failing } },
+  });
+  const workflow = quorate.createWorkflow(client, 'a', machine, options);
+  await workflow.start('one');
+  await workflow.work({ signal, onError: () => undefined, ...more });
+}
+
 const workerRows: readonly Row[] = [
+  { name: 'WorkflowOptions.inspect', role: 'listener', run: (s) => runWorkflow(s, { inspect: s.callback() }) },
+  { name: 'WorkflowWorkerOptions.onError', role: 'stopper', run: (s) => runWorkflow(s, {}, { onError: s.callback() }) },
   { name: 'WorkerOptions.run', role: 'needed', run: (s) => work(s, { run: s.callback(done) }) },
   { name: 'WorkerOptions.inspect', role: 'listener', run: (s) => work(s, { inspect: s.callback() }) },
   {

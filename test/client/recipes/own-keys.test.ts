@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { testCluster } from 'quorate/testing';
+import { createMachine } from 'xstate';
 import * as quorate from '../../../client/index.js';
 import { toText } from '../../../common/base/bytes.js';
 import { follow } from '../client-of.js';
@@ -165,14 +166,34 @@ const ROWS: Readonly<Record<string, Row>> = {
   createTaskScheduler: {
     folders: ['task/', 'claim/'],
     readsValues: true,
-    use: async (client) => {
+    use: async (client, inside) => {
       const tasks = quorate.createTaskScheduler(client, NAME, { onInvalid: () => undefined });
       const stop = new AbortController();
       await tasks.schedule('own', null);
-      await tasks.work({ name: 'w', run: () => stop.abort(), signal: stop.signal });
+      await tasks.work({
+        name: 'w',
+        run: (_, { isOwner }) => inside(isOwner()).then(() => stop.abort()),
+        signal: stop.signal,
+      });
       assert.deepEqual(
         (await tasks.list()).map(({ name, state }) => [name, state]),
         [['own', 'Finished']],
+      );
+    },
+  },
+  createWorkflow: {
+    folders: ['instance/', 'finished/', 'queue/0/', 'queue/0/inbox/', 'queue/0/timer/', 'held/', 'accepted/'],
+    readsValues: true,
+    use: async (client) => {
+      const stop = new AbortController();
+      const states = { a: { on: { go: 'b' } }, b: { after: { 10: 'c' } }, c: { entry: () => stop.abort() } };
+      const workflow = quorate.createWorkflow(client, NAME, createMachine({ initial: 'a', states }));
+      await workflow.start('p');
+      await workflow.send('p', { type: 'go' });
+      await workflow.work({ signal: stop.signal, onError: assert.ifError });
+      assert.deepEqual(
+        (await workflow.list()).map(({ value }) => value),
+        ['c'],
       );
     },
   },
