@@ -96,8 +96,9 @@ func sleep(ctx context.Context, least, most float64) {
 }
 
 func register(ctx context.Context, nc *nats.Conn, name string) {
+	value, _ := json.Marshal(fields{"Addr": name + ":8080"})
 	for expires := noLease; ctx.Err() == nil; sleep(ctx, 2.5, 3.5) {
-		_, sent := call(ctx, nc, "kv.put", expires, fields{"key": app.prefix() + "services/" + name, "value": "up", "ttl": 10, "renew": true})
+		_, sent := call(ctx, nc, "kv.put", expires, fields{"key": app.prefix() + "services/" + name, "value": string(value), "ttl": 10, "renew": true})
 		expires = sent.Add(10 * time.Second)
 	}
 }

@@ -75,9 +75,10 @@ async def call(nc, subject, expires=0, **request):
 
 
 async def register(nc, name):
+    key, value = f"{PREFIX}services/{name}", json.dumps({"Addr": f"{name}:8080"})
     expires = 0
     while True:
-        _, sent = await call(nc, "kv.put", expires, key=f"{PREFIX}services/{name}", value="up", ttl=10, renew=True)
+        _, sent = await call(nc, "kv.put", expires, key=key, value=value, ttl=10, renew=True)
         expires = sent + 10
         await asyncio.sleep(random.uniform(2.5, 3.5))
 
@@ -148,4 +149,5 @@ async def main(name):
         await nc.close()
 
 
-asyncio.run(main(sys.argv[1]))
+if __name__ == "__main__":
+    asyncio.run(main(sys.argv[1]))

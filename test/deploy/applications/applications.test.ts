@@ -12,7 +12,7 @@ import { kindsOf } from '../../cli/doctor/doctor.js';
 import { blocks } from '../../examples/blocks.js';
 import { promisedBy, read, root } from '../../examples/documents.js';
 import { transpile } from '../../support/compiler.js';
-import { buildGo, python, pythonEnvironment, withGo, withPython } from '../../interop/nats/programs.js';
+import { buildGo, python, pythonEnvironment, pythonProducer, withGo, withPython } from '../../interop/nats/programs.js';
 import { outputOf, Program } from '../../support/programs.js';
 import { until } from '../../support/until.js';
 import { appFile, env, home, names, shell, startInitialized, startQuorate } from './initialized.js';
@@ -140,7 +140,7 @@ async function runPlainClient(t: TestContext, name: string, ...command: [string,
     await ctl(`put /orders/config/state '${value}'`);
     await running.prints(new RegExp(value));
   }
-  assert.equal(await ctl(`get /orders/services/${name} --print-value-only`), 'up\n');
+  assert.deepEqual(JSON.parse(await ctl(`get /orders/services/${name} --print-value-only`)), { Addr: `${name}:8080` });
   await running.stop();
   assert.equal(await ctl('get /orders/boss/ --prefix'), '');
 }
@@ -148,6 +148,9 @@ async function runPlainClient(t: TestContext, name: string, ...command: [string,
 test('the Python program reads the file, and logs in again', withPython, (t) =>
   runPlainClient(t, 'python', 'python3', python),
 );
+test("an application's rights let Python schedule a task", withPython, async (t) => {
+  assert.equal(await start(t, 'python3', pythonProducer, 'task', 'later', '60000').end(), 'True\n');
+});
 test('the Go program reads the file, and logs in again', withGo, async (t) => runPlainClient(t, 'go', await buildGo()));
 
 test("each member's newest backup has the users, and restore says so", async () => {

@@ -1,13 +1,19 @@
-/** The Go and Python programs of examples/ follow, register and lead through faults. The guide quotes the second. */
+/**
+ * The Go and Python programs of examples/ follow, register and lead through faults, and Python gives work to TypeScript
+ * workers. The guide quotes the Python.
+ */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test, type TestContext } from 'node:test';
+import { promisify } from 'node:util';
 import type { Msg } from 'nats';
+import { createMachine } from 'xstate';
+import { createServiceRegistry, createTaskScheduler, createWorkflow } from '../../../client/index.js';
 import { blocks } from '../../examples/blocks.js';
 import { insist } from '../../process/chaos/patience.js';
 import { leaderOf } from '../../process/support/cluster.js';
@@ -17,7 +23,7 @@ import { projectRoot } from '../../support/directories.js';
 import { Program } from '../../support/programs.js';
 import { inTime, until } from '../../support/until.js';
 import { checkExchange } from './described-client.js';
-import { buildGo, python, pythonEnvironment, withGo, withPython } from './programs.js';
+import { buildGo, python, pythonEnvironment, pythonProducer, withGo, withPython } from './programs.js';
 
 async function runThroughFaults(t: TestContext, program: string, ...args: string[]): Promise<void> {
   const cluster = await withCluster({ clusterName: 'quorate' }, t);
@@ -36,13 +42,14 @@ async function runThroughFaults(t: TestContext, program: string, ...args: string
     return running;
   };
   const programs = [start('a'), start('b')];
+  const registry = createServiceRegistry(client, 'services');
   const untilAllWork = async (value: string): Promise<void> => {
     await insist(() => client.kv.put('config/state', value));
     const seen = tokens.length;
     await until(`both show "${value}"`, () => programs.every(({ config }) => config.includes(value)));
     await until('one leads', () => tokens.length > seen);
-    const registered = async () => (await insist(() => client.kv.get('services/', { prefix: true }))).count;
-    await until('both are registered', async () => (await registered()) === 2);
+    const addresses = async () => (await insist(() => registry.list())).map(({ address }) => address).join();
+    await until('both are registered', async () => (await addresses()) === 'a:8080,b:8080');
   };
   await client.kv.put('config/old', 'obsolete');
   await untilAllWork('started');
@@ -141,11 +148,65 @@ async function runOnFullStore(t: TestContext, program: string, ...args: string[]
 test('Python', withPython, (t) => runThroughFaults(t, 'python3', python));
 test('Python outlives a full store', withPython, (t) => runOnFullStore(t, 'python3', python));
 
+test('Python gives work to TypeScript workers', withPython, async (t) => {
+  const cluster = await withCluster({ clusterName: 'quorate', nodes: 1, steadyLeader: true }, t);
+  const client = await cluster.connect();
+  const env = { ...pythonEnvironment, QUORATE_SERVERS: cluster.servers.join() };
+  const produce = async (...args: string[]) =>
+    (await promisify(execFile)('python3', [pythonProducer, ...args], { env })).stdout.trim();
+  const stop = new AbortController();
+  const { signal } = stop;
+  const workers: Promise<void>[] = [];
+  cluster.beforeStop(() => {
+    stop.abort();
+    return Promise.all(workers);
+  });
+
+  await t.test('a task starts when it is due, and its name is taken', async () => {
+    const tasks = createTaskScheduler(client, 'mail');
+    const ran: unknown[] = [];
+    assert.equal(await produce('task', 'tomorrow', '86400000'), 'True');
+    assert.equal(await produce('task', 'now', '0'), 'True');
+    assert.equal(await produce('task', 'now', '0'), 'False');
+    workers.push(tasks.work({ name: 'worker', run: ({ work }) => ran.push(work), signal }));
+    assert.equal(await produce('task', 'soon/ü', '300'), 'True');
+    await until('two have run', () => ran.length >= 2);
+    assert.deepEqual(ran, [{ to: 'now' }, { to: 'soon/ü' }]);
+  });
+
+  await t.test('an event is applied once, in its place among the timers', async () => {
+    const machine = createMachine({
+      initial: 'open',
+      states: {
+        open: { on: { pay: 'due' } },
+        due: { after: { 1: 'late' }, on: { ship: 'early' } },
+        late: { on: { ship: 'shipped' } },
+        early: { type: 'final' },
+        shipped: { type: 'final' },
+      },
+    });
+    const orders = createWorkflow(client, 'orders', machine);
+    const id = 'ü/50%2F';
+    await orders.start(id);
+    assert.equal(await produce('event', id, 'pay', 'a/%'), 'True');
+    assert.equal(await orders.send(id, { type: 'pay' }, { eventId: 'a/%' }), false);
+    assert.equal(await produce('event', id, 'ship', 'b'), 'True');
+    // Only the times of the two events can tell the worker that the timer came between them.
+    workers.push(orders.work({ signal }));
+    await until('it is done', async () => (await orders.snapshot(id))?.status === 'done');
+    assert.equal((await orders.snapshot(id))?.value, 'shipped');
+    assert.equal(await produce('event', id, 'ship', 'b'), 'False');
+    await assert.rejects(produce('event', id, 'ship', 'c'), /is unknown, or has finished/);
+    await assert.rejects(produce('event', 'other', 'ship', 'c'), /is unknown, or has finished/);
+  });
+});
+
 test('Go', withGo, async (t) => runThroughFaults(t, await buildGo()));
 test('Go outlives a full store', withGo, async (t) => runOnFullStore(t, await buildGo()));
 
-test("the guide's code is that of the Python program", () => {
+test("the guide's code is that of the Python programs", () => {
   const quoted = blocks(readFileSync(join(projectRoot, 'docs', 'other-languages.md'), 'utf8'), 'python');
   assert.ok(quoted.length > 0);
-  for (const block of quoted) assert.ok(readFileSync(python, 'utf8').includes(block), block);
+  const code = [python, pythonProducer].map((file) => readFileSync(file, 'utf8')).join('');
+  for (const block of quoted) assert.ok(code.includes(block), block);
 });

@@ -5,7 +5,12 @@ import { buildGoProgram, hasGoPackage } from '../go-program.js';
 import { projectRoot } from '../../support/directories.js';
 
 export const python = join(projectRoot, 'examples', 'python', 'main.py');
-export const pythonEnvironment = { ...process.env, PYTHONPATH: join(projectRoot, '.cache', 'python') };
+export const pythonProducer = join(projectRoot, 'examples', 'python', 'produce.py');
+export const pythonEnvironment = {
+  ...process.env,
+  PYTHONPATH: join(projectRoot, '.cache', 'python'),
+  PYTHONDONTWRITEBYTECODE: '1',
+};
 const lacksPython = spawnSync('python3', ['-c', 'import nats.aio'], { env: pythonEnvironment }).status !== 0;
 export const withPython = { skip: lacksPython && "Python's NATS client is not installed here (nats-py)" };
 
