@@ -73,8 +73,11 @@ class Turn {
     const limit = this.steps_max;
     // [safety] The time comes first. So the read has every event that was accepted before a timer became due.
     const now = await scope.time();
+    const began_ms = scope.clock.now_ms();
     const letterReads = [op.get(keys.held, { prefix: true, limit }), op.get(keys.inbox, { ...OLDEST_FIRST, limit })];
     const { responses } = await scope.commit([], [op.get(keys.instance), op.get(keys.finished), ...letterReads]);
+    // [safety] A letter may have come during the read, and must not count as older than it is.
+    const latest_ms = Math.ceil(now.latest_ms + scope.clock.now_ms() - began_ms);
     const [running = [], finished = [], held = [], inbox = []] = responses.map(kvsOf);
     this.#record = running[0] ?? finished[0];
     const decoded = this.#record && (await decodeEntry(instanceDecoder(chart.name), this.#record));
@@ -89,30 +92,35 @@ class Turn {
     const hasMore = held.length > 0 || inbox.length === limit;
     const draft = new Draft(chart, before);
     let used = 0;
+    let awaitsTimer = false;
     this.isRequesting = false;
     this.#step = { reason: 'its snapshot does not fit the machine' };
-    draft.fit(now.latest_ms);
+    draft.fit(latest_ms);
     for (let left = limit; left > 0 && !draft.instance.isDone && (used < letters.length || !hasMore); left--) {
       const kv = letters[used];
       const letter = kv && this.#open(kv);
-      const at_ms = Math.ceil(Math.min(typeof letter?.atMs === 'number' ? letter.atMs : Infinity, now.latest_ms));
+      const stamp_ms = typeof letter?.atMs === 'number' ? letter.atMs : Infinity;
+      const at_ms = Math.ceil(Math.min(stamp_ms, latest_ms));
       const step = this.#step;
       this.#step = { reason: 'a timer has failed' };
       if (draft.fireBy(Math.min(at_ms, now.earliest_ms))) continue;
-      if (letter === undefined) break;
+      // [safety] An older timer comes first, even if it may not be due yet. Its key brings the next turn.
+      awaitsTimer = stamp_ms < Infinity && (draft.instance.wakeMs ?? Infinity) <= at_ms;
+      if (letter === undefined || awaitsTimer) break;
       this.#step = step;
       draft.receive(letter, at_ms);
       used++;
     }
     // Only a timer key would bring the next owner to the letters that are held.
-    const after = held.length > 0 && !draft.instance.isDone ? { ...draft.instance, wakeMs: 0 } : draft.instance;
+    const wakesAtOnce = held.length > 0 && !draft.instance.isDone && !awaitsTimer;
+    const after = wakesAtOnce ? { ...draft.instance, wakeMs: 0 } : draft.instance;
     const isIdle = used + draft.steps.length === 0 && toJson(after) === toJson(before);
     const deletes = letters.slice(0, used).map(({ key }) => op.delete(key));
     this.isRequesting = true;
     if (!(await this.#commit(isIdle ? [] : [...deletes, ...changesOf(chart.name, before, after, draft.begun)], after)))
       return true;
     announce(chart, draft, (error) => report(error, this.id));
-    return hasMore || used < letters.length;
+    return !awaitsTimer && (hasMore || used < letters.length);
   }
 
   #open({ key, value, createRevision }: KeyValue): Letter {

@@ -47,11 +47,8 @@ export function createWorkflow<Machine extends AnyStateMachine>(
       return send(scopeOf(id, call), name, id, event, call.eventId);
     },
     snapshot: async (id, call) => {
-      const record = await readInstance(
-        scopeOf(id, callOptionsOf('snapshot', call)).with({ line: undefined }),
-        name,
-        id,
-      );
+      const scope = scopeOf(id, callOptionsOf('snapshot', call)).with({ line: undefined });
+      const record = await readInstance(scope, name, id);
       return record && snapshotOf(record.value);
     },
     list: async (given) => {

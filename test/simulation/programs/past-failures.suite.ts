@@ -1,11 +1,13 @@
 /** Scripts of the faults that seeds have found in recipes. Unlike a seed, a script outlasts changes to the product. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { createMachine } from 'xstate';
 import {
   type Client,
   connect,
   createDoubleBarrier,
   createRwMutex,
+  createWorkflow,
   openSession,
   startWork,
 } from '../../../client/index.js';
@@ -15,15 +17,20 @@ import { TroubledLink } from './troubled-link.js';
 
 type Script = (stage: Stage, client: Client, lanes: TroubledLink['lanes']) => Promise<void>;
 
+async function connectTo(stage: Stage, timeoutMs: number) {
+  const { cluster } = stage;
+  const process = createIncarnation(cluster.world);
+  const random = cluster.world.chance.fork();
+  const link = new TroubledLink(cluster, process, random);
+  await stage.leader(cluster.members);
+  const client = await connect({ clusterName: 'simulated', link, clock: process.clock, random, timeoutMs });
+  return { client, lanes: link.lanes };
+}
+
 async function play(timeoutMs: number, script: Script): Promise<void> {
   const withClient = async (stage: Stage): Promise<void> => {
-    const { cluster } = stage;
-    const process = createIncarnation(cluster.world);
-    const random = cluster.world.chance.fork();
-    const link = new TroubledLink(cluster, process, random);
-    await stage.leader(cluster.members);
-    const client = await connect({ clusterName: 'simulated', link, clock: process.clock, random, timeoutMs });
-    await script(stage, client, link.lanes);
+    const { client, lanes } = await connectTo(stage, timeoutMs);
+    await script(stage, client, lanes);
   };
   assert.ifError(await playCluster(1, undefined, withClient, 1));
 }
@@ -64,4 +71,20 @@ test('a participant that has given up does not open a double barrier for a later
     await stage.done(Promise.all([enter(50), enter(50)]));
     await stage.pass(50);
     await stage.done(enter(2_000));
+  }));
+
+test("an event that comes during a worker's slow read does not beat an older timer", () =>
+  play(5_000, async (stage, client, { requests }) => {
+    const states = { open: { on: { pay: 'paid' }, after: { 3_000: 'expired' } }, paid: {}, expired: {} };
+    const machine = createMachine({ initial: 'open', states });
+    const sender = createWorkflow((await connectTo(stage, 5_000)).client, 'orders', machine);
+    void createWorkflow(client, 'orders', machine).work();
+    await stage.done(sender.start('1'));
+    await stage.pass(2_500);
+    requests.stall(1_000);
+    await stage.done(sender.send('1', { type: 'wake' }));
+    await stage.pass(700);
+    await stage.done(sender.send('1', { type: 'pay' }));
+    await stage.pass(1_000);
+    assert.equal((await stage.done(sender.snapshot('1')))?.value, 'expired');
   }));
