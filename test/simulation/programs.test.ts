@@ -22,6 +22,7 @@ const EXPECTED = [
   ],
   ...['mutex', 'rw', 'semaphore', 'election', 'observed', 'tick', 'group', 'barrier', 'double barrier'],
   ...['queue', 'priorities', 'finished', 'cancel', 'retry', 'session'],
+  ...['owner', 'delayed', 'joined', 'restores', 'applied note', 'applied result', 'applied end'],
 ];
 
 const happened = testSeeds(firstSeeds);

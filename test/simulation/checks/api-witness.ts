@@ -61,8 +61,9 @@ export class ApiWitness {
     this.#open.add(pending);
     this.onArrival(request);
     pending.answer = (answer) => {
+      const isFirst = this.#open.delete(pending);
       this.#judge(() => {
-        must(this.#open.delete(pending), 'a request is answered once', { ...asked });
+        must(isFirst, 'a request is answered once', { ...asked });
         judgeResponse(truth, asked, answer);
       });
       send(answer);

@@ -11,11 +11,15 @@ import { must } from '../checks/failure.js';
 import { textOf } from './key-history.js';
 
 /** The programs write these as they like, or the last writer is meant to win. */
-const UNGUARDED = /^(data\/|stm\/|config$|elsewhere$|__priorities\/|group\/partition-worker-)/;
+const UNGUARDED = /^(data\/|stm\/|ledger\/|config$|elsewhere$|__priorities\/|\w+\/partition-worker-)/;
 /** The last writer wins here too, but a transaction only puts what is missing. */
 const PRESENCES = /^(service|alive|progress)\//;
 /** The keys of contenders and claimants. Each life of such a key has one owner, who may write it throughout. */
-const OWNED = /^(mutex|rw|semaphore|election|tick\/lock|group\/partition|rounds\/waiters|tasks\/claim)\//;
+const OWNED = /^(mutex|rw|semaphore|election|tick\/lock|\w+\/partition|rounds\/waiters)\//;
+/** The prefix of a scheduler, and the name of a task. */
+const TASK = /^(tasks|delayed|flow\/invoke)\/(?:task|claim)\/(.*)/;
+/** A call means whichever task or instance has the name, so it may ask whether there is one. */
+const NAMED = /^(tasks\/task|flow\/instance|flow\/invoke\/claim)\//;
 
 /** The comparisons of a plain put or deletion. */
 const NO_TRANSACTION: readonly Compare[] = [];
@@ -73,24 +77,33 @@ function isGuarded(type: 'put' | 'delete', key: string, guards: Guards): boolean
   if (key.startsWith('guarded/')) return guards.holdsOneBelow('');
   if (key === 'rounds/ready') return guards.holdsOneBelow('rounds/waiters/');
   if (key === 'tick/last') return guards.isAsSeen(key) && guards.holdsOneBelow('tick/lock/');
-  if (key.startsWith('group/partition/') && type === 'put')
-    return guards.hasSeenAllBelow(key.replace(/[^/]+$/, '')) && guards.hasSeenAllBelow('group/partition-worker-');
-  if (key.startsWith('tasks/')) return isTaskGuarded(type, key, guards);
+  const [group, kind = ''] = key.split('/');
+  if (kind === 'partition' && type === 'put')
+    return guards.hasSeenAllBelow(key.replace(/[^/]+$/, '')) && guards.hasSeenAllBelow(`${group}/partition-worker-`);
+  if (TASK.test(key) && isTaskGuarded(type, key, guards)) return true;
+  if (group === 'flow' && kind !== 'partition') return isFlowGuarded(type, key, guards);
   return guards.isAsSeen(key) || (OWNED.test(key) && guards.isStill(key));
 }
 
 /** A task is written by whoever has seen its record, or has its claim. */
 function isTaskGuarded(type: 'put' | 'delete', key: string, guards: Guards): boolean {
-  const name = key.split('/')[2];
-  const record = `tasks/task/${name}`;
-  const claim = `tasks/claim/${name}`;
+  const [, prefix, name] = TASK.exec(key) ?? [];
+  const record = `${prefix}/task/${name}`;
+  const claim = `${prefix}/claim/${name}`;
   // The put that only leaves space for a claim never runs.
   if (name === '') return true;
   if (guards.isUnchanged(claim) || guards.isMissing(record)) return true;
-  if (type === 'put') return guards.isUnchanged(record) && (key === record || guards.isMissing(claim));
+  if (type === 'put') return guards.isUnchanged(record) && (key === record || guards.isAsSeen(claim));
   // `delete` means whichever task has the name.
   const isOfRecord = guards.all.some((each) => covers(each, record));
   return isOfRecord || (key === claim && guards.isStill(claim));
+}
+
+/** The keys of an instance are written by whoever has seen its record. Anybody may add a letter. */
+function isFlowGuarded(type: 'put' | 'delete', key: string, guards: Guards): boolean {
+  if (type === 'put' && /^flow\/(accepted|queue\/\d+\/inbox)\//.test(key)) return true;
+  const compared = guards.all.map((each) => textOf(each.key));
+  return compared.some((record) => /^flow\/(instance|finished)\//.test(record) && guards.isAsSeen(record));
 }
 
 /** A version, or the fact that a key exists, comes again with the key's next life. A revision does not. */
@@ -99,8 +112,10 @@ function checkComparison(comparison: Compare): void {
   const key = textOf(comparison.key);
   const operand = operandOf(comparison);
   const isExact = result === 'equal' && (operand === 0 || target === 'mod' || target === 'create');
-  const isOfAnyTask = key.startsWith('tasks/task/') && result === 'greater' && operand === 0;
-  const holds = isExact || isNothingNewer(comparison) || isOfAnyTask || UNGUARDED.test(key);
+  const isOfAny = NAMED.test(key) && result === 'greater' && operand === 0;
+  // `transact` writes a task's keys only if they are not newer than its reads.
+  const isNotNewer = isNothingNewer(comparison) || (TASK.test(key) && target === 'mod' && result === 'less');
+  const holds = isExact || isNotNewer || isOfAny || UNGUARDED.test(key);
   must(holds, 'a comparison tells the lives of a key apart', { key, target, result, operand });
 }
 

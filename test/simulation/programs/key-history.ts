@@ -59,6 +59,11 @@ export class KeyHistory {
     return undefined;
   }
 
+  /** After a restore: the next revision has the keys of this one. They still name their leases by the old ids. */
+  goBackTo(revision: number): void {
+    this.#states.push(new Map(this.#states[revision]));
+  }
+
   /** Calls `listener` for each change below `prefix`, when its whole revision is recorded. */
   onChange(prefix: string, listener: (change: Change) => void): void {
     this.#listeners.push((change) => {

@@ -30,6 +30,8 @@ export interface Surroundings {
   readonly cluster: Cluster;
   readonly keys: KeyHistory;
   readonly phase: Phase;
+  /** The programs' wall clocks are far off, and the cluster may be restored. Few uses can be judged then. */
+  readonly isRough: boolean;
   /** The programs that have neither crashed nor exited. */
   readonly programs: readonly Program[];
 }
@@ -115,7 +117,8 @@ export class Program {
   /** Machines' wall clocks differ. A timer takes at least a millisecond, as in Node.js. */
   #clientClock(): Clock {
     const { clock } = this.process;
-    const skew_ms = Math.floor(this.#scene.cluster.world.now_ms()) + this.chance.below(-400, 400);
+    const { cluster, isRough } = this.#scene;
+    const skew_ms = Math.floor(cluster.world.now_ms()) + this.chance.below(-400, 400) * (isRough ? 10_000 : 1);
     return {
       ...clock,
       wall_ms: () => clock.wall_ms() + skew_ms,

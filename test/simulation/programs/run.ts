@@ -3,6 +3,7 @@ import { withLimits } from '../engine/small-limits.js';
 import os from 'node:os';
 import { actorNow } from '../../../actors/shared/views/views.js';
 import * as quorate from '../../../client/index.js';
+import type { NodePorts } from '../../../actors/shared/ports.js';
 import type { KvStore } from '../../../store/ports.js';
 import { must, SimulationFailure } from '../checks/failure.js';
 import { openWork } from '../checks/open-work.js';
@@ -16,8 +17,9 @@ import { checkWrites } from './check-writes.js';
 import { Fleet, PROGRAMS } from './fleet.js';
 import { KeyHistory } from './key-history.js';
 import type { Phase, Program, Quorate } from './program.js';
-import type { Scene, Use } from './scene.js';
-import { allUses, mixOf } from './uses/all-uses.js';
+import { backupOf, replaceMembers } from './restore.js';
+import { type Scene, trueTime, type Use } from './scene.js';
+import { allUses, mixOf, roughUses } from './uses/all-uses.js';
 
 export interface ProgramsOptions {
   readonly faulty_ms?: number;
@@ -78,7 +80,9 @@ class Run implements Scene {
   readonly forced = new Set<bigint | string>();
   readonly counts: Record<string, number> = {};
   readonly faults: string[] = [];
+  readonly isRough: boolean;
   phase: Phase = 'faults';
+  peace_ms = Infinity;
   readonly #options: ProgramsOptions;
   readonly #uses: ReadonlyMap<string, Use>;
   readonly #fleet: Fleet;
@@ -89,7 +93,7 @@ class Run implements Scene {
     this.#options = options;
     this.quorate = options.quorate ?? quorate;
     this.cluster = createCluster(seed, members, {
-      twist: () => ({ ports: (ports) => ({ ...ports, kv: this.#watch(ports.kv) }) }),
+      twist: () => ({ ports: (ports) => this.#twist(ports) }),
       ...(options.trace && { trace: this.#trace }),
     });
     this.cluster.network.weather = evenWeather;
@@ -97,6 +101,7 @@ class Run implements Scene {
       this.#trace(`revision ${revision}: ${after ? `put ${key} ${after.value}` : `delete ${key} (${cause})`}`),
     );
     const names = options.uses ?? mixOf(seed);
+    this.isRough = names.every((name) => roughUses.includes(name));
     const chosen = Object.entries(allUses).filter(([name]) => names.includes(name));
     this.#uses = new Map(chosen.map(([name, create]) => [name, create(this)]));
     this.#fleet = new Fleet(this, [...this.#uses.values()], this.#trace);
@@ -115,6 +120,11 @@ class Run implements Scene {
   readonly #trace = (what: string): void =>
     this.#options.trace?.(`${this.cluster.world.now_ms().toFixed(1).padStart(9)}  ${what}`);
 
+  /** A simulated wall clock would begin anew at each start of its member. */
+  #twist(ports: NodePorts): NodePorts {
+    return { ...ports, kv: this.#watch(ports.kv), clock: { ...ports.clock, wall_ms: () => trueTime(this) } };
+  }
+
   #watch(kv: KvStore): KvStore {
     const checked = checkWrites(kv, (breach) => (this.#breach ??= breach as Error));
     return this.keys.watch(checked, this.cluster.fail);
@@ -126,6 +136,7 @@ class Run implements Scene {
     await this.#suffer(stage, this.#options.faulty_ms ?? 8_000);
 
     this.#enter('peace');
+    this.peace_ms = trueTime(this);
     await this.#await(stage, PROGRESS, () =>
       this.programs.length < PROGRAMS ? { programs: this.programs.length } : namesIn(this.programs, 'unproven'),
     );
@@ -152,17 +163,40 @@ class Run implements Scene {
     const kinds = this.#fleet.drawKinds();
     this.faults.push(...kinds, ...serverKinds);
     this.#fleet.disturb(kinds);
-    disturb(servers, serverKinds, cluster.world.now_ms() + faulty_ms, this.#trace);
-    await stage.pass(faulty_ms);
+    const endure = (while_ms: number): Promise<void> => {
+      disturb(servers, serverKinds, cluster.world.now_ms() + while_ms, this.#trace);
+      return stage.pass(while_ms);
+    };
+    // Seven is prime to the other cycles of the seeds.
+    if (this.isRough && cluster.world.seed % 7 >= 3) await this.#sufferRestore(stage, endure, faulty_ms);
+    else await endure(faulty_ms);
     this.#fleet.endFaults();
     endFaults(servers);
     makeDisksWhole(cluster);
     cluster.network.weather = evenWeather;
   }
 
+  /** The programs' faults go on during the outage. The checks of the store itself end with the old cluster. */
+  async #sufferRestore(stage: Stage, endure: (while_ms: number) => Promise<void>, faulty_ms: number): Promise<void> {
+    const { cluster, keys } = this;
+    const { chance } = cluster.world;
+    const lost_ms = chance.fraction() * chance.pick([0.01, 0.2]) * faulty_ms;
+    await endure(0.6 * faulty_ms - lost_ms);
+    const backup = backupOf(cluster, keys);
+    const returns = [...this.#uses.values()].map((use) => use.backUp?.());
+    await endure(lost_ms);
+    const members = await replaceMembers(stage, keys, backup);
+    for (const goBack of returns) goBack?.();
+    this.#trace(`restore: revision ${keys.revision} is ${backup.revision} again`);
+    this.count('restores');
+    await stage.pass(chance.below(0, chance.pick([100, 3_000])));
+    for (const member of members) cluster.start(member);
+    await endure(0.4 * faulty_ms);
+  }
+
   /** The clients stay open meanwhile, because closing them would also end what a recipe has forgotten. */
   async #retire(stage: Stage): Promise<void> {
-    const { members, truth } = this.cluster;
+    const members = this.cluster.members.filter(({ lost }) => !lost);
     for (const program of this.programs) program.retire();
     await this.#await(stage, 'a recipe that has ended leaves no listener', () => namesIn(this.programs, 'services'));
     await stage.until('every member starts', () =>
@@ -170,7 +204,8 @@ class Run implements Scene {
     );
     await this.#await(stage, 'nothing stays open', () => {
       const busy = members.flatMap((member) => Object.entries(openWork(member)));
-      return busy.length + truth.leases.size === 0 ? undefined : { busy, leases: [...truth.leases] };
+      const leases = members.flatMap(({ kv }) => [...(kv?.leases.all() ?? [])]);
+      return busy.length + leases.length === 0 ? undefined : { busy, leases };
     });
     await this.#await(stage, 'a recipe that has ended leaves no timer', () => withTimers(this.programs));
   }

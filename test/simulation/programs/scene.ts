@@ -6,6 +6,8 @@ import type { Program, Surroundings } from './program.js';
 export interface Scene extends Surroundings {
   /** Leases that somebody has revoked, or keys that somebody has deleted, whatever a recipe still held with them. */
   readonly forced: Set<bigint | string>;
+  /** The true time at which the faults have ended. Infinity until then. */
+  readonly peace_ms: number;
   /** Counts that something has happened, and returns the count. */
   readonly count: (what: string) => number;
 }
@@ -13,11 +15,17 @@ export interface Scene extends Surroundings {
 /** What each program does with a recipe, and the promises of that recipe. A broken promise is thrown. */
 export interface Use {
   start(program: Program): void;
+  /** Called at a backup. What it returns is called when the cluster goes back to that. */
+  backUp?(): () => void;
   /** In the quiet phase: the facts of what has yet to happen, if anything has. */
   owed?(): object | undefined;
   /** Judges the whole history. */
   judge?(): void;
 }
+
+/** In milliseconds since 1970. The members' wall clocks show it, and those of the programs do not. */
+export const trueTime = ({ cluster }: Pick<Scene, 'cluster'>): number =>
+  1_700_000_000_000 + Math.floor(cluster.world.now_ms());
 
 /** Names one life of a key. */
 export const lifeOf = ({ key, create }: Stored): string => `${key}@${create}`;

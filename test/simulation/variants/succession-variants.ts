@@ -13,7 +13,7 @@ import type { ClusterVariant } from './cluster-variants.js';
 import type { Script } from './scripted-variants.js';
 
 /** The shared checks assume one history for all nodes. Here there are two, so the scripts judge by themselves. */
-function allowSecondHistory({ cluster: { checks, truth } }: Stage): void {
+export function allowSecondHistory({ cluster: { checks, truth } }: Stage): void {
   truth.hasSecondHistory = true;
   for (const [name, check] of Object.entries(checks)) {
     if (typeof check === 'function') Object.assign(checks, { [name]: () => undefined });

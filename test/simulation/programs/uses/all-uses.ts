@@ -2,6 +2,7 @@
 import type { Scene, Use } from '../scene.js';
 import { useBarrier, useDoubleBarrier } from './barriers.js';
 import { useConfig, useViews } from './copies.js';
+import { Delays } from './delays.js';
 import { useKeys, useWatches } from './keys.js';
 import { useElection, useMutex, useRwMutex, useSemaphore, useTicks } from './locks.js';
 import { usePartitions } from './partitions.js';
@@ -10,6 +11,7 @@ import { usePriorityQueue, useQueue } from './queues.js';
 import { useSessions } from './sessions.js';
 import { Tasks } from './tasks.js';
 import { useTransact } from './transact.js';
+import { Workflows } from './workflows.js';
 
 export const allUses: Readonly<Record<string, (scene: Scene) => Use>> = {
   keys: useKeys,
@@ -25,6 +27,8 @@ export const allUses: Readonly<Record<string, (scene: Scene) => Use>> = {
   tasks: (scene) => new Tasks(scene),
   queue: useQueue,
   priorityQueue: usePriorityQueue,
+  delays: (scene) => new Delays(scene),
+  workflows: (scene) => new Workflows(scene),
   barrier: useBarrier,
   doubleBarrier: useDoubleBarrier,
   transact: useTransact,
@@ -36,7 +40,16 @@ export const allUses: Readonly<Record<string, (scene: Scene) => Use>> = {
 
 const names = Object.keys(allUses);
 /** Uses that run beside another, and not alone. Watches and views follow what `keys` writes. */
-const companions: Readonly<Record<string, string>> = { watches: 'keys', views: 'keys', progress: 'sessions' };
+const companions: Readonly<Record<string, string>> = {
+  watches: 'keys',
+  views: 'keys',
+  workflows: 'delays',
+  doubleBarrier: 'barrier',
+  progress: 'sessions',
+};
+
+/** The uses that can be judged in a rough run (program.ts). */
+export const roughUses: readonly string[] = ['delays', 'workflows'];
 
 /**
  * Each use alone, and then all at once. Alone, a use gets all the faults that aim at a request, a key or a service,

@@ -38,6 +38,18 @@ const lineOf = (task: Task<Work> | undefined): string => `${task?.work.id} ${tas
 /** By the time limit or a cancellation. The worker soon goes on without such a run. */
 const isInterrupted = ({ reason }: AbortSignal): boolean => reason instanceof QuorateError;
 
+/** A write that `isOwner()` guards is applied exactly if the attempt still has its claim. */
+export async function writeAsOwner(scene: Scene, program: Program, claim: string, hold: TaskHold): Promise<void> {
+  const write = async (): Promise<void> => {
+    const put = scene.quorate.op.put('elsewhere', '');
+    const { succeeded, header } = await program.client.kv.txn().if(hold.isOwner()).then(put).commit();
+    const hasClaim = scene.keys.get(claim, header.revision)?.mod === hold.fencingToken;
+    must(succeeded === hasClaim, 'a guard is true while its hold lasts', { claim, succeeded });
+    scene.count(succeeded ? 'owner' : 'former owner');
+  };
+  await program.tolerate('guarded write', write());
+}
+
 export class Tasks implements Use {
   readonly #scene: Scene;
   /** The result of a run is its index here. */
@@ -141,18 +153,14 @@ export class Tasks implements Use {
     must(awaited().length === 0, 'a worker ends after its tasks', { program: program.name });
   }
 
-  async #run(
-    program: Program,
-    tasks: TaskScheduler<Work>,
-    task: Task<Work>,
-    { signal, fencingToken }: TaskHold,
-  ): Promise<number> {
+  async #run(program: Program, tasks: TaskScheduler<Work>, task: Task<Work>, hold: TaskHold): Promise<number> {
     const { keys, count } = this.#scene;
+    const { signal, fencingToken } = hold;
     const { id } = task.work;
     const facts = { program: program.name, name: task.name, id, fencingToken };
     const claim = keys.get(CLAIMS + task.name, fencingToken);
     const isFirst = !this.#runs.some((other) => other.claim.key === claim?.key && other.claim.mod === fencingToken);
-    must(claim?.create === fencingToken && isFirst, 'a claim of a task has one run', facts);
+    must(claim?.mod === fencingToken && isFirst, 'a claim of a task has one run', facts);
     const claimed = taskIn(keys.get(RECORDS + task.name, fencingToken));
     must(claimed?.work.id === id && isOpen(claimed), 'a task runs while it is open, with its own input', facts);
     const earlier = this.#runs.filter((other) => other.id === id).length;
@@ -169,6 +177,7 @@ export class Tasks implements Use {
       await program.sleep(150);
       if (!signal.aborted) judgeAssurance(this.#scene, claim);
     }
+    if (program.misbehaves(0.2)) await writeAsOwner(this.#scene, program, claim.key, hold);
     if (!program.misbehaves(0.3)) {
       run.outcome = isInterrupted(signal) ? 'returned too late' : 'returned';
       return result;

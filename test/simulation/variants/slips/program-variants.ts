@@ -95,8 +95,8 @@ const slips: readonly Omit<ProgramVariant, 'level' | 'seeds'>[] = [
     breaks: "a worker writes a task's record if anybody has claimed the task",
     uses: ['tasks'],
     within: 'client/recipes/tasks/',
-    right: 'compare.modRevision(this.#claimKey).equals(this.#claimed.fencingToken)',
-    wrong: 'compare.modRevision(this.#claimKey).greater(0)',
+    right: 'compare.modRevision(claimKey(this.job.prefix, source.value.name)).equals(revision)',
+    wrong: 'compare.modRevision(claimKey(this.job.prefix, source.value.name)).greater(0)',
     check: 'a task keeps its input',
   },
   {
@@ -113,8 +113,8 @@ const slips: readonly Omit<ProgramVariant, 'level' | 'seeds'>[] = [
     breaks: 'a cancellation leaves the worker its right to store an outcome',
     uses: ['tasks'],
     within: 'client/recipes/tasks/',
-    right: 'wallTimeOf(client))), op.delete(claimKey(prefix, name))]',
-    wrong: 'wallTimeOf(client)))]',
+    right: 'timeOf(client))), op.delete(claimKey(prefix, name))]',
+    wrong: 'timeOf(client)))]',
     check: 'one result',
   },
   {
