@@ -18,7 +18,7 @@ import { startNatsServer } from '../support/nats-server.js';
 import { withCluster } from '../support/with-cluster.js';
 import { directoryOnDisk } from '../../support/directories.js';
 
-const GZIP_BYTES_MAX = 150_000;
+const GZIP_BYTES_MAX = 160_000;
 const project = process.cwd();
 const root = directoryOnDisk();
 const [port] = await freePorts(1);

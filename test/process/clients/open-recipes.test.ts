@@ -72,6 +72,8 @@ const outcomesWhere = (sessionEnd: string): Outcomes => ({
   // A worker ends without an error when its session is over, also in the middle of a task.
   'createTaskScheduler busy': 'resolved',
   'createTaskScheduler idle': 'resolved',
+  'createWorkflow idle': closedClient,
+  'createWorkflow busy': closedClient,
   'startWork report': closedClient,
   'startWork follow': closedClient,
   'followWork begin': closedClient,

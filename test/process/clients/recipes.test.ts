@@ -87,7 +87,8 @@ test('an inspector sees the charts at work', async () => {
   await mutex.lock();
   await mutex.unlock();
   await session.close();
-  for (const state of ['"alive"', '"closed"', '"held"', '"leaving"', '"out"']) assert.ok(seen.has(state), state);
+  for (const state of ['"alive"', '"closed"', '"held"', '{"leaving":"alive"}', '"out"'])
+    assert.ok(seen.has(state), state);
 });
 
 test('a namespace is a client of a part of the keys: requests, watches, leases, and recipes on it', async () => {

@@ -2,6 +2,7 @@
  * Every recipe opened, and left idle or in the middle of a wait, when its session or its client is closed. Run as a
  * program of its own, which must end by itself: it tells its parent what became of each promise.
  */
+import { createMachine, fromPromise } from 'xstate';
 import * as quorate from '../../../client/index.js';
 import type { Client, Session } from '../../../client/index.js';
 
@@ -143,6 +144,19 @@ export const recipes: Readonly<Record<string, (stage: Stage) => Promise<Pending>
       busy: working,
       idle: idle.work(session, { name: 'own', run: () => never }),
     };
+  },
+  createWorkflow: async ({ client, key }) => {
+    const { promise: begun, resolve: begin } = Promise.withResolvers<void>();
+    const idle = quorate.createWorkflow(client, `${key}/idle`, createMachine({ after: { 3_600_000: {} } }));
+    const busy = quorate.createWorkflow(
+      client,
+      key,
+      createMachine({ invoke: { src: fromPromise(() => (begin(), never)) } }),
+    );
+    await Promise.all([idle.start('waits'), busy.start('invokes')]);
+    const working = { idle: idle.work(), busy: busy.work() };
+    await begun;
+    return working;
   },
   startWork: async ({ client, key, closed }) => {
     const work = await quorate.startWork(client, key);
