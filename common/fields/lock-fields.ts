@@ -2,6 +2,15 @@
 import { field } from './field.js';
 import type { TypeOf } from './message.js';
 
+const waiter = {
+  key: field.bytes,
+  /** The beginning of a candidate's value. */
+  value: field.bytes,
+  host: field.text,
+  pid: field.integer,
+  waited_ms: field.integer,
+};
+
 const lock = {
   name: field.bytes,
   /** `read`, `write`: how a read-write mutex is held. `blocked`: the oldest key below the name is not a contender's. */
@@ -27,11 +36,14 @@ const lock = {
   waiters: field.integer,
   /** A waiter has waited at least this long. Standbys do not count. */
   waited_ms: field.integer,
+  /** The first waiters, the next holder first. Empty if `is_partial`, in a report, and from a leader of 0.11.0. */
+  queue: field.list(field.map('waiter', waiter)),
   /** Not all keys below the name were read, so the holder may be wrong. */
   is_partial: field.flag,
 };
 
 export const lockList = { locks: field.list(field.map('lock', lock)), more: field.flag };
 
+export type ListedWaiter = TypeOf<typeof waiter>;
 export type ListedLock = TypeOf<typeof lock>;
 export type LockList = TypeOf<typeof lockList>;

@@ -1,15 +1,30 @@
 /** Locks in words, for `quoratectl locks`, the inspector and the doctor. */
-import type { ListedLock, LockList } from '../fields/lock-fields.js';
-import { counted } from '../text/amounts.js';
+import type { ListedLock, ListedWaiter, LockList } from '../fields/lock-fields.js';
+import { counted, grouped } from '../text/amounts.js';
 import { durationText } from '../text/durations.js';
 import { printable, shownBytes } from '../text/escaping.js';
 
-export function holderOf({ kind, key, value, host, pid, holders, permits }: ListedLock): string {
-  if (kind === 'blocked') return `the key ${shownBytes(key)}`;
-  if (kind === 'election') return shownBytes(value);
+/** A holder or a waiter, as it describes itself. */
+export function contenderOf({ value, host, pid }: Pick<ListedWaiter, 'value' | 'host' | 'pid'>): string {
+  if (value.length > 0) return shownBytes(value);
   const process = pid === 0 ? '' : ` (pid ${pid})`;
-  const first = host === '' ? 'an unnamed client' : `${printable(host)}${process}`;
+  return host === '' ? 'an unnamed client' : `${printable(host)}${process}`;
+}
+
+export function holderOf(lock: ListedLock): string {
+  const { kind, key, holders, permits } = lock;
+  if (kind === 'blocked') return `the key ${shownBytes(key)}`;
+  const first = contenderOf(lock);
   return holders > 1 ? `${first} and ${counted(holders - 1, permits > 0 ? 'other holder' : 'other reader')}` : first;
+}
+
+/** A line for each waiter, the next holder first. Its key tells unnamed clients, readers and writers apart. */
+export function queueLines({ queue, waiters }: ListedLock): string[] {
+  const lines = queue.map((waiter, at) => {
+    const key = shownBytes(waiter.key);
+    return `Waiter ${at + 1}: ${contenderOf(waiter)}, for ${durationText(waiter.waited_ms)}, with the key ${key}`;
+  });
+  return queue.length > 0 && queue.length < waiters ? [...lines, `and ${grouped(waiters - queue.length)} more`] : lines;
 }
 
 export const heldFor = ({ held_ms, is_lower_bound }: ListedLock): string =>

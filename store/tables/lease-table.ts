@@ -231,8 +231,10 @@ class LockIndex {
 
   constructor(private readonly now_ms: () => number) {}
 
-  /** Yields the locks whose names begin with `prefix`, sorted by name. The index may change between two steps. */
+  /** Yields the locks with a `NAME/` that begins with `prefix`, by name. The index may change between two steps. */
   *below(prefix: string): Iterable<readonly [name: string, queue: SeenQueue]> {
+    const own = prefix.endsWith('/') ? this.#queues.get(prefix.slice(0, -1)) : undefined;
+    if (own !== undefined) yield [prefix.slice(0, -1), own];
     let pair = this.#queues.getPairOrNextHigher(prefix);
     for (; pair?.[0].startsWith(prefix); pair = this.#queues.nextHigherPair(pair[0])) yield pair;
   }

@@ -22,7 +22,7 @@ import { mayRead } from '../../../common/auth/key-rules.js';
 import { deny } from '../../../common/auth/rights.js';
 import { compareBytes, EMPTY, toText } from '../../../common/base/bytes.js';
 import { makePace, RECORD_WORK, workOfBytes } from '../../../common/base/time-slices.js';
-import type { ListedLock, LockList } from '../../../common/fields/lock-fields.js';
+import type { ListedLock, ListedWaiter, LockList } from '../../../common/fields/lock-fields.js';
 import { contenders, holder } from '../../../common/operations/lock-transactions.js';
 import type { KvStore, Page } from '../../../store/ports.js';
 import { post, type System } from '../../shared/messages/dispatch.js';
@@ -32,6 +32,9 @@ import type { NodePorts } from '../../shared/ports.js';
 /** One listing examines at most this many names, and returns at most this many locks. */
 const NAMES_MAX = 100_000;
 const LOCKS_MAX = 1_000;
+/** The most waiters that it names for one lock, and in total. */
+const QUEUE_MAX = 100;
+const WAITERS_MAX = 2_000;
 /** The most bytes that a listing reads below one name, and in total. */
 const LOCK_BYTES_MAX = 256 * 1024;
 const READ_BYTES_MAX = 8 * 1024 * 1024;
@@ -72,7 +75,12 @@ export async function awaitedLocks(node: Node): Promise<readonly ListedLock[]> {
   return (found?.locks ?? [])
     .toSorted((a, b) => b.waited_ms - a.waited_ms)
     .slice(0, REPORTED_MAX)
-    .map((lock) => ({ ...lock, name: lock.name.slice(0, REPORTED_BYTES), key: lock.key.slice(0, REPORTED_BYTES) }));
+    .map((lock) => ({
+      ...lock,
+      name: lock.name.slice(0, REPORTED_BYTES),
+      key: lock.key.slice(0, REPORTED_BYTES),
+      queue: [],
+    }));
 }
 
 async function list(
@@ -91,6 +99,7 @@ async function list(
   const locks: ListedLock[] = [];
   let names = 0;
   let read_bytes = 0;
+  let waiters = 0;
   for (const [name, seen] of kv.leases.locks.below(prefix)) {
     names++;
     if (names > NAMES_MAX) return { locks, more: true };
@@ -99,7 +108,11 @@ async function list(
     if (locks.length >= LOCKS_MAX || read_bytes >= READ_BYTES_MAX) return { locks, more: true };
     const page = await readQueue(kv, name, seen);
     const lock = describeLock(name, seen, page, { ...times, waiting }, clock.now_ms());
-    if (lock !== undefined && lock.waited_ms >= waited_min_ms) locks.push(lock);
+    if (lock !== undefined && lock.waited_ms >= waited_min_ms) {
+      const queue = lock.queue.slice(0, WAITERS_MAX - waiters);
+      waiters += queue.length;
+      locks.push({ ...lock, queue });
+    }
     for (const { key, value } of page.kvs) read_bytes += key.length + value.length;
     await pace(page.kvs.length * RECORD_WORK);
   }
@@ -178,6 +191,8 @@ function describeLock(
   // A reader or a semaphore's holder may have shared the lock before it reached the head of the queue.
   const isExact = wasSeenAsLeader && kind !== 'read' && kind !== 'blocked' && semaphore === undefined;
   const { host = '', pid = 0 } = ownerOf(holder) ?? {};
+  // A page is in the order of the keys, so a part of the queue may lack its first waiters.
+  const known = page.more ? [] : queue.slice(holders, holders + QUEUE_MAX);
   return {
     name: fromName(semaphore?.name ?? name),
     kind,
@@ -194,8 +209,15 @@ function describeLock(
     ttl_ms: Math.floor(leases.remaining_ms(holder.lease) ?? -1),
     waiters: contenders - holders,
     waited_ms: Math.floor(now_ms - (waiter?.queued_ms ?? now_ms)),
+    queue: known.map((each) => describeWaiter(each, kind, now_ms)),
     is_partial: page.more,
   };
+}
+
+function describeWaiter({ kv, queued_ms }: Contender, kind: Kind, now_ms: number): ListedWaiter {
+  const { host = '', pid = 0 } = ownerOf(kv) ?? {};
+  const value = kind === 'election' ? kv.value.slice(0, SHOWN_BYTES) : EMPTY;
+  return { key: kv.key, value, host, pid, waited_ms: Math.floor(now_ms - (queued_ms ?? now_ms)) };
 }
 
 /** Whether the client's recipes count the key as one of this lock's. */

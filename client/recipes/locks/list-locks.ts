@@ -2,8 +2,9 @@
 import type { LockList } from '../../../common/fields/lock-fields.js';
 import type { Connection } from '../../connection/connection.js';
 import { createReader, send } from '../../operation-call.js';
+import type { CallOptions } from '../../types.js';
 
 const readList = createReader('lock.list', (_, list) => list);
 
-export const listLocks = (connection: Connection, prefix: Uint8Array): Promise<LockList> =>
-  send(connection, { op: 'lock.list', body: { prefix } }, undefined, readList);
+export const listLocks = (connection: Connection, prefix: Uint8Array, options?: CallOptions): Promise<LockList> =>
+  send(connection, { op: 'lock.list', body: { prefix } }, options, readList);

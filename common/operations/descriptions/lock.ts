@@ -1,6 +1,6 @@
 /** The descriptions of the lock and election operations. */
-import type { ListedLock } from '../../fields/lock-fields.js';
-import type { Descriptions } from './description.js';
+import type { ListedLock, ListedWaiter } from '../../fields/lock-fields.js';
+import type { Descriptions, Phrase } from './description.js';
 import { ttl } from './kv.js';
 
 const lockName = "the lock's name";
@@ -32,7 +32,15 @@ const leader = ['the `leader` that `election.campaign` returned', proof] as cons
 const exampleLeader = { name: 'boss', key: 'boss/7', rev: 12, lease: '7' };
 const kv = "the leader's key, with its value";
 
-export const listedLock: Record<keyof ListedLock, string> = {
+const listedWaiter: Record<keyof ListedWaiter, string> = {
+  key: "the waiter's key",
+  value: "the beginning of a candidate's value",
+  host: 'the host name that it gave, or empty',
+  pid: 'the process id that it gave, or 0',
+  waited_ms: 'it has waited at least this long',
+};
+
+export const listedLock: Record<keyof ListedLock, Phrase> = {
   name: 'the name of the lock or election',
   kind: 'how it is held; `blocked` means that an unrelated key is in the way',
   key: "the holder's key",
@@ -48,6 +56,7 @@ export const listedLock: Record<keyof ListedLock, string> = {
   ttl_ms: 'the time left of that lease, or -1 without a lease',
   waiters: 'the number of waiters',
   waited_ms: 'a waiter has waited at least this long',
+  queue: ['the first waiters, in order', listedWaiter],
   is_partial: 'not all keys below the name were read, so the holder may be another',
 };
 
@@ -61,7 +70,7 @@ export const lockDescriptions: Descriptions<'lock' | 'election'> = {
   'lock.list': {
     summary: 'Lists the locks and elections that you may read.',
     example: {},
-    request: { prefix: 'list only names that begin with this text' },
+    request: { prefix: 'list only names that begin with this text; `a/` also lists `a`' },
     response: { locks: ['the locks and elections', listedLock], more: 'the list is cut short; use a longer prefix' },
   },
   'lock.unlock': {

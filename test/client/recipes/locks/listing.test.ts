@@ -17,7 +17,7 @@ import { createReader, send } from '../../../../client/operation-call.js';
 import { MEMBER } from '../../../../common/api/principal.js';
 import { fromText } from '../../../../common/base/bytes.js';
 import { diagnose } from '../../../../doctor/rules/diagnose.js';
-import { lockTable } from '../../../../common/listings/locks.js';
+import { lockTable, queueLines } from '../../../../common/listings/locks.js';
 import { startMemoryCluster } from '../../../../test-kit/testing/memory-cluster.js';
 import { examined } from '../../../doctor/examined.js';
 
@@ -96,6 +96,18 @@ test('a hold counts from the release before it, and is only a bound after a rest
     (await list()).locks.map((lock) => [lock.lease, lock.is_lower_bound, lock.waiters]),
     [[8n, true, 1]],
   );
+});
+
+test('the waiters are listed in their order, and a name may end with a slash', async (t) => {
+  const { cluster, list, queue } = await start(t);
+  for (const id of [9n, 7n, 8n, 6n]) await queue('deploy', id);
+  for (const id of [1n, 2n]) await queue('deploy/eu', id, `candidate ${id}`);
+  await queue('deployment', 3n);
+  await cluster.advance(120_000);
+  assert.deepEqual((await list('deploy/')).locks.map(queueLines), [
+    ['7', '8', '6'].map((key, at) => `Waiter ${at + 1}: an unnamed client, for 2 min, with the key deploy/${key}`),
+    ['Waiter 1: candidate 2, for 2 min, with the key deploy/eu/2'],
+  ]);
 });
 
 test('waiters in the lock service count', async (t) => {
