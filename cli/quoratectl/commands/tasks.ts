@@ -1,11 +1,9 @@
 /** `tasks`: the number of tasks in each state, the overdue and the failed tasks, and their retry. */
 import type { Command } from 'commander';
-import { fromText } from '../../../common/base/bytes.js';
+import { nameMeantBy, retryEach } from '../../../client/summaries/recipe-calls.js';
+import type { TaskRow, TaskSummary } from '../../../client/summaries/task-summary.js';
+import { FAILED_COLUMNS, failedCells, shown, taskNotes } from '../../../client/summaries/words.js';
 import { counted, grouped } from '../../../common/text/amounts.js';
-import { durationText } from '../../../common/text/durations.js';
-import { printable, shownBytes } from '../../../common/text/escaping.js';
-import { nameMeantBy, retryEach } from '../cluster/recipe-calls.js';
-import type { TaskRow, TaskSummary } from '../cluster/task-summary.js';
 import { type CommandContext, defineCommand, type Run } from '../command-context.js';
 import { badArguments, CommandFailure, exitCodes, usageWithExample } from '../command-error.js';
 import { boolFlag, countFlag } from '../command-line/flags.js';
@@ -31,7 +29,6 @@ interface Listing extends TaskSummary {
 }
 
 const DEFAULT_LIMIT = 20;
-const REASON_LENGTH_MAX = 200;
 
 export const tasksCommand = (): Command =>
   defineCommand('tasks', "Count a scheduler's tasks, and list or retry the failed ones", tasks, ['keys'])
@@ -49,11 +46,12 @@ const tasks: Run<TasksFlags> = async (context, [typed, ...names], { limit, retry
   if (limit < 0) throw badArguments(`--limit is ${limit}; it must be 0 or more`);
   const format = context.format();
   if (!(format in (retry || retryAll ? retriedOutput : listingOutput))) throw unsupportedFormat(format);
-  const { summarize } = await import('../cluster/task-summary.js');
+  const { summarize } = await import('../../../client/summaries/summarize.js');
+  const { taskSummarizer } = await import('../../../client/summaries/task-summary.js');
   const client = await context.client();
   const prefix = await nameMeantBy(client, typed, 'task/');
   if (retry) return retryTasks(context, prefix, [...new Set(names)]);
-  const summary = await summarize(client, prefix);
+  const summary = await summarize(client, taskSummarizer(prefix));
   if (retryAll) {
     const failed = summary.failed.flatMap(({ name, canceled }) => (canceled ? [] : name));
     return retryTasks(context, prefix, failed.reverse());
@@ -67,7 +65,7 @@ const tasks: Run<TasksFlags> = async (context, [typed, ...names], { limit, retry
 };
 
 async function retryTasks(context: CommandContext, prefix: string, names: readonly string[]): Promise<void> {
-  const { retry } = await import('../cluster/task-summary.js');
+  const { retry } = await import('../../../client/summaries/task-summary.js');
   const client = await context.client();
   const retried = await retryEach(names, (name) => retry(client, prefix, name));
   await context.print(retriedOutput, [...retried]);
@@ -78,38 +76,20 @@ async function retryTasks(context: CommandContext, prefix: string, names: readon
   throw new CommandFailure(exitCodes.error, `${text}; a task must exist, have failed, and fit into a request`);
 }
 
-const shown = (text: string, length_max?: number): string => shownBytes(fromText(text), length_max);
-
 const countsLine = ({ counts }: Listing): string =>
   Object.entries(counts)
     .map(([state, count]) => `${state} ${grouped(count)}`)
     .join('  ');
 
-/** Any program may have written a record, so its optional fields can be of any type. */
-function cellsOf({ name, attempt, endedAtMs, failure }: TaskRow): string[] {
-  const ended = typeof endedAtMs === 'number' ? new Date(endedAtMs).toJSON() : null;
-  const reasons = [failure?.error ?? 'no reason is recorded', failure?.causes ?? []].flat();
-  const reason = reasons.filter((each) => typeof each === 'string').join(': ');
-  return [printable(name), String(attempt), ended?.replace(/\.\d+/, '') ?? '-', shown(reason, REASON_LENGTH_MAX)];
-}
-
 const tableOf = (listing: Listing): Rows => ({
-  titles: ['FAILED TASK', 'ATTEMPTS', 'ENDED', 'REASON'],
-  rows: listing.shown.map(cellsOf),
+  titles: FAILED_COLUMNS,
+  rows: listing.shown.map((task) => failedCells(task)),
 });
 
-function notesOf({ prefix, counts, failed, shown: rows, overdue, invalid }: Listing): string[] {
-  const notes: string[] = [];
-  const [longest] = overdue;
-  if (longest !== undefined) {
-    const example = `"${shown(longest.name)}", by ${durationText(longest.overdue_ms)}`;
-    notes.push(`Overdue: ${counted(overdue.length, 'task')}, such as ${example}. Start a worker, or add more.`);
-  }
-  const [first] = invalid;
-  if (first !== undefined) {
-    const example = `${shown(first.key)}: ${first.reason}`;
-    notes.push(`Workers skip ${counted(invalid.length, 'value')} that they cannot read, such as ${example}`);
-  } else if (Object.values(counts).every((count) => count === 0)) {
+function notesOf(listing: Listing): string[] {
+  const { prefix, counts, failed, shown: rows, invalid } = listing;
+  const notes = taskNotes(listing);
+  if (invalid.length === 0 && Object.values(counts).every((count) => count === 0)) {
     notes.push(`There are no tasks below ${shown(prefix)}/task/. To find a prefix, use quoratectl ls.`);
   }
   if (rows.length < failed.length) notes.push(`${grouped(failed.length - rows.length)} more; --limit 0 lists all.`);

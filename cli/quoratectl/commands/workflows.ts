@@ -1,10 +1,9 @@
 /** `workflows`: the number of a workflow's instances in each state, those that are set aside, and their retry. */
 import type { Command } from 'commander';
-import { fromText } from '../../../common/base/bytes.js';
+import { nameMeantBy, retryEach } from '../../../client/summaries/recipe-calls.js';
+import { SET_ASIDE_COLUMNS, setAsideCells, shown, workflowNotes } from '../../../client/summaries/words.js';
+import type { InstanceRow, WorkflowSummary } from '../../../client/summaries/workflow-summary.js';
 import { counted, grouped } from '../../../common/text/amounts.js';
-import { shownBytes } from '../../../common/text/escaping.js';
-import { nameMeantBy, retryEach } from '../cluster/recipe-calls.js';
-import type { InstanceRow, WorkflowSummary } from '../cluster/workflow-summary.js';
 import { defineCommand, type Run } from '../command-context.js';
 import { badArguments, CommandFailure, exitCodes, usageWithExample } from '../command-error.js';
 import { boolFlag, countFlag } from '../command-line/flags.js';
@@ -49,10 +48,11 @@ const workflows: Run<Flags> = async (context, [typed, ...given], flags) => {
   if (flags.skipEvent && !flags.retry) throw badArguments('--skip-event needs --retry, with the ids of the instances');
   if (flags.limit < 0) throw badArguments(`--limit is ${flags.limit}; it must be 0 or more`);
   if (!(context.format() in listingOutput)) throw unsupportedFormat(context.format());
-  const { retry, summarize } = await import('../cluster/workflow-summary.js');
+  const { summarize } = await import('../../../client/summaries/summarize.js');
+  const { retry, workflowSummarizer } = await import('../../../client/summaries/workflow-summary.js');
   const client = await context.client();
   const name = await nameMeantBy(client, typed);
-  const summary = flags.retry ? undefined : await summarize(client, name);
+  const summary = flags.retry ? undefined : await summarize(client, workflowSummarizer(name));
   if (summary !== undefined && !flags.retryAll) {
     return context.print(listingOutput, { ...summary, shown: summary.setAside.slice(0, flags.limit || undefined) });
   }
@@ -66,11 +66,9 @@ const workflows: Run<Flags> = async (context, [typed, ...given], flags) => {
   throw new CommandFailure(exitCodes.error, `${text}; an instance must exist, and be set aside`);
 };
 
-const shown = (text: string): string => shownBytes(fromText(text));
-
-function linesOf({ name, counts, setAside, shown: rows, overdue, invalid }: Listing): string[] {
-  const [first] = invalid;
-  if (counts.length === 0 && first === undefined) {
+function linesOf(listing: Listing): string[] {
+  const { name, counts, setAside, shown: rows, invalid } = listing;
+  if (counts.length === 0 && invalid.length === 0) {
     return [`There are no instances below ${shown(name)}/instance/. To find a name, use quoratectl ls.`];
   }
   const lines = alignedLines([
@@ -78,17 +76,12 @@ function linesOf({ name, counts, setAside, shown: rows, overdue, invalid }: List
     ...counts.map(([state, count]) => [shown(state), grouped(count)]),
   ]);
   if (rows.length > 0) {
-    const cells = rows.map(({ id, state, reason = '' }) => [shown(id), shown(state), shown(reason)]);
-    lines.push('', ...alignedLines([['SET ASIDE', 'STATE', 'REASON'], ...cells]), '');
+    lines.push('', ...alignedLines([SET_ASIDE_COLUMNS, ...rows.map((row) => setAsideCells(row))]), '');
     if (rows.length < setAside.length)
       lines.push(`${grouped(setAside.length - rows.length)} more; --limit 0 lists all.`);
     lines.push('To retry, add --retry ID or --retry-all.');
   }
-  if (overdue > 0) lines.push(`Overdue: the timers of ${counted(overdue, 'instance')}. Start a worker.`);
-  if (first !== undefined) {
-    lines.push(`Workers skip ${counted(invalid.length, 'value')} that they cannot read, such as ${shown(first.key)}`);
-  }
-  return lines;
+  return [...lines, ...workflowNotes(listing)];
 }
 
 const listingOutput: Output<Listing> = {
@@ -97,7 +90,7 @@ const listingOutput: Output<Listing> = {
     counts: Object.fromEntries(counts),
     set_aside: rows.map(({ id, state, reason }) => ({ id, state, reason })),
     more: rows.length < setAside.length,
-    overdue,
+    overdue: overdue.length,
     invalid,
   }),
 };

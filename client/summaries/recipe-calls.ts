@@ -1,6 +1,6 @@
-/** What the commands `tasks` and `workflows` have in common. */
-import type { Client } from '../../../client/types.js';
-import { isError } from '../../../common/api/errors.js';
+/** The calls that the summaries of tasks and of workflows have in common. */
+import type { Client } from '../types.js';
+import { isError } from '../../common/api/errors.js';
 
 /** Retries that are under way at a time. */
 const RETRIES_MAX = 128;
