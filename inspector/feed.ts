@@ -75,7 +75,14 @@ export type FeedMessage =
   | DiagnosisMessage
   | ({ readonly kind: 'trouble' } & Trouble);
 
-export type DrillAnswer = { readonly ok: true; readonly said: string } | { readonly ok: false; readonly error: string };
+export interface Failure {
+  readonly ok: false;
+  readonly error: string;
+  /** The command may have taken effect. */
+  readonly isUnknown?: boolean;
+}
+
+export type DrillAnswer = { readonly ok: true; readonly said: string } | Failure;
 
 /** An acknowledged put, with the log position by which it is traced in the feed. */
 export interface PutDone {
@@ -87,4 +94,4 @@ export interface PutDone {
   /** The time from the request to its response, measured by the inspector's server. */
   readonly took_ms: number;
 }
-export type PutAnswer = PutDone | { readonly ok: false; readonly error: string };
+export type PutAnswer = PutDone | Failure;

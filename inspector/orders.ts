@@ -17,8 +17,12 @@ const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 const HELLO_KEY = 'quorate/inspector/hello';
 
 interface Failure {
-  readonly error?: { readonly message: string };
+  readonly error?: { readonly message: string; readonly maybe_applied?: boolean };
 }
+
+/** The command was sent, so it may have taken effect. */
+export const isUnanswered = (error: unknown): boolean =>
+  error instanceof LinkError && (error.reason === 'timeout' || error.reason === 'disconnected');
 
 /** Returns the member's response; throws if the member refuses or is absent. */
 export function requestDrill(
@@ -40,17 +44,18 @@ export async function requestStart(
   members: readonly string[],
 ): Promise<string> {
   const refusals = new Set<string>();
+  let unanswered: Error | undefined;
   for (const other of members.filter((name) => name !== member)) {
     try {
       return await sendDrill(link, memberSubject(cluster, other, 'drill.start'), { member });
     } catch (error) {
       const isAbsent = error instanceof LinkError && error.reason === 'noResponders';
-      if (!isAbsent) refusals.add(errorText(error));
+      if (isUnanswered(error)) unanswered = error as LinkError;
+      else if (!isAbsent) refusals.add(errorText(error));
     }
   }
-  throw new Error(
-    [...refusals].join('; ') || 'no other member is running with --drill. Restart this member from a shell',
-  );
+  const why = [...refusals].join('; ') || 'no other member is running with --drill. Restart this member from a shell';
+  throw unanswered ?? new Error(why);
 }
 
 async function sendDrill(link: UserLink, subject: string, body: object): Promise<string> {
@@ -69,11 +74,12 @@ export async function putHello(link: UserLink, cluster: string, clock: Clock): P
     const answer = await link.request(clusterSubject(cluster, 'kv.put'), body, NO_HEADERS, PUT_WITHIN_MS);
     const took_ms = clock.now_ms() - began_ms;
     const { error, header } = JSON.parse(toText(answer.body) ?? '{}') as Failure & { readonly header?: Header };
-    if (header === undefined) return { ok: false, error: error?.message ?? 'invalid response' };
+    if (header === undefined)
+      return { ok: false, error: error?.message ?? 'invalid response', isUnknown: error?.maybe_applied === true };
     const { raft_index, raft_term, revision } = header;
     return { ok: true, key: HELLO_KEY, index: raft_index, term: raft_term, revision, took_ms };
   } catch (error) {
-    return { ok: false, error: whyNotPut(error) };
+    return { ok: false, error: whyNotPut(error), isUnknown: isUnanswered(error) };
   }
 }
 
@@ -89,7 +95,7 @@ function whyNotPut(error: unknown): string {
     case 'noResponders':
       return 'the cluster has no leader; try again after the election';
     case 'timeout':
-      return `timed out after ${PUT_WITHIN_MS / 1000} s; the write may still have been applied`;
+      return `timed out after ${PUT_WITHIN_MS / 1000} s`;
     case 'denied':
       return `the inspector has no permission to write: ${error.message}`;
     default:

@@ -12,6 +12,7 @@ import type { FeedMessage } from './feed.js';
 import { isFromOwnPage, readJson, respond } from './json-http.js';
 import { type KeyAccess, lacksToken, OPEN_THE_LINK } from './keys/access.js';
 import type { KeyRoutes } from './keys/routes.js';
+import { isUnanswered } from './orders.js';
 import type { Relay } from './relay.js';
 
 export interface PageServer {
@@ -154,7 +155,7 @@ async function requestDrill(relay: Relay, request: IncomingMessage, response: Se
     const said = await relay.drill(member, drill, typeof for_ms === 'number' ? for_ms : 0);
     respond(response, 200, { ok: true, said });
   } catch (error) {
-    respond(response, 200, { ok: false, error: errorText(error) });
+    respond(response, 200, { ok: false, error: errorText(error), isUnknown: isUnanswered(error) });
   }
 }
 

@@ -18,11 +18,18 @@ export function keyIn(body: JsonBody): Uint8Array {
   return key;
 }
 
-export function valueIn(body: JsonBody): Uint8Array {
-  const text = textIn(body, 'value');
+export function valueIn(body: JsonBody, name = 'value'): Uint8Array {
+  const text = textIn(body, name);
   const value = Buffer.from(text, 'base64');
-  if (value.toString('base64') !== text) throw refusal(body, 'value', 'base64');
+  if (value.toString('base64') !== text) throw refusal(body, name, 'base64');
   return value;
+}
+
+/** A missing list is empty. */
+export function valuesIn(body: JsonBody, name: string): Uint8Array[] {
+  const list = body[name] ?? [];
+  if (!Array.isArray(list)) throw refusal(body, name, 'a list');
+  return list.map((each: unknown) => valueIn({ [name]: each }, name));
 }
 
 export function revisionIn(body: JsonBody, name: string, least: 0 | 1): number {

@@ -1,9 +1,9 @@
 /**
  * The key browser's requests (`POST /keys/NAME`) and their results. Keys travel in the spelling of `key-text.ts`, and
- * values as base64.
+ * values as base64. A write may have a random `id`, so that it acts once if the browser sends it twice.
  */
 import type { Finding, PastEvent } from '../../doctor/rules/examination.js';
-import type { Caller } from '../feed.js';
+import type { Caller, Failure } from '../feed.js';
 
 export interface KeyCalls {
   /** The findings of the last diagnosis, with the key prefixes that the feed leaves out. */
@@ -16,6 +16,13 @@ export interface KeyCalls {
   top(request: object): ShownTables;
   usage(request: object): ShownTables;
   locks(request: { readonly prefix: string }): ShownTables;
+  /** The tasks and the workflow of a prefix. With `isReading`, ask again: a part is still being read. */
+  work(request: { readonly prefix: string }): {
+    readonly work: readonly ShownWork[];
+    readonly isReading: boolean;
+    readonly editable: boolean;
+  };
+  workPrefixes(request: object): readonly string[];
   status(request: object): StoreStatus;
   list(request: ListRequest & Consistency): Listing;
   facts(request: OfKey & Consistency): KeyFacts;
@@ -24,9 +31,13 @@ export interface KeyCalls {
   history(request: OfKey & { readonly revision: number; readonly time?: string }): HistoryPage;
   oldValue(request: OfKey & { readonly revision: number }): StoredValue;
   diff(request: OfKey & { readonly from: number; readonly to: number }): ShownDifference;
-  put(request: Guarded & { readonly value: string }): WriteOutcome;
+  /** `unsure` has the values of earlier saves whose outcome is unknown. */
+  put(request: Guarded & { readonly value: string; readonly unsure: readonly string[] }): WriteOutcome;
   delete(request: Guarded): WriteOutcome;
   undo(request: Guarded & { readonly to: number; readonly withoutLease: boolean }): WriteOutcome;
+  retry(
+    request: Pick<ShownWork, 'kind' | 'prefix'> & Pick<FailedWork, 'name' | 'seen'> & { readonly skipsEvent: boolean },
+  ): WriteOutcome;
 }
 export type CallName = keyof KeyCalls;
 export type RequestOf<Name extends CallName> = Parameters<KeyCalls[Name]>[0];
@@ -34,21 +45,42 @@ export type ResultOf<Name extends CallName> = ReturnType<KeyCalls[Name]>;
 
 export type KeyAnswer<Result> = { readonly ok: true; readonly result: Result } | KeyFailure;
 
-export interface KeyFailure {
-  readonly ok: false;
+export interface KeyFailure extends Failure {
   /** The code of a `QuorateError`. It is also `PermissionDenied` if the inspector's flags forbid the call. */
   readonly code: string;
-  readonly error: string;
 }
 
 export interface ShownTable {
   readonly columns: readonly string[];
   readonly rows: readonly (readonly string[])[];
+  /** For each row, the lines to show below it. */
+  readonly details?: readonly (readonly string[])[];
 }
 
 export interface ShownTables {
   readonly tables: readonly ShownTable[];
   readonly notes: readonly string[];
+}
+
+export interface ShownWork {
+  readonly kind: 'tasks' | 'workflows';
+  readonly prefix: string;
+  readonly counts: readonly (readonly [state: string, count: number])[];
+  readonly failedColumns: readonly string[];
+  /** The latest first. */
+  readonly failed: readonly FailedWork[];
+  readonly overdue: ShownTable;
+  readonly notes: readonly string[];
+}
+
+/** A task that has failed, or an instance that is set aside. */
+export interface FailedWork {
+  readonly name: string;
+  /** The key of its record, and that key's mod revision. */
+  readonly key: string;
+  readonly seen: number;
+  /** The first is its name, and the last the reason. */
+  readonly cells: readonly string[];
 }
 
 interface OfKey {
@@ -100,7 +132,14 @@ export interface KeyFacts {
   readonly modRevision: number;
   readonly version: number;
   readonly lease: LeaseFacts | null;
+  /** Null unless the key is a program's place in a lock or a similar recipe. */
+  readonly lock: LockFacts | null;
+  /** 0 if the store was never compacted, or if that cannot be read. */
+  readonly compactRevision: number;
 }
+
+export type LockFacts =
+  { readonly role: 'holder' | 'waiter'; readonly name: string; readonly who: string } | { readonly role: 'unknown' };
 
 export interface LeaseFacts {
   readonly id: string;
@@ -146,8 +185,10 @@ export interface DiffLine {
 export interface WriteOutcome {
   /** False if the key has changed since the user saw it, so nothing was written. */
   readonly written: boolean;
-  /** The revision of the write. If nothing was written, the key's current mod revision. */
+  /** The revision of the write. If nothing was written, and for a retry, the mod revision that was found. */
   readonly revision: number;
+  /** The revision of the user's own earlier save, if the key has changed again since. */
+  readonly ownRevision?: number;
   /** The key, in its canonical spelling. */
   readonly key: string;
 }

@@ -1,4 +1,5 @@
 /** The key browser's reads. They are stateless, so an open page keeps working after the inspector restarts. */
+import type { Connection } from '../../client/connection/connection.js';
 import { pairAt } from '../../client/history/reads.js';
 import type { Client, GetOptions, KeyChange, KeyValue } from '../../client/index.js';
 import {
@@ -10,7 +11,12 @@ import {
   scanChildren,
 } from '../../client/listing/children.js';
 import type { GetRange, Readable } from '../../client/listing/readable.js';
+import { listLocks } from '../../client/recipes/locks/list-locks.js';
+import { isContenderKey, readLockKey } from '../../common/api/lock-keys.js';
+import { fromName, toName } from '../../common/api/ranges.js';
 import { compareBytes, EMPTY, hex16, hexPairs, NUL, toText } from '../../common/base/bytes.js';
+import { contenderOf } from '../../common/listings/locks.js';
+import { shownBytes } from '../../common/text/escaping.js';
 import { momentText } from '../../common/text/moments.js';
 import type { JsonBody } from '../json-http.js';
 import { shownDifference } from './diff-lines.js';
@@ -22,6 +28,7 @@ import type {
   LeaseFacts,
   Listing,
   ListRequest,
+  LockFacts,
   ResultOf,
   StoredValue,
   StoreStatus,
@@ -51,12 +58,40 @@ export function readListing(readable: Readable, body: JsonBody): Promise<ResultO
   return listFolder(get, { prefix: textIn(body, 'prefix'), ...cursor });
 }
 
-export async function readFacts(client: Client, body: JsonBody): Promise<ResultOf<'facts'>> {
-  const { header, kvs } = await getter(client, body)(keyIn(body), { keysOnly: true });
+export async function readFacts(client: Client, connection: Connection, body: JsonBody): Promise<ResultOf<'facts'>> {
+  const key = keyIn(body);
+  const { header, kvs } = await getter(client, body)(key, { keysOnly: true });
   const { createRevision = 0, modRevision = 0, version = 0, lease: id = 0n } = kvs[0] ?? {};
-  const time = id === 0n || body['stale'] === true ? null : await leaseTime(client, id);
+  const hasLeader = body['stale'] !== true;
+  const [time, listed, compactRevision] = await Promise.all([
+    hasLeader && id !== 0n ? leaseTime(client, id) : null,
+    hasLeader ? placeInLock(connection, key, id) : null,
+    hasLeader ? lastCompaction(client, key) : 0,
+  ]);
   const lease = id === 0n ? null : { id: hex16(BigInt.asUintN(64, id)), time };
-  return { revision: header.revision, createRevision, modRevision, version, lease };
+  const lock = listed ?? (isContenderKey(toName(key), id) ? ({ role: 'unknown' } as const) : null);
+  return { revision: header.revision, createRevision, modRevision, version, lease, lock, compactRevision };
+}
+
+/** No key has a change up to revision 1, so this reads no value. */
+const lastCompaction = (client: Client, key: Uint8Array): Promise<number> =>
+  client.kv.history(key, { revision: 1, timeoutMs: LEADER_WITHIN_MS }).then(
+    ({ compactRevision }) => compactRevision,
+    () => 0,
+  );
+
+/** Null unless the leader lists the key as that of a holder or a waiter. */
+async function placeInLock(connection: Connection, key: Uint8Array, lease: bigint): Promise<LockFacts | null> {
+  const name = readLockKey(toName(key), lease)?.name;
+  if (name === undefined) return null;
+  const list = await listLocks(connection, fromName(name), { timeoutMs: LEADER_WITHIN_MS }).catch(() => undefined);
+  const isKey = (contender: { readonly key: Uint8Array }): boolean => compareBytes(contender.key, key) === 0;
+  for (const lock of list?.locks ?? []) {
+    const found = lock.kind === 'blocked' ? lock.queue.find(isKey) : [lock, ...lock.queue].find(isKey);
+    if (found === undefined) continue;
+    return { role: found === lock ? 'holder' : 'waiter', name: shownBytes(lock.name), who: contenderOf(found) };
+  }
+  return null;
 }
 
 const leaseTime = (client: Client, id: bigint): Promise<LeaseFacts['time']> =>

@@ -6,7 +6,7 @@ import { createReader, send } from '../../client/operation-call.js';
 import { fetchTop } from '../../client/maintenance.js';
 import { isAboutRights } from '../../common/api/errors.js';
 import { topNotes, topTables } from '../../common/listings/top.js';
-import { lockTable } from '../../common/listings/locks.js';
+import { lockTable, queueLines } from '../../common/listings/locks.js';
 import { usageTable } from '../../common/listings/usage.js';
 import { errorText } from '../../server/errors/error-text.js';
 import type { JsonBody } from '../json-http.js';
@@ -41,8 +41,10 @@ export const tableReads = (connection: Connection) => ({
     const answers = await Promise.all((await memberNames(client)).map(request));
     return shown(usageTable(answers.flat()), missing);
   },
-  locks: async (_: Client, body: JsonBody): Promise<ShownTables> =>
-    shown(lockTable(await listLocks(connection, keyBytes(textIn(body, 'prefix'))))),
+  locks: async (_: Client, body: JsonBody): Promise<ShownTables> => {
+    const list = await listLocks(connection, keyBytes(textIn(body, 'prefix')));
+    return shown({ ...lockTable(list), details: list.locks.map(queueLines) });
+  },
 });
 
 const shown = (

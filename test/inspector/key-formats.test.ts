@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { diffValues } from '../../client/index.js';
 import { shownDifference } from '../../inspector/keys/diff-lines.js';
 import { keyBytes, keyText } from '../../inspector/keys/key-text.js';
-import { encodeEditable, editableOf } from '../../inspector/page/model/editable.js';
+import { encodeEditable, editableOf, withText } from '../../inspector/page/model/editable.js';
 import { withFolder } from '../../inspector/page/model/key-paths.js';
 import { hexDump, indentJson, textPart } from '../../inspector/page/model/value-formats.js';
 import { concatBytes, fromText } from '../../common/base/bytes.js';
@@ -29,6 +29,19 @@ test('a draft has no carriage return for a text area to lose, and gives the same
   }
   assert.equal(editableOf(new Uint8Array(300_000)).format, 'bytes');
   for (const text of ['0 a', 'zz']) assert.ok(encodeEditable({ format: 'hex', text }) instanceof Error);
+});
+
+test('pasting puts exactly the given text in place of the selection', () => {
+  const paste = (value: string, start: number, end: number, given: string) => {
+    const before = editableOf(fromText(value));
+    assert.ok(before.format === 'text');
+    const { editable, caret } = withText(before, start, end, given);
+    return [Buffer.from(encodeEditable(editable) as Uint8Array).toString(), caret];
+  };
+  assert.deepEqual(paste('', 0, 0, 'a\r\nb'), ['a\r\nb', 3]);
+  assert.deepEqual(paste('a\nb', 2, 2, 'x\r\n'), ['a\nx\r\nb', 8]);
+  assert.deepEqual(paste('\ufeffa\r\nb\r\n', 2, 2, 'x\n'), ['\ufeffa\r\nx\nb\r\n', 8]);
+  assert.deepEqual(paste('\ufeffa\r\n', 0, 2, 'x\n'), ['x\n', 2]);
 });
 
 test('indenting JSON changes only its white space', () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorOf } from '../../common/api/errors.js';
-import { undoKey } from '../../inspector/keys/routes.js';
+import { undoKey } from '../../inspector/keys/writes.js';
 import { testCluster } from '../../test-kit/testing/index.js';
 
 test('a changed key is a conflict, and an unknown outcome is not', async (t) => {

@@ -210,7 +210,7 @@ describe('the page', { skip }, () => {
     await own.stop();
     await moment('broken').waitFor();
     await page.locator('[data-put]').click();
-    await page.getByText('The put failed: cannot reach quorate inspect').waitFor();
+    await page.getByText('The put may have been applied: cannot reach quorate inspect').waitFor();
     await page.close();
   });
 

@@ -1,22 +1,25 @@
-/** Confirms a delete or a restore. The write is guarded by the revision seen when the dialog opened. */
-import { useEffect, useRef } from 'react';
-import { shortPath } from '../model/key-paths.js';
-import { useWrite } from './use-write.js';
-import { Difference, Problem } from './widgets.js';
+/** The dialog that confirms a write, and stays until its outcome has been told. */
+import { type ReactNode, useEffect, useRef } from 'react';
+import { ActionButton } from '../action-button.js';
+import type { OpenEdit } from './edits.js';
+import { Problem } from './widgets.js';
 
-export interface Intent {
-  readonly seen: number;
-  /** The revision to restore. If it is absent, the key is deleted. */
-  readonly to?: number;
+interface Props {
+  readonly title: string;
+  readonly edit: OpenEdit;
+  /** The button that writes. Undefined if the write has become impossible. */
+  readonly action: string | undefined;
+  readonly isDanger?: boolean;
+  /** Ends the sentence "It may have been …". */
+  readonly done: string;
+  /** In place of the server's text. */
+  readonly refusal?: string | undefined;
+  readonly write: () => void;
+  readonly close: () => void;
+  readonly children: ReactNode;
 }
 
-interface Props extends Intent {
-  readonly path: string;
-  readonly written: (notice: string) => void;
-  readonly closed: () => void;
-}
-
-export function Confirm({ path, seen, to, written, closed }: Props) {
+export function Confirm({ title, edit, action, isDanger, done, refusal, write, close, children }: Props) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => {
     const element = dialog.current;
@@ -24,48 +27,43 @@ export function Confirm({ path, seen, to, written, closed }: Props) {
     // A hidden dialog that stayed modal would block the other view.
     return () => element?.close();
   }, []);
-  const { write, isBusy, conflict, failure } = useWrite(({ revision }) => {
-    dialog.current?.close();
-    written(to === undefined ? `Deleted at revision ${revision}.` : `Restored revision ${to} as revision ${revision}.`);
-  });
-  // A key that was registered again has a live lease, which it must not lose.
-  const withoutLease = failure?.code === 'NotFound' && !failure.error.includes('registered again');
-  const [title, action] =
-    to === undefined
-      ? ['Delete this key?', 'Delete']
-      : [`Restore revision ${to}?`, withoutLease ? 'Restore without a lease' : 'Restore'];
-  const confirm = (): void =>
-    to === undefined ? write('delete', { key: path, seen }) : write('undo', { key: path, seen, to, withoutLease });
+  const isSending = edit.phase === 'sending';
+  const isOver = edit.phase === 'conflict' || action === undefined;
   return (
-    <dialog ref={dialog} aria-label={title} onClose={closed}>
+    <dialog
+      ref={dialog}
+      aria-label={title}
+      closedby={isSending ? 'none' : 'closerequest'}
+      onCancel={(event) => isSending && event.preventDefault()}
+      onClose={close}
+    >
       <div className="stack">
         <h2>{title}</h2>
-        <code>{shortPath(path, 200)}</code>
-        <p className="hint">
-          {to === undefined
-            ? 'You can restore it from its history until the next compaction.'
-            : 'This writes a new revision with the old value and lease. The changes:'}
-        </p>
-        {to !== undefined && <Difference path={path} from={seen} to={to} />}
-        <Problem
-          text={
-            withoutLease
-              ? 'The lease has expired or was revoked. Without a lease, the key stays until it is deleted.'
-              : failure?.error
-          }
-        />
-        <Problem
-          text={conflict && 'Nothing was written: someone else changed the key. Close this dialog to see the change.'}
-        />
+        {children}
+        {edit.phase === 'refused' && <Problem text={refusal ?? `Refused: ${edit.failure.error}`} />}
+        <Problem text={doubtIn(edit, done)} />
       </div>
       <form method="dialog">
-        <button type="submit">{conflict === undefined ? 'Cancel' : 'Close'}</button>
-        {conflict === undefined && (
-          <button type="button" className={to === undefined ? 'danger' : 'strong'} onClick={confirm}>
-            {isBusy ? 'Writing…' : action}
-          </button>
+        {!isSending && (
+          <ActionButton type="submit">{isOver || edit.doubt !== undefined ? 'Close' : 'Cancel'}</ActionButton>
+        )}
+        {(isSending || !isOver) && (
+          <ActionButton className={isDanger ? 'danger' : 'strong'} isBusy={isSending} onClick={write}>
+            {isSending ? 'Writing…' : action}
+          </ActionButton>
         )}
       </form>
     </dialog>
   );
+}
+
+/** What is known of a write that has not plainly succeeded or been refused. */
+function doubtIn({ phase, doubt }: OpenEdit, done: string): string | undefined {
+  if (phase === 'conflict') {
+    return doubt === undefined
+      ? 'Nothing was written: it has changed since you saw it. Close this dialog to see the change.'
+      : `It has changed since you saw it, so your earlier attempt may have ${done} it. Close this dialog to see the change.`;
+  }
+  if (doubt === undefined || phase === 'sending') return undefined;
+  return `The outcome is unknown: it may have been ${done} (${doubt}). It is safe to try again.`;
 }

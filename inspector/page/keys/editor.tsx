@@ -5,39 +5,45 @@ import type { WriteOutcome } from '../../keys/protocol.js';
 import { encodeEditable, type Editable, editableAs, editableOf } from '../model/editable.js';
 import { shortPath } from '../model/key-paths.js';
 import { jsonError } from '../model/value-formats.js';
+import { ActionButton } from '../action-button.js';
 import { linkTo } from '../route.js';
-import type { Draft } from './drafts.js';
-import { useWrite } from './use-write.js';
+import { type Draft, keyEdits, NEW_KEY, put } from './drafts.js';
+import type { OpenEdit } from './edits.js';
+import { ValueField } from './value-field.js';
 import { Choice, Difference, Problem } from './widgets.js';
 
 /** The largest `--max-request-bytes`. */
 const file_bytes_max = 32 * 1024 * 1024;
 
 interface Props {
+  /** The key under which the edit is kept. */
+  readonly path: string;
+  readonly edit: OpenEdit;
   readonly draft: Draft;
-  readonly change: (draft: Draft) => void;
-  /** Without an outcome, the draft was discarded. */
-  readonly close: (outcome?: WriteOutcome) => void;
   /** Fields above the value. */
   readonly children?: ReactNode;
 }
 
-export function Editor({ draft, change, close, children }: Props) {
-  const { write, isBusy, conflict, failure } = useWrite(close);
+export function Editor({ path, edit, draft, children }: Props) {
   const [problem, setProblem] = useState('');
   const { key, seen, value } = draft;
+  const isSending = edit.phase === 'sending';
+  const conflict = edit.phase === 'conflict' ? edit.outcome : undefined;
   const setValue = (next: Editable | Error): void => {
     setProblem(next instanceof Error ? next.message : '');
-    if (!(next instanceof Error)) change({ ...draft, value: next, isChanged: true });
+    if (!(next instanceof Error)) keyEdits.change(path, { value: next, isChanged: true });
   };
   const save = (over: number): void => {
     const bytes = encodeEditable(value);
     setProblem(bytes instanceof Error ? bytes.message : '');
-    if (!(bytes instanceof Error)) write('put', { key, seen: over, value: bytes.toBase64() });
+    if (bytes instanceof Error) return;
+    keyEdits.change(path, { seen: over });
+    const write = () => put(key, over, bytes);
+    void keyEdits.send(path, write, (revision) => `Saved as revision ${revision}.`);
   };
   const onKeyDown = (event: KeyboardEvent<HTMLFormElement>): void => {
     if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) event.currentTarget.requestSubmit();
-    if (event.key === 'Escape' && !draft.isChanged) close();
+    if (event.key === 'Escape' && !draft.isChanged) keyEdits.close(path);
   };
   const remark = useMemo(() => remarkOn(draft), [draft]);
   return (
@@ -51,48 +57,52 @@ export function Editor({ draft, change, close, children }: Props) {
       }}
     >
       {children}
-      <Sources value={value} setValue={setValue} />
+      <Sources value={value} setValue={setValue} isLocked={isSending} />
       {value.format !== 'bytes' && (
-        <textarea
-          className="stored code"
-          aria-label="New value"
-          rows={9}
-          spellCheck={false}
-          autoCapitalize="off"
-          autoFocus={seen > 0}
-          readOnly={isBusy}
-          value={value.text}
-          onChange={({ target }) => setValue({ ...value, text: target.value })}
-        />
+        <ValueField value={value} setValue={setValue} autoFocus={path !== NEW_KEY} readOnly={isSending} />
       )}
       {remark !== '' && <p className="hint">{remark}</p>}
-      <Problem text={problem || failure?.error} />
-      {conflict !== undefined && <Conflict seen={seen} conflict={conflict} />}
+      <Problem text={problem} />
+      <Setback edit={edit} />
+      {conflict !== undefined && <Conflict isNew={path === NEW_KEY} seen={seen} conflict={conflict} />}
       <div className="bar">
-        {conflict === undefined || seen === 0 ? (
-          <button type="submit" className="strong" title="Ctrl+Enter">
-            {isBusy ? 'Saving…' : 'Save'}
-          </button>
+        {conflict === undefined || path === NEW_KEY ? (
+          <ActionButton type="submit" className="strong" title="Ctrl+Enter" isBusy={isSending}>
+            {isSending ? 'Saving…' : 'Save'}
+          </ActionButton>
         ) : (
-          <button key="overwrite" type="button" className="danger" onClick={() => save(conflict.revision)}>
+          <ActionButton key="overwrite" className="danger" onClick={() => save(conflict.revision)}>
             {conflict.revision === 0 ? 'Recreate without a lease' : `Overwrite revision ${conflict.revision}`}
-          </button>
+          </ActionButton>
         )}
-        <button type="button" onClick={() => close()}>
-          {draft.isChanged ? 'Discard' : 'Cancel'}
-        </button>
+        {!isSending && <ActionButton onClick={() => keyEdits.close(path)}>{closingWord(edit, draft)}</ActionButton>}
       </div>
     </form>
   );
 }
 
-function Sources({
-  value,
-  setValue,
-}: {
+/** What may have been saved cannot be discarded or canceled. */
+function closingWord({ phase, doubt }: OpenEdit, { isChanged }: Draft): string {
+  if (doubt !== undefined && phase !== 'conflict') return 'Close';
+  return isChanged ? 'Discard' : 'Cancel';
+}
+
+function Setback({ edit }: { readonly edit: OpenEdit }) {
+  const { phase, doubt } = edit;
+  if (phase === 'sending' || phase === 'conflict') return null;
+  const unknown = `The outcome is unknown: your text may have been saved (${doubt}). Save again to be sure.`;
+  if (phase !== 'refused') return <Problem text={doubt && unknown} />;
+  const earlier = doubt === undefined ? '' : ' Your earlier text may have been saved.';
+  return <Problem text={`Not saved: ${edit.failure.error.replace(/\.$/, '')}.${earlier}`} />;
+}
+
+interface SourcesProps {
   readonly value: Editable;
   readonly setValue: (next: Editable | Error) => void;
-}) {
+  readonly isLocked: boolean;
+}
+
+function Sources({ value, setValue, isLocked }: SourcesProps) {
   const convert = (format: 'text' | 'hex'): void => {
     const bytes = encodeEditable(value);
     setValue(bytes instanceof Error ? bytes : editableAs(format, bytes));
@@ -104,12 +114,19 @@ function Sources({
   return (
     <div className="bar">
       <h3>New value</h3>
-      <Choice label="Edit as" options={{ text: 'Text', hex: 'Hex' }} chosen={value.format} choose={convert} />
+      <Choice
+        label="Edit as"
+        options={{ text: 'Text', hex: 'Hex' }}
+        chosen={value.format}
+        choose={convert}
+        isPossible={() => !isLocked}
+      />
       <span className="space" />
       <label className="button small">
         Load a file
         <input
           type="file"
+          disabled={isLocked}
           onChange={({ target }) => {
             const file = target.files?.[0];
             if (file !== undefined) load(file).then(setValue, setValue);
@@ -139,19 +156,29 @@ function remarkOn({ value, wasJson, isChanged }: Draft): string {
     .trim();
 }
 
-function Conflict({ seen, conflict: { key, revision } }: { readonly seen: number; readonly conflict: WriteOutcome }) {
-  if (seen === 0) {
+interface ConflictProps {
+  readonly isNew: boolean;
+  readonly seen: number;
+  readonly conflict: WriteOutcome;
+}
+
+function Conflict({ isNew, seen, conflict: { key, revision, ownRevision } }: ConflictProps) {
+  const notSaved = ownRevision ? `Your earlier text was saved as revision ${ownRevision}. Not saved now` : 'Not saved';
+  if (isNew) {
     return (
       <p className="problem" role="alert">
-        Not saved: <a href={linkTo({ prefix: '', key })}>{shortPath(key, 80)}</a> already exists. Your draft is kept.
+        {notSaved}: <a href={linkTo({ prefix: '', key })}>{shortPath(key, 80)}</a> already exists. Your draft is kept.
       </p>
     );
   }
-  if (revision === 0) return <Problem text="Not saved: someone else deleted the key. Your draft is kept." />;
+  if (revision === 0) return <Problem text={`${notSaved}: someone else deleted the key. Your draft is kept.`} />;
+  const from = ownRevision ?? seen;
+  const text = `${notSaved}: the key was changed at revision ${revision}. Your draft is kept.`;
+  if (from === 0) return <Problem text={text} />;
   return (
     <>
-      <Problem text={`Not saved: the key was changed at revision ${revision}. Your draft is kept. The other change:`} />
-      <Difference path={key} from={seen} to={revision} />
+      <Problem text={`${text} The other change:`} />
+      <Difference path={key} from={from} to={revision} />
     </>
   );
 }

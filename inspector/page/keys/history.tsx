@@ -2,6 +2,7 @@
 import { useMemo, useRef, useState } from 'react';
 import { sizeText } from '../../../common/text/amounts.js';
 import type { Change, KeyFacts } from '../../keys/protocol.js';
+import { ActionButton } from '../action-button.js';
 import { useRead } from './live.js';
 import { ValueView } from './value-view.js';
 import { Choice, Difference, Problem, Visible } from './widgets.js';
@@ -10,7 +11,7 @@ import { momentText, parseMoment } from '../../../common/text/moments.js';
 interface Props {
   readonly path: string;
   readonly facts: KeyFacts;
-  /** Undefined if keys are read-only. `newest` is the newest revision that is listed. */
+  /** Undefined if keys are read-only, or while there is a draft. `newest` is the newest revision that is listed. */
   readonly putBack: ((revision: number, newest: number) => void) | undefined;
 }
 
@@ -22,13 +23,18 @@ export function History(props: Props) {
   const [upTo, setUpTo] = useState<UpTo>({ revision: 0 });
   const heading = useRef<HTMLHeadingElement>(null);
   // A missing key may be created and deleted between two polls, so any new revision counts.
-  const version = facts.modRevision || facts.revision;
+  const changed = facts.modRevision || facts.revision;
+  // A compaction is no revision, and the facts lack it while there is no leader.
+  const compacted = useRef(0);
+  compacted.current = Math.max(compacted.current, facts.compactRevision);
   const request = { key: path, ...upTo, revision: starts.at(-1) ?? upTo.revision };
-  const { result: page, failure } = useRead('history', request, version);
+  const { result: page, failure } = useRead('history', request, changed + compacted.current);
   const { changes = [], older = 0, compactRevision = 0 } = page ?? {};
   const rows = changes.map((change, at) => ({ change, previous: changes[at + 1]?.revision ?? older }));
   // Keep the opened change visible when newer changes push it off the page.
-  if (opened !== null && !changes.some(({ revision }) => revision === opened.change.revision)) rows.push(opened);
+  const isKept =
+    opened !== null && opened.change.revision >= compactRevision && opened.change.revision <= facts.revision;
+  if (isKept && !changes.some(({ revision }) => revision === opened.change.revision)) rows.push(opened);
   const turn = (to: readonly number[]): void => {
     setStarts(to);
     setOpened(null);
@@ -174,9 +180,9 @@ function OpenedChange({
         />
         <span className="space" />
         {putBack !== undefined && value !== null && !isCurrent && (
-          <button type="button" className="small" onClick={() => putBack(revision, newest)}>
+          <ActionButton className="small" onClick={() => putBack(revision, newest)}>
             Restore this revision
-          </button>
+          </ActionButton>
         )}
       </div>
       {possible[chosen] &&

@@ -1,14 +1,16 @@
 /** The selected key: its revisions and lease, its value, its history, and what may be done with it. */
-import { useEffect, useMemo, useRef, useState } from 'react';
+import { useEffect, useMemo, useRef } from 'react';
 import type { KeyFacts, LeaseFacts } from '../../keys/protocol.js';
 import { countdownText } from '../model/format.js';
 import { shortPath } from '../model/key-paths.js';
+import { ActionButton } from '../action-button.js';
 import { linkTo } from '../route.js';
-import { Confirm, type Intent } from './confirm.js';
-import { draftOf, useDraft } from './drafts.js';
+import { draftOf, keyEdits } from './drafts.js';
 import { Editor } from './editor.js';
+import { useEdit } from './edits.js';
 import { History } from './history.js';
 import { useLive, useRead } from './live.js';
+import { DeleteQuestion, RestoreQuestion } from './questions.js';
 import { ValueView } from './value-view.js';
 import { CopyButton, Problem } from './widgets.js';
 
@@ -46,52 +48,48 @@ function KeyContent({ path, facts, refocus }: ContentProps) {
   const { editable, stale } = useLive();
   const { result: stored, failure } = useRead('value', { key: path, stale }, facts.modRevision);
   const bytes = useMemo(() => Uint8Array.fromBase64(stored?.value ?? ''), [stored]);
-  const [draft, setDraft] = useDraft(path);
-  const [intent, setIntent] = useState<Intent | null>(null);
-  const [notice, setNotice] = useState('');
+  const edit = useEdit(keyEdits, path);
+  const { plan } = edit;
+  const isDrafting = plan?.kind === 'draft';
+  const hadPlan = useRef(false);
+  useEffect(() => {
+    if (hadPlan.current && plan === undefined && document.activeElement === document.body) refocus();
+    hadPlan.current = plan !== undefined;
+  });
   // Writes are guarded by the revision of the value on screen, which may be behind the facts.
   const seen = stored?.modRevision ?? 0;
-  const finish = (text: string): void => {
-    setNotice(text);
-    refocus();
-  };
   // The history may be one poll ahead of the value, and the user has seen its revisions too.
   const putBack = (to: number, newest: number): void =>
-    setIntent({ seen: Math.max(seen || facts.revision, newest), to });
+    keyEdits.open(path, { kind: 'restore', seen: Math.max(seen || facts.revision, newest), to, withoutLease: false });
+  const mayEdit = editable && !isDrafting;
   return (
     <>
       <div className="bar">
         {facts.modRevision === 0 ? <p className="space">This key does not currently exist.</p> : <Facts {...facts} />}
-        {editable && seen > 0 && draft === undefined && (
+        {mayEdit && seen > 0 && (
           <span className="bar">
-            <button type="button" onClick={() => setDraft(draftOf(path, seen, bytes))}>
-              Edit
-            </button>
-            <button type="button" className="danger" onClick={() => setIntent({ seen })}>
+            <ActionButton onClick={() => keyEdits.open(path, draftOf(path, seen, bytes))}>Edit</ActionButton>
+            <ActionButton className="danger" onClick={() => keyEdits.open(path, { kind: 'delete', seen })}>
               Delete
-            </button>
+            </ActionButton>
           </span>
         )}
       </div>
       <p className="written" role="status">
-        {draft === undefined && notice}
+        {edit.phase === 'closed' && edit.notice}
       </p>
-      {draft !== undefined && (
-        <Editor
-          draft={draft}
-          change={setDraft}
-          close={(outcome) => {
-            setDraft(undefined);
-            finish(outcome === undefined ? '' : `Saved as revision ${outcome.revision}.`);
-          }}
-        />
+      {edit.phase !== 'closed' && (
+        <>
+          {plan?.kind === 'draft' && <Editor path={path} edit={edit} draft={plan} />}
+          {plan?.kind === 'delete' && <DeleteQuestion path={path} facts={facts} edit={edit} {...plan} />}
+          {plan?.kind === 'restore' && <RestoreQuestion path={path} facts={facts} edit={edit} {...plan} />}
+        </>
       )}
       <Problem text={failure?.error} />
       {seen > 0 && <ValueView path={path} bytes={bytes} />}
       {(stored ?? failure) !== undefined && (
-        <History path={path} facts={facts} putBack={editable ? putBack : undefined} />
+        <History path={path} facts={facts} putBack={mayEdit ? putBack : undefined} />
       )}
-      {intent !== null && <Confirm {...intent} path={path} written={finish} closed={() => setIntent(null)} />}
     </>
   );
 }

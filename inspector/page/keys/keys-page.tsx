@@ -1,13 +1,13 @@
 /** The key browser's page: the header, the search and tree, and the selected key or the form for a new key. */
-import { useEffect, useRef, useState } from 'react';
+import { type ClipboardEvent, useEffect, useRef, useState } from 'react';
 import { EMPTY } from '../../../common/base/bytes.js';
 import { counted } from '../../../common/text/amounts.js';
-import type { WriteOutcome } from '../../keys/protocol.js';
 import { folderOf } from '../model/key-paths.js';
 import { navigate, useRoute } from '../route.js';
 import { Names, ThemeButton, Title } from '../title.js';
-import { draftOf, useDraft } from './drafts.js';
+import { draftOf, keyEdits, NEW_KEY } from './drafts.js';
 import { Editor } from './editor.js';
+import { useEdit } from './edits.js';
 import { KeyPanel } from './key-panel.js';
 import { type Live, LiveContext, type Reading, useLive, usePolling } from './live.js';
 import { focusTree } from './tree-keyboard.js';
@@ -81,6 +81,10 @@ function Panes() {
   // Any navigation closes the form for a new key. Its draft is kept.
   const [creatingAt, setCreatingAt] = useState<object | null>(null);
   const create = useRef<HTMLButtonElement>(null);
+  const begin = (): void => {
+    keyEdits.open(NEW_KEY, draftOf(folderOf(key || prefix), 0, EMPTY));
+    setCreatingAt(route);
+  };
   const leave = (): void => {
     setCreatingAt(null);
     create.current?.focus();
@@ -91,20 +95,14 @@ function Panes() {
         <div className="bar">
           <Search prefix={prefix} />
           {editable && (
-            <button type="button" ref={create} onClick={() => setCreatingAt(route)}>
+            <button type="button" ref={create} onClick={begin}>
               New key
             </button>
           )}
         </div>
         <Tree prefix={prefix} selected={key} />
       </section>
-      {creatingAt === route ? (
-        <NewKey near={key || prefix} leave={leave} />
-      ) : key === '' ? (
-        <Help />
-      ) : (
-        <KeyPanel key={key} path={key} />
-      )}
+      {creatingAt === route ? <NewKey leave={leave} /> : key === '' ? <Help /> : <KeyPanel key={key} path={key} />}
     </main>
   );
 }
@@ -163,22 +161,33 @@ function Help() {
   );
 }
 
-/**
- * The form for a key that does not exist yet.
- * The new key is prefilled with the folder of `near`.
- */
-function NewKey({ near, leave }: { readonly near: string; readonly leave: () => void }) {
+/** The form for a key that does not exist yet. */
+function NewKey({ leave }: { readonly leave: () => void }) {
   const { prefix } = useRoute();
-  const [draft = draftOf(folderOf(near), 0, EMPTY), setDraft] = useDraft('');
-  const close = (outcome?: WriteOutcome): void => {
-    setDraft(undefined);
+  const edit = useEdit(keyEdits, NEW_KEY);
+  useEffect(() => {
+    if (edit.phase !== 'closed') return;
     leave();
-    if (outcome !== undefined) navigate({ key: outcome.key, prefix: outcome.key.startsWith(prefix) ? prefix : '' });
+    const key = edit.outcome?.key;
+    if (key !== undefined) navigate({ key, prefix: key.startsWith(prefix) ? prefix : '' });
+  });
+  if (edit.phase === 'closed' || edit.plan.kind !== 'draft') return null;
+  const draft = edit.plan;
+  const setKey = (key: string): void => keyEdits.change(NEW_KEY, { key, isChanged: true });
+  // The field would drop the line ends, or make them spaces.
+  const paste = (event: ClipboardEvent<HTMLInputElement>): void => {
+    const text = event.clipboardData.getData('text/plain');
+    const field = event.currentTarget;
+    if (field.readOnly || !/[\r\n]/.test(text)) return;
+    event.preventDefault();
+    const escaped = text.replaceAll('\r', '\\x0d').replaceAll('\n', '\\x0a');
+    field.setRangeText(escaped, field.selectionStart ?? 0, field.selectionEnd ?? 0, 'end');
+    setKey(field.value);
   };
   return (
     <section className="panel key-panel" aria-label="New key">
       <h2>New key</h2>
-      <Editor draft={draft} change={setDraft} close={close}>
+      <Editor path={NEW_KEY} edit={edit} draft={draft}>
         <label className="stack">
           <b>Key</b>
           <input
@@ -188,7 +197,9 @@ function NewKey({ near, leave }: { readonly near: string; readonly leave: () => 
             spellCheck={false}
             autoCapitalize="off"
             value={draft.key}
-            onChange={({ target }) => setDraft({ ...draft, key: target.value, isChanged: true })}
+            readOnly={edit.phase === 'sending'}
+            onChange={({ target }) => setKey(target.value)}
+            onPaste={paste}
           />
         </label>
         <p className="hint">

@@ -16,7 +16,8 @@ export async function call<Name extends CallName>(
   name: Name,
   request: RequestOf<Name>,
 ): Promise<KeyAnswer<ResultOf<Name>>> {
-  const answer = await order<KeyAnswer<ResultOf<Name>>>(fetchWithToken, `keys/${name}`, request, {
+  const body = { ...request, id: crypto.getRandomValues(new Uint8Array(16)).toHex() };
+  const answer = await order<KeyAnswer<ResultOf<Name>>>(fetchWithToken, `keys/${name}`, body, {
     signal: AbortSignal.timeout(answer_ms[name === 'status' ? 'status' : 'other']),
   });
   return answer.ok ? answer : { code: 'Unavailable', ...answer };

@@ -1,7 +1,8 @@
 /** Small parts that the key browser's panels share. */
 import { useState } from 'react';
 import { counted } from '../../../common/text/amounts.js';
-import { useRead } from './live.js';
+import type { ShownDifference } from '../../keys/protocol.js';
+import { type Reading, useRead } from './live.js';
 
 /** Characters that are invisible or reorder the text around them, except tabs, line feeds and joiners. */
 const invisible = /((?:(?![\t\n]|\u200c|\u200d)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}])+)/u;
@@ -76,7 +77,10 @@ export function CopyButton({ label, text }: { readonly label: string; readonly t
 }
 
 export function Difference({ path, from, to }: { readonly path: string; readonly from: number; readonly to: number }) {
-  const { result, failure } = useRead('diff', { key: path, from, to }, 0);
+  return <DiffLines {...useRead('diff', { key: path, from, to }, 0)} />;
+}
+
+export function DiffLines({ result, failure }: Reading<ShownDifference>) {
   if (failure !== undefined) return <Problem text={`Cannot show the diff: ${failure.error}`} />;
   if (result === undefined) return <p className="hint">comparing …</p>;
   return (

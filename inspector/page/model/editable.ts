@@ -10,9 +10,16 @@ import { rowsOf } from './value-formats.js';
 const bytes_max = { text: 2 * 1024 * 1024, hex: 256 * 1024 };
 const BOM = '\ufeff';
 
-export type Editable =
+export interface EditableText {
+  readonly format: 'text';
+  readonly text: string;
+  readonly bom: boolean;
   /** With `mixed` line ends, each carriage return is written as ‹CR›. */
-  | { readonly format: 'text'; readonly text: string; readonly bom: boolean; readonly ends: 'lf' | 'crlf' | 'mixed' }
+  readonly ends: 'lf' | 'crlf' | 'mixed';
+}
+
+export type Editable =
+  | EditableText
   | { readonly format: 'hex'; readonly text: string }
   /** Too large to type in. */
   | { readonly format: 'bytes'; readonly bytes: Uint8Array };
@@ -43,10 +50,25 @@ export function editableOf(bytes: Uint8Array): Editable {
 export function encodeEditable(editable: Editable): Uint8Array | Error {
   if (editable.format === 'bytes') return editable.bytes;
   if (editable.format === 'hex') return readHex(editable.text);
-  const { text, bom, ends } = editable;
-  const ended =
-    ends === 'crlf' ? text.replaceAll('\n', '\r\n') : ends === 'mixed' ? text.replaceAll('‹CR›', '\r') : text;
-  return fromText(bom ? BOM + ended : ended);
+  return fromText(realText(editable, 0, editable.text.length));
+}
+
+/** What a part of the text stands for. The byte order mark belongs to the whole. */
+export function realText({ text, bom, ends }: EditableText, start: number, end: number): string {
+  const part = (bom && end - start === text.length ? BOM : '') + text.slice(start, end);
+  return ends === 'crlf' ? part.replaceAll('\n', '\r\n') : ends === 'mixed' ? part.replaceAll('‹CR›', '\r') : part;
+}
+
+/** Replaces a part of the text with exactly `given`. `caret` is the position after that, if the result is text. */
+export function withText(before: EditableText, start: number, end: number, given: string) {
+  const { length } = before.text;
+  const bare = { ...before, bom: false };
+  const bom = before.bom && end - start < length ? BOM : '';
+  const tail = realText(bare, end, length);
+  const editable = editableOf(fromText(bom + realText(bare, 0, start) + given + tail));
+  if (editable.format !== 'text') return { editable, caret: 0 };
+  const shownTail = tail.replaceAll('\r', editable.ends === 'mixed' ? '‹CR›' : '');
+  return { editable, caret: editable.text.length - shownTail.length };
 }
 
 function readHex(text: string): Uint8Array | Error {

@@ -1,10 +1,12 @@
 /** The drill buttons: they inject a fault at a member, to show how the protocol reacts. */
 import { useId, useRef, useState } from 'react';
 import type { Drill } from '../../../common/api/inspection.js';
+import type { Failure } from '../../feed.js';
 import { hasEnded } from '../model/member-status.js';
 import { hasLeft } from '../model/membership.js';
 import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
+import { ActionButton } from '../action-button.js';
 
 const drills: readonly {
   readonly drill: Drill;
@@ -43,20 +45,29 @@ export function canBeStarted(view: View, name: string): boolean {
   return view.heard.some(({ heard, drill }) => heard && drill);
 }
 
+const failureText = (what: string, { error, isUnknown }: Failure): string =>
+  isUnknown ? `${what} may have happened; its outcome is unknown: ${error}` : `${what} failed: ${error}`;
+
+/** A member that was started gets this long to report, before it can be started again. */
+const START_WITHIN_MS = 15_000;
+
+/** It goes when the member reports again. */
 export function StartButton({ store, name }: { readonly store: PageStore; readonly name: string }) {
-  const [notice, setNotice] = useState({ text: '', isOk: true });
+  const [{ isStarting, problem }, setState] = useState({ isStarting: false, problem: '' });
   const start = async (): Promise<void> => {
-    setNotice({ text: 'Starting…', isOk: true });
+    setState({ isStarting: true, problem: '' });
     const answer = await store.drill(name, 'start', 0);
-    if (!answer.ok) setNotice({ text: `Restart failed: ${answer.error}`, isOk: false });
+    if (!answer.ok) return setState({ isStarting: false, problem: failureText('Restart', answer) });
+    const late = `${name} was started, but has not reported yet. See the output of quorate up.`;
+    setTimeout(() => setState({ isStarting: false, problem: late }), START_WITHIN_MS);
   };
   return (
     <div className="start">
-      <button type="button" className="small strong" data-drill="start" onClick={() => void start()}>
+      <ActionButton className="small strong" data-drill="start" isBusy={isStarting} onClick={() => void start()}>
         Restart {name}
-      </button>{' '}
-      <span className={notice.isOk ? 'hint' : 'hint refused'} role="status">
-        {notice.text}
+      </ActionButton>{' '}
+      <span className={isStarting ? 'hint' : 'hint refused'} role="status">
+        {isStarting ? 'Starting…' : problem}
       </span>
     </div>
   );
@@ -72,7 +83,7 @@ export function Drills({ store, name }: { readonly store: PageStore; readonly na
     setNotice({ text: `${drill}: requested…`, isOk: true });
     void store.drill(name, drill, for_ms).then((answer) => {
       setNotice({
-        text: answer.ok ? `${drill}: ${answer.said}` : `${drill} failed: ${answer.error}`,
+        text: answer.ok ? `${drill}: ${answer.said}` : failureText(drill, answer),
         isOk: answer.ok,
       });
     });
@@ -86,30 +97,28 @@ export function Drills({ store, name }: { readonly store: PageStore; readonly na
   };
   return (
     <div className="drills" role="group" aria-label={`Drills for ${name}`}>
-      <button
-        type="button"
+      <ActionButton
         className="small danger"
         title="Exit immediately, as with kill -9"
         data-drill="kill"
         onClick={() => press('kill', 0)}
       >
         Kill…
-      </button>
+      </ActionButton>
       <button type="button" className="small" popoverTarget={menu}>
         Drills
       </button>
       <div id={menu} className="drill-menu" popover="auto">
         {drills.map(({ drill, word, for_ms, what }) => (
-          <button
+          <ActionButton
             key={drill}
-            type="button"
             data-drill={drill}
             popoverTarget={menu}
             popoverTargetAction="hide"
             onClick={() => press(drill, for_ms)}
           >
             <b>{word}</b> <span className="hint">{what}</span>
-          </button>
+          </ActionButton>
         ))}
       </div>
       {notice !== null && (
@@ -123,12 +132,12 @@ export function Drills({ store, name }: { readonly store: PageStore; readonly na
         </h3>
         <p>The member stays down until you restart it. Without a quorum, the cluster is unavailable.</p>
         <form method="dialog">
-          <button type="submit" autoFocus>
+          <ActionButton type="submit" autoFocus>
             Cancel
-          </button>
-          <button type="submit" className="danger" onClick={() => run(ending, 0)}>
+          </ActionButton>
+          <ActionButton type="submit" className="danger" onClick={() => run(ending, 0)}>
             {verb} {name}
-          </button>
+          </ActionButton>
         </form>
       </dialog>
     </div>

@@ -6,6 +6,7 @@ import type { PageStore } from '../store.js';
 import { type PutStep, stepsOfPut } from '../model/put-steps.js';
 import { type PutTrace, traceOfPut } from '../model/put-trace.js';
 import type { View } from '../view.js';
+import { ActionButton } from '../action-button.js';
 import { PutPicture } from './put-picture.js';
 
 interface Props {
@@ -30,16 +31,15 @@ export function useFirstPut({ store, view, names }: Props): Record<'button' | 's
   };
   if (view.health.state === 'down' || view.file !== null || view.bytes === 0) return { button: null, steps: null };
   const button = (
-    <button
-      type="button"
+    <ActionButton
       className={view.health.state === 'healthy' && view.isLive ? 'strong' : ''}
       title="Write one small key, and see step by step how the members agree on it"
-      aria-disabled={isPending}
-      onClick={isPending ? undefined : put}
+      isBusy={isPending}
+      onClick={put}
       data-put="hello"
     >
       Put a key and follow it
-    </button>
+    </ActionButton>
   );
   const steps = answer !== null && (
     <section ref={reveal} className="first panel" aria-label="Put a key and follow it">
@@ -50,7 +50,7 @@ export function useFirstPut({ store, view, names }: Props): Record<'button' | 's
         <PutWalkthrough key={answer.index} store={store} view={view} names={names} put={answer} />
       ) : (
         <p className="refused" role="alert">
-          The put failed: {answer.error}.
+          {answer.isUnknown ? 'The put may have been applied' : 'The put failed'}: {answer.error}.
         </p>
       )}
     </section>

@@ -29,7 +29,7 @@ const cluster = await withCluster({
   runtimeFlags: [],
 });
 after(() => nats.stop());
-const { kv } = await cluster.connect();
+const { kv } = await cluster.connect({ timeoutMs: 60_000 });
 const editing = await inspector('--keys', 'edit');
 
 async function inspector(...flags: string[]): Promise<Inspecting> {
@@ -97,6 +97,29 @@ test('no write happens with an outdated revision, or without one', async () => {
   assert.equal((await kv.get('guarded')).header.revision, revision);
 });
 
+test('a save that was sent twice, or whose outcome was unknown, is not taken for another’s change', async () => {
+  const seen = (await kv.put('own', 'start')).header.revision;
+  const save = (text: string, more: object) => call(editing, 'put', { key: 'own', seen, value: btoa(text), ...more });
+  const first = await save('one', { id: 'a' });
+  assert.deepEqual(await save('one', { id: 'a' }), first);
+  assert.equal((await save('one', { id: 'b' })).written, false);
+  assert.deepEqual(await save('one', { unsure: [btoa('one')] }), first);
+  const second = await save('two', { unsure: [btoa('one')] });
+  assert.deepEqual([second.written, second.revision], [true, first.revision + 1]);
+  const { revision } = (await kv.put('own', 'theirs')).header;
+  assert.deepEqual(await save('two', { unsure: [btoa('one'), btoa('two')] }), {
+    written: false,
+    revision,
+    key: 'own',
+    ownRevision: second.revision,
+  });
+});
+
+test('a value that is too large is refused with the limit', async () => {
+  const write = { key: 'large', seen: 0, value: Buffer.alloc(600_000).toString('base64') };
+  await assert.rejects(call(editing, 'put', write), /too large.*--max-request-bytes of 512 KiB/);
+});
+
 test('requests with the headers of another site are refused', async () => {
   for (const headers of [
     { host: 'other.example' },
@@ -117,11 +140,21 @@ test('requests with the headers of another site are refused', async () => {
 test('without --keys, reading takes the printed token, and nothing can be written', async () => {
   const plain = await inspector();
   const headers = { 'x-quorate-token': plain.link.split('token=')[1] };
-  for (const name of ['status', 'list', 'facts', 'value', 'history', 'oldValue', 'diff'] as const) {
+  for (const name of [
+    'status',
+    'list',
+    'facts',
+    'value',
+    'history',
+    'oldValue',
+    'diff',
+    'work',
+    'workPrefixes',
+  ] as const) {
     await assert.rejects(call(plain, name, {}, { 'x-quorate-token': 'wrong' }), /link that quorate inspect printed/);
   }
   assert.equal((await call(plain, 'status', {}, headers)).editable, false);
-  for (const name of ['put', 'delete', 'undo'] as const)
+  for (const name of ['put', 'delete', 'undo', 'retry'] as const)
     await assert.rejects(call(plain, name, {}, headers), /--keys edit/);
   assert.equal(statSync(join(cluster.directory, 'quorate', 'inspector-token')).mode & 0o777, 0o600);
   // This spelling of 127.0.0.1 counts as any other host, so the test opens no port to the network.
