@@ -47,7 +47,7 @@ export class LiveCopies<Row> {
 class LiveCopy<Row> {
   readonly #records = new Map<string, Decoded<Row>>();
   readonly #closed = new AbortController();
-  readonly #idle: NodeJS.Timeout;
+  #read_ms = 0;
   /** 0 until the first read is complete. */
   #revision = 0;
   #watcher: Watcher | undefined;
@@ -58,7 +58,7 @@ class LiveCopy<Row> {
     source: CopyOptions<Row>,
     onIdle: () => void,
   ) {
-    this.#idle = setTimeout(onIdle, IDLE_MS).unref();
+    this.#untilIdle().then(onIdle, () => undefined);
     this.#follow(source).catch((error: Error) => (this.#failure = error));
   }
 
@@ -67,9 +67,9 @@ class LiveCopy<Row> {
   }
 
   async read(revision: number): Promise<readonly Decoded<Row>[] | undefined> {
-    this.#idle.refresh();
     const clock = clockOf(this.client);
-    const until_ms = clock.now_ms() + CATCH_UP_MS;
+    this.#read_ms = clock.now_ms();
+    const until_ms = this.#read_ms + CATCH_UP_MS;
     while (this.#failure === undefined && this.#revision < revision && clock.now_ms() < until_ms) {
       // A watcher learns of the revisions of other keys only if it asks.
       this.#watcher?.requestProgress().catch(() => undefined);
@@ -82,8 +82,15 @@ class LiveCopy<Row> {
   }
 
   close(): void {
-    clearTimeout(this.#idle);
     this.#closed.abort();
+  }
+
+  /** Rejects if the copy is closed before that. */
+  async #untilIdle(): Promise<void> {
+    const clock = clockOf(this.client);
+    const left_ms = (): number => this.#read_ms + IDLE_MS - clock.now_ms();
+    await pause(clock, IDLE_MS, this.#closed.signal, 'background');
+    while (left_ms() > 0) await pause(clock, left_ms(), this.#closed.signal, 'background');
   }
 
   async #follow(source: CopyOptions<Row>): Promise<void> {

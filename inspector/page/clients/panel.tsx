@@ -1,4 +1,4 @@
-/** What the panels of the Clients view share: their polling, their frame, their field for a prefix, and their tables. */
+/** What the panels of the Clients view share: polling, a frame, a field for a prefix, and tables. */
 import { Fragment, type ReactNode, useEffect, useRef, useState } from 'react';
 import type { CallName, RequestOf, ResultOf, ShownTable } from '../../keys/protocol.js';
 import { call, type Reading, rest, updated } from '../keys/live.js';

@@ -60,9 +60,11 @@ export function Confirm({ title, edit, action, isDanger, done, refusal, write, c
 /** What is known of a write that has not plainly succeeded or been refused. */
 function doubtIn({ phase, doubt }: OpenEdit, done: string): string | undefined {
   if (phase === 'conflict') {
-    return doubt === undefined
-      ? 'Nothing was written: it has changed since you saw it. Close this dialog to see the change.'
-      : `It has changed since you saw it, so your earlier attempt may have ${done} it. Close this dialog to see the change.`;
+    const news =
+      doubt === undefined
+        ? 'Nothing was written: it has changed since you saw it.'
+        : `It has changed since you saw it, so your earlier attempt may have ${done} it.`;
+    return `${news} Close this dialog to see the change.`;
   }
   if (doubt === undefined || phase === 'sending') return undefined;
   return `The outcome is unknown: it may have been ${done} (${doubt}). It is safe to try again.`;

@@ -39,7 +39,8 @@ export function DeleteQuestion({ path, facts: { lock }, edit, seen }: Props) {
 function warningOf(lock: LockFacts): string {
   const risk = 'Another program can then take over while this one is still working, so stop this one first.';
   if (lock.role === 'unknown') {
-    return `This looks like a program’s key in a lock, an election or a task. If it is a holder’s, deleting it frees the lock. ${risk}`;
+    const guess = 'This looks like a program’s key in a lock, an election or a task.';
+    return `${guess} If it is a holder’s, deleting it frees the lock. ${risk}`;
   }
   return lock.role === 'holder'
     ? `${lock.who} holds “${lock.name}” with this key. Deleting it frees the lock. ${risk}`

@@ -2,6 +2,7 @@
 import { useId, useRef, useState } from 'react';
 import type { Drill } from '../../../common/api/inspection.js';
 import type { Failure } from '../../feed.js';
+import { rest } from '../keys/live.js';
 import { hasEnded } from '../model/member-status.js';
 import { hasLeft } from '../model/membership.js';
 import type { PageStore } from '../store.js';
@@ -58,8 +59,9 @@ export function StartButton({ store, name }: { readonly store: PageStore; readon
     setState({ isStarting: true, problem: '' });
     const answer = await store.drill(name, 'start', 0);
     if (!answer.ok) return setState({ isStarting: false, problem: failureText('Restart', answer) });
-    const late = `${name} was started, but has not reported yet. See the output of quorate up.`;
-    setTimeout(() => setState({ isStarting: false, problem: late }), START_WITHIN_MS);
+    await rest(START_WITHIN_MS, () => false);
+    const problem = `${name} was started, but has not reported yet. See the output of quorate up.`;
+    setState({ isStarting: false, problem });
   };
   return (
     <div className="start">
