@@ -47,7 +47,7 @@ export type {
 } from './recipes/workflows/types.js';
 export { followWork, type Progress, startWork, type WorkReporter } from './recipes/progress.js';
 export { type Inspect, openSession, type Session, type SessionOptions } from './recipes/session.js';
-export { type ErrorCode, QuorateError } from '../common/api/errors.js';
+export { type ErrorCode, type ErrorReason, QuorateError } from '../common/api/errors.js';
 export { ArgumentTypeError } from './arguments/kinds.js';
 export { CompactedWatchError } from './watch/watcher.js';
 export type { NatsConnectionLike } from '../transport/ports/nats-connection.js';

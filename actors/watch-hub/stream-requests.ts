@@ -148,7 +148,9 @@ export class StreamRequests {
   #log({ ranges, origin }: WatchCreate, principal: Principal, reason: string | null): void {
     const { requestLog, clock } = this.context;
     const answer =
-      reason === null ? undefined : ({ ok: false, error: stacklessError('Canceled', reason, false) } as const);
+      reason === null
+        ? undefined
+        : ({ ok: false, error: stacklessError({ code: 'Canceled', message: reason }, false) } as const);
     requestLog.note({ op: 'watch.create', keys: ranges[0], principal, origin, answer, trace: new RequestTrace(clock) });
   }
 

@@ -4,6 +4,7 @@
  * the call may be sent again, and each sending is an *attempt*.
  */
 import {
+  errorLike,
   errorOf,
   errors,
   isError,
@@ -74,9 +75,7 @@ export function outcomeError(call: Deliveries, error: QuorateError): QuorateErro
   if (isOverRate(error)) {
     // [safety] `too many requests` promises that nothing was applied, but another attempt may still be applied.
     const mayBeApplied = call.write && call.possibleDeliveries > 1;
-    return mayBeApplied
-      ? withMaybeApplied(call, errorOf('Timeout'), true, error)
-      : stacklessError(error.code, error.message, false);
+    return mayBeApplied ? withMaybeApplied(call, errorOf('Timeout'), true, error) : stacklessError(error, false);
   }
   const isUndecided = error.maybe_applied || !DECIDED_CODES.has(error.code) || MEMBER_SPECIFIC.has(error.message);
   // An earlier attempt may have come while its token was valid, or while auth was disabled.
@@ -97,14 +96,12 @@ export function withMaybeApplied(
 ): QuorateError {
   const maybe_applied = call.write && mayBeDelivered;
   if (maybe_applied === error.maybe_applied && cause === error.cause) return error;
-  return new QuorateError(error.code, error.message, maybe_applied, cause === undefined ? undefined : { cause });
+  return errorLike(error, maybe_applied, cause);
 }
 
 /** Programs match the text of an error, so the underlying reason goes into its `cause`. */
 export const causedBy = (error: QuorateError, cause: unknown): QuorateError =>
-  cause === undefined || cause === error.cause
-    ? error
-    : new QuorateError(error.code, error.message, error.maybe_applied, { cause });
+  cause === undefined || cause === error.cause ? error : errorLike(error, error.maybe_applied, cause);
 
 /** NATS permissions forbid this message. An earlier attempt may have been let through. */
 export const deniedError = (call: Deliveries, error: LinkError): QuorateError =>

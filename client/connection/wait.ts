@@ -1,6 +1,6 @@
 /** Helpers that wait on the client's clock for an abort, a timeout or a pause, and the errors that are worth a wait. */
 import type { Clock } from '../../common/base/clock.js';
-import { errorOf, isOverRate, QuorateError } from '../../common/api/errors.js';
+import { errorOf, errorReason, isOverRate, QuorateError } from '../../common/api/errors.js';
 import { isOneResponseError } from '../../common/api/one-response.js';
 import type { OptionKinds } from '../arguments/options.js';
 import { setAwaitedTimeout } from '../clock.js';
@@ -120,8 +120,7 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Prom
 }
 
 /** Whether a limit on rates or watchers has rejected the request, but may admit it later. A limit of 0 never does. */
-export const isLimitedForNow = (error: unknown): boolean =>
-  isOverRate(error) && !/" allows 0 /.test((error as Error).message);
+export const isLimitedForNow = (error: unknown): boolean => isOverRate(error) && errorReason(error) !== 'zero-limit';
 
 /** Whether a watcher has failed for a limit or a withdrawn permission, or because NATS passes on only one response. */
 export const needsPolling = (error: unknown): boolean =>

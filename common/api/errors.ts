@@ -115,6 +115,17 @@ export const errors = {
 
 export type ErrorName = keyof typeof errors;
 
+/** Why a request was refused with `ResourceExhausted`, where the caller's next step depends on it. */
+export const ERROR_REASONS = ['limit', 'zero-limit', 'overload', 'watcher-memory', 'busy'] as const;
+/**
+ * - `limit`: a rule of the limits file allows no more for now.
+ * - `zero-limit`: such a rule allows none at all, so waiting does not help.
+ * - `overload`: the member sheds load.
+ * - `watcher-memory`: the member has no memory for another watcher.
+ * - `busy`: the member has too many watch streams or downloads.
+ */
+export type ErrorReason = (typeof ERROR_REASONS)[number];
+
 /**
  * The class of every error that the client and its recipes make. `code` is gRPC's name for the kind of failure. The
  * message is etcd's where etcd has one, and begins with `quorate: ` otherwise.
@@ -125,30 +136,47 @@ export class QuorateError extends Error {
   }
 
   override readonly name = 'QuorateError';
+  /** Which kind of limit has refused the request: the field `reason` on the wire, if the member has sent it. */
+  declare readonly refusal?: ErrorReason;
   constructor(
     readonly code: ErrorCode,
     message: string,
     /** The request may have been applied: it was appended, and its outcome is unknown. */
     readonly maybe_applied = false,
-    options?: ErrorOptions,
+    options?: ErrorOptions & { readonly refusal?: ErrorReason | undefined },
   ) {
     super(message, options);
+    if (options?.refusal !== undefined) this.refusal = options.refusal;
   }
 }
 
+/** What a copy of an error keeps. */
+interface ErrorKind {
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly refusal?: ErrorReason | undefined;
+}
+
+export const errorLike = (
+  { code, message, refusal }: ErrorKind,
+  maybe_applied: boolean,
+  cause?: unknown,
+): QuorateError =>
+  new QuorateError(code, message, maybe_applied, cause === undefined ? { refusal } : { refusal, cause });
+
 /** For a refusal that is only passed on. Capturing a stack costs too much when a flood of requests is refused. */
-export function stacklessError(code: ErrorCode, message: string, maybe_applied: boolean, detail = ''): QuorateError {
+export function stacklessError(kind: ErrorKind, maybe_applied: boolean, detail = ''): QuorateError {
   const limit: unknown = Reflect.get(Error, 'stackTraceLimit');
   // Unlike an assignment, this does not throw if `Error` is frozen.
   Reflect.set(Error, 'stackTraceLimit', 0);
-  const error = new QuorateError(code, message, maybe_applied, detail === '' ? undefined : { cause: detail });
+  const error = errorLike(kind, maybe_applied, detail === '' ? undefined : detail);
   Reflect.set(Error, 'stackTraceLimit', limit);
   return error;
 }
 
 /** The error with the `detail` that NATS clients get beside its text. */
-export const withDetail = ({ code, message, maybe_applied }: QuorateError, detail: string): QuorateError =>
-  stacklessError(code, message, maybe_applied, detail);
+export const withDetail = (error: QuorateError, detail: string): QuorateError =>
+  stacklessError(error, error.maybe_applied, detail);
 
 /** What was caught, as a QuorateError. Any other error is wrapped, with the same message. */
 export const asQuorateError = (error: unknown, code: ErrorCode): QuorateError =>
@@ -170,25 +198,49 @@ export const isError = (error: unknown, name: ErrorName): boolean =>
 export const isTooLarge = (error: unknown): boolean =>
   error instanceof QuorateError && error.message.startsWith(errors.RequestTooLarge.message);
 
-/** A limit or an overload has refused the request. Unlike the plain error, clients do not retry it. */
-export const isOverRate = (error: unknown): boolean =>
-  error instanceof QuorateError && error.message.startsWith(`${errors.RequestTooManyRequests.message}; `);
+const TOO_MANY = errors.RequestTooManyRequests.message;
+const OVERLOAD = `${TOO_MANY}; this member is overloaded, so retry after a pause`;
+const WATCHERS_FULL =
+  "quorate: this member's memory for watchers is full; cancel watchers, or give the member more memory";
 
-const OVERLOAD = `${errors.RequestTooManyRequests.message}; this member is overloaded, so retry after a pause`;
+export const NO_MEMORY_FOR_WATCHER = `${TOO_MANY}; ${WATCHERS_FULL}`;
 
-/** The text begins like a rate limit's error. So no client retries the call after its later calls. */
-export const overloadError = (): QuorateError => stacklessError('ResourceExhausted', OVERLOAD, false);
+/** Members and clients of 0.11.0 send and read no `reason`, and a canceled watcher has only a text. */
+function reasonInText({ code, message }: QuorateError): ErrorReason | undefined {
+  if (message === OVERLOAD) return 'overload';
+  if (message === NO_MEMORY_FOR_WATCHER) return 'watcher-memory';
+  if (message.startsWith(`${TOO_MANY}; `)) return message.includes('" allows 0 ') ? 'zero-limit' : 'limit';
+  const isBusy = code === 'ResourceExhausted' && /^quorate: [^"]*; (retry|try another member)/.test(message);
+  return isBusy ? 'busy' : undefined;
+}
 
-export const isOverload = (error: unknown): boolean => error instanceof QuorateError && error.message === OVERLOAD;
+export const errorReason = (error: unknown): ErrorReason | undefined =>
+  error instanceof QuorateError ? (error.refusal ?? reasonInText(error)) : undefined;
 
-/** A rule of the limits file allows no such request at all, so waiting does not help. */
-const isForbiddenByRule = (error: unknown): boolean =>
-  isOverRate(error) && (error as Error).message.includes('" allows 0 ');
+const refusalFor = (refusal: ErrorReason, message: string): QuorateError =>
+  errorLike({ code: 'ResourceExhausted', message, refusal }, false);
 
-/** A member is at a limit that frees itself. `reason` must advise to "retry" or to "try another member". */
-export const busyError = (reason: string): QuorateError => new QuorateError('ResourceExhausted', `quorate: ${reason}`);
+/** `rule` says what the limits file allows, which is `limit`. */
+export const limitError = (limit: number, rule: string): QuorateError =>
+  refusalFor(limit === 0 ? 'zero-limit' : 'limit', `${TOO_MANY}; ${rule}`);
 
-const BUSY = /^quorate: [^"]*; (retry|try another member)/;
+export const overloadError = (): QuorateError =>
+  stacklessError({ code: 'ResourceExhausted', message: OVERLOAD, refusal: 'overload' }, false);
+
+export const noMemoryForWatcher = (): QuorateError => refusalFor('watcher-memory', NO_MEMORY_FOR_WATCHER);
+
+/** A member is at a limit that frees itself. For 0.11.0, `text` must advise to "retry" or to "try another member". */
+export const busyError = (text: string): QuorateError => refusalFor('busy', `quorate: ${text}`);
+
+/** A limit or an overload has refused the request. No client retries such a call after its later calls. */
+export function isOverRate(error: unknown): boolean {
+  const reason = errorReason(error);
+  return reason !== undefined && reason !== 'busy';
+}
+
+export const isOverload = (error: unknown): boolean => errorReason(error) === 'overload';
+
+export const isNoMemoryForWatcher = (cancel_reason: string): boolean => cancel_reason === NO_MEMORY_FOR_WATCHER;
 
 /** These errors go away without a change of the request, and without an operator. */
 const PASSING: readonly ErrorName[] = [
@@ -203,23 +255,14 @@ const PASSING: readonly ErrorName[] = [
 /** An error whose text would be retryable, but which this request will get each time. */
 export class PermanentError extends QuorateError {}
 
-/** Whether the same request may succeed after a pause. It goes by code and text, which a replica passes on. */
+/** Whether the same request may succeed after a pause. */
 export function isRetryable(error: QuorateError): boolean {
   const { code, message } = error;
-  if (error instanceof PermanentError || isForbiddenByRule(error)) return false;
-  if (code === 'Unavailable' || (code === 'ResourceExhausted' && BUSY.test(message))) return true;
+  const reason = errorReason(error);
+  if (error instanceof PermanentError || reason === 'zero-limit') return false;
+  if (code === 'Unavailable' || reason !== undefined) return true;
   return PASSING.some((name) => message === errors[name].message || message.startsWith(`${errors[name].message}; `));
 }
-
-const WATCHERS_FULL =
-  "quorate: this member's memory for watchers is full; cancel watchers, or give the member more memory";
-
-/** The text begins like a rate limit's error, so that a client's recipes poll instead of failing. */
-export const NO_MEMORY_FOR_WATCHER = `${errors.RequestTooManyRequests.message}; ${WATCHERS_FULL}`;
-
-export const noMemoryForWatcher = (): QuorateError => new QuorateError('ResourceExhausted', NO_MEMORY_FOR_WATCHER);
-
-export const isNoMemoryForWatcher = (reason: string): boolean => reason === NO_MEMORY_FOR_WATCHER;
 
 const REFUSALS = ['PermissionDenied', 'UserEmpty', 'InvalidAuthToken'] as const;
 
@@ -260,7 +303,7 @@ export const eventsNotEncoded = (cause: unknown): QuorateError =>
 
 /** Drops the particulars of a `detailedError`: etcd's clients recognise an error only by its exact text. */
 export const withoutDetail = ({ code, message, maybe_applied }: QuorateError): QuorateError =>
-  stacklessError(code, message.replace(/^(etcdserver: [^;]*); .*/, '$1'), maybe_applied);
+  stacklessError({ code, message: message.replace(/^(etcdserver: [^;]*); .*/, '$1') }, maybe_applied);
 
 /** The command was applied, but its answer is too long to be kept or sent. */
 export const truncatedError = (revision: number, gist: Gist = {}): QuorateError =>

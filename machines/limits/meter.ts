@@ -1,5 +1,5 @@
 /** One limit of one prefix or user: its use and, for a rate, a token bucket that holds one second. */
-import { detailedError, type QuorateError } from '../../common/api/errors.js';
+import { limitError, type QuorateError } from '../../common/api/errors.js';
 import { hasStar, type LimitName, type LimitRule } from '../../common/api/limit-rules.js';
 import { toText } from '../../common/base/bytes.js';
 import type { LimitUse } from '../../common/fields/usage.js';
@@ -113,6 +113,6 @@ export class Meter {
     const whom =
       scope !== '' && (hasStar(rule) || !rule.pattern.startsWith(scope)) ? ` for ${JSON.stringify(scope)}` : '';
     const which = `the rule for ${rule.kind} ${JSON.stringify(rule.pattern)}`;
-    return detailedError('RequestTooManyRequests', `${which} allows ${limit} ${name}${whom}`);
+    return limitError(limit, `${which} allows ${limit} ${name}${whom}`);
   }
 }

@@ -1,7 +1,14 @@
 /** Converts between answers (a header and a result, or an error) and maps of etcd's field names. */
 import { type Gist, gistOf } from '../../common/api/gist.js';
 import type { Header } from '../../common/api/store-types.js';
-import { type ErrorCode, httpStatus, isRetryable, type QuorateError, stacklessError } from '../../common/api/errors.js';
+import {
+  ERROR_REASONS,
+  type ErrorCode,
+  httpStatus,
+  isRetryable,
+  type QuorateError,
+  stacklessError,
+} from '../../common/api/errors.js';
 import type { Answer, Operation, Result } from '../ports/client-api.js';
 import { difference, readHeader, writeHeader } from './response-header.js';
 import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
@@ -29,6 +36,7 @@ const writeError = (error: QuorateError): Fields => ({
   message: error.message,
   maybe_applied: error.maybe_applied,
   retry: isRetryable(error),
+  ...(error.refusal !== undefined && { reason: error.refusal }),
   // A separate field, because programs match the exact text of the message.
   ...(typeof error.cause === 'string' && { detail: error.cause }),
 });
@@ -53,13 +61,14 @@ const readGist = (body: Fields): Gist => ({
   ...('lease' in body && { lease: readId('answer', body, 'lease', 'signed') }),
 });
 
-/** An answer's error; a code that this client does not know is `Unknown`. */
+/** An answer's error; a code that this client does not know is `Unknown`, and such a reason is left out. */
 export function readError(fields: Fields): QuorateError {
   const code = readText('error', fields, 'code');
   const known = Object.hasOwn(httpStatus, code) ? (code as ErrorCode) : 'Unknown';
   const message = readText('error', fields, 'message');
   const detail = readText('error', fields, 'detail');
-  return stacklessError(known, message, readFlag('error', fields, 'maybe_applied'), detail);
+  const refusal = ERROR_REASONS.find((each) => each === fields['reason']);
+  return stacklessError({ code: known, message, refusal }, readFlag('error', fields, 'maybe_applied'), detail);
 }
 
 const readResult = (op: Operation, body: Fields, revision: number): Result =>

@@ -214,9 +214,8 @@ export class Admission {
       if (!read.ok) return fail(read.error);
       if (term === null || status.serving !== term) return fail(errorOf('NotLeader'));
       if (ports.kv.hasApplied(id)) return this.#admitAgain(pending);
-      const { code, message } = services.rates.reject(meter);
       const maybe_applied = true;
-      fail(stacklessError(code, message, maybe_applied));
+      fail(stacklessError(services.rates.reject(meter), maybe_applied));
     };
     this.parts.reads.addLinearizable(barrierFor(pending, afterRead), ports.clock.now_ms(), null);
   }

@@ -3,7 +3,7 @@ import { field } from '../../../common/fields/field.js';
 import { keyValue } from '../../../common/fields/kv-response-codec.js';
 import { type JsonSchema, presentIf, type Properties, propertiesOf } from '../../../common/fields/message.js';
 import { watchEvent } from '../../../common/fields/watch-fields.js';
-import { httpStatus } from '../../../common/api/errors.js';
+import { ERROR_REASONS, httpStatus } from '../../../common/api/errors.js';
 import { describedResponse, IN_TRANSACTIONS, txnMaps } from '../../../common/operations/descriptions/all.js';
 import { described } from '../../../common/operations/descriptions/description.js';
 import { eventPhrases, keyValuePhrases } from '../../../common/operations/descriptions/kv.js';
@@ -54,6 +54,8 @@ export const errorPhrases = {
   message: "etcd's text",
   retry: 'the same request may succeed after a pause; if false, the request or the cluster must change first',
   maybe_applied: 'the write may still take effect; unless it is safe to apply twice, retry it only with a request id',
+  reason:
+    'the kind of limit: `limit` or `zero-limit` (a rule of the limits file), `overload`, `watcher-memory`, `busy`',
   detail: 'an explanation for people, which programs must not match',
 };
 
@@ -81,6 +83,7 @@ const headerProperties = {
 
 const errorProperties = {
   ...propertiesOf({ code: field.oneOf(Object.keys(httpStatus)), message: text, maybe_applied: flag, retry: flag }),
+  ...presentIf('a limit has refused the request', { reason: field.oneOf(ERROR_REASONS) }),
   ...presentIf('the member knows more about the cause', { detail: text }),
 };
 

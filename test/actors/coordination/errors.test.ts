@@ -2,6 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { badRequest, busyError, errorOf, isRetryable, noMemoryForWatcher } from '../../../common/api/errors.js';
+import { errorReason, limitError, overloadError } from '../../../common/api/errors.js';
+import { outcomeError } from '../../../client/connection/errors.js';
+import type { Fields } from '../../../common/decoding/msgpack-decode.js';
+import { readError, writeAnswer } from '../../../transport/wire/responses.js';
 import { plainCluster } from './plain-client.js';
 
 test('a misleading text keeps its wording, and gets a detail', async (t) => {
@@ -33,4 +37,22 @@ test('only transient errors are retryable', () => {
   const final = [errorOf('NoSpace'), errorOf('AnswerTooLarge'), errorOf('InvalidAuthToken'), badRequest('x; retry')];
   assert.deepEqual(passing.filter(isRetryable), passing);
   assert.deepEqual(final.filter(isRetryable), []);
+});
+
+test('a caller gets the reason of a refusal whatever its words, and also from a member of 0.11.0', () => {
+  const refusals = {
+    limit: limitError(5, 'the rule for prefix "a/" allows 5 watchers'),
+    'zero-limit': limitError(0, 'the rule for prefix "a/" allows 0 watchers'),
+    overload: overloadError(),
+    'watcher-memory': noMemoryForWatcher(),
+    busy: busyError('full; retry later'),
+  };
+  const received = (fields: Fields) => outcomeError({ write: true, possibleDeliveries: 1 }, readError(fields));
+  for (const [expected, error] of Object.entries(refusals)) {
+    const { reason = null, ...earlier } = writeAnswer({ ok: false, error })['error'] as Fields;
+    const reworded = received({ ...earlier, reason, message: 'no' });
+    assert.deepEqual([reworded.refusal, isRetryable(reworded)], [expected, expected !== 'zero-limit']);
+    assert.equal(errorReason(received(earlier)), expected);
+    assert.equal(errorReason(received({ ...earlier, reason: 'of a later version' })), expected);
+  }
 });
