@@ -1,4 +1,5 @@
 /** The fields by which programs recognise log lines, and which line ends which problem. A code never changes. */
+import { isReason } from './reasons.js';
 
 /**
  * - `event`: something that is over once logged. It is not kept as a warning, so it cannot displace a lasting problem.
@@ -46,6 +47,8 @@ const LOG_CODES = {
   /** A profile has begun, which explains the stall that may follow. */
   'cpu-profile': 'event',
   'first-inspection': 'event',
+  /** The member has accepted the drill in the field `drill`. A pause or an isolation ends with a `recovered` line. */
+  drill: 'passing',
   'lease-expired': 'event',
   /** A client has deleted the key, or revoked the lease, of a lock that another client held. */
   'lock-broken': 'event',
@@ -129,6 +132,15 @@ export const topicOf = ({ code, fields = {} }: CodedLine): Topic =>
   (fields['subcode'] ?? fields['ends'] ?? code) as Topic;
 
 export const isAbout = (line: CodedLine, ...topics: readonly Topic[]): boolean => topics.includes(topicOf(line));
+
+const PUBLIC_FIELDS = [
+  /^(\w+_(ms|bytes|index|revision)|index|term|times|waiting|shed|entries_behind|exit_code|ended_at|voters)$/,
+  /^(why|op|from|to|role|leader|former_leader|reported_by|member|id|state|link|server|drill|ends|subcode)$/,
+];
+
+/** [safety] Whether the field holds only a figure, members' names or Quorate's own words, and no key or client. */
+export const isPublicField = ({ name, value }: { readonly name: string; readonly value: string }): boolean =>
+  name === 'reason' ? isReason(value) : PUBLIC_FIELDS.some((each) => each.test(name));
 
 const NEW_LEADER = ['leader-elected', 'leader-followed'] as const;
 

@@ -8,6 +8,7 @@ import type { Clock } from '../common/base/clock.js';
 import type { ListedLock } from '../common/fields/lock-fields.js';
 import { fieldsText } from '../common/fields/report.js';
 import type { Usage } from '../common/fields/usage.js';
+import { isPublicField } from '../common/log-codes.js';
 import type { LoggedWarning } from '../common/operations/status.js';
 import { sizeText } from '../common/text/amounts.js';
 import { durationText } from '../common/text/durations.js';
@@ -110,7 +111,7 @@ function redacted(examination: Examination): Examination {
       limited_prefixes: [],
       awaited_locks: answer.report.awaited_locks.map(redactedLock),
       warnings: redactedWarnings(answer.report.warnings),
-      events: [],
+      events: answer.report.events.filter(({ code }) => code === 'drill'),
     },
   }));
   const local = examination.local && {
@@ -141,16 +142,11 @@ const redactedTop = (top: Top): Top => ({
 
 const redactedWarnings = (warnings: readonly LoggedWarning[]) => warnings.map((each) => ({ ...each, details: '' }));
 
-/** [safety] The log fields that hold only figures, members' names or Quorate's own words. Any other is left out. */
-const PUBLIC_FIELDS = [
-  /^(\w+_(ms|bytes|index|revision)|index|term|times|waiting|shed|entries_behind|exit_code|ended_at|voters)$/,
-  /^(why|op|from|to|role|leader|former_leader|reported_by|member|id|state|link|server|drill|ends|subcode)$/,
-];
-
 function redactedEvent(event: PastEvent): PastEvent {
-  const fields = Object.entries(event.fields ?? {}).filter(([name]) => PUBLIC_FIELDS.some((each) => each.test(name)));
-  const details = fieldsText(fields.map(([name, value]) => ({ name, value })));
-  return { ...event, details, fields: Object.fromEntries(fields) };
+  const all = Object.entries(event.fields ?? {}).map(([name, value]) => ({ name, value }));
+  const fields = all.filter(isPublicField);
+  const byName = Object.fromEntries(fields.map(({ name, value }) => [name, value]));
+  return { ...event, details: fieldsText(fields), fields: byName };
 }
 
 const HIDDEN = fromText('(hidden)');

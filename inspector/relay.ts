@@ -35,13 +35,19 @@ const INSPECT_FOR_MS = 600_000;
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 const NO_TROUBLE: Trouble = { text: '' };
 
+interface Inspection {
+  close(): void;
+}
+
 interface TrackedMember {
   readonly name: string;
   /** The time of its last report; -Infinity: none since a page was opened. */
   reported_ms: number;
   drill: boolean;
-  /** Stops its inspection. Null if none is running. */
-  stop: (() => void) | null;
+  /** The inspection that sent the last report. It stays open in a silence: a paused member sends what it did next. */
+  current: Inspection | null;
+  /** An inspection that has not reported yet. A member that has restarted needs a new one. */
+  attempt: Inspection | null;
   requested_ms: number;
   known: Known | null;
   /** Why the member or NATS rejected its last inspection. */
@@ -119,7 +125,7 @@ export function openRelay(
       examiner.setWatched(false);
       clock.clearTimeout(looking);
       clock.clearTimeout(beating);
-      for (const tracked of watch.trackedMembers.values()) tracked.stop?.();
+      for (const tracked of watch.trackedMembers.values()) keepOnly(tracked, null);
     },
   };
 }
@@ -139,8 +145,14 @@ const troubleOf = ({ trouble }: Watch): readonly FeedMessage[] =>
 const knownOf = ({ name, drill, known }: TrackedMember): readonly FeedMessage[] =>
   known === null ? [] : [{ kind: 'frame', frame: frameOf(known, name, drill) }];
 
+function keepOnly(tracked: TrackedMember, kept: Inspection | null): void {
+  for (const each of [tracked.current, tracked.attempt]) if (each !== kept) each?.close();
+  tracked.current = kept;
+  tracked.attempt = null;
+}
+
 function forget(tracked: TrackedMember): void {
-  tracked.stop?.();
+  keepOnly(tracked, null);
   tracked.reported_ms = -Infinity;
   tracked.known = null;
 }
@@ -172,7 +184,8 @@ async function findMembers(watch: Watch): Promise<void> {
       name,
       reported_ms: -Infinity,
       drill: false,
-      stop: null,
+      current: null,
+      attempt: null,
       requested_ms: -Infinity,
       known: null,
       refusal: null,
@@ -204,31 +217,33 @@ function inspectInTurns(watch: Watch): void {
 /** Keeps one inspection per member: a new one starts when the last has ended or fallen silent. */
 function keepInspecting(watch: Watch, tracked: TrackedMember): void {
   const now_ms = watch.clock.now_ms();
-  const silent = now_ms - Math.max(tracked.reported_ms, tracked.requested_ms) > SILENT_AFTER_MS;
-  if (tracked.stop !== null && !silent) return;
+  if (tracked.current !== null && now_ms - tracked.reported_ms <= SILENT_AFTER_MS) return;
+  if (tracked.attempt !== null && now_ms - tracked.requested_ms <= SILENT_AFTER_MS) return;
   // An inspection that is still open was not refused.
-  if (tracked.stop !== null) tracked.refusal = null;
-  tracked.stop?.();
+  if (tracked.attempt !== null) tracked.refusal = null;
+  keepOnly(tracked, tracked.current);
+  const inspection = { close: () => stream.close() };
+  tracked.attempt = inspection;
   tracked.requested_ms = now_ms;
   const body = fromText(JSON.stringify({ for_ms: INSPECT_FOR_MS }));
   const stream = watch.link.stream(memberSubject(watch.cluster, tracked.name, 'inspect.start'), body, NO_HEADERS, {
-    message: (message) => receiveFrame(watch, tracked, message.body),
+    message: (message) => {
+      keepOnly(tracked, inspection);
+      receiveFrame(watch, tracked, message.body);
+    },
     ended: (error) => {
-      tracked.stop = null;
+      if (tracked.current === inspection) tracked.current = null;
+      if (tracked.attempt === inspection) tracked.attempt = null;
       tracked.refusal = denialOf(watch, error);
     },
   });
-  tracked.stop = () => {
-    tracked.stop = null;
-    stream.close();
-  };
 }
 
 function receiveFrame(watch: Watch, tracked: TrackedMember, body: Uint8Array): void {
   const frame = JSON.parse(toText(body) ?? '{}') as InspectionFrame | { readonly error: { readonly message: string } };
   tracked.refusal = watch.link.refused('error' in frame ? frame.error.message : frame.ended);
   if (tracked.refusal !== null) reportTrouble(watch, firstRefusal(watch));
-  if ('error' in frame) return tracked.stop?.();
+  if ('error' in frame) return keepOnly(tracked, null);
   const now_ms = watch.clock.now_ms();
   const changed = now_ms - tracked.reported_ms > SILENT_AFTER_MS || tracked.drill !== frame.drill;
   tracked.reported_ms = now_ms;
@@ -237,7 +252,10 @@ function receiveFrame(watch: Watch, tracked: TrackedMember, body: Uint8Array): v
   tracked.known = remember(tracked.known, shown);
   if (changed) watch.broadcast(membersOf(watch));
   watch.broadcast({ kind: 'frame', frame: shown });
-  if (frame.ended !== '') tracked.stop?.();
+  if (frame.ended === '') return;
+  keepOnly(tracked, null);
+  // An inspection that has reached its time limit is renewed before its member seems silent.
+  if (now_ms - tracked.requested_ms > INSPECT_FOR_MS / 2 && tracked.refusal === null) keepInspecting(watch, tracked);
 }
 
 /* ---- a member's current actors, summed up from its frames for a page that connects later ---- */

@@ -15,6 +15,7 @@ import type {
   MailboxesReport,
   MemberSummaryReport,
   PeerMessageReport,
+  ReportedLine,
   SnapshotOf,
 } from '../../common/api/inspection.js';
 import { inFeedWords, asFeedMessage } from '../../common/compat/feed-names.js';
@@ -50,6 +51,7 @@ export interface InspectionInput {
     requests: number,
   ): Omit<MemberSummaryReport, 'type' | 'createdAt' | 'client_requests' | 'sent' | 'actors'> | null;
   actorSummaries(isWanted: (actor: string) => boolean): Partial<ActorSummaries>;
+  newLines(): readonly ReportedLine[];
   wall_ms(): number;
 }
 
@@ -82,6 +84,8 @@ export class Inspection {
   #requests = 0;
   #clientRequests = 0;
   #frames = 0;
+  /** The role and the leader in the last summary. */
+  #place = '';
 
   constructor(private readonly input: InspectionInput) {
     this.#id = this.#now();
@@ -116,7 +120,7 @@ export class Inspection {
     for (const [actor, message] of this.#changed) this.#reportSnapshot(actor, message);
     const { boxes } = this.#mailboxes;
     if (boxes.length > 0) this.#events.push({ type: 'quorate.mailboxes', createdAt: this.#now(), boxes });
-    if (this.#frames % SUMMARY_EVERY_FRAMES === 0) this.#reportSummary();
+    this.#reportSummary();
     this.#frames++;
     const frame = { events: this.#events, untold: this.#budget.endFrame() };
     this.#events = [];
@@ -212,10 +216,17 @@ export class Inspection {
     this.#events.push(snapshotReport(actor, { snapshot: redactedSnapshot(actor), event: { type } }, this.#now()));
   }
 
-  /** The actors' summaries go inside the member's, because an inspector fails on an event type that it lacks. */
+  /**
+   * The actors' summaries and the log lines go inside the member's, because an inspector fails on an event type that it
+   * lacks. A new line or a new state of Raft is sent with a summary at once, so that a frame is of one moment.
+   */
   #reportSummary(): void {
     const summary = this.input.summary(this.#requests);
     if (summary === null) return;
+    const logged = this.input.newLines();
+    const place = `${summary.role} ${summary.leader}`;
+    if (this.#frames % SUMMARY_EVERY_FRAMES !== 0 && logged.length === 0 && place === this.#place) return;
+    this.#place = place;
     const actors = this.input.actorSummaries((name) => this.#wants(name, 'snapshot'));
     this.#events.push({
       type: 'quorate.standing',
@@ -224,6 +235,7 @@ export class Inspection {
       client_requests: this.#clientRequests,
       sent: { ...this.#sent },
       actors,
+      ...(logged.length > 0 && { logged }),
     });
   }
 

@@ -19,11 +19,11 @@ import type { InspectorView } from '../shared/views/views.js';
 import { runDrill } from './drills.js';
 import type { InspectedActor } from './inspected-actor.js';
 import { type FrameContent, Inspection } from './inspection.js';
-import { memberName, memberSummaryOf } from './member-summary.js';
+import { lineReader, memberName, memberSummaryOf } from './member-summary.js';
 import { summaryCollector } from './summaries.js';
 
 export interface InspectorInput {
-  readonly ports: Pick<NodePorts, 'kv' | 'peers' | 'drill' | 'vitals' | 'clock' | 'logger'>;
+  readonly ports: Pick<NodePorts, 'kv' | 'peers' | 'drill' | 'host' | 'vitals' | 'clock' | 'logger'>;
   readonly owner: Pick<Owner, 'inspected'>;
   readonly self: Self;
   readonly cluster: ClusterId;
@@ -120,6 +120,7 @@ class Inspector implements Actor<InspectorMessage> {
       self: self.member.id,
       nameOf: (id) => memberName(this.system, id),
       summary: (requests) => memberSummaryOf(this.system, ports, cluster, requests),
+      newLines: lineReader(ports),
       actorSummaries: this.#collectSummaries,
       wall_ms: () => clock.wall_ms(),
     });

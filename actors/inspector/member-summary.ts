@@ -1,8 +1,10 @@
 /** A member's summary for the inspection feed, read from its Raft chart and its store. */
 import { hex16 } from '../../common/base/bytes.js';
 import { feedProgressStates } from '../../common/compat/feed-names.js';
-import type { MemberSummaryReport, ReportedMembership } from '../../common/api/inspection.js';
+import type { MemberSummaryReport, ReportedLine, ReportedMembership } from '../../common/api/inspection.js';
 import { findMember, membersOf } from '../../common/api/members.js';
+import { isPublicField } from '../../common/log-codes.js';
+import type { LoggedEvent } from '../../common/operations/status.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration, configurationAt, isVoter } from '../../machines/raft/membership.js';
@@ -12,6 +14,10 @@ import type { System } from '../shared/messages/dispatch.js';
 import type { NodePorts } from '../shared/ports.js';
 import { raftNow, isResponsive } from '../shared/views/raft.js';
 import { stateOf, nameOf } from '../shared/responses/member-list.js';
+
+/** An inspection begins with the lines of this time, so that none is lost while it is started again. */
+const EARLIER_MS = 10_000;
+const LINES_MAX = 32;
 
 /** The name of a member, or its id if it is not in the cluster. */
 export function memberName(system: System, id: MemberId): string {
@@ -55,6 +61,23 @@ export function memberSummaryOf(
     id: hex16(context.self),
     nats_server: peers.natsServer,
     ...(membership !== undefined && { membership }),
+  };
+}
+
+/** Returns a function that gives each line about the member's state once. Lines about single requests are left out. */
+export function lineReader({ host, clock }: Pick<NodePorts, 'host' | 'clock'>): () => readonly ReportedLine[] {
+  const from_ms = clock.wall_ms() - EARLIER_MS;
+  const read = new WeakSet<LoggedEvent>();
+  return () => {
+    const fresh = (host?.events?.() ?? []).filter((line) => line.at_ms >= from_ms && !read.has(line));
+    for (const line of fresh) read.add(line);
+    return fresh
+      .filter(({ code }) => code !== 'other' && code !== 'slow-request')
+      .slice(-LINES_MAX)
+      .map((line) => ({
+        ...line,
+        fields: Object.fromEntries(line.fields.filter(isPublicField).map(({ name, value }) => [name, value])),
+      }));
   };
 }
 

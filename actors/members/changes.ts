@@ -75,8 +75,7 @@ export class Changes {
           if (proposal === null || this.#term === null) return;
           post(system, 'raft', { type: 'proposeConfChange', id: CHANGE_PROPOSAL, term: this.#term, ...proposal });
         },
-        handOver: () =>
-          post(system, 'requests', { type: 'handOver', target: null, why: 'this member is being removed' }),
+        handOver: () => post(system, 'requests', { type: 'handOver', target: null, reason: 'removal' }),
       },
     });
   }

@@ -1,11 +1,12 @@
 /**
  * Records each *departure*, the loss of a leader, and its likely cause, for the member's log and its report. Raft knows
  * only that a timeout has passed or a term has begun. The cause is inferred from what happened just before: a transfer
- * of leadership, a lost NATS connection, a pause of this process, or a stuck disk.
+ * of leadership, a drill, a lost NATS connection, a pause of this process, or a stuck disk.
  */
 import { totalLength } from '../../common/base/delay-history.js';
 import type { MemberReport } from '../../common/operations/status.js';
 import type { EffectOf, MemberId, Term } from '../../common/raft-types.js';
+import { type Reason, REASONS } from '../../common/reasons.js';
 import { durationText } from '../../common/text/durations.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import type { NodePorts } from '../shared/ports.js';
@@ -21,42 +22,47 @@ const STALL_SHARE = 0.1;
 type Departure = MemberReport['departures'][number];
 type Status = EffectOf<'reportStatus'>;
 
-interface Reason {
-  readonly why: Departure['why'];
-  /** The cause in full, for the log. */
-  readonly text: string;
-  /** Nothing has failed, as far as this member can tell. */
-  readonly isOrderly?: boolean;
+interface Leader {
+  readonly id: MemberId;
+  readonly name: string;
+  readonly term: Term;
 }
 
-export interface Departed extends Reason {
+interface Cause {
+  readonly reason: Reason;
+  /** The reason is the effect of a drill, and not of a fault. */
+  readonly isDrill?: boolean;
+  readonly silent_ms?: number;
+  readonly stalled_ms?: number;
+}
+
+export interface Departed extends Cause {
   readonly leader: string;
 }
 
-const HANDED_OVER: Reason = { why: 'handed over', text: 'the leader asked a successor to take over', isOrderly: true };
-const LOST_NATS: Reason = { why: 'lost NATS', text: 'this member lost its connection to NATS' };
-const NEWER_TERM: Reason = { why: 'unknown', text: 'another member began a newer term', isOrderly: true };
-const DEPOSED: Reason = { why: 'unknown', text: 'the other members began a newer term without this one' };
-const DISK_STUCK: Reason = { why: 'disk stood still', text: "a write to this member's disk took an election timeout" };
-const STORE_LOST: Reason = { why: 'lost its quorum', text: 'this member has no store, and only passed on its log' };
-const QUORUM_LOST: Reason = { why: 'lost its quorum', text: 'no response from a quorum within the election timeout' };
-const FOLLOWERS_STUCK: Reason = {
-  why: 'lost its quorum',
-  text: 'the followers stored no entries for an election timeout: their disks or links are slow',
-};
-const CONNECTION_CLOSED: Reason = {
-  why: 'connection closed',
-  text: "the leader's connection closed: its process or its NATS server exited",
-};
+/** What the log and a resignation say of a cause. */
+export function causeFields({ reason, isDrill, silent_ms, stalled_ms }: Cause) {
+  const length_ms = silent_ms ?? stalled_ms;
+  return {
+    why: `${REASONS[reason].why}${length_ms === undefined ? '' : ` for ${durationText(length_ms)}`}`,
+    reason: isDrill ? 'drill' : reason,
+    ...(silent_ms !== undefined && { silent_ms: Math.round(silent_ms) }),
+    ...(stalled_ms !== undefined && { stalled_ms: Math.round(stalled_ms) }),
+  };
+}
 
 export class Departures {
   /** The recorded losses, oldest first. */
-  #all: { readonly at_ms: number; readonly leader: string; readonly term: Term; why: Departure['why'] }[] = [];
+  #all: ({ readonly at_ms: number } & Omit<Departure, 'age_ms'>)[] = [];
   /** The leader that this member knows now. */
-  #current: { readonly id: MemberId; readonly name: string; readonly term: Term } | null = null;
+  #current: Leader | null = null;
   /** When a leadership transfer was last seen, and when this member last lacked a NATS connection. */
   #handed_over_ms = -Infinity;
   #without_nats_ms = -Infinity;
+  /** Why this leader was last asked to hand over. */
+  #requested: Reason = 'handover';
+  /** When this member's last drill ends. */
+  #drill_until_ms = -Infinity;
 
   constructor(
     private readonly ports: Pick<NodePorts, 'clock' | 'vitals'>,
@@ -64,6 +70,14 @@ export class Departures {
     private readonly election_ms: number,
     private readonly silent_ms: (member: MemberId) => number,
   ) {}
+
+  noteRequest(reason: Reason): void {
+    this.#requested = reason;
+  }
+
+  noteDrill(for_ms: number): void {
+    this.#drill_until_ms = Math.max(this.#drill_until_ms, this.ports.clock.now_ms() + for_ms);
+  }
 
   /** The leader has asked a member to campaign, or a member campaigns at its request. */
   noteHandOver(): void {
@@ -78,8 +92,8 @@ export class Departures {
     this.#without_nats_ms = this.ports.clock.now_ms();
     const last = this.#all.at(-1);
     if (last?.why !== 'lost its quorum' || !this.#isRecent(last.at_ms)) return null;
-    last.why = LOST_NATS.why;
-    return { leader: last.leader, ...LOST_NATS };
+    this.#all = this.#all.with(-1, { ...last, why: REASONS['nats-lost'].kind, reason: 'nats-lost' });
+    return { leader: last.leader, reason: 'nats-lost' };
   }
 
   /** Returns the leader that was lost with this change of status, or null. */
@@ -87,18 +101,7 @@ export class Departures {
     const { leader, term, configuration } = status;
     const previous = this.#current;
     if (previous?.id === leader && previous.term === term) return null;
-    let departed: Departed | null = null;
-    if (previous !== null) {
-      const reason = previous.id === this.self ? this.#localReason(status, raft) : this.#remoteReason(status, previous);
-      const departure = {
-        at_ms: this.ports.clock.now_ms(),
-        leader: previous.name,
-        term: previous.term,
-        why: reason.why,
-      };
-      this.#all = [...this.#all, departure].slice(-KEPT_MAX);
-      departed = { leader: previous.name, ...reason };
-    }
+    const departed = previous && this.#depart(previous, status, raft);
     this.#current = leader === null ? null : { id: leader, name: nameOf(leader, configuration), term };
     if (leader === null) return departed;
     this.#handed_over_ms = -Infinity;
@@ -114,57 +117,71 @@ export class Departures {
       .filter(({ age_ms }) => age_ms < KEPT_MS);
   }
 
+  #depart(gone: Leader, status: Status, raft: RaftContext | undefined): Departed {
+    const isOwn = gone.id === this.self;
+    const cause = isOwn ? this.#localCause(status, raft) : this.#remoteCause(status, gone);
+    // A follower's drill ends no leadership, unless it is a campaign.
+    const mayBeDrill = isOwn ? REASONS[cause.reason].mayBeDrill === true : cause.reason === 'handover';
+    const departed = { leader: gone.name, ...cause, isDrill: mayBeDrill && this.#isRecent(this.#drill_until_ms) };
+    // A member that was cut off or paused itself cannot tell what became of the leader.
+    const isBlind = !isOwn && (cause.reason === 'paused' || cause.reason === 'nats-lost');
+    const departure = {
+      at_ms: this.ports.clock.now_ms(),
+      leader: gone.name,
+      term: gone.term,
+      why: isBlind ? 'unknown' : REASONS[cause.reason].kind,
+      reason: isBlind ? 'newer-term' : causeFields(departed).reason,
+    } as const;
+    this.#all = [...this.#all, departure].slice(-KEPT_MAX);
+    this.#requested = 'handover';
+    return departed;
+  }
+
   /** Why this member has stopped leading. */
-  #localReason({ cause: { why } }: Status, raft: RaftContext | undefined): Reason {
-    if (why === 'removalCommitted') return HANDED_OVER;
-    if (why === 'stalled' && raft !== undefined) return this.#stallReason(raft);
-    if (why === 'stalled' || why === 'quorumLost') return this.#localFault() ?? QUORUM_LOST;
-    if (this.#isRecent(this.#handed_over_ms)) return HANDED_OVER;
-    return this.#localFault() ?? DEPOSED;
+  #localCause({ cause: { why } }: Status, raft: RaftContext | undefined): Cause {
+    if (why === 'removalCommitted') return { reason: 'removal' };
+    if (why === 'stalled' && raft !== undefined) return this.#stallCause(raft);
+    if (why === 'stalled' || why === 'quorumLost') return this.#localFault() ?? { reason: 'quorum-lost' };
+    if (this.#isRecent(this.#handed_over_ms)) return { reason: this.#requested };
+    return this.#localFault() ?? { reason: 'deposed' };
   }
 
   /** Why this member has resigned when its log made no progress. */
-  #stallReason(raft: RaftContext): Reason {
-    if (raft.linksDown.size > 0) return this.#longPause() ?? LOST_NATS;
-    if (isDiskStuck(raft)) return DISK_STUCK;
-    return this.#localFault() ?? (raft.needsSnapshot ? STORE_LOST : FOLLOWERS_STUCK);
+  #stallCause(raft: RaftContext): Cause {
+    if (raft.linksDown.size > 0) return this.#longPause() ?? { reason: 'nats-lost' };
+    if (isDiskStuck(raft)) return { reason: 'disk-stalled' };
+    return this.#localFault() ?? { reason: raft.needsSnapshot ? 'store-lost' : 'followers-slow' };
   }
 
-  /** Why another member has stopped leading. */
-  #remoteReason({ cause: { why }, term }: Status, gone: { readonly id: MemberId; readonly term: Term }): Reason {
-    if (why === 'leaderGone') return CONNECTION_CLOSED;
-    if (this.#isRecent(this.#handed_over_ms)) return HANDED_OVER;
-    // A member that was cut off or paused itself cannot tell what became of the leader.
-    const fault = this.#longPause() ?? this.#natsLoss();
-    if (fault !== null) return { ...fault, why: 'unknown' };
+  /** Why this member has lost another as its leader. */
+  #remoteCause({ cause: { why }, term }: Status, gone: Leader): Cause {
+    if (why === 'leaderGone') return { reason: 'connection-closed' };
+    if (why === 'timeoutNow' || this.#isRecent(this.#handed_over_ms)) return { reason: 'handover' };
     const silent_ms = this.silent_ms(gone.id);
-    if (term === gone.term || silent_ms > this.election_ms / 2) {
-      return { why: 'fell silent', text: `no message from the leader for ${durationText(silent_ms)}` };
-    }
-    return NEWER_TERM;
+    const isSilent = term === gone.term || silent_ms > this.election_ms / 2;
+    const seen: Cause = isSilent ? { reason: 'leader-silent', silent_ms } : { reason: 'newer-term' };
+    return this.#longPause() ?? this.#natsLoss() ?? seen;
   }
 
   /** NATS drops the connections of a paused process, so a long pause takes precedence over a lost connection. */
-  #localFault(): Reason | null {
+  #localFault(): Cause | null {
     return this.#longPause() ?? this.#natsLoss() ?? this.#delayOver(this.election_ms / 2);
   }
 
-  #longPause(): Reason | null {
+  #longPause(): Cause | null {
     return this.#delayOver(this.election_ms);
   }
 
-  #natsLoss(): Reason | null {
-    return this.#isRecent(this.#without_nats_ms) ? LOST_NATS : null;
+  #natsLoss(): Cause | null {
+    return this.#isRecent(this.#without_nats_ms) ? { reason: 'nats-lost' } : null;
   }
 
   /** Null unless this process's recent delays add up to more than `limit_ms`. */
-  #delayOver(limit_ms: number): Reason | null {
+  #delayOver(limit_ms: number): Cause | null {
     const { clock, vitals } = this.ports;
     const since_ms = clock.now_ms() - CAUSE_TIMEOUTS * this.election_ms;
     const late_ms = totalLength(vitals.delays.stallsSince(since_ms, STALL_SHARE * this.election_ms));
-    if (late_ms <= limit_ms) return null;
-    const text = `this member was paused or its event loop was blocked for ${durationText(late_ms)}`;
-    return { why: 'event loop late', text };
+    return late_ms > limit_ms ? { reason: 'paused', stalled_ms: late_ms } : null;
   }
 
   #isRecent(at_ms: number): boolean {

@@ -33,8 +33,8 @@ interface ObserverInput {
 
 export class Observer {
   readonly resignations: Resignations;
+  readonly departures: Departures;
   readonly #members: MemberWatch;
-  readonly #departures: Departures;
   readonly #roles: RoleLog;
   readonly #renewals: SubscriptionRenewals;
   readonly #neighbours: NeighbourLog | undefined;
@@ -53,7 +53,7 @@ export class Observer {
     const { ports, settings, self } = node;
     const election_ms = settings.election_ticks * settings.tick_ms;
     this.#members = new MemberWatch(ports, self.member.id, election_ms);
-    this.#departures = new Departures(ports, self.member.id, election_ms, (id) => this.#members.silent_ms(id));
+    this.departures = new Departures(ports, self.member.id, election_ms, (id) => this.#members.silent_ms(id));
     this.#roles = new RoleLog(ports, election_ms);
     const { neighbours } = ports.peers;
     if (neighbours !== undefined && !settings.own_nats) this.#neighbours = new NeighbourLog(ports, neighbours);
@@ -68,7 +68,7 @@ export class Observer {
     this.#status = status;
     // After a pause of this process, a new term arrives before the next tick, so the pause is logged here.
     this.#check(undefined);
-    const departed = this.#departures.statusChanged(status, raftNow(this.system)?.context);
+    const departed = this.departures.statusChanged(status, raftNow(this.system)?.context);
     this.#roles.statusChanged(status, departed);
     this.resignations.statusChanged(status, departed);
     this.#members.statusChanged(status);
@@ -78,7 +78,7 @@ export class Observer {
   sent(envelopes: readonly { readonly to: MemberId; readonly message: PeerMessage }[]): void {
     for (const { to, message } of envelopes) {
       if (message.type === 'heartbeat') this.#members.heartbeatSent(to, message.round);
-      else if (message.type === 'timeoutNow') this.#departures.noteHandOver();
+      else if (message.type === 'timeoutNow') this.departures.noteHandOver();
     }
   }
 
@@ -94,7 +94,7 @@ export class Observer {
       this.#wrongKeys.delete(sender?.name ?? '');
     }
     if (message.type === 'timeoutNow' || (message.type === 'requestVote' && message.leaderTransfer)) {
-      this.#departures.noteHandOver();
+      this.departures.noteHandOver();
     }
   }
 
@@ -120,7 +120,7 @@ export class Observer {
   report(): MemberObservations {
     return {
       members: this.#members.report(this.#leading()),
-      departures: this.#departures.report(),
+      departures: this.departures.report(),
       wrong_key_from: this.#wrongKeyNames(),
     };
   }
@@ -131,7 +131,7 @@ export class Observer {
     this.#checked_ms += passed_ms;
     this.#stalls.check({ from_ms: this.#checked_ms - passed_ms, to_ms: this.#checked_ms });
     const hasNats = peers.meters.links.every(({ connected }) => connected);
-    const corrected = hasNats ? null : this.#departures.noteWithoutNats();
+    const corrected = hasNats ? null : this.departures.noteWithoutNats();
     if (corrected !== null) {
       this.#roles.causeFound(corrected);
       this.resignations.causeFound(corrected);

@@ -107,7 +107,9 @@ class Peers implements Actor<PeersMessage> {
       case 'progress':
         return this.#progress.receive(message.from, message.report);
       case 'handingOver':
-        return this.#observer.resignations.handingOver(message.why);
+        return this.#observer.departures.noteRequest(message.reason);
+      case 'drill':
+        return this.#observer.departures.noteDrill(message.for_ms);
       case 'resignation':
         return this.#observer.resignations.receive(message.from, message.resignation);
       case 'dropped':

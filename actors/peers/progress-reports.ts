@@ -112,8 +112,7 @@ export class ProgressReports {
       .filter(({ takes_watchers }) => takes_watchers)
       .sort((a, b) => b.applied_index - a.applied_index);
     if (successor === undefined) return;
-    const why = 'this member is behind in applying its log';
-    post(this.system, 'requests', { type: 'handOver', target: successor.from, why });
+    post(this.system, 'requests', { type: 'handOver', target: successor.from, reason: 'slow-apply' });
   }
 
   #send({ configuration, leader }: EffectOf<'reportStatus'>): void {

@@ -4,15 +4,20 @@
  */
 import { membersOf } from '../../common/api/members.js';
 import type { EffectOf, Member, MemberId } from '../../common/raft-types.js';
+import { REASONS } from '../../common/reasons.js';
 import type { Resignation } from '../../transport/ports/peers.js';
 import type { NodePorts } from '../shared/ports.js';
 import { nameOf } from '../shared/responses/member-list.js';
-import type { Departed } from './departures.js';
+import { causeFields, type Departed } from './departures.js';
+
+const resignationOf = (departed: Departed, term: number): Resignation => ({
+  term,
+  ...causeFields(departed),
+  is_orderly: REASONS[departed.reason].isOrderly === true,
+});
 
 export class Resignations {
   #status: EffectOf<'reportStatus'> | null = null;
-  /** The reason for the transfer that was last requested in this term. */
-  #handover: string | null = null;
   /** The last resignation. It is sent again once a leader is known, because this member may have been cut off. */
   #unconfirmed: Resignation | null = null;
   #lastLogged = '';
@@ -22,17 +27,10 @@ export class Resignations {
     private readonly self: Pick<Member, 'id' | 'name'>,
   ) {}
 
-  handingOver(why: string): void {
-    this.#handover = why;
-  }
-
   statusChanged(status: EffectOf<'reportStatus'>, departed: Departed | null): void {
     this.#status = status;
     if (departed?.leader === this.self.name) {
-      const is_orderly = departed.isOrderly === true;
-      const why = is_orderly ? (this.#handover ?? departed.text) : departed.text;
-      this.#unconfirmed = { term: status.term, why, is_orderly };
-      this.#handover = null;
+      this.#unconfirmed = resignationOf(departed, status.term);
     } else if (status.leader === null) return;
     if (this.#unconfirmed === null || status.role === 'removed') return;
     const others = membersOf(status.configuration).filter(({ id, unstarted }) => id !== this.self.id && !unstarted);
@@ -43,11 +41,11 @@ export class Resignations {
     if (status.leader !== null) this.#unconfirmed = null;
   }
 
-  causeFound({ text }: Departed): void {
-    this.#unconfirmed &&= { ...this.#unconfirmed, why: text };
+  causeFound(departed: Departed): void {
+    this.#unconfirmed &&= resignationOf(departed, this.#unconfirmed.term);
   }
 
-  receive(from: MemberId, { term, why, is_orderly }: Resignation): void {
+  receive(from: MemberId, { term, why, is_orderly, ...cause }: Resignation): void {
     const line = `${from} ${term} ${why}`;
     if (this.#status === null || line === this.#lastLogged) return;
     this.#lastLogged = line;
@@ -57,6 +55,7 @@ export class Resignations {
       // leader.
       code: is_orderly ? 'leader-handover' : 'leader-resigned',
       why: why.replaceAll(/this (member|one)/g, name),
+      ...cause,
       former_leader: name,
       term,
       reported_by: name,

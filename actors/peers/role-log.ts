@@ -1,8 +1,9 @@
 /** Logs each change of role or of leader, with its term and its cause. */
 import type { Cause, EffectOf } from '../../common/raft-types.js';
+import { REASONS } from '../../common/reasons.js';
 import type { NodePorts } from '../shared/ports.js';
 import { nameOf } from '../shared/responses/member-list.js';
-import type { Departed } from './departures.js';
+import { causeFields, type Departed } from './departures.js';
 
 /** The text for each cause. `by` is the member that brought it about. */
 const reasons: Readonly<Record<Cause['why'], (by: string) => string>> = {
@@ -53,8 +54,13 @@ export class RoleLog {
     else logger.info('following a leader', { ...fields, subcode: 'leader-followed' });
   }
 
-  causeFound({ text, leader }: Departed): void {
-    const fields = { why: text, former_leader: leader, term: this.#last?.term, role: this.#last?.role };
+  causeFound(departed: Departed): void {
+    const fields = {
+      ...causeFields(departed),
+      former_leader: departed.leader,
+      term: this.#last?.term,
+      role: this.#last?.role,
+    };
     this.ports.logger.warn('found the cause of the lost quorum', { code: 'leader-lost', ...fields });
   }
 
@@ -67,8 +73,8 @@ export class RoleLog {
 
   #logDeparture({ term, role }: EffectOf<'reportStatus'>, departed: Departed, hasLed: boolean): void {
     const { logger, clock } = this.ports;
-    const fields = { why: departed.text, former_leader: departed.leader, term, role };
-    if (departed.isOrderly) {
+    const fields = { ...causeFields(departed), former_leader: departed.leader, term, role };
+    if (REASONS[departed.reason].isOrderly) {
       this.#handover_deadline_ms = clock.now_ms() + this.election_ms;
       logger.info('the leader is changing', { code: 'leader-handover', ...fields });
     } else {

@@ -1,6 +1,7 @@
 /** How a member stops leading or serving without losing a request that it has received. */
 import { limits } from '../../common/limits.js';
 import type { MemberId } from '../../common/raft-types.js';
+import { type Reason, REASONS } from '../../common/reasons.js';
 import { failIn, postIfOpen } from '../shared/messages/dispatch.js';
 import type { WriteLine } from './admission/write-line.js';
 import type { Context } from './context.js';
@@ -28,14 +29,14 @@ export class Handover {
   }
 
   /** Without a `target`, Raft chooses the successor. A member that does not lead ignores the transfer. */
-  request(target: MemberId | null, why: string): void {
+  request(target: MemberId | null, reason: Reason): void {
     const { ports, system, status } = this.context;
     const hasSuccessor = status.role === 'leader' && (status.configuration?.voters.length ?? 0) > 1;
-    const attempt = `${status.serving} ${why}`;
+    const attempt = `${status.serving} ${reason}`;
     if (hasSuccessor && attempt !== this.#logged) {
       this.#logged = attempt;
-      ports.logger.info('handing over leadership', { code: 'leader-handover', why });
-      postIfOpen(system, 'peers', { type: 'handingOver', why });
+      ports.logger.info('handing over leadership', { code: 'leader-handover', why: REASONS[reason].why, reason });
+      postIfOpen(system, 'peers', { type: 'handingOver', reason });
     }
     if (this.#wanted === null && status.serving !== null && ports.kv.leases.size > 0) {
       this.#awaitsCheckpoints = true;

@@ -94,13 +94,13 @@ class Requests implements Actor<RequestsMessage> {
       case 'tick':
         return tick(parts, message.now_ms);
       case 'handOver':
-        return parts.handover.request(message.target, message.why);
+        return parts.handover.request(message.target, message.reason);
       case 'leasesCheckpointed':
         parts.handover.leasesCheckpointed();
         return handOverIfDue(parts);
       case 'drain':
         parts.drain.request();
-        parts.handover.request(null, 'this member is stopping');
+        parts.handover.request(null, 'stop');
         return handOverIfDue(parts);
       default:
         return unreachable(message);

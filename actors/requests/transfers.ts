@@ -68,7 +68,7 @@ export class LeadershipTransfers {
   }
 
   #begin({ target }: Transfer): void {
-    this.handover.request(target, 'a client requested it with move-leader');
+    this.handover.request(target, 'move');
   }
 
   #succeed(transfer: Transfer): void {

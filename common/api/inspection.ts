@@ -116,6 +116,17 @@ export interface MemberSummaryReport {
   readonly sent: Readonly<Record<string, number>>;
   /** The summaries of the actors that the filter selects. */
   readonly actors: Partial<ActorSummaries>;
+  /** What the member has logged since its last summary. Absent if there is nothing. */
+  readonly logged?: readonly ReportedLine[];
+}
+
+/** A log line with a code, without the fields that may name a key, a client or a user. */
+export interface ReportedLine {
+  readonly at_ms: number;
+  readonly level: 'info' | 'warn' | 'error';
+  readonly code: string;
+  readonly text: string;
+  readonly fields: Readonly<Record<string, string>>;
 }
 
 /** The latest configuration that a member knows to be committed. */

@@ -1,19 +1,8 @@
 /** What a member knows of itself and of the others, for `quoratectl doctor`. Times are ages, so clocks may differ. */
+import { DEPARTURES } from '../reasons.js';
 import { field } from './field.js';
 import { message } from './message.js';
 import { lockList } from './lock-fields.js';
-
-/** Why a leader was lost, as far as the reporting member can tell. A leader knows most about itself. */
-export const DEPARTURES = [
-  'unknown',
-  'handed over',
-  'connection closed',
-  'disk stood still',
-  'event loop late',
-  'lost NATS',
-  'lost its quorum',
-  'fell silent',
-] as const;
 
 const certificate = field.map('certificate', {
   flag: field.text,
@@ -45,7 +34,10 @@ const departure = field.map('departure', {
   /** The leader that went, and its term. */
   leader: field.text,
   term: field.integer,
+  /** Why it was lost, as far as the reporting member can tell. A leader knows most about itself. */
   why: field.oneOf(DEPARTURES),
+  /** The same in detail: a `Reason`. Empty from a member of 0.11.0. */
+  reason: field.text,
 });
 
 const archive = field.optionalMap('archive', {

@@ -5,10 +5,12 @@
  * The cause is the reason that the former leader logged. If it logged none, the cause is how its process exited, or
  * else what the followers saw.
  */
+import { isReason, type Reason, REASONS } from '../../common/reasons.js';
 import { listed } from '../../common/text/amounts.js';
 import type { PastEvent } from '../rules/examination.js';
+import { type Drill, isAbsence, NEAR_DRILL_MS } from './drills.js';
 import { eventIn, fieldOf, hasExitTime, isDiskStall, isPlanned, isRemoval, lengthText, measureOf } from './problems.js';
-import { measureText, reasonOf, SLACK_MS, type Span, spanOf, type Problem, problemText } from './problems.js';
+import { measureText, overlap, reasonOf, SLACK_MS, type Span, spanOf, type Problem, problemText } from './problems.js';
 
 /** A member that finds the leader later than this took no part in its election. A fault may take as long to show. */
 const NEAR_MS = 3_000;
@@ -32,6 +34,8 @@ const termOf = (event: PastEvent | undefined): number => Number(fieldOf(event, '
 const isElected = ({ code }: PastEvent): boolean => code === 'leader-elected';
 const isReport = (event: PastEvent): boolean => fieldOf(event, 'reported_by') !== '';
 const isDeparture = (event: PastEvent): boolean => fieldOf(event, 'former_leader') !== '' && termOf(event) > 0;
+const gives = (event: PastEvent, ...reasons: readonly Reason[]): boolean =>
+  reasons.some((reason) => reason === fieldOf(event, 'reason'));
 
 /** Splits a member's leadership events at each leader found and each restart. `led`: the previous leader's term. */
 function episodesOf(events: readonly PastEvent[], member: string): { led?: number; lines: PastEvent[] }[] {
@@ -87,22 +91,19 @@ export function electionsIn(events: readonly PastEvent[]): readonly Election[] {
 }
 
 /** When the member last had a sign of life from the leader that it lost. */
-function lossOf(departure: PastEvent): number {
-  const [, silence = 0, unit] = /^no message from the leader for (\d+) (ms|s)/.exec(fieldOf(departure, 'why')) ?? [];
-  return departure.at_ms - Number(silence) * (unit === 's' ? 1_000 : 1);
-}
+const lossOf = (departure: PastEvent): number => departure.at_ms - Number(fieldOf(departure, 'silent_ms'));
 
 /** The departure that shows when the cluster lost its leader. One follower may have been cut off long before. */
 function startOf(departures: readonly PastEvent[], former: string, voters: number): PastEvent | undefined {
-  const says = (pattern: RegExp) => (each: PastEvent) => pattern.test(fieldOf(each, 'why'));
   const seen = departures.toSorted((a, b) => lossOf(a) - lossOf(b));
   // A member that was paused logs the loss only when it runs again.
-  const timely = seen.filter((each) => !says(/was paused/)(each));
+  const timely = seen.filter((each) => fieldOf(each, 'stalled_ms') === '');
   const followers = timely.filter((each) => each.member !== former && fieldOf(each, 'role') !== 'learner');
   const byName = new Map(followers.toReversed().map((each) => [each.member, each]));
   const lastOfQuorum = followers.filter((each) => byName.get(each.member) === each)[Math.ceil(voters / 2) - 1];
-  const proofs = [timely.find(({ member }) => member === former), timely.find(says(/connection closed|asked a succ/))];
-  return seen.find((each) => each === lastOfQuorum || proofs.includes(each));
+  const isProof = (each: PastEvent): boolean =>
+    each.member === former || gives(each, 'connection-closed', 'handover', 'drill');
+  return timely.find((each) => each === lastOfQuorum || isProof(each));
 }
 
 function electionOf(events: readonly PastEvent[], term: number, wins: ReadonlyMap<number, PastEvent>): Election {
@@ -143,61 +144,80 @@ interface Cause {
   /** The problem that the clause describes. */
   readonly problem?: Problem | undefined;
   /** The cause may lie with other members. */
-  readonly isShared?: boolean;
-  readonly isPlanned?: boolean;
+  readonly isShared?: boolean | undefined;
+  readonly isPlanned?: boolean | undefined;
   /** The clause says only what the others saw. */
-  readonly isUnknown?: boolean;
+  readonly isSymptom?: boolean | undefined;
 }
 
-/** The cause that the former leader logged itself. */
-function ownCause(why: string, away: Problem | undefined, disk: Problem | undefined): Cause | undefined {
-  if (/disk took/.test(why)) {
-    if (disk?.isOpen) return { clause: 'its disk stalled and is still slow', problem: disk };
+/** The last line in which the former leader gives the cause itself. */
+function ownLineOf({ former, events }: Election): { readonly reason: Reason; readonly line: PastEvent } | undefined {
+  const said = events.flatMap((line) => {
+    const reason = fieldOf(line, 'reason');
+    const isOwn = (fieldOf(line, 'reported_by') || line.member) === former;
+    return isOwn && isReason(reason) && !REASONS[reason].isSymptom ? { reason, line } : [];
+  });
+  return said.at(-1);
+}
+
+/** The reason, with the figures that the former leader's problems add to it. */
+function ownCause(reason: Reason, line: PastEvent, away: Problem | undefined, disk: Problem | undefined): Cause {
+  const cause = REASONS[reason];
+  if (reason === 'disk-stalled') {
     const time = disk && isDiskStall(disk) ? measureText(measureOf(disk)) : ' for at least an election timeout';
-    return { clause: `its disk stalled${time}`, problem: disk };
+    return { clause: `${cause.clause}${disk?.isOpen ? ' and is still slow' : time}`, problem: disk };
   }
-  if (/was paused/.test(why)) {
-    if (away && reasonOf(away) === 'stall') return { clause: problemText(away, ['it']), problem: away };
-    return { clause: why.replace(/^.*? was paused or its event loop was/, 'it was paused or') };
-  }
-  if (/is stopping/.test(why)) {
-    const problem = away && isPlanned(away) ? away : undefined;
-    return { clause: problem ? problemText(problem, ['it']) : 'it was stopped on request', problem, isPlanned: true };
-  }
-  if (/move-leader/.test(why)) return { clause: 'it was asked to hand over (move-leader)', isPlanned: true };
-  if (/is being removed/.test(why)) return { clause: 'it was being removed from the cluster', isPlanned: true };
-  if (/connection to NATS/.test(why)) return { clause: 'it had lost its connection to NATS', isShared: true };
-  if (/from a quorum/.test(why)) return { clause: 'it had lost its quorum', isShared: true };
-  if (/followers stored/.test(why)) return { clause: 'its followers had slow disks or links', isShared: true };
-  return why === '' || /asked a successor|newer term/.test(why) ? undefined : { clause: `it gave way: ${why}` };
+  const isTold = away && (reason === 'paused' ? reasonOf(away) === 'stall' : reason === 'stop' && isPlanned(away));
+  if (isTold) return { ...cause, clause: problemText(away, ['it']), problem: away };
+  return { ...cause, clause: `${cause.clause}${measureText({ ms: Number(fieldOf(line, 'stalled_ms')), bound: '' })}` };
 }
 
-function causeOf({ former, events, from_ms, hasStart }: Election, problems: readonly Problem[]): Cause {
+function causeOf(election: Election, problems: readonly Problem[]): Cause {
+  const { former, events, from_ms, hasStart } = election;
   const [away, disk] = ['away', 'disk'].map((kind) => problems.find((t) => t.kind === kind && t.member === former));
-  const said = events.filter(
-    (each) => each.code !== 'role-changed' && (fieldOf(each, 'reported_by') || each.member) === former,
-  );
-  const own = said.map((each) => ownCause(fieldOf(each, 'why'), away, disk)).findLast(Boolean);
-  if (own !== undefined) return own;
-  const saw = (pattern: RegExp) => events.some((each) => isDeparture(each) && pattern.test(fieldOf(each, 'why')));
+  const own = ownLineOf(election);
+  if (own !== undefined) return ownCause(own.reason, own.line, away, disk);
+  const saw = (reason: Reason): boolean => events.some((each) => isDeparture(each) && gives(each, reason));
   const restart = eventIn(away, 'previous-run');
   if (away && restart) {
     // A member may have been stopped or killed because it had failed in another way.
     const hasEndedThen = Math.abs(spanOf(restart).from_ms - from_ms) < 2 * SLACK_MS;
-    const isCause = saw(/connection closed/) || (hasEndedThen && fieldOf(restart, 'ended_at') !== '');
+    const isCause = saw('connection-closed') || (hasEndedThen && fieldOf(restart, 'ended_at') !== '');
     if (isCause) return { clause: problemText(away, ['it']), problem: away, isPlanned: isPlanned(away) };
   }
-  if (saw(/connection closed/)) return { clause: 'its process or NATS server exited' };
-  if (saw(/asked a successor/)) return { clause: 'it handed over', isUnknown: true };
-  if (hasStart && saw(/no message from/)) return { clause: 'it fell silent', isUnknown: true };
-  return { clause: '', isUnknown: former !== '', isShared: true };
+  const seen = (['drill', 'connection-closed', 'handover'] as const).find(saw);
+  if (seen !== undefined) return REASONS[seen];
+  if (hasStart && saw('leader-silent')) return REASONS['leader-silent'];
+  return { clause: '', isSymptom: former !== '', isShared: true };
 }
 
-function textOf(election: Election, { clause, isUnknown }: Cause): string {
-  const { former, won, events, isDirect } = election;
+/** The drill that has caused the election. One at the former leader comes first, and then the nearest in time. */
+export function drillBefore(election: Election, drills: readonly Drill[]): Drill | undefined {
+  const { former, events, from_ms, hasStart } = election;
+  const own = ownLineOf(election);
+  if (former === '' || (own !== undefined && !REASONS[own.reason].mayBeDrill)) return undefined;
+  const isCause = (drill: Drill): boolean => {
+    if (drill.name === 'start') return false;
+    const to_ms = drill.to_ms + (isAbsence(drill) ? 0 : NEAR_DRILL_MS);
+    if (!overlap({ from_ms: drill.from_ms, to_ms }, { from_ms, to_ms: from_ms })) {
+      // A leader notices only after an election timeout that its quorum is gone.
+      if (own === undefined || !overlap(drill, { from_ms: from_ms - NEAR_MS, to_ms: from_ms })) return false;
+    }
+    const isWitness = events.some((each) => each.member === drill.member && isDeparture(each));
+    if (drill.name === 'campaign') return isWitness && events.some((each) => gives(each, 'handover', 'drill'));
+    if (drill.member === former) return true;
+    return isAbsence(drill) && (own === undefined ? isWitness && !hasStart : REASONS[own.reason].isShared === true);
+  };
+  const distanceOf = (drill: Drill): number => Math.abs(drill.from_ms - from_ms);
+  const isOwn = (drill: Drill): number => Number(drill.member === former);
+  return drills.filter(isCause).toSorted((a, b) => isOwn(b) - isOwn(a) || distanceOf(a) - distanceOf(b))[0];
+}
+
+function textOf(election: Election, { clause, isSymptom }: Cause): string {
+  const { former, won, events, isDirect, hasStart } = election;
   const leader = fieldOf(won, 'leader');
   if (former === '') return `${leader} was elected leader in term ${termOf(won)}.`;
-  const unknown = isUnknown ? ', cause unknown' : '';
+  const unknown = isSymptom ? ', cause unknown' : '';
   const which = clause && `, ${clause.replace(/^it /, 'which ').replace(/^its /, 'whose ')}`;
   const subject = clause ? `${former}${which},` : former;
   if (won !== undefined && !isDirect) {
@@ -211,12 +231,17 @@ function textOf(election: Election, { clause, isUnknown }: Cause): string {
   }
   // Members that sent no events may have a leader.
   const members = [...new Set(events.map(({ member }) => member))].sort();
-  const loss = members.includes(former) ? `${subject} stepped down` : `The leader was ${former}${which}`;
-  return `${loss}${unknown}. ${listed(members)} ${members.length > 1 ? 'have' : 'has'} had no leader since.`;
+  const since = `${members.length > 1 ? 'have' : 'has'} had no leader since`;
+  if (members.includes(former)) return `${subject} stepped down${unknown}. ${listed(members)} ${since}.`;
+  if (hasStart) return `The leader was ${former}${which}${unknown}. ${listed(members)} ${since}.`;
+  return `${listed(members)} lost contact with the leader ${former}${which}${unknown}, and ${since}.`;
 }
 
-/** Describes an election, and picks the problems that belong to it. `untold`: the picked problems that `text` omits. */
-export function explain(election: Election, problems: readonly Problem[]) {
+/**
+ * Describes an election, and picks the problems that belong to it. `untold`: the picked problems that `text` omits. A
+ * `drill` that has caused it is told in a sentence of its own.
+ */
+export function explain(election: Election, problems: readonly Problem[], drill: Drill | undefined) {
   const { former, from_ms, to_ms } = election;
   const near = problems.filter((each) => {
     // The time of a kill is unknown if the member was back before another member missed it.
@@ -226,7 +251,10 @@ export function explain(election: Election, problems: readonly Problem[]) {
     if (former === '') return reasonOf(each) === 'restart' && each.to_ms <= to_ms && each.to_ms > to_ms - START_MS;
     return (each.kind === 'away' || each.kind === 'disk') && isDuring && each.from_ms >= from_ms - NEAR_MS;
   });
-  const cause = causeOf(election, near);
+  const found = causeOf(election, near);
+  // The drills of followers cost a leader its quorum, which is worth saying.
+  const cause: Cause =
+    drill === undefined || (found.isShared && !found.isSymptom && drill.member !== former) ? found : { clause: '' };
   const isShared = cause.isShared === true || to_ms - from_ms > NEAR_MS;
   const isPart = (each: Problem): boolean =>
     each.member === former ? each.kind === 'away' : isShared && each.from_ms <= to_ms;
@@ -236,6 +264,7 @@ export function explain(election: Election, problems: readonly Problem[]) {
   return {
     text: `${textOf(election, cause)}${isUntimed ? ' No leader for an unknown time.' : ''}`,
     isPlanned: cause.isPlanned === true,
+    isDrill: election.events.some((each) => gives(each, 'drill')),
     problems: cause.problem ? [cause.problem, ...untold] : untold,
     untold,
   };

@@ -1,25 +1,25 @@
 /**
  * Groups the members' events into incidents, each described in a few sentences, for `doctor` and the inspector.
  *
- * An incident is an election with the problems that led to it, or a problem without an election. It includes the
- * symptoms that its members logged meanwhile. Any other event forms its own incident, together with its repeats.
+ * An incident is a drill with its effects, an election with the problems that led to it, or a problem without an
+ * election. It includes the symptoms that its members logged meanwhile. Any other event forms its own incident,
+ * together with its repeats.
  */
 import { isAbout, type Topic, topicOf } from '../../common/log-codes.js';
 import { listed } from '../../common/text/amounts.js';
 import { DAY_MS, MINUTE_MS } from '../../common/text/durations.js';
 import type { PastEvent } from '../rules/examination.js';
-import { type Election, electionsIn, explain, leaderlessOf } from './elections.js';
+import { type Drill, drillBehind, drillsIn, drillText, isAbsence, isKillDrill, outlasts } from './drills.js';
+import { drillBefore, type Election, electionsIn, explain, leaderlessOf } from './elections.js';
 import { fieldOf, hasSnapshot, isDuringOverload, isPlanned, lengthOf, lengthText, longestOf } from './problems.js';
 import { measureOf, measureText, overlap, SAME_LENGTH_MS, sharedMeasure } from './problems.js';
 import { reasonOf, type Span, spanOf, stallText, type Problem, problemsIn, problemText } from './problems.js';
 
 /** Problems of several members that begin within this time are one incident. Finding the leader takes as long. */
 const TOGETHER_MS = 3_000;
-/** What lasts this much longer than a drill is a real fault. */
-const AFTER_DRILL_MS = 10_000;
 const REPEAT_MS = 10 * MINUTE_MS;
 /** The topics of lines that another problem causes. An expensive request is slow by itself. */
-const SYMPTOMS = /^(slow-|event-loop-|role-|leader-|waiting-|nats-slow-consumer|nats-reconnected|link-recovered)/;
+const SYMPTOMS = /^(slow-|event-loop-|role-|leader-|waiting-|nats-slow-consumer|nats-reconnected|link-recovered|drill)/;
 const STRAIN: readonly Topic[] = ['slow-request', 'expensive-request', 'slow-sync', 'event-loop-stalled', 'disk-slow'];
 const ROUTINE =
   /^(nats-version-old|role-changed|leader-elected|recovered|peer-unreachable|waiting-.*|first-inspection)$/;
@@ -32,15 +32,13 @@ export interface Incident {
   readonly at_ms: number;
   readonly text: string;
   readonly isWarning: boolean;
-  /** It began with a requested drill, so it is no warning. */
+  /** A drill explains all of it, so it is no warning. */
   readonly isDrill: boolean;
   /** The incident has not ended. */
   readonly isOpen: boolean;
-  /** The incident is an election or a problem, not a standalone log line. */
+  /** The incident is a drill, an election or a problem, not a standalone log line. */
   readonly isDisruption: boolean;
   readonly weight: number;
-  /** The members that had a fault in a disruption. */
-  readonly faulty?: readonly string[];
   /** The election in it, if a winner is known. `leaderless_ms` is the duration in `text`, if the lines prove it. */
   readonly election?: { readonly leader: string; readonly term: number; readonly leaderless_ms: number | undefined };
   /** Oldest first. Each event is in exactly one incident. */
@@ -48,7 +46,8 @@ export interface Incident {
 }
 
 interface Group {
-  readonly election?: Election & ReturnType<typeof explain>;
+  readonly drill?: Drill;
+  election?: Election & ReturnType<typeof explain>;
   readonly problems: Problem[];
   readonly symptoms: PastEvent[];
 }
@@ -59,11 +58,23 @@ const byTime = (a: { at_ms: number }, b: { at_ms: number }): number => a.at_ms -
 export function incidentsIn(unordered: readonly PastEvent[]): readonly Incident[] {
   const events = unordered.toSorted(byTime);
   const free = new Set(problemsIn(events));
-  const groups: Group[] = [];
+  const drills = drillsIn(events);
+  const groups: Group[] = drills.map((drill) => ({ drill, problems: [], symptoms: [] }));
+  for (const problem of free) {
+    const drill = drillBehind(problem, drills);
+    if (drill === undefined) continue;
+    free.delete(problem);
+    groups[drills.indexOf(drill)]?.symptoms.push(...problem.events);
+  }
   for (const election of electionsIn(events)) {
-    const explained = explain(election, [...free]);
+    const unused = groups.flatMap((each) => (each.election === undefined && each.drill) || []);
+    const drill = drillBefore(election, unused);
+    const explained = explain(election, [...free], drill);
     for (const problem of explained.problems) free.delete(problem);
-    groups.push({ election: { ...election, ...explained }, problems: [...explained.problems], symptoms: [] });
+    const group = (drill && groups[drills.indexOf(drill)]) ?? { problems: [], symptoms: [] };
+    if (drill === undefined) groups.push(group);
+    group.election = { ...election, ...explained };
+    group.problems.push(...explained.problems);
   }
   for (const problem of free) {
     const group = groups.findLast((each) => belongsTo(each, problem));
@@ -83,20 +94,23 @@ export const ageOf = ({ at_ms, events: [first] }: Incident): number => (first ? 
 
 export const isRecent = (incident: Incident): boolean => incident.isOpen || ageOf(incident) < DAY_MS;
 
-const eventsOf = ({ election, problems, symptoms }: Group): PastEvent[] =>
-  [...(election?.events ?? []), ...problems.flatMap(({ events }) => events), ...symptoms].sort(byTime);
+function eventsOf({ drill, election, problems, symptoms }: Group): PastEvent[] {
+  const effects = [...(election?.events ?? []), ...problems.flatMap(({ events }) => events), ...symptoms];
+  return [...(drill ? [drill.line] : []), ...effects].sort(byTime);
+}
 
-/** Whether a problem of this member lasted during the span. */
-const hadProblem = ({ problems }: Group, member: string, span: Span): boolean =>
-  problems.some((each) => {
-    const after_ms = each.isOpen ? Infinity : reasonOf(each) === 'restart' ? TOGETHER_MS : 0;
-    return each.member === member && overlap({ from_ms: each.from_ms, to_ms: each.to_ms + after_ms }, span);
-  });
+/** Whether a problem or a drill of this member lasted during the span. */
+function hadProblem({ drill, problems }: Group, member: string, span: Span): boolean {
+  const lasted = (each: Problem | Drill, after_ms: number): boolean =>
+    each.member === member && overlap({ from_ms: each.from_ms, to_ms: each.to_ms + after_ms }, span);
+  if (drill !== undefined && isAbsence(drill) && lasted(drill, TOGETHER_MS)) return true;
+  return problems.some((each) => lasted(each, each.isOpen ? Infinity : reasonOf(each) === 'restart' ? TOGETHER_MS : 0));
+}
 
 function belongsTo(group: Group, problem: Problem): boolean {
   const reason = reasonOf(problem);
   if (reason === 'behind') return hadProblem(group, problem.member, { ...problem, to_ms: problem.from_ms });
-  if (group.election !== undefined || reason === 'restart' || reason === 'disk') return false;
+  if (group.drill || group.election || reason === 'restart' || reason === 'disk') return false;
   // Grouped stalls are described with one duration, so they must overlap and be about equally long.
   const differs = (each: Problem): boolean => Math.abs(measureOf(each).ms - measureOf(problem).ms) > SAME_LENGTH_MS;
   if (reason === 'stall' && group.problems.some((each) => differs(each) || !overlap(each, problem))) return false;
@@ -109,14 +123,17 @@ function isSymptom(group: Group, event: PastEvent): boolean {
   const span = spanOf(event);
   if (isAbout(event, 'quota-exceeded')) return problems[0]?.kind === 'quota' && hadProblem(group, event.member, span);
   if (isAbout(event, 'snapshot-offered')) return problems.some((each) => hasSnapshot(each) && overlap(each, span));
-  if (event.code === 'peer-unreachable') return problems.some((each) => hadProblem(group, each.member, span));
+  const troubled = group.drill ? [group.drill, ...problems] : problems;
+  if (event.code === 'peer-unreachable') return troubled.some((each) => hadProblem(group, each.member, span));
   if (event.code === 'nats-route-congested') {
     const late = fieldOf(event, 'late_members').split(' ');
+    if (group.drill && late.some((name) => hadProblem(group, name, span))) return true;
+    if (group.drill?.name === 'isolate' && hadProblem(group, event.member, span)) return true;
     return problems.some((each) => reasonOf(each) !== 'silence' && late.includes(each.member) && overlap(each, span));
   }
   // An overload of one member slows all of them.
   if (isAbout(event, ...STRAIN) && problems.some((each) => isDuringOverload(each, span))) return true;
-  if (!SYMPTOMS.test(topicOf(event)) && !isDrill(event)) return false;
+  if (!SYMPTOMS.test(topicOf(event))) return false;
   if (election === undefined && missesLeader(group, event)) return true;
   // If no winner is known, the other members may still have a leader, so only members with election events count.
   const hadNoLeader = election?.won !== undefined || election?.events.some(({ member }) => member === event.member);
@@ -132,52 +149,21 @@ function missesLeader(group: Group, event: PastEvent): boolean {
   return hadProblem(group, fieldOf(loss, 'former_leader'), spanOf(event));
 }
 
-const isDrill = (event: PastEvent): boolean => fieldOf(event, 'drill') !== '';
-
-function drillText(event: PastEvent): string {
-  const drill = fieldOf(event, 'drill');
-  // The line does not say which member was started.
-  if (drill === 'start') return `A drill was requested: ${event.member} was asked to restart another member`;
-  return `A drill was requested: ${drill} ${event.member}`;
-}
-
-/** How long after its line a drill may still be felt. */
-const effectOf = (drill: PastEvent): number => Number(fieldOf(drill, 'for_ms')) + AFTER_DRILL_MS;
-
-/** Whether the drill explains the whole fault. Any other fault during a drill is a real one. */
-function explains(drill: PastEvent, fault: Problem): boolean {
-  const reason = reasonOf(fault);
-  if (reason === 'restart') return fault.events.includes(drill);
-  if (fault.to_ms > drill.at_ms + effectOf(drill)) return false;
-  const name = fieldOf(drill, 'drill');
-  const isOwn = fault.member === drill.member;
-  if (name === 'pause') return isOwn && fault.kind === 'away';
-  // A member that is cut off reports the others as silent.
-  const isItsView = fault.events.every(({ member }) => member === drill.member);
-  return name === 'isolate' && reason === 'silence' && (isOwn || isItsView);
-}
-
 function incidentOf(group: Group): Incident {
-  const { election, problems } = group;
+  const { drill, election, problems } = group;
   const faults = problems.filter((each) => !isPlanned(each) && each.kind !== 'behind');
   const isFirst = election?.former === '' && problems.length === 0;
   const isCalm = election === undefined || election.isPlanned || election.former === '';
   const hasCrash = faults.some((each) => reasonOf(each) === 'restart');
-  const isOpen = election?.to_ms === Infinity || problems.some((each) => each.isOpen);
-  const at_ms = Math.min(election?.from_ms ?? Infinity, ...problems.map(({ from_ms }) => from_ms));
-  const drills = eventsOf(group)
-    .filter(isDrill)
-    .filter((each) => each.code === 'previous-run' || Math.abs(each.at_ms - at_ms) < TOGETHER_MS)
-    .filter((each) => !isOpen || each.age_ms < effectOf(each));
-  const isOnlyDrill = drills.length > 0 && faults.every((fault) => drills.some((drill) => explains(drill, fault)));
+  const isOpen = drill?.isOpen === true || election?.to_ms === Infinity || problems.some((each) => each.isOpen);
+  const isDrill = isOnlyDrill(group, faults);
   return {
-    at_ms,
+    at_ms: drill?.from_ms ?? Math.min(election?.from_ms ?? Infinity, ...problems.map(({ from_ms }) => from_ms)),
     text: storyOf(group).join(' '),
-    isWarning: !isOnlyDrill && (!isCalm || faults.length > 0 || isOpen),
-    isDrill: isOnlyDrill,
+    isWarning: !isDrill && (!isCalm || faults.length > 0 || isOpen),
+    isDrill,
     isOpen,
     isDisruption: true,
-    faulty: faults.map(({ member }) => member),
     weight: hasCrash || isOpen ? WEIGHT.loss : isFirst ? WEIGHT.routine : WEIGHT.disruption,
     ...(election?.won && {
       election: {
@@ -190,22 +176,27 @@ function incidentOf(group: Group): Incident {
   };
 }
 
-function storyOf({ election, problems, symptoms }: Group): readonly string[] {
-  const told = election?.untold ?? problems.filter((each, index) => index === 0 || each.kind !== 'behind');
+function isOnlyDrill({ drill, election }: Group, faults: readonly Problem[]): boolean {
+  if (!faults.every(isKillDrill)) return false;
+  if (drill !== undefined) return election === undefined || !outlasts(election.to_ms, drill);
+  return faults.length > 0 || (election?.isDrill === true && election.won !== undefined);
+}
+
+function storyOf({ drill, election, problems, symptoms }: Group): readonly string[] {
+  const told = election?.untold ?? problems.filter((each, index) => (index === 0 && !drill) || each.kind !== 'behind');
   const lagging = problems.filter((each) => each.kind === 'behind' && !told.includes(each));
-  const drills = symptoms.filter(isDrill);
   const isUnknown = told.some((each) => reasonOf(each) === 'silence' && each.member !== election?.former);
-  const causes = sentencesOf(told, isUnknown && drills.length === 0);
+  const causes = sentencesOf(told, isUnknown);
   const elected = election ? [election.text] : [];
   const losses = election ? [] : symptoms.filter(({ code }) => code === 'leader-lost');
   const leaderless = new Set(losses.map(({ member }) => member));
-  for (const { member } of problems) leaderless.delete(member);
+  for (const { member } of drill ? [drill, ...problems] : problems) leaderless.delete(member);
   const slowest = longestOf(symptoms.filter(({ code }) => code === 'slow-request'));
   return [
+    ...(drill ? [`${drill.member} ${drillText(drill)}.`] : []),
     // The problems of other members come first, because they led to the election.
     ...(told.some(({ member }) => member !== election?.former) ? [...causes, ...elected] : [...elected, ...causes]),
     ...(leaderless.size > 0 ? [`${listed([...leaderless].sort())} had no leader meanwhile.`] : []),
-    ...drills.map((each) => `${drillText(each)}.`),
     ...lagging.filter(hasSnapshot).map(({ member }) => `${member} caught up from a snapshot.`),
     ...lagging.filter(({ isOpen }) => isOpen).map(({ member }) => `${member} is still behind the leader.`),
     ...namesIn(problems, symptoms),
@@ -266,7 +257,7 @@ function repeatsIn(events: readonly PastEvent[]): readonly (readonly PastEvent[]
   const all: PastEvent[][] = [];
   const latest = new Map<string, PastEvent[]>();
   for (const event of events) {
-    const words = `${event.text} ${fieldOf(event, 'why')} ${fieldOf(event, 'drill')}`.replace(/\d+( \w+)?/g, '');
+    const words = `${event.text} ${fieldOf(event, 'why')}`.replace(/\d+( \w+)?/g, '');
     const isSingle = isLoss(event) || event.code === 'membership-changed';
     const kind = isSingle ? `${event.at_ms} ${event.details}` : `${words} ${fieldOf(event, 'server')}`;
     const repeats = latest.get(kind) ?? [];
@@ -290,8 +281,8 @@ function plainIncident(events: readonly PastEvent[]): Incident {
   return {
     at_ms: events.at(-1)?.at_ms ?? 0,
     text: `${plainText(worst).replace(/\.$/, '')}.${repeats}`,
-    isWarning: (worst.level !== 'info' && !isDrill(worst)) || isLoss(worst),
-    isDrill: isDrill(worst),
+    isWarning: worst.level !== 'info' || isLoss(worst),
+    isDrill: false,
     isOpen: false,
     isDisruption: false,
     weight: weightOf(worst),
@@ -322,7 +313,6 @@ function plainText(event: PastEvent): string {
     const other = to === server ? '' : ` to ${to}`;
     return `${member} lost the connection to the NATS server ${server}, and reconnected${other}`;
   }
-  if (isDrill(event)) return drillText(event);
   if (code === 'event-loop-stalled') return `${member} ${stallText(event, ` for ${length}`)}`;
   if (code === 'leader-elected') return `${member} began to follow ${fields['leader']} in term ${fields['term']}`;
   if (code === 'membership-changed') return membershipText(fields);

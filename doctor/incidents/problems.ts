@@ -303,6 +303,6 @@ function endText(problem: Problem, was: string): string {
 }
 
 export function stallText(stall: PastEvent | undefined, time: string): string {
-  const isBusy = /was busy/.test(fieldOf(stall, 'why'));
+  const isBusy = Number(fieldOf(stall, 'cpu_ms')) > Number(fieldOf(stall, 'stalled_ms')) / 2;
   return `stalled${time} (${isBusy ? 'busy with its own work' : 'paused, starved of CPU or blocked in a system call'})`;
 }

@@ -1,6 +1,6 @@
 /** The rule for frequent leader changes: when each leadership ended, and why. */
-import { DEPARTURES } from '../../common/fields/report.js';
 import type { MemberReport } from '../../common/operations/status.js';
+import { DEPARTURES, isReason, REASONS, reasonOfKind } from '../../common/reasons.js';
 import { durationText } from '../../common/text/durations.js';
 import { type ClusterView, highest, type Rule, warning } from './cluster-view.js';
 
@@ -9,24 +9,17 @@ const CHANGES_WITHIN_MS = 15 * 60_000;
 
 type Departure = MemberReport['departures'][number];
 
-const remedies: Readonly<Record<Departure['why'], string>> = {
-  unknown: "Read the old leader's log from that time.",
-  'handed over': 'Find out what stops the leader, or runs `move-leader`.',
-  'connection closed': 'The leader or its NATS server exited. Read both logs from that time.',
-  'disk stood still': 'Move the data directory to a dedicated or faster disk.',
-  'event loop late': 'Give the process more CPU or memory, and check that it is not paused or swapping.',
-  'lost NATS': "Check the NATS servers, and the member's connection to them.",
-  'lost its quorum': 'Check the network between the members, and whether a NATS route was congested.',
-  'fell silent': 'The leader froze, or lost its network or power. Check its machine.',
-};
+const remedyOf = ({ reason, why }: Departure): string => REASONS[isReason(reason) ? reason : reasonOfKind(why)].remedy;
 
-/** One departure for each term. The leader's own record is preferred to a follower's. */
+/** One departure for each term. A drill is preferred, and then the leader's own record to a follower's. */
 function departuresOf({ reports }: ClusterView): readonly Departure[] {
   const all = reports.flatMap(({ name, report }) =>
     report.departures.map((each) => ({ ...each, isOwn: each.leader === name })),
   );
-  const rank = ({ why, isOwn }: (typeof all)[number]): number =>
-    why === 'unknown' ? 0 : (isOwn ? 100 : 50) - DEPARTURES.indexOf(why);
+  const rank = ({ why, reason, isOwn }: (typeof all)[number]): number => {
+    if (reason === 'drill') return 200;
+    return why === 'unknown' ? 0 : (isOwn ? 100 : 50) - DEPARTURES.indexOf(why);
+  };
   const terms = [...new Set(all.map(({ term }) => term))].sort((a, b) => a - b);
   return terms.flatMap(
     (term) =>
@@ -38,7 +31,7 @@ function departuresOf({ reports }: ClusterView): readonly Departure[] {
 }
 
 export const leaderChanges: Rule = (view) => {
-  const recent = departuresOf(view).filter(({ age_ms }) => age_ms < CHANGES_WITHIN_MS);
+  const recent = departuresOf(view).filter(({ age_ms, reason }) => age_ms < CHANGES_WITHIN_MS && reason !== 'drill');
   // A rolling restart hands over once for each member.
   const unplanned = recent.filter(({ why }) => why !== 'handed over');
   if (unplanned.length < CHANGES_MIN && recent.length < view.voters.length + CHANGES_MIN) return [];
@@ -47,6 +40,6 @@ export const leaderChanges: Rule = (view) => {
     evidence: recent
       .slice(-8)
       .map(({ age_ms, leader, term, why }) => `${durationText(age_ms)} ago, ${leader} in term ${term}: ${why}`),
-    remedy: [...new Set(recent.map(({ why }) => remedies[why]))],
+    remedy: [...new Set(recent.map(remedyOf))],
   });
 };

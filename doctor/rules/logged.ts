@@ -1,4 +1,5 @@
 /** What the nodes have logged: recent warnings as evidence for other rules, and the time line of their events. */
+import { withReason } from '../../common/compat/earlier-reasons.js';
 import { fieldsText } from '../../common/fields/report.js';
 import { type LogCode, logKind } from '../../common/log-codes.js';
 import type { LoggedWarning, MemberReport } from '../../common/operations/status.js';
@@ -93,6 +94,6 @@ function eventsIn({ wall_ms, events }: MemberReport): Omit<PastEvent, 'member' |
     ...each,
     age_ms: wall_ms - each.at_ms,
     details: fieldsText(each.fields),
-    fields: Object.fromEntries(each.fields.map(({ name, value }) => [name, value])),
+    fields: withReason(each.code, Object.fromEntries(each.fields.map(({ name, value }) => [name, value]))),
   }));
 }

@@ -1,7 +1,7 @@
 /** Rules about speed and space: disks, event loops, links and backups. */
-import { diskTrouble, longestWriteMs } from '../../common/operations/status.js';
+import { diskTrouble, longestWriteMs, type MemberReport } from '../../common/operations/status.js';
 import { listed, sizeText } from '../../common/text/amounts.js';
-import { durationText } from '../../common/text/durations.js';
+import { durationText, MINUTE_MS } from '../../common/text/durations.js';
 import { quorumSize } from '../../machines/raft/quorum.js';
 import { absentVoters, type ClusterView, finding, type Rule, warning } from './cluster-view.js';
 import { farServer, slowLink } from './distance-rules.js';
@@ -51,11 +51,21 @@ const slowDisk: Rule = (view) =>
     });
   });
 
+/** The longest pause of a drill that the member's vitals may still show, with a margin for its own delays. */
+function drilledMs(report: MemberReport | null): number {
+  const pauses = (report?.events ?? []).flatMap(({ at_ms, fields }) => {
+    const { drill, for_ms } = Object.fromEntries(fields.map(({ name, value }) => [name, value]));
+    const age_ms = (report?.wall_ms ?? 0) - at_ms - Number(for_ms);
+    return drill === 'pause' && age_ms < 2 * MINUTE_MS ? Number(for_ms) + 1_000 : [];
+  });
+  return Math.max(0, ...pauses);
+}
+
 const lateLoop: Rule = ({ own, election_timeout_ms }) =>
-  own.flatMap(({ status: { name, vitals } }) => {
+  own.flatMap(({ status: { name, vitals }, report }) => {
     if (vitals === null) return [];
     const { event_loop_delay_p50_ms: usual_ms, event_loop_delay_max_ms: worst_ms } = vitals;
-    if (usual_ms < LATE_LOOP_MS && worst_ms < election_timeout_ms) return [];
+    if (usual_ms < LATE_LOOP_MS && worst_ms < Math.max(election_timeout_ms, drilledMs(report))) return [];
     return warning('late-event-loop', `The event loop of ${name} was delayed by up to ${durationText(worst_ms)}.`, {
       members: [name],
       evidence: [

@@ -1,10 +1,9 @@
 /** The Cluster view: the members, the messages and the events on one screen, and the membership below it. */
 import { useState, useSyncExternalStore } from 'react';
 import type { PageStore } from './store.js';
-import { hasLeft } from './model/membership.js';
 import type { Message } from './model/messages.js';
 import { useFirstPut } from './parts/first-put.js';
-import { Frame, namesOf, Nobody } from './parts/frame.js';
+import { Frame, Nobody } from './parts/frame.js';
 import { EventList } from './parts/event-list.js';
 import { MemberCard } from './parts/member-card.js';
 import { MembershipPanel } from './parts/membership.js';
@@ -12,11 +11,12 @@ import { OpenedMessage } from './parts/opened-message.js';
 import { Replicas } from './parts/replicas.js';
 import { SequencePanel } from './parts/sequence.js';
 import { Lazy } from './parts/lazy.js';
+import { namesOf } from './view.js';
 
 export function ClusterPage({ store }: { readonly store: PageStore }) {
   const view = useSyncExternalStore(store.subscribe, store.view);
   const names = namesOf(view);
-  const current = names.filter((name) => !hasLeft(view.membership, name));
+  const current = view.cards.map(({ name }) => name);
   const isEmpty = view.bytes === 0;
   const [opened, open] = useState<Message | null>(null);
   const put = useFirstPut({ store, view, names: current });
@@ -33,8 +33,8 @@ export function ClusterPage({ store }: { readonly store: PageStore }) {
             <div className="first-screen">
               {put.steps}
               <section className="cards" aria-label="Cluster">
-                {current.map((name) => (
-                  <MemberCard key={name} store={store} view={view} name={name} />
+                {view.cards.map((card) => (
+                  <MemberCard key={card.name} store={store} view={view} card={card} />
                 ))}
               </section>
               <Lazy className="histories">

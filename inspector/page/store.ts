@@ -105,13 +105,7 @@ export function createPageStore(fetcher: typeof fetch): PageStore {
       known = live;
       screen.show();
     },
-    async drill(member, drill, for_ms) {
-      const answer = await requestDrill(fetcher, member, drill, for_ms);
-      const said = answer.ok ? `drill ${drill}: ${answer.said}` : `drill ${drill} failed: ${answer.error}`;
-      known.eventLog.note(member, said, known.recording.span.to_ms, answer.ok ? drill : undefined);
-      screen.changed();
-      return answer;
-    },
+    drill: (member, drill, for_ms) => requestDrill(fetcher, member, drill, for_ms),
     put: () => requestPut(fetcher),
   };
 }

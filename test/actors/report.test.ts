@@ -260,7 +260,7 @@ test('all members know of a hand-over, and followers of a closed connection', as
   await cluster.advance(3_000);
   for (const { name } of cluster.members) assert.deepEqual(await departures(name), [`${leader.name}: handed over`]);
   assert.deepEqual(logged(/lost/), []);
-  assert.equal(logged(/leader-handover.*move-leader/).length, 3);
+  assert.equal(logged(/leader-handover.*move-leader.*move/).length, 4);
   follower.kill();
   await cluster.advance(3_000);
   assert.equal((await departures(leader.name))[1], `${follower.name}: connection closed`);

@@ -13,7 +13,18 @@ const DAY_MS = 86_400_000;
 const foundIn = ({ findings, notes = [] }: Diagnosis) => [...findings, ...notes];
 const kindsOf = (changes: Changes): string[] => foundIn(diagnose(examined(changes))).map(({ kind }) => kind);
 const departed = (why: string, ...terms: number[]) =>
-  terms.map((term) => ({ age_ms: 60_000, leader: 'n2', term, why }));
+  terms.map((term) => ({ age_ms: 60_000, leader: 'n2', term, why, reason: '' }));
+
+test('a pause drill explains a delay of its length, and no longer one', () => {
+  const fields = [
+    { name: 'drill', value: 'pause' },
+    { name: 'for_ms', value: '3000' },
+  ];
+  const paused = { wall_ms: 9_000, events: [{ at_ms: 0, level: 'warn', code: 'drill', text: '', fields }] };
+  const healthAfter = (event_loop_delay_max_ms: number) =>
+    diagnose(examined({ vitals: { n3: { event_loop_delay_max_ms } }, reports: { n3: paused } })).health;
+  assert.deepEqual([3_100, 8_000].map(healthAfter), ['healthy', 'warning']);
+});
 
 const ALL = ['n1', 'n2', 'n3'];
 const ONE_SERVER = { is_clustered: false, is_local: true, is_open: false };

@@ -2,13 +2,25 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { withReason } from '../../common/compat/earlier-reasons.js';
 import { incidentsIn } from '../../doctor/incidents/incidents.js';
 import type { PastEvent } from '../../doctor/rules/examination.js';
 
 type Row = [number, number, string, PastEvent['level'], string, string, Record<string, string>];
 
+/** The staged lines are from a version whose members logged no `reason`. */
 function eventOf([at_ms, clock_offset_ms, member, level, code, text, fields]: Row): PastEvent {
-  return { at_ms, clock_offset_ms, age_ms: 0, member, level, code, text, fields, details: '' };
+  return {
+    at_ms,
+    clock_offset_ms,
+    age_ms: 0,
+    member,
+    level,
+    code,
+    text,
+    fields: withReason(code, fields),
+    details: '',
+  };
 }
 
 const records = readFileSync(new URL('../../../test/doctor/staged-events.txt', import.meta.url), 'utf8');
@@ -83,7 +95,7 @@ const expected: Record<string, readonly string[]> = {
     'n3 was stopped on request, and was down for 956 ms.',
   ],
   snapshot: ['n2 was stopped on request, and was down for 3.7 s. n2 caught up from a snapshot.'],
-  'follower isolated': ['n1 was cut off from n2 and n3 for at least 6.1 s. A drill was requested: isolate n1.'],
+  'follower isolated': ['n1 was cut off from the other members for 6 s in a drill.'],
   'lock holder killed': [
     '! The lock nightly<b> was lost when its lease expired: its holder stopped renewing it, ' +
       'or could not reach the cluster.',
@@ -175,6 +187,50 @@ test('a fault that a drill cannot cause, or that outlasts it, is a warning', () 
   assert.equal(warnsOf('isolate', 90_000, silent, back(60_000)), true);
   assert.equal(warnsOf('transfer', 90_000, silent, back(5_100)), true);
   assert.equal(warnsOf('isolate', 90_000, disk), true);
+});
+
+test('a follower that is cut off does not depose its leader, and each drill is the cause in a row of its own', () => {
+  const drill = (at_ms: number, member: string, name: string): Row => [
+    at_ms,
+    0,
+    member,
+    'warn',
+    'drill',
+    '',
+    { drill: name, for_ms: '5000', from: 'n3 n1' },
+  ];
+  const lost = (at_ms: number, member: string, reason: string): Row => [
+    at_ms,
+    0,
+    member,
+    'warn',
+    'leader-lost',
+    '',
+    { reason, former_leader: 'n3', term: '2' },
+  ];
+  const won: Row = [1_050, 0, 'n1', 'info', 'leader-elected', '', { leader: 'n1', term: '3', voters: '3' }];
+  const toldOf = (...rows: Row[]) => told(rows.map(eventOf));
+  const alone = 'n2 lost contact with the leader n3';
+  assert.deepEqual(toldOf(lost(1_000, 'n2', 'leader-silent')), [
+    `! ${alone}, cause unknown, and has had no leader since.`,
+  ]);
+  assert.deepEqual(toldOf(drill(0, 'n2', 'isolate'), lost(1_000, 'n2', 'leader-silent')), [
+    `n2 is cut off from n1 and n3 in a drill. ${alone}, and has had no leader since.`,
+  ]);
+  assert.deepEqual(
+    toldOf(drill(800, 'n2', 'pause'), drill(900, 'n3', 'kill'), lost(1_000, 'n1', 'connection-closed'), won),
+    [
+      'n2 is paused in a drill.',
+      'n3 was killed in a drill, and is still down. n1 took over from n3. No leader for 50 ms.',
+    ],
+  );
+  assert.deepEqual(
+    toldOf(drill(900, 'n3', 'pause'), lost(1_000, 'n3', 'disk-stalled'), lost(1_010, 'n1', 'newer-term'), won),
+    [
+      'n3 is paused in a drill.',
+      '! n1 took over from n3, whose disk stalled for at least an election timeout. No leader for 50 ms.',
+    ],
+  );
 });
 
 test('each change of the members is told, and a leader that hands over to be removed is no warning', () => {

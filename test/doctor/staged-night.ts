@@ -116,7 +116,11 @@ export class StagedNight {
     };
     const running = members.filter((each) => stateOf(each) === 'running');
     const reachedBy = ({ name }: ClusterMember) => running.filter((other) => network.reaches(name, other.name));
-    const leaders = running.filter((each) => each.role === 'leader' && reachedBy(each).length > members.length / 2);
+    // A leader that wakes from a pause may not know yet that its term has ended.
+    const winner = this.events.findLast(({ text }) => text === 'elected leader')?.member;
+    const leaders = running.filter(
+      (each) => each.name === winner && each.role === 'leader' && reachedBy(each).length > members.length / 2,
+    );
     return {
       at_ms: this.#now(),
       states: Object.fromEntries(members.map((each) => [each.name, stateOf(each)])),

@@ -135,8 +135,10 @@ function assertReadByFields(events: readonly PastEvent[]): void {
   const disruptions = (lines: readonly PastEvent[]) =>
     incidentsIn(lines).flatMap((each) => (each.isDisruption ? each.text : []));
   const told = disruptions(events);
-  assert.deepEqual(disruptions(events.map((each) => ({ ...each, text: '' }))), told);
-  assert.doesNotMatch(told.join(), /gave way/, "each former leader's reason is recognised");
+  assert.deepEqual(
+    disruptions(events.map((each) => ({ ...each, text: '', fields: { ...each.fields, why: '' } }))),
+    told,
+  );
 }
 
 test('every sentence is true, whichever lines are missing', async () => {

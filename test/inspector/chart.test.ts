@@ -177,9 +177,11 @@ test('a card has every arrow but the learner’s inner ones, and keeps the event
     taken(9_000, 'follower.leaderless', 'preCandidate', 'tick'),
     taken(9_010, 'preCandidate', 'candidate', 'preVoteResponse'),
   ];
-  const eventsOf = (all: typeof election) =>
-    [...lastSteps(raft, drawing, all).values()].map((step) => step.taken.event);
+  const eventsOf = (all: typeof election, active = all.at(-1)?.targets ?? []) =>
+    [...lastSteps(raft, drawing, all, active).values()].map((step) => step.taken.event);
   assert.deepEqual(eventsOf(election), ['preVoteResponse', 'tick']);
+  const reentered = [...election.slice(0, 1), taken(5, 'follower', 'follower', 'requestVote')];
+  assert.deepEqual(eventsOf(reentered, ['raft.follower', 'raft.follower.leaderless']), []);
   // Its label would lie on that of the step to `candidate`.
   assert.deepEqual(eventsOf([...election, taken(9_020, 'candidate', 'follower', 'heartbeat')]), ['heartbeat', 'tick']);
 });

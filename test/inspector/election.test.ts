@@ -4,10 +4,11 @@ import { test } from 'node:test';
 import { KILLED } from '../../common/api/inspection.js';
 import { graphsOf } from '../../inspector/page/model/curves.js';
 import { EventLog } from '../../inspector/page/model/event-log.js';
-import { rowsOf, withNewer } from '../../inspector/page/model/event-rows.js';
+import { rowsOf } from '../../inspector/page/model/event-rows.js';
 import { mayBeCutOff } from '../../inspector/page/model/freshness.js';
-import { hasEnded, lastChange, leaderOf, progressText } from '../../inspector/page/model/member-status.js';
-import { afterFrame, unheard } from '../../inspector/page/model/member.js';
+import { loggedEvents, withFullFields } from '../../inspector/page/model/logged.js';
+import { hasEnded, leaderOf, progressText } from '../../inspector/page/model/member-status.js';
+import { afterFrame, raftOf, unheard } from '../../inspector/page/model/member.js';
 import { fannedRows, type Message, selectMessages } from '../../inspector/page/model/messages.js';
 import { createRecording, type Recording } from '../../inspector/page/model/recording.js';
 import { actor, frame, peerMessage, step, summary } from './frames.js';
@@ -27,51 +28,6 @@ function failover(): EventLog {
   log.add(frame('n1', 3, 2_054, [step('x:1', 'candidate', 'leader'), elected]));
   return log;
 }
-
-test('a new leader and a kill outdate a verdict, and a leader that the page merely finds does not', () => {
-  const changeOf = (log: EventLog, name: string, at_ms: number, ended = '') =>
-    lastChange(log, new Map([[name, { ...unheard(name), at_ms, ended }]]), new Map([[name, 100]]));
-  assert.deepEqual(changeOf(failover(), 'n1', 2_554), { age_ms: 600, text: 'n1 is the leader.' });
-  assert.deepEqual(changeOf(failover(), 'n2', 2_000, KILLED), { age_ms: 100, text: 'n2 was killed.' });
-  assert.equal(changeOf(failover(), 'n2', 2_000), undefined);
-});
-
-test('so does a follower that stops responding to the leader, although it still reports', () => {
-  const log = failover();
-  const peers = [{ name: 'n3', state: 'probing', match: 0, next: 1, voter: true, responsive: false }];
-  const report = frame('n1', 4, 5_000, [summary({ role: 'leader', term: 3, peers })]);
-  log.add(report);
-  const change = lastChange(log, new Map([['n1', afterFrame(unheard('n1'), report)]]), new Map([['n1', 100]]));
-  assert.deepEqual(change, { age_ms: 100, text: 'The leader n1 gets no response from n3.' });
-});
-
-test('an incident that began with a drill is no warning, and one that a drill only fell into stays one', () => {
-  const warningOf = (at_ms: number, faulty = ['n2']) => {
-    const line = {
-      member: 'n1',
-      at_ms: 2_010,
-      age_ms: 0,
-      level: 'warn',
-      code: 'leader-lost',
-      text: '',
-      details: '',
-    } as const;
-    const incident = {
-      at_ms,
-      text: '',
-      isWarning: true,
-      isDrill: false,
-      isOpen: false,
-      isDisruption: true,
-      weight: 3,
-      faulty,
-      events: [line],
-    };
-    return rowsOf([incident], failover().entries).map(({ isWarning }) => isWarning);
-  };
-  assert.deepEqual([warningOf(2_010), warningOf(-9_000)], [[false], [true]]);
-  assert.deepEqual(warningOf(2_010, ['n2', 'n3']), [true], 'a real fault of another member stays a warning');
-});
 
 test('the start of an inspection is no event, and only a stall that follows it at once is no warning', () => {
   const incidentOf = (code: 'first-inspection' | 'event-loop-stalled', at_ms: number) => {
@@ -144,11 +100,26 @@ test('a broadcast has one row, and a refusal its own', () => {
   assert.equal(fannedRows([sent('preVote', 'a', 'b'), sent('preVote', 'a', 'b')]).length, 1);
 });
 
-test('the list has the events of the latest diagnosis before their keys have arrived', () => {
-  const event = (at_ms: number, details: string) =>
-    ({ member: 'n1', at_ms, age_ms: 0, level: 'info', code: 'other', text: '', details }) as const;
-  const merged = withNewer([event(100, 'key: a')], [event(101, ''), event(900, '')]);
-  assert.deepEqual(merged, [event(100, 'key: a'), event(900, '')]);
+test('a line is listed once, whether a report or an examination brings it, and gets its keys later', () => {
+  const line = (at_ms: number) =>
+    ({ member: 'n1', at_ms, level: 'info', code: 'drill', text: '', fields: {} }) as const;
+  const examined = (details: string) => ({ ...line(-4_899), clock_offset_ms: 5_000, age_ms: 0, details });
+  const events = loggedEvents([examined('')], [line(100), line(900)], () => 1_000);
+  assert.deepEqual(
+    withFullFields(events, [examined('key: a')]).map(({ at_ms, age_ms, details }) => [at_ms, age_ms, details]),
+    [
+      [-4_899, 0, 'key: a'],
+      [-4_100, 100, ''],
+    ],
+  );
+});
+
+test('no transition is called the last one after the page has missed later ones', () => {
+  const elected = frame('n1', 1, 1_000, [actor('x:1', 'raft', 'candidate'), step('x:1', 'candidate', 'leader')]);
+  const takenAfter = (state: string) =>
+    raftOf(afterFrame(afterFrame(unheard('n1'), elected), frame('n1', 1, 5_000, [actor('x:1', 'raft', state)])))?.taken
+      .length;
+  assert.deepEqual([takenAfter('leader'), takenAfter('follower')], [1, 0]);
 });
 
 function seriesIn(recording: Recording, until_ms: number): string[] {

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bandsOf, graphsOf } from '../../inspector/page/model/curves.js';
-import { columnsOf, lastPut, type MessageFilter, selectMessages } from '../../inspector/page/model/messages.js';
+import { columnsOf, type MessageFilter, selectMessages } from '../../inspector/page/model/messages.js';
+import { lastPut } from '../../inspector/page/model/put-trace.js';
 import { EventLog } from '../../inspector/page/model/event-log.js';
 import { actor, frame, actorMessage, peerMessage, summary, step } from './frames.js';
 
@@ -55,7 +56,7 @@ describe('what happened', () => {
     eventLog.add(frame('n1', 1, 1_000, [actor('x:1', 'raft', 'leader')]));
     eventLog.heard('n1', false, 2_000);
     eventLog.heard('n1', true, 3_000);
-    eventLog.add(frame('n1', 2, 3_000, [summary({ role: 'leader' })]));
+    eventLog.add(frame('n1', 2, 3_000, [() => step('x:1', 'leader', 'leader')(1_050), summary({ role: 'leader' })]));
     eventLog.add(frame('n1', 3, 5_000, []));
     assert.deepEqual(
       eventLog.entries.map(({ text }) => text),
@@ -196,7 +197,18 @@ describe('messages', () => {
 
   // Would be red if the decision of one put were paired with the proposal of another.
   test('of the last put are found from its decision back to its proposal', () => {
-    assert.deepEqual(lastPut(frames, nameOf), { member: 'n1', from_ms: 1_898, until_ms: 2_001 });
-    assert.equal(lastPut(frames.slice(1), nameOf), undefined);
+    const write = (type: string, index: number, at_ms: number) => [
+      frame('n1', 0, at_ms + 100, [
+        actorMessage('x:2', 'applied', 'x:1', { entries: [{ index, executed: { type } }] }),
+      ]),
+      frame('n1', 0, at_ms, [
+        actorMessage('x:1', 'propose', 'x:2', { batch: [] }),
+        actorMessage('x:2', 'confirmAppended', 'x:1', { first: index, ids: [1] }),
+      ]),
+    ];
+    const [grant, put] = [write('lease.grant', 8, 3_000), write('put', 7, 1_900)];
+    assert.deepEqual(lastPut([...grant, ...put]), { member: 'n1', from_ms: 1_898, until_ms: 2_001 });
+    assert.equal(lastPut(grant), undefined);
+    assert.equal(lastPut(put.slice(1)), undefined);
   });
 });

@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { setImmediate as settled } from 'node:timers/promises';
 import { Examiner } from '../../inspector/examiner.js';
 import type { DiagnosisMessage, Trouble } from '../../inspector/feed.js';
+import { type Card, situationAfter } from '../../inspector/page/model/cards.js';
 import type { Freshness } from '../../inspector/page/model/freshness.js';
 import { healthOf } from '../../inspector/page/model/health.js';
-import type { Change } from '../../inspector/page/model/member-status.js';
 import { realClock } from '../../server/system/clock.js';
 import { diagnose } from '../../doctor/rules/diagnose.js';
 import type { Examination } from '../../doctor/rules/examination.js';
@@ -66,39 +66,58 @@ test('so do the names of busy clients and of limits, while their findings stay',
 
 interface Seen {
   readonly now_ms?: number;
-  /** Of the members' last reports. */
-  readonly ages?: readonly number[];
+  readonly cards?: readonly Card[];
   readonly feed?: Freshness['state'];
   readonly trouble?: Trouble;
-  readonly change?: Change;
+  readonly changed_ms?: number;
 }
 
-function healthAt(changes: Changes, { now_ms = 3_000, ages = [0, 0, 0], feed = 'live', trouble, change }: Seen) {
+function healthAt(changes: Changes, { now_ms = 3_000, cards = [], feed = 'live', trouble, changed_ms = -1 }: Seen) {
   const message = { kind: 'diagnosis', error: '', isRedacted: false, age_ms: 0 } as const;
   const last = { ...message, diagnosis: diagnose(examined(changes)), at_ms: 0 };
-  const voters = ['n1', 'n2', 'n3'].map((name) => ({ name, state: 'voter' as const }));
-  const ages_ms = new Map(ages.map((age_ms, i) => [`n${i + 1}`, age_ms]));
-  return healthOf(last, { state: feed, since_ms: 0, ages_ms }, voters, now_ms, trouble, change);
+  const freshness = { state: feed, since_ms: 0, ages_ms: new Map<string, number>() };
+  return healthOf({ examined: last, freshness, cards, changed_ms, now_ms, trouble });
 }
 
-test('a verdict holds until it is old, the server is lost, or a silence contradicts it', () => {
-  assert.equal(healthAt({}, {}).state, 'healthy');
-  assert.equal(healthAt({}, { change: { age_ms: 4_000, text: 'n1 is the leader.' } }).state, 'healthy');
+function card(role: string, kind: Card['status']['kind'] = 'reporting', term = 2): Card {
+  return { name: 'n1', text: '', status: { kind, role, term, age_ms: 0, successor: null } };
+}
+const leaderless = { ...card('follower'), trouble: 'n1 has no leader.' };
+
+test('a verdict holds until it is old, the server is lost, or the cards change', () => {
+  assert.equal(healthAt({}, { cards: [card('leader')] }).state, 'healthy');
   const doubts: Seen[] = [
-    { ages: [0, 0, 2_000] },
-    { ages: [], feed: 'silent' },
+    { cards: [card('', 'unheard')] },
+    { feed: 'silent' },
     { feed: 'broken' },
-    { change: { age_ms: 1_000, text: 'n2 is the leader.' } },
+    { changed_ms: 1 },
     { now_ms: 11_000 },
   ];
   for (const seen of doubts) assert.equal(healthAt({}, seen).state, 'unknown', JSON.stringify(seen));
-  const nearQuota = { statuses: { n1: { db_size_in_use: 90 * 2 ** 20 } } };
-  assert.equal(healthAt(nearQuota, { ages: [0, 0, 2_000] }).state, 'warning');
-  assert.equal(healthAt(nearQuota, { ages: [0, 9_000, 2_000] }).state, 'unknown');
+});
+
+test('a card with trouble is a warning, in the words of the examination only if that is later and has found trouble', () => {
+  const verdictOf = (changes: Changes, changed_ms: number) => {
+    const { state, verdict } = healthAt(changes, { cards: [leaderless], changed_ms });
+    return `${state}: ${verdict}`;
+  };
+  const full = { statuses: { n1: { db_size_in_use: 90 * 2 ** 20 } } };
+  for (const changed_ms of [-1, 1]) assert.equal(verdictOf({}, changed_ms), 'warning: n1 has no leader.');
+  assert.match(verdictOf(full, -1), /^warning: .*needs attention/);
+  assert.equal(verdictOf(full, 1), 'warning: n1 has no leader.');
+});
+
+test('a new term or trouble is a change, and the leader that the page first finds is none', () => {
+  const sinceOf = (...steps: Card[][]) =>
+    steps.reduce((before, cards, now_ms) => situationAfter(before, cards, now_ms), situationAfter(undefined, [], 0))
+      .since_ms;
+  assert.equal(sinceOf([card('follower')], [card('leader')], [card('leader')]), -Infinity);
+  assert.equal(sinceOf([card('leader')], [card('leader', 'reporting', 3)]), 1);
+  assert.equal(sinceOf([card('leader')], [card('leader'), leaderless], [card('leader')]), 2);
 });
 
 test('what the page may not do is part of the one verdict, and is not taken for an outage', () => {
-  const denied: Seen = { ages: [], feed: 'silent', trouble: { text: 'denied', remedy: 'allow it' } };
+  const denied: Seen = { feed: 'silent', trouble: { text: 'denied', remedy: 'allow it' } };
   const { state, verdict, obstacle } = healthAt({}, denied);
   assert.deepEqual([state, obstacle?.evidence, obstacle?.remedy], ['warning', ['denied'], ['allow it']]);
   assert.match(verdict, /is up\. The inspector has no permission to inspect/);

@@ -139,7 +139,13 @@ export const layers: readonly Layer[] = [
   },
   {
     prefix: 'doctor/incidents/',
-    imports: ['doctor/incidents/', 'doctor/rules/examination.ts', 'common/log-codes.ts', 'common/text/'],
+    imports: [
+      'doctor/incidents/',
+      'doctor/rules/examination.ts',
+      'common/log-codes.ts',
+      'common/reasons.ts',
+      'common/text/',
+    ],
     packages: {},
   },
   { prefix: 'doctor/rules/', imports: ['doctor/rules/', 'machines/', 'common/'], packages: {} },

@@ -170,8 +170,14 @@ function readProgress(value: Value): ProgressReport {
 }
 
 function readResignation(value: Value): Resignation {
-  const body = mapOf(value);
-  return { term: countOf(body['term']), why: textOf(body['why']), is_orderly: body['is_orderly'] === true };
+  const { term, why, reason, stalled_ms, is_orderly } = mapOf(value);
+  return {
+    term: countOf(term),
+    why: textOf(why),
+    ...(reason !== undefined && { reason: textOf(reason) }),
+    ...(stalled_ms !== undefined && { stalled_ms: countOf(stalled_ms) }),
+    is_orderly: is_orderly === true,
+  };
 }
 
 const readKnown = (value: Value | undefined): readonly ClientAddresses[] =>

@@ -63,6 +63,9 @@ export interface ProgressReport {
 export interface Resignation {
   readonly term: number;
   readonly why: string;
+  /** A `Reason`. A member of 0.11.0 sends none. */
+  readonly reason?: string;
+  readonly stalled_ms?: number;
   /** The receiver chooses its log code by this field. */
   readonly is_orderly: boolean;
 }

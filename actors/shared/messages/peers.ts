@@ -2,6 +2,7 @@
 import type { ClientAddresses, MembershipMessage } from '../../../common/api/members.js';
 import type { MemberObservations } from '../../../common/operations/status.js';
 import type { Member, MemberId, PeerMessage, EffectOf } from '../../../common/raft-types.js';
+import type { Reason } from '../../../common/reasons.js';
 import type { BootstrapMessage, ProgressReport, Outgoing, Resignation } from '../../../transport/ports/peers.js';
 import type { Tick } from './tick.js';
 
@@ -12,7 +13,9 @@ export type PeersMessage =
   /** Watchers or serializable reads here wait for the leader's commit index. */
   | { readonly type: 'waiting' }
   /** This leader is about to transfer its leadership. */
-  | { readonly type: 'handingOver'; readonly why: string }
+  | { readonly type: 'handingOver'; readonly reason: Reason }
+  /** A drill begins at this member. */
+  | { readonly type: 'drill'; readonly for_ms: number }
   /** Asks what this member has seen of the others. */
   | { readonly type: 'report'; answer(observed: MemberObservations): void }
   | Tick;

@@ -1,6 +1,7 @@
 /** The messages that the requests actor accepts. */
 import type { ClientAddresses } from '../../../common/api/members.js';
 import type { EffectOf, Index, MemberId } from '../../../common/raft-types.js';
+import type { Reason } from '../../../common/reasons.js';
 import type { Tick } from './tick.js';
 import type { AppliedEntry } from '../../../store/ports.js';
 import type { PendingRequest, UndecodedWrite } from '../../../transport/ports/client-api.js';
@@ -39,7 +40,7 @@ export type RequestsMessage =
       readonly committed_ms?: number | undefined;
     }
   /** Requests a leadership transfer. Without a `target`, Raft chooses the successor. */
-  | { readonly type: 'handOver'; readonly target: MemberId | null; readonly why: string }
+  | { readonly type: 'handOver'; readonly target: MemberId | null; readonly reason: Reason }
   /** The lease ticker's checkpoints for that transfer have an outcome. */
   | { readonly type: 'leasesCheckpointed' }
   /** The node is shutting down. */

@@ -4,8 +4,10 @@ import {
   type InspectionFrame,
   KILLED,
   type MemberSummaryReport,
+  type ReportedLine,
 } from '../../../common/api/inspection.js';
 import { topOf } from './chart/chart.js';
+import { member_silent_ms } from './freshness.js';
 import { isRaft } from './member.js';
 import { changesBetween, hasLeft, type ListedMember, type Membership, nextMembership, shortId } from './membership.js';
 
@@ -16,8 +18,10 @@ export interface LoggedEvent {
   readonly text: string;
   /** `state`: the first role that the page saw. `membership`: a membership change. Neither is part of an incident. */
   readonly kind?: 'state' | 'membership' | undefined;
-  /** The drill that was requested. */
-  readonly drill?: string | undefined;
+}
+/** A line of a member's own log, by that member's clock. */
+export interface MemberLine extends ReportedLine {
+  readonly member: string;
 }
 /** The member's role from `at_ms` on. It is `NO_ROLE` while the member is silent. */
 export interface RoleSpan {
@@ -49,6 +53,7 @@ interface TrackedHistory {
 }
 
 const ENTRIES_MAX = 2_000;
+const LINES_MAX = 500;
 const NO_ROLE = '';
 
 const CHANGED_ROLE: Readonly<Record<string, string>> = {
@@ -73,6 +78,12 @@ export class EventLog {
   readonly #histories = new Map<string, TrackedHistory>();
   readonly #memberships: Membership[] = [];
   #entries: LoggedEvent[] = [];
+  #lines: readonly MemberLine[] = [];
+
+  /** A new array whenever it changes. */
+  get lines(): readonly MemberLine[] {
+    return this.#lines;
+  }
 
   get entries(): readonly LoggedEvent[] {
     return this.#entries;
@@ -98,8 +109,8 @@ export class EventLog {
       history.raftActors = new Set();
     }
     history.until_ms = Math.max(history.until_ms, at_ms);
-    for (const event of events) this.#addEvent(member, event);
-    if (ended === KILLED) this.note(member, 'was killed', at_ms, 'kill');
+    for (const event of events) this.#addEvent(member, event, at_ms);
+    if (ended === KILLED) this.#log(member, 'was killed', at_ms);
   }
 
   /** Records whether a member is reporting, from `at_ms` on. */
@@ -131,19 +142,15 @@ export class EventLog {
     beginRole(history, NO_ROLE, history.until_ms);
   }
 
-  /** `drill`: the line says that the member has accepted this drill. */
-  note(member: string, text: string, at_ms: number, drill?: string): void {
-    this.#log(member, text, at_ms, { drill });
-  }
-
   /** Drops older entries. */
   forget(before_ms: number): void {
     this.#entries = this.#entries.filter(({ at_ms }) => at_ms >= before_ms);
+    this.#lines = this.#lines.filter(({ at_ms }) => at_ms >= before_ms);
     while ((this.#memberships[1]?.at_ms ?? Infinity) <= before_ms) this.#memberships.shift();
     for (const history of this.#histories.values()) forgetBefore(history, before_ms);
   }
 
-  #addEvent(member: string, event: Inspected): void {
+  #addEvent(member: string, event: Inspected, sent_ms: number): void {
     const history = this.#historyOf(member);
     const at_ms = Number(event.createdAt);
     if (event.type === '@xstate.actor' && isRaft(event.name)) history.raftActors.add(event.sessionId);
@@ -151,9 +158,18 @@ export class EventLog {
       for (const text of changeTexts(history.summaries.at(-1)?.summary, event)) this.#log(member, text, at_ms);
       addSummary(history, event, at_ms);
       this.#addMembership(event);
+      for (const line of event.logged ?? []) this.#addLine({ ...line, member });
     }
     if (givesUpLeader(event)) this.#log(member, 'learned from NATS that the leader disconnected (leader.gone)', at_ms);
+    // The first frame after a pause begins with events from before it, which do not end the silence.
+    if (history.roles.at(-1)?.role === NO_ROLE && sent_ms - at_ms > member_silent_ms) return;
     this.#addRole(member, roleIn(event, history.raftActors), at_ms);
+  }
+
+  /** A new inspection repeats the latest lines. */
+  #addLine(line: MemberLine): void {
+    const isSame = (each: MemberLine) => each.at_ms === line.at_ms && JSON.stringify(each) === JSON.stringify(line);
+    if (!this.#lines.some(isSame)) this.#lines = [...this.#lines, line].slice(-LINES_MAX);
   }
 
   #addRole(member: string, role: string, at_ms: number): void {
@@ -172,12 +188,14 @@ export class EventLog {
     const last = this.#memberships.at(-1);
     const next = nextMembership(last, summary);
     if (next === undefined) return;
+    // The terms of another cluster would be mistaken for this one's.
+    if (last !== undefined && last.cluster !== next.cluster) this.#lines = [];
     this.#memberships.push(next);
     for (const { member, text } of changesBetween(last, next))
       this.#log(member, text, next.at_ms, { kind: 'membership' });
   }
 
-  #log(member: string, text: string, at_ms: number, more?: Pick<LoggedEvent, 'kind' | 'drill'>): void {
+  #log(member: string, text: string, at_ms: number, more?: Pick<LoggedEvent, 'kind'>): void {
     // Members' frames arrive interleaved, so entries are ordered by time.
     const index = this.#entries.findLastIndex((each) => each.at_ms <= at_ms) + 1;
     this.#entries.splice(index, 0, { at_ms, member, text, ...more });

@@ -35,17 +35,7 @@ function withoutOwnLines(incidents: readonly Incident[]): readonly Incident[] {
   });
 }
 
-/**
- * Whether this page saw a drill kill or stop each faulty member when the row began. The member's own log shows the
- * drill only after its restart.
- */
-function isSeenDrill({ at_ms, lines, faulty = [] }: Pick<Row, 'at_ms' | 'lines'> & Pick<Incident, 'faulty'>): boolean {
-  const drills = lines.filter(({ drill }) => drill === 'kill' || drill === 'stop');
-  const ended = drills.filter((line) => Math.abs(line.at_ms - at_ms) < near_ms).map(({ member }) => member);
-  return ended.length > 0 && faulty.every((member) => ended.includes(member));
-}
-
-const plain_row = { isWarning: false, isOpen: false, weight: WEIGHT.other };
+const plain_row = { isWarning: false, isDrill: false, isOpen: false, weight: WEIGHT.other };
 
 /** Newest first. */
 export function rowsOf(incidents: readonly Incident[], seen: readonly LoggedEvent[]): readonly Row[] {
@@ -63,16 +53,10 @@ export function rowsOf(incidents: readonly Incident[], seen: readonly LoggedEven
     // A member's first role is not an event. It is listed only without incidents, so that a recording has a start.
     const isListed = entry.kind !== 'state' || incidents.length === 0;
     if (row !== undefined && entry.kind === undefined) row.lines.push(entry);
-    else if (isListed)
-      alone.push({ ...plain_row, at_ms: entry.at_ms, text, isDrill: entry.drill !== undefined, lines: [entry] });
+    else if (isListed) alone.push({ ...plain_row, at_ms: entry.at_ms, text, lines: [entry] });
   }
   const oldestFirst = [...rows, ...alone].sort((a, b) => a.at_ms - b.at_ms);
-  return withIds(oldestFirst.map(withSeenDrill)).reverse();
-}
-
-function withSeenDrill(row: Omit<Row, 'id'>): Omit<Row, 'id'> {
-  const isDrill = row.isDrill || isSeenDrill(row);
-  return { ...row, isDrill, isWarning: row.isWarning && !isDrill };
+  return withIds(oldestFirst).reverse();
 }
 
 /** A row's id is the member and time of its first logged line, by that member's clock. A number resolves ties. */
@@ -85,17 +69,6 @@ function withIds(rows: readonly Omit<Row, 'id'>[]): Row[] {
     counts.set(name, (counts.get(name) ?? 0) + 1);
     return { ...row, lines, id: `${name} ${counts.get(name)}` };
   });
-}
-
-/**
- * Appends the redacted events, which lack the names of keys, if they are newer than their member's last full event.
- * The full events arrive later than the diagnosis with the redacted events.
- */
-export function withNewer(full: readonly PastEvent[], redacted: readonly PastEvent[]): readonly PastEvent[] {
-  const ownTimeOf = ({ at_ms, clock_offset_ms = 0 }: PastEvent): number => at_ms + clock_offset_ms;
-  const latest = new Map(full.map((event) => [event.member, ownTimeOf(event)]));
-  // Allow 1 ms, because each diagnosis rounds the times anew.
-  return [...full, ...redacted.filter((event) => ownTimeOf(event) > (latest.get(event.member) ?? -Infinity) + 1)];
 }
 
 /** Whether each word of the search is in the row's sentence, or in one of its lines. */

@@ -1,9 +1,12 @@
-/** The page's verdict: the last diagnosis while it is current, and any problem that keeps the page from seeing more. */
+/**
+ * The page's verdict: the last diagnosis, if it began after the cards last changed and does not call their trouble
+ * healthy. Otherwise the verdict is what the cards say. It includes any problem that keeps the page from seeing more.
+ */
+import { listed } from '../../../common/text/amounts.js';
 import type { Diagnosis, Finding } from '../../../doctor/rules/examination.js';
 import type { DiagnosisMessage, Trouble } from '../../feed.js';
-import { type Freshness, member_silent_ms } from './freshness.js';
-import type { Change } from './member-status.js';
-import type { ListedMember } from './membership.js';
+import { type Card, leaderIn } from './cards.js';
+import type { Freshness } from './freshness.js';
 
 /** Two examinations of up to 3 s and the pause between them, with a margin. */
 export const outdated_ms = 10_000;
@@ -39,29 +42,56 @@ const unknown = (reason: string, remedy?: string): Health => ({
   obstacle: remedy === undefined ? null : obstacleOf(reason, remedy),
 });
 
+const checking = 'checking the cluster…';
 const run_doctor = 'If this persists, run quoratectl doctor with the same connection flags.';
 
-export function healthOf(
-  examined: Examined | null,
-  freshness: Freshness,
-  membership: readonly Pick<ListedMember, 'name' | 'state'>[],
-  now_ms: number,
-  trouble?: Trouble,
-  change?: Change,
-): Health {
+/** The banner has one line. */
+const troubles_max = 2;
+
+/** What the page knows at one moment. */
+export interface Sight {
+  readonly examined: Examined | null;
+  readonly freshness: Freshness;
+  readonly cards: readonly Card[];
+  /** When the cards' troubles or their leader last changed. */
+  readonly changed_ms: number;
+  readonly now_ms: number;
+  readonly trouble: Trouble | undefined;
+}
+
+export function healthOf(sight: Sight): Health {
+  const { freshness, cards, trouble } = sight;
   if (trouble?.isForbidden) return unknown('this page has no access.', trouble.text);
   if (freshness.state === 'broken') {
     const remedy = 'Check that quorate inspect is running. This page will reconnect automatically.';
     return unknown('lost the connection to quorate inspect.', remedy);
   }
-  if (examined === null || freshness.state === 'connecting') return unknown('checking the cluster…');
+  if (freshness.state === 'connecting') return unknown(checking);
+  const health = examinedHealth(sight);
+  // An examination sees only a drill's effect.
+  const isDrill = cards.some(({ cause }) => cause === 'drill');
+  if (health.state === 'down' || (health.state === 'warning' && !isDrill)) return health;
+  // A member that is away comes first, because the others' troubles follow from it.
+  const troubled = cards.toSorted((a, b) => Number('cause' in b) - Number('cause' in a));
+  const troubles = troubled.flatMap((card) => card.trouble ?? []);
+  if (troubles.length > 0) return { ...health, state: 'warning', verdict: troubles.slice(0, troubles_max).join(' ') };
+  if (health.state !== 'healthy') return health;
+  if (freshness.state === 'silent')
+    return unknown('the members respond, but send no reports to the inspector.', run_doctor);
+  const unheard = cards.filter(({ status }) => status.kind === 'unheard').map(({ name }) => name);
+  return unheard.length > 0 ? unknown(`no report from ${listed(unheard)} yet.`) : health;
+}
+
+function examinedHealth({ examined, freshness, cards, changed_ms, now_ms, trouble }: Sight): Health {
+  if (examined === null) return unknown(checking);
   const { diagnosis, error, isRedacted, at_ms } = examined;
   const age_ms = now_ms - at_ms;
   if (age_ms > outdated_ms) return unknown(`the last health check was ${Math.round(age_ms / 1000)} s ago.`, run_doctor);
   if (diagnosis === null) return unknown(error, run_doctor);
-  // The cards already show this change, and the examination began before it.
-  if (change !== undefined && change.age_ms < age_ms) {
-    return { ...unknown(''), verdict: `${change.text} Checking the cluster’s health…` };
+  if (at_ms < changed_ms) {
+    const leader = leaderIn(cards);
+    if (leader === undefined) return unknown(checking);
+    return { ...unknown(''), verdict: `${leader.name} is the leader. Checking the cluster’s health…` };
   }
   const obstacle =
     trouble?.remedy === undefined
@@ -75,20 +105,6 @@ export function healthOf(
       first?.kind === 'missing-permission' && health.is_unreached === true && freshness.state === 'live';
     return isKeptOut ? { ...unknown('NATS permissions block the health check.'), findings: [first] } : health;
   }
-  if (obstacle !== null) {
-    return health.state === 'healthy'
-      ? { ...health, state: 'warning', verdict: `The cluster is up. ${obstacle.what}` }
-      : health;
-  }
-  const voters = membership.filter(({ state }) => state === 'voter');
-  const silent = voters
-    .map(({ name }) => freshness.ages_ms.get(name) ?? Infinity)
-    .filter((ms) => ms > member_silent_ms);
-  // The feed shows a lost member seconds before the next examination does. For an older silence, trust the examination.
-  const isNew = silent.some((ms) => ms - member_silent_ms < age_ms);
-  if (isNew && (health.state === 'healthy' || silent.length * 2 >= voters.length)) {
-    return unknown('a member stopped reporting. Checking again…');
-  }
-  const isUnheard = health.state === 'healthy' && freshness.state === 'silent';
-  return isUnheard ? unknown('the members respond, but send no reports to the inspector.', run_doctor) : health;
+  if (obstacle === null || health.state !== 'healthy') return health;
+  return { ...health, state: 'warning', verdict: `The cluster is up. ${obstacle.what}` };
 }

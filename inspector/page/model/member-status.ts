@@ -1,5 +1,5 @@
 /** A member's current status: its last reported role, the age of that report, and whether it still holds. */
-import { KILLED, type MemberSummaryReport } from '../../../common/api/inspection.js';
+import { KILLED } from '../../../common/api/inspection.js';
 import { grouped } from '../../../common/text/amounts.js';
 import type { EventLog } from './event-log.js';
 import { member_silent_ms } from './freshness.js';
@@ -60,57 +60,17 @@ const confirms_within_ms = 1_000;
 export function progressText(eventLog: EventLog, leader: Member, follower: Member): string {
   const peer = leader.summary?.peers.findLast(({ id, name }) => (id ? id === follower.id : name === follower.name));
   if (leader.summary === null || peer === undefined || knownMatch(peer.match) === null) return '';
-  if (!peer.responsive) return 'does not respond to it';
+  if (unresponsiveTo(leader).includes(peer.name)) return 'does not respond to it';
   const due_ms = Number(leader.summary.createdAt) - confirms_within_ms;
   const due = eventLog.of(leader.name).summaries.findLast(({ at_ms }) => at_ms <= due_ms)?.summary.commit;
   if (peer.match >= (due ?? leader.summary.commit)) return 'up to date';
   return due === undefined ? '' : `${grouped(leader.summary.commit - peer.match)} behind`;
 }
 
-/** The followers that do not respond to this leader. */
-export const unresponsiveIn = ({ peers }: MemberSummaryReport): readonly string[] =>
-  peers.filter(({ responsive }) => responsive === false).map(({ name }) => name);
-
-/** Ten seconds of a member's summaries. An older verdict is never shown. */
-const recent_max = 50;
-
-/** Something that makes an earlier verdict obsolete. */
-export interface Change {
-  readonly age_ms: number;
-  readonly text: string;
-}
-
-/** The latest kill, return of a member, or change of the leader or of the followers that respond to it. */
-export function lastChange(
-  eventLog: EventLog,
-  members: ReadonlyMap<string, Member>,
-  ages_ms: ReadonlyMap<string, number>,
-): Change | undefined {
-  const changes: Change[] = [];
-  for (const { name, at_ms, ended } of members.values()) {
-    const silent_ms = ages_ms.get(name) ?? Infinity;
-    if (ended === KILLED) changes.push({ age_ms: silent_ms, text: `${name} was killed.` });
-    const { roles, summaries } = eventLog.of(name);
-    const led = summaries.slice(-recent_max).filter(({ summary }) => summary.role === 'leader');
-    const missed = led.map(({ summary }) => unresponsiveIn(summary).join(', '));
-    const turn = led[missed.findLastIndex((names, index) => index > 0 && names !== missed[index - 1])];
-    if (turn !== undefined) {
-      const text = missed.at(-1) ? `gets no response from ${missed.at(-1)}` : 'hears from all members';
-      changes.push({ age_ms: silent_ms + at_ms - turn.at_ms, text: `The leader ${name} ${text}.` });
-    }
-    for (const [index, span] of roles.entries()) {
-      const text = changeText(roles[index - 1]?.role, span.role);
-      if (text !== undefined) changes.push({ age_ms: silent_ms + at_ms - span.at_ms, text: `${name} ${text}.` });
-    }
-  }
-  return changes.sort((a, b) => a.age_ms - b.age_ms)[0];
-}
-
-function changeText(before: string | undefined, role: string): string | undefined {
-  if (before === undefined || role === '') return undefined;
-  if (role === 'leader') return 'is the leader';
-  if (before === 'leader') return 'is no longer the leader';
-  return before === '' ? 'is reporting' : undefined;
+/** The followers that do not respond to this leader. A new leader has yet to hear from any. */
+export function unresponsiveTo({ summary, trail }: Member): readonly string[] {
+  const isNew = trail.length > 1 && Number(summary?.createdAt) - (trail.at(-1)?.at_ms ?? 0) < confirms_within_ms;
+  return isNew ? [] : (summary?.peers.filter(({ responsive }) => !responsive).map(({ name }) => name) ?? []);
 }
 
 /** The member with the highest term above `term`. Among members of one term, the leader is preferred. */

@@ -10,7 +10,7 @@ import type {
   StateValue,
 } from '../../../common/api/inspection.js';
 import { type Activity, activityAfter, noActivity } from './activity.js';
-import { topOf } from './chart/chart.js';
+import { topOf, valueText } from './chart/chart.js';
 import { added, type Rate } from './rate.js';
 
 /** A transition that was taken. */
@@ -145,7 +145,7 @@ function begin(report: ActorReport, known: Actor | undefined): Actor {
     status: report.snapshot.status ?? 'active',
     value: report.snapshot.value,
     context: report.snapshot.context,
-    taken: known?.taken ?? [],
+    taken: takenUpTo(known, report.snapshot.value),
     boxes: known?.boxes ?? new Map<string, MessageCount>(),
   };
 }
@@ -154,7 +154,12 @@ const partsOf = (snapshot: SnapshotOf, before: Actor): Partial<Actor> => ({
   status: snapshot.status ?? before.status,
   value: snapshot.value ?? before.value,
   context: 'context' in snapshot ? snapshot.context : before.context,
+  taken: takenUpTo(before, snapshot.value ?? before.value),
 });
+
+/** If the known transitions do not lead to the state, later ones were missed, and none of them is the last. */
+const takenUpTo = (known: Actor | undefined, value: StateValue | undefined): readonly Taken[] =>
+  known !== undefined && valueText(known.value) === valueText(value) ? known.taken : [];
 
 function step(actor: Actor, report: MicrostepReport, at_ms: number): Actor {
   const taken = report.transitions

@@ -214,32 +214,3 @@ const rank = (column: string): number => {
   const index = usual_order.indexOf(actor);
   return index < 0 ? usual_order.length : index;
 };
-
-/** One traced put: all messages from its proposal until it is applied, without the periodic ones. */
-export interface Followed {
-  /** The leader at the time. */
-  readonly member: string;
-  readonly from_ms: number;
-  readonly until_ms: number;
-}
-
-/** The last put that a leader received and applied; undefined if none was reported completely. */
-export function lastPut(
-  newestFirst: Iterable<InspectionFrame>,
-  nameOf: (member: string, sessionId: string) => string,
-): Followed | undefined {
-  const applied = new Map<string, number>();
-  for (const frame of newestFirst) {
-    for (const report of [...frame.events].reverse()) {
-      if (report.type !== '@xstate.event') continue;
-      const name = nameOf(frame.member, report.sessionId);
-      const at_ms = Number(report.createdAt);
-      if (report.event.type === 'applied' && name === 'requests') applied.set(frame.member, at_ms);
-      const end_ms = applied.get(frame.member);
-      if (report.event.type === 'propose' && name === 'raft' && end_ms !== undefined) {
-        return { member: frame.member, from_ms: at_ms - 2, until_ms: end_ms + 1 };
-      }
-    }
-  }
-  return undefined;
-}

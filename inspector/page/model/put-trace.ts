@@ -50,6 +50,37 @@ export function traceOfPut(
   return undefined;
 }
 
+/** One traced put: all messages from its proposal until it is applied, without the periodic ones. */
+export interface Followed {
+  /** The leader at the time. */
+  readonly member: string;
+  readonly from_ms: number;
+  readonly until_ms: number;
+}
+
+/** The last put that a leader proposed and applied; undefined if none was reported completely. */
+export function lastPut(newestFirst: Iterable<InspectionFrame>): Followed | undefined {
+  /** By member: the puts that it has applied, newest first, and when it applied the one that it has appended. */
+  const searches = new Map<string, { puts: { index: number; at_ms: number }[]; applied_ms?: number | undefined }>();
+  for (const { member, events } of newestFirst) {
+    const search = searches.getOrInsert(member, { puts: [] });
+    for (const report of events.toReversed()) {
+      if (report.type !== '@xstate.event') continue;
+      const { event } = report;
+      const at_ms = Number(report.createdAt);
+      if (search.applied_ms !== undefined && event.type === 'propose' && 'batch' in event)
+        return { member, from_ms: at_ms - 2, until_ms: search.applied_ms + 1 };
+      if (event.type === 'confirmAppended')
+        search.applied_ms = search.puts.find(({ index }) => takes(event, index))?.at_ms;
+      if (event.type !== 'applied') continue;
+      for (const entry of listOf(event['entries']).filter(isPut)) search.puts.push({ index: indexIn(entry), at_ms });
+    }
+  }
+  return undefined;
+}
+
+const isPut = (entry: unknown): boolean => (entry as { readonly executed?: Fields }).executed?.['type'] === 'put';
+
 /** Each member's events, oldest first. */
 function eventsByMember(newestFirst: Iterable<InspectionFrame>): ReadonlyMap<string, readonly Event[]> {
   const byMember = new Map<string, Event[]>();

@@ -65,7 +65,7 @@ function Figure(props: FigureProps) {
   if (drawn === undefined) return <p className="quiet">Drawing…</p>;
   if (drawn === null) return <p className="quiet">This actor has no statechart.</p>;
   const active = activeStates(drawn.chart.root.id, actor.value);
-  const steps = props.unfolded === onCard ? lastSteps(drawn.chart, drawn.drawing, actor.taken) : undefined;
+  const steps = props.unfolded === onCard ? lastSteps(drawn.chart, drawn.drawing, actor.taken, active) : undefined;
   const isCard = steps !== undefined && !isLabelled;
   return (
     <figure className="chart">
@@ -242,6 +242,7 @@ function EdgeLine({ edge, meaning, lit, arrow, isPointed, point, isLarge }: Edge
   return (
     <g
       className={`way ${kind}`}
+      data-edge={edge.id}
       tabIndex={isLarge ? 0 : undefined}
       role={isLarge ? 'img' : undefined}
       aria-label={isLarge ? help() : undefined}

@@ -7,16 +7,16 @@ import type { PastEvent } from '../../../doctor/rules/examination.js';
 import { call } from '../keys/live.js';
 import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
-import { type Line, matches, type Row, rowsOf, withNewer } from '../model/event-rows.js';
+import { type Line, matches, type Row, rowsOf } from '../model/event-rows.js';
+import { withFullFields } from '../model/logged.js';
 import { momentText, timeText } from '../model/format.js';
 
 const seen_max = 200;
-const no_events: readonly PastEvent[] = [];
 
 export function EventList({ store, view }: { readonly store: PageStore; readonly view: View }) {
   const [search, setSearch] = useState('');
   const [onlyWarnings, setOnlyWarnings] = useState(false);
-  const { events, caveat } = useRemembered(view.examined);
+  const { events, caveat } = useRemembered(view);
   const since = view.examined?.diagnosis?.complete_since;
   const until_ms = view.isLive ? Infinity : view.at_ms;
   const incidents = useMemo(() => incidentsIn(events), [events]);
@@ -48,7 +48,12 @@ export function EventList({ store, view }: { readonly store: PageStore; readonly
       </div>
       <ol className="happenings">
         {shown.map((row) => (
-          <EventRow key={row.id} row={row} goTo={goTo} isCurrent={view.health.state !== 'unknown'} />
+          <EventRow
+            key={row.id}
+            row={row}
+            goTo={goTo}
+            isCurrent={view.file !== null || view.freshness.state === 'live'}
+          />
         ))}
       </ol>
       {shown.length === 0 && <p className="quiet">{rows.length === 0 ? 'No events yet.' : 'No event matches.'}</p>}
@@ -61,7 +66,7 @@ export function EventList({ store, view }: { readonly store: PageStore; readonly
 
 interface RowProps {
   readonly row: Row;
-  /** False while the cards know more than the last examination, so that an open incident may have ended. */
+  /** False while no member reports, so that an open incident may have ended. */
   readonly isCurrent: boolean;
   /** Undefined for a line from before the page's recording. */
   readonly goTo: (line: Line) => (() => void) | undefined;
@@ -105,7 +110,7 @@ function LogLine({ line, go }: { readonly line: Line; readonly go: (() => void) 
 }
 
 /** The members' events, in full if this page may read keys. `caveat` says what is missing. */
-function useRemembered(examined: View['examined']): { readonly events: readonly PastEvent[]; readonly caveat: string } {
+function useRemembered({ examined, logged }: View): { readonly events: readonly PastEvent[]; readonly caveat: string } {
   const [full, setFull] = useState<readonly PastEvent[] | null>(null);
   const [isDenied, setDenied] = useState(false);
   useEffect(() => {
@@ -120,17 +125,9 @@ function useRemembered(examined: View['examined']): { readonly events: readonly 
       isWanted = false;
     };
   }, [examined, isDenied]);
-  const events = useMemo(() => {
-    const reported = examined?.diagnosis?.events;
-    return reported && full && examined.areEventsRedacted ? withNewer(full, reported) : reported;
-  }, [examined, full]);
-  if (examined === null) return { events: no_events, caveat: '' };
-  if (events === undefined) {
-    return {
-      events: no_events,
-      caveat: 'No member has sent its earlier events. With authentication, they need the role root.',
-    };
-  }
+  const events = useMemo(() => (full ? withFullFields(logged.events, full) : logged.events), [logged, full]);
+  if (examined !== null && examined.diagnosis?.events === undefined)
+    return { events, caveat: 'No member has sent its earlier events. With authentication, they need the role root.' };
   if (isDenied) return { events, caveat: 'Keys, clients and errors are hidden, because this page may not read keys.' };
   return { events, caveat: '' };
 }

@@ -1,6 +1,6 @@
 /** What the Cluster view and the Actors view share: the header above, and the timeline below. */
 import type { PageStore } from '../store.js';
-import type { View } from '../view.js';
+import { namesOf, type View } from '../view.js';
 import { Header } from './header.js';
 import { Timeline } from './timeline.js';
 
@@ -23,17 +23,6 @@ export function Frame({ store, view, current, action, children }: Props) {
       <div className="middle">{children}</div>
       {view.bytes > 0 && <Timeline store={store} view={view} names={namesOf(view)} />}
     </div>
-  );
-}
-
-/** The members that have reported, and the others at the selected time. The server's list covers all times. */
-export function namesOf(view: View): readonly string[] {
-  const listed =
-    view.membership.length === 0
-      ? view.heard
-      : view.membership.filter(({ state }) => state !== 'unstarted' && state !== 'removed');
-  return [...new Set([...listed.map(({ name }) => name), ...view.members.keys()])].sort((a, b) =>
-    a.localeCompare(b, 'en', { numeric: true }),
   );
 }
 

@@ -1,14 +1,15 @@
 /** A member's card: its role, whom it follows, its chart and its drills. The enlarged chart has its figures. */
-import { KILLED, type MemberSummaryReport } from '../../../common/api/inspection.js';
+import type { MemberSummaryReport } from '../../../common/api/inspection.js';
 import { grouped, sizeText } from '../../../common/text/amounts.js';
 import { roundTripText } from '../../../common/text/durations.js';
 import { natsServerText } from '../../../common/text/nats-server.js';
 import type { PageStore } from '../store.js';
+import type { Card } from '../model/cards.js';
 import { onCard } from '../model/chart/raft-layout.js';
-import { type Member, raftOf, roleOf } from '../model/member.js';
-import { leaderOf, type MemberStatus, progressText, statusOf, unresponsiveIn } from '../model/member-status.js';
+import { type Member, raftOf } from '../model/member.js';
+import type { MemberStatus } from '../model/member-status.js';
 import { shortId } from '../model/membership.js';
-import { agoText, timeText } from '../model/format.js';
+import { timeText } from '../model/format.js';
 import type { View } from '../view.js';
 import { ChartView } from './chart-view.js';
 import { canBeStarted, Drills, StartButton } from './drills.js';
@@ -19,9 +20,9 @@ interface Props {
   readonly name: string;
 }
 
-export function MemberCard({ store, view, name }: Props) {
+export function MemberCard({ store, view, card }: Omit<Props, 'name'> & { readonly card: Card }) {
+  const { name, status, text } = card;
   const member = view.members.get(name);
-  const status = statusIn(view, name);
   const raft = member === undefined ? undefined : raftOf(member);
   return (
     <article
@@ -38,9 +39,7 @@ export function MemberCard({ store, view, name }: Props) {
         <span className="space" />
         {status.term > 0 && <span className="term">term {status.term}</span>}
       </h2>
-      <p className="last-heard">
-        {member !== undefined && status.kind === 'reporting' ? placeText(store, view, member) : lastReportText(status)}
-      </p>
+      <p className="last-heard">{text}</p>
       {member !== undefined && raft === undefined && <p className="quiet">Raft has not started yet.</p>}
       {member !== undefined && raft !== undefined && (
         <ChartView actor={raft} at_ms={view.at_ms} unfolded={onCard} title={`${name} / raft`}>
@@ -50,14 +49,6 @@ export function MemberCard({ store, view, name }: Props) {
       <Controls store={store} view={view} name={name} />
     </article>
   );
-}
-
-/** While the page or the inspector is cut off, a member's silence says nothing about the member. */
-export function statusIn(view: View, name: string): MemberStatus {
-  const status = statusOf(name, view.members, view.ages_ms.get(name));
-  if (status.kind !== 'silent' || !view.isLive || view.members.get(name)?.ended === KILLED) return status;
-  const isInspected = view.heard.some((each) => each.name === name && each.silent_ms !== null);
-  return view.freshness.state === 'live' && isInspected ? status : { ...status, kind: 'unheard' };
 }
 
 export function Controls({ store, view, name }: Props) {
@@ -77,30 +68,6 @@ export function Badge({ status }: { readonly status: MemberStatus }) {
       {kind === 'reporting' ? role || 'starting' : kind === 'outdated' ? <s>{role}</s> : absent}
     </span>
   );
-}
-
-/** Whom a reporting member leads or follows. */
-function placeText(store: PageStore, view: View, member: Member): string {
-  const { summary } = member;
-  // The chart reports a new role slightly before the summary does.
-  if (summary?.role !== roleOf(member)) return '';
-  if (summary.role === 'leader') {
-    const silent = unresponsiveIn(summary);
-    return silent.length > 0
-      ? `No response from ${silent.join(', ')}`
-      : `Has committed entry ${grouped(summary.commit)}`;
-  }
-  if (summary.leader === null) return 'Has no leader';
-  const leader = leaderOf(view.members, view.ages_ms);
-  const progress = leader?.name === summary.leader ? progressText(store.eventLog, leader, member) : '';
-  return `Follows ${summary.leader}${progress && `, ${progress}`}`;
-}
-
-/** Describes the last report of a member whose role may no longer hold. */
-function lastReportText({ kind, role, age_ms, successor }: MemberStatus): string {
-  if (age_ms === Infinity) return 'No reports yet';
-  if (kind === 'outdated') return `${successor?.name} has ${successor?.isLeader ? 'won' : 'reached'} a later term`;
-  return `Last seen ${agoText(age_ms)}${role && ` as ${role}`}`;
 }
 
 function Details({ member }: { readonly member: Member }) {

@@ -1,7 +1,8 @@
 /** The controls of the sequence view: columns, message filters, and following a single put. */
 import { useState } from 'react';
-import { type Followed, lastPut, type MessageFilter } from '../model/messages.js';
-import type { Recording } from '../model/recording.js';
+import type { MessageFilter } from '../model/messages.js';
+import { type Followed, lastPut } from '../model/put-trace.js';
+import type { View } from '../view.js';
 
 interface ControlsProps {
   readonly filter: MessageFilter;
@@ -53,15 +54,15 @@ export function Controls({ filter, setFilter, names }: ControlsProps) {
 }
 
 interface FollowingProps {
-  readonly recording: Recording;
-  readonly at_ms: number;
-  readonly nameOf: (member: string, sessionId: string) => string;
+  readonly view: View;
   readonly followed: Followed | null;
   readonly follow: (put: Followed | null) => void;
 }
 
-export function Following({ recording, at_ms, nameOf, followed, follow }: FollowingProps) {
-  const [notice, setNotice] = useState('');
+export function Following({ view, followed, follow }: FollowingProps) {
+  const revision = Math.max(...view.members.values().map(({ summary }) => summary?.revision ?? 0));
+  /** The revision at which no put was found. At any other there may be one. */
+  const [searched, setSearched] = useState<number>();
   if (followed !== null) {
     return (
       <>
@@ -73,8 +74,8 @@ export function Following({ recording, at_ms, nameOf, followed, follow }: Follow
     );
   }
   const begin = (): void => {
-    const put = lastPut(recording.newestFirst(at_ms), nameOf);
-    setNotice(put === undefined ? 'No recent put was fully recorded. Click “Put a key and follow it” first.' : '');
+    const put = lastPut(view.recording.newestFirst(view.at_ms));
+    setSearched(put === undefined ? revision : undefined);
     if (put !== undefined) follow(put);
   };
   return (
@@ -82,7 +83,9 @@ export function Following({ recording, at_ms, nameOf, followed, follow }: Follow
       <button type="button" onClick={begin} data-follow="put">
         Trace the last put
       </button>
-      {notice !== '' && <span role="status">{notice}</span>}
+      {searched === revision && (
+        <span role="status">No recent put was fully recorded. Click “Put a key and follow it” first.</span>
+      )}
     </>
   );
 }

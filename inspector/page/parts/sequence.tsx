@@ -5,12 +5,12 @@ import { nameOf } from '../model/member.js';
 import {
   columnsOf,
   fannedRows,
-  type Followed,
   type Message,
   type MessageFilter,
   type Selection,
   selectMessages,
 } from '../model/messages.js';
+import type { Followed } from '../model/put-trace.js';
 import type { View } from '../view.js';
 import { Controls, Following } from './sequence-controls.js';
 import { SequencePicture } from './sequence-picture.js';
@@ -48,9 +48,7 @@ export function SequencePanel({ store, view, names, opened, open }: Props) {
           </button>
         )}
         <Following
-          recording={store.recording}
-          at_ms={view.at_ms}
-          nameOf={namesIn(view)}
+          view={view}
           followed={followed}
           follow={(put) => {
             follow(put);

@@ -10,7 +10,7 @@ export function Verdict({ view: { file, isLive, health, bytes } }: { readonly vi
   if (file !== null) return <NoVerdict text="Recordings do not include health checks." />;
   if (!isLive) return <NoVerdict text="You are viewing the past. Go back to live to see the cluster’s health." />;
   const first = health.findings[0] ?? health.obstacle;
-  if (health.state === 'unknown' && first === null) return <NoVerdict text={health.verdict} />;
+  if (first === null && health.facts.length === 0) return <NoVerdict state={health.state} text={health.verdict} />;
   // The findings would push the charts off the screen, so they open by default only if there is no current chart.
   const isBlind = first !== null && (bytes === 0 || (health.obstacle !== null && first !== health.obstacle));
   const isOpen = choice ?? isBlind;
@@ -34,10 +34,11 @@ export function Verdict({ view: { file, isLive, health, bytes } }: { readonly vi
   );
 }
 
-function NoVerdict({ text }: { readonly text: string }) {
+/** A banner without details. */
+function NoVerdict({ text, state = 'unknown' }: { readonly text: string; readonly state?: Health['state'] }) {
   return (
-    <div className="verdict" data-verdict="unknown">
-      <p className="verdict-line">{text}</p>
+    <div className="verdict" data-verdict={state}>
+      <p className="verdict-line">{state === 'unknown' ? text : <b aria-live="polite">{text}</b>}</p>
     </div>
   );
 }
@@ -64,7 +65,7 @@ function Findings({ health: { findings, obstacle, facts, logged = [], isRedacted
           <Lines kind="evidence" name="Evidence" lines={evidence} />
         </article>
       ))}
-      <Lines kind="hint" name="Warnings" lines={logged.filter((line) => !line.includes('drill requested'))} />
+      <Lines kind="hint" name="Warnings" lines={logged} />
       {facts.length > 0 && <p className="hint">{facts.join('; ')}</p>}
     </div>
   );

@@ -62,6 +62,7 @@ function startActors() {
 
 function inspect(root: AnyActor, filter: Partial<InspectionRequest['filter']> = {}) {
   const inspection = new Inspection({
+    newLines: () => [],
     root: root as unknown as InspectedActor,
     request: { for_ms: 1_000, filter: { actors: [], kinds: INSPECTION_KINDS, per_second: 100, ...filter } },
     connections: [],

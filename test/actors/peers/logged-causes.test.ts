@@ -4,6 +4,8 @@ import { test } from 'node:test';
 import { Departures } from '../../../actors/peers/departures.js';
 import { RoleLog } from '../../../actors/peers/role-log.js';
 import { StallLog } from '../../../actors/peers/stall-log.js';
+import { withReason } from '../../../common/compat/earlier-reasons.js';
+import { REASONS } from '../../../common/reasons.js';
 import { statusReport, testSelf } from '../test-ports.js';
 import { recorder } from '../log-recorder.js';
 
@@ -12,7 +14,7 @@ test('a leader that loses its quorum and then NATS is reported as having lost NA
   const departures = new Departures(recorder(), id, 1_000, () => 0);
   departures.statusChanged(statusReport({ role: 'leader', leader: id }), undefined);
   departures.statusChanged(statusReport({ cause: { why: 'quorumLost', by: null } }), undefined);
-  assert.match(departures.noteWithoutNats()?.text ?? '', /connection to NATS/);
+  assert.equal(departures.noteWithoutNats()?.reason, 'nats-lost');
   assert.equal(departures.noteWithoutNats(), null);
   assert.equal(departures.report()[0]?.why, 'lost NATS');
 });
@@ -25,15 +27,38 @@ test('a leader without NATS blames its own delay only if that lasted for an elec
     departures.statusChanged(statusReport({ role: 'leader', leader: id }), undefined);
     stall(late_ms);
     departures.noteWithoutNats();
-    return departures.statusChanged(statusReport({ cause: { why: 'quorumLost', by: null } }), undefined)?.why;
+    return departures.statusChanged(statusReport({ cause: { why: 'quorumLost', by: null } }), undefined)?.reason;
   };
-  assert.deepEqual([700, 9_000].map(causeAfter), ['lost NATS', 'event loop late']);
+  assert.deepEqual([700, 9_000].map(causeAfter), ['nats-lost', 'paused']);
+});
+
+test('a drill is the reason for what it can cause, and only while it lasts', () => {
+  const reasonAfter = (passed_ms: number, hasNats: boolean) => {
+    const { id } = testSelf.member;
+    const { time, ...ports } = recorder();
+    const departures = new Departures(ports, id, 1_000, () => 0);
+    departures.statusChanged(statusReport({ role: 'leader', leader: id }), undefined);
+    departures.noteDrill(5_000);
+    time.now_ms += passed_ms;
+    if (!hasNats) departures.noteWithoutNats();
+    departures.statusChanged(statusReport({ cause: { why: 'quorumLost', by: null } }), undefined);
+    return departures.report()[0]?.reason;
+  };
+  assert.deepEqual(
+    [reasonAfter(1_000, true), reasonAfter(1_000, false), reasonAfter(9_000, true)],
+    ['drill', 'nats-lost', 'quorum-lost'],
+  );
+});
+
+test('0.11.0 finds each reason in the words that are logged for it', () => {
+  for (const [reason, { why }] of Object.entries(REASONS))
+    assert.equal(withReason('leader-lost', { why })['reason'], reason);
 });
 
 test('a handover that elects nobody is logged as a lost leader, once', () => {
   const { lines, time, ...ports } = recorder();
   const log = new RoleLog(ports, 1_000);
-  log.statusChanged(statusReport({ leader: null }), { leader: 'n2', why: 'handed over', text: '', isOrderly: true });
+  log.statusChanged(statusReport({ leader: null }), { leader: 'n2', reason: 'handover' });
   for (; time.now_ms < 5_000; time.now_ms += 100) log.tick();
   assert.deepEqual(lines, ['the leader is changing', 'no leader: no successor was elected in time']);
 });

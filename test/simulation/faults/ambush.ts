@@ -46,7 +46,7 @@ const strikes: Readonly<Record<string, Strike>> = {
   // Unlike a bare transfer, it first checkpoints the leases.
   handover: (_, { incarnation, node }) =>
     incarnation?.reach(
-      () => node && postIfOpen(node.system, 'requests', { type: 'handOver', target: null, why: 'ambush' }),
+      () => node && postIfOpen(node.system, 'requests', { type: 'handOver', target: null, reason: 'move' }),
     ),
   // The leader stays, and refuses every proposal until it gives the transfer up.
   'hanging transfer': (cluster, member) => {

@@ -15,13 +15,20 @@ const character_px = 6.6;
 const height = 15;
 
 /** By edge: the last transition, and those just before it. Of two events in one place, the newer is kept. */
-export function lastSteps(chart: Chart, drawing: Drawing, all: readonly Taken[]): ReadonlyMap<string, LastStep> {
+export function lastSteps(
+  chart: Chart,
+  drawing: Drawing,
+  all: readonly Taken[],
+  active: readonly string[],
+): ReadonlyMap<string, LastStep> {
   const steps = new Map<string, LastStep>();
   let next_ms = -Infinity;
   for (const taken of all.toReversed()) {
-    const id = edgeOf(taken.source, taken.targets[0] ?? '', chart.parents)?.id;
+    const { id, to = '' } = edgeOf(taken.source, taken.targets[0] ?? '', chart.parents) ?? {};
     const edge = drawing.edges.find((each) => each.id === id);
     if (edge === undefined) continue;
+    // A transition that has no arrow, such as the re-entry of a state, may have led elsewhere since.
+    if (steps.size === 0 && !active.includes(to)) break;
     if (next_ms - taken.at_ms > together_ms) break;
     next_ms = taken.at_ms;
     const width = taken.event.length * character_px + 6;
