@@ -38,7 +38,6 @@ const all: readonly (readonly Order[])[] = [
     [drill, 'other follower'],
   ]),
 ];
-/** These share a cluster. The others get one each, because `doctor` warns of many kills. */
 const few: readonly (readonly Order[])[] = [
   [['isolate', 'follower']],
   [['campaign', 'follower']],
@@ -49,6 +48,11 @@ const few: readonly (readonly Order[])[] = [
     ['isolate', 'follower'],
   ],
 ];
+
+/** A cluster serves for only four, because `doctor` warns of many kills, and the banner would never be healthy. */
+const inFours = Object.values(Object.groupBy(all, (_, index) => Math.floor(index / 4))).filter(
+  (each) => each !== undefined,
+);
 
 const nameOf = (orders: readonly Order[]): string => orders.map(([drill, at]) => `${drill} the ${at}`).join(' and ');
 
@@ -109,17 +113,14 @@ async function play({ cluster, seen, order }: Awaited<ReturnType<typeof openPage
   await seen('the drills are over', isSettled);
 }
 
-describe('the page during drills', { skip }, () => {
+describe('the page during drills', { skip, concurrency: 2 }, () => {
   let browser: Browser;
   before(async () => {
     browser = await startBrowser();
   });
   after(() => browser?.close());
 
-  for (const series of bySize(
-    [few],
-    all.map((orders) => [orders]),
-  )) {
+  for (const series of bySize([few], inFours)) {
     test(series.map(nameOf).join(', then '), async (t) => {
       const opened = await openPage(browser, t);
       for (const orders of series) await play(opened, orders);
