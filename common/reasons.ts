@@ -1,4 +1,4 @@
-/** Why a member loses its leader, or stops leading: the field `reason` of its log lines, and all that is said of each. */
+/** Why a member loses its leader, or stops leading: the field `reason` of its log lines, and the words for each. */
 
 /** The kinds of reason that a member's report has. `doctor` of 0.11.0 refuses any other word. */
 export const DEPARTURES = [

@@ -9,7 +9,7 @@ import { isAbout, type Topic, topicOf } from '../../common/log-codes.js';
 import { listed } from '../../common/text/amounts.js';
 import { DAY_MS, MINUTE_MS } from '../../common/text/durations.js';
 import type { PastEvent } from '../rules/examination.js';
-import { type Drill, drillBehind, drillsIn, drillText, isAbsence, isKillDrill, outlasts } from './drills.js';
+import { type Drill, drillBehind, drillsIn, drillText, isKillDrill, outlasts } from './drills.js';
 import { drillBefore, type Election, electionsIn, explain, leaderlessOf } from './elections.js';
 import { fieldOf, hasSnapshot, isDuringOverload, isPlanned, lengthOf, lengthText, longestOf } from './problems.js';
 import { measureOf, measureText, overlap, SAME_LENGTH_MS, sharedMeasure } from './problems.js';
@@ -103,7 +103,7 @@ function eventsOf({ drill, election, problems, symptoms }: Group): PastEvent[] {
 function hadProblem({ drill, problems }: Group, member: string, span: Span): boolean {
   const lasted = (each: Problem | Drill, after_ms: number): boolean =>
     each.member === member && overlap({ from_ms: each.from_ms, to_ms: each.to_ms + after_ms }, span);
-  if (drill !== undefined && isAbsence(drill) && lasted(drill, TOGETHER_MS)) return true;
+  if (drill !== undefined && drill.name !== 'start' && lasted(drill, TOGETHER_MS)) return true;
   return problems.some((each) => lasted(each, each.isOpen ? Infinity : reasonOf(each) === 'restart' ? TOGETHER_MS : 0));
 }
 

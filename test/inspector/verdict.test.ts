@@ -96,7 +96,7 @@ test('a verdict holds until it is old, the server is lost, or the cards change',
   for (const seen of doubts) assert.equal(healthAt({}, seen).state, 'unknown', JSON.stringify(seen));
 });
 
-test('a card with trouble is a warning, in the words of the examination only if that is later and has found trouble', () => {
+test('a card with trouble is a warning, which only a later examination may put into its own words', () => {
   const verdictOf = (changes: Changes, changed_ms: number) => {
     const { state, verdict } = healthAt(changes, { cards: [leaderless], changed_ms });
     return `${state}: ${verdict}`;

@@ -221,6 +221,7 @@ function forgetBefore(history: TrackedHistory, before_ms: number): void {
 
 /** A role is reported before its term is known here. It gets the last summary's term, which the next one corrects. */
 function beginRole(history: TrackedHistory, role: string, at_ms: number): void {
+  if (history.roles.at(-1)?.role === role) return;
   history.roles.push({ at_ms, role, term: history.summaries.at(-1)?.summary.term ?? 0 });
 }
 

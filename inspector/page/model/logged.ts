@@ -30,7 +30,7 @@ export function loggedEvents(
   return [...examined, ...added].sort((a, b) => a.at_ms - b.at_ms);
 }
 
-/** Adds the keys, clients and errors of the `full` events, which only a page that may read keys gets, and gets later. */
+/** Adds the keys, clients and errors of the `full` events. A page that may read keys gets those later. */
 export function withFullFields(events: readonly PastEvent[], full: readonly PastEvent[]): readonly PastEvent[] {
   const twinsOf = twinsIn(full);
   const used = new Set<PastEvent>();

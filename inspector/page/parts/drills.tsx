@@ -1,5 +1,5 @@
 /** The drill buttons: they inject a fault at a member, to show how the protocol reacts. */
-import { useId, useRef, useState } from 'react';
+import { useEffect, useId, useRef, useState } from 'react';
 import type { Drill } from '../../../common/api/inspection.js';
 import type { Failure } from '../../feed.js';
 import { rest } from '../keys/live.js';
@@ -75,8 +75,16 @@ export function StartButton({ store, name }: { readonly store: PageStore; readon
   );
 }
 
-export function Drills({ store, name }: { readonly store: PageStore; readonly name: string }) {
+interface DrillsProps {
+  readonly store: PageStore;
+  readonly name: string;
+  /** A drill's refusal is shown until this changes. */
+  readonly situation: string;
+}
+
+export function Drills({ store, name, situation }: DrillsProps) {
   const [notice, setNotice] = useState<{ readonly text: string; readonly isOk: boolean } | null>(null);
+  useEffect(() => setNotice((shown) => (shown?.isOk ? shown : null)), [situation]);
   const [ending, setEnding] = useState<'stop' | 'kill'>('stop');
   const verb = ending === 'stop' ? 'Stop' : 'Kill';
   const dialog = useRef<HTMLDialogElement>(null);

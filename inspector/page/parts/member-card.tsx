@@ -54,7 +54,11 @@ export function MemberCard({ store, view, card }: Omit<Props, 'name'> & { readon
 export function Controls({ store, view, name }: Props) {
   if (canBeStarted(view, name)) return <StartButton store={store} name={name} />;
   const takesDrills = view.heard.find((each) => each.name === name)?.drill === true;
-  return takesDrills && view.isLive && view.file === null && <Drills store={store} name={name} />;
+  return (
+    takesDrills &&
+    view.isLive &&
+    view.file === null && <Drills store={store} name={name} situation={view.situation.key} />
+  );
 }
 
 /** The card's label and colour. A role is shown only while it is known to hold. */
