@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bandsOf, graphsOf } from '../../inspector/page/model/curves.js';
 import { columnsOf, type MessageFilter, selectMessages } from '../../inspector/page/model/messages.js';
-import { lastPut } from '../../inspector/page/model/put-trace.js';
+import { lastPut } from '../../inspector/page/model/put/put-trace.js';
 import { EventLog } from '../../inspector/page/model/event-log.js';
 import { actor, frame, actorMessage, peerMessage, summary, step } from './frames.js';
 

@@ -1,8 +1,8 @@
 /** The trace of a put from the leader's reports, and its steps in words. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { stepsOfPut } from '../../inspector/page/model/put-steps.js';
-import { traceOfPut } from '../../inspector/page/model/put-trace.js';
+import { stepsOfPut } from '../../inspector/page/model/put/put-steps.js';
+import { traceOfPut } from '../../inspector/page/model/put/put-trace.js';
 import { createRecording } from '../../inspector/page/model/recording.js';
 import type { Inspected, PeerMessageReport } from '../../common/api/inspection.js';
 import { frame } from './frames.js';

@@ -18,7 +18,7 @@ export interface Card {
 }
 
 /** The cluster at one time. */
-export interface Moment {
+interface Moment {
   readonly members: ReadonlyMap<string, Member>;
   readonly ages_ms: ReadonlyMap<string, number>;
   /** The drills that keep a member away at that time. */

@@ -35,6 +35,8 @@ function withoutOwnLines(incidents: readonly Incident[]): readonly Incident[] {
   });
 }
 
+const isLeading = ({ code = '' }: Line): boolean => /^(drill|leader-)/.test(code);
+
 const plain_row = { isWarning: false, isDrill: false, isOpen: false, weight: WEIGHT.other };
 
 /** Newest first. */
@@ -48,7 +50,8 @@ export function rowsOf(incidents: readonly Incident[], seen: readonly LoggedEven
     const clock_offset_ms = offsets.get(own.member) ?? 0;
     const entry = { ...own, at_ms: own.at_ms - clock_offset_ms, clock_offset_ms };
     const isNear = ({ at_ms }: { readonly at_ms: number }): boolean => Math.abs(at_ms - entry.at_ms) < near_ms;
-    const row = disruptions.findLast((each) => isNear(each) || each.events.some(isNear));
+    const near = disruptions.filter((each) => isNear(each) || each.events.some(isNear));
+    const row = near.findLast(({ lines }) => lines.some(isLeading)) ?? near.at(-1);
     const text = `${entry.member} ${entry.text}.`;
     // A member's first role is not an event. It is listed only without incidents, so that a recording has a start.
     const isListed = entry.kind !== 'state' || incidents.length === 0;
@@ -59,12 +62,15 @@ export function rowsOf(incidents: readonly Incident[], seen: readonly LoggedEven
   return withIds(oldestFirst).reverse();
 }
 
-/** A row's id is the member and time of its first logged line, by that member's clock. A number resolves ties. */
+/**
+ * A row's id is the member and time of its drill or its first logged line, by that member's clock. A number resolves
+ * ties. An examination may add earlier symptoms, so the lines about the leadership come before those.
+ */
 function withIds(rows: readonly Omit<Row, 'id'>[]): Row[] {
   const counts = new Map<string, number>();
   return rows.map((row) => {
     const lines = row.lines.toSorted((a, b) => a.at_ms - b.at_ms);
-    const first = lines.find(({ code }) => code !== undefined) ?? lines[0];
+    const first = lines.find(isLeading) ?? lines.find(({ code }) => code !== undefined) ?? lines[0];
     const name = `${first?.member} ${Math.round((first?.at_ms ?? 0) + (first?.clock_offset_ms ?? 0))}`;
     counts.set(name, (counts.get(name) ?? 0) + 1);
     return { ...row, lines, id: `${name} ${counts.get(name)}` };

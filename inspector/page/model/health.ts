@@ -49,7 +49,7 @@ const run_doctor = 'If this persists, run quoratectl doctor with the same connec
 const troubles_max = 2;
 
 /** What the page knows at one moment. */
-export interface Sight {
+interface Sight {
   readonly examined: Examined | null;
   readonly freshness: Freshness;
   readonly cards: readonly Card[];

@@ -1,7 +1,7 @@
 /** Draws one step of a put: the client on the left, the leader in the middle, the other members on the right. */
 import type { PutDone } from '../../feed.js';
-import { majorityIn } from '../model/put-steps.js';
-import type { PutTrace } from '../model/put-trace.js';
+import { majorityIn } from '../model/put/put-steps.js';
+import type { PutTrace } from '../model/put/put-trace.js';
 
 interface Props {
   /** The step's index in `stepsOfPut`, from 0 (the proposal) to 5 (the response). */

@@ -1,7 +1,7 @@
 /** The controls of the sequence view: columns, message filters, and following a single put. */
 import { useState } from 'react';
 import type { MessageFilter } from '../model/messages.js';
-import { type Followed, lastPut } from '../model/put-trace.js';
+import { type Followed, lastPut } from '../model/put/put-trace.js';
 import type { View } from '../view.js';
 
 interface ControlsProps {

@@ -10,7 +10,7 @@ import {
   type Selection,
   selectMessages,
 } from '../model/messages.js';
-import type { Followed } from '../model/put-trace.js';
+import type { Followed } from '../model/put/put-trace.js';
 import type { View } from '../view.js';
 import { Controls, Following } from './sequence-controls.js';
 import { SequencePicture } from './sequence-picture.js';

@@ -1,6 +1,6 @@
 /** The steps of a put in words, for readers who do not know Raft. */
-import { counted, listed, plural } from '../../../common/text/amounts.js';
-import type { PutDone } from '../../feed.js';
+import { counted, listed, plural } from '../../../../common/text/amounts.js';
+import type { PutDone } from '../../../feed.js';
 import type { PutTrace } from './put-trace.js';
 
 export interface PutStep {

@@ -1,5 +1,5 @@
 /** Traces one put through the members, finding it in the leader's reports by its log index. */
-import type { Inspected, InspectionFrame } from '../../../common/api/inspection.js';
+import type { Inspected, InspectionFrame } from '../../../../common/api/inspection.js';
 
 export interface Passed {
   readonly member: string;
