@@ -71,7 +71,9 @@ export class Scheduling {
     const { stm } = options;
     const scope = stm ? scopeOfStm(stm, client) : Scope.ofCall(client, options).with({ line: prefix });
     const waits = delay_ms > 0 || at_ms !== undefined;
-    const scheduledAtMs = waits ? (await scope.time()).latest_ms : timeOf(client);
+    const now = waits ? await scope.time() : undefined;
+    // [safety] A task whose two times are equal starts at once, so `at` must not meet a time that is still ahead.
+    const scheduledAtMs = now !== undefined && delay_ms > 0 ? now.latest_ms : timeOf(client);
     const dueAtMs = at_ms ?? scheduledAtMs + delay_ms;
     const record = encodeTask(newTask(name, work, { ...settings, scheduledAtMs, dueAtMs }));
     const key = recordKey(prefix, name);

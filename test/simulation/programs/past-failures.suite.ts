@@ -2,11 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createMachine } from 'xstate';
+import { hiddenOf } from '../../../client/hidden.js';
 import {
   type Client,
   connect,
   createDoubleBarrier,
   createRwMutex,
+  createTaskScheduler,
   createWorkflow,
   openSession,
   startWork,
@@ -79,12 +81,26 @@ test("an event that comes during a worker's slow read does not beat an older tim
     const machine = createMachine({ initial: 'open', states });
     const sender = createWorkflow((await connectTo(stage, 5_000)).client, 'orders', machine);
     void createWorkflow(client, 'orders', machine).work();
+    await stage.pass(3_000);
     await stage.done(sender.start('1'));
     await stage.pass(2_500);
+    // The worker then knows the time, so only its read is held up.
+    await stage.done(hiddenOf(client).time.read({}, 0));
     requests.stall(1_000);
     await stage.done(sender.send('1', { type: 'wake' }));
     await stage.pass(700);
     await stage.done(sender.send('1', { type: 'pay' }));
     await stage.pass(1_000);
     assert.equal((await stage.done(sender.snapshot('1')))?.value, 'expired');
+  }));
+
+test('a task is not early if its moment is the latest that its producer takes the time to be', () =>
+  play(5_000, async (stage, client, { requests }) => {
+    const tasks = createTaskScheduler(client, 'tasks');
+    const started = Promise.withResolvers<number>();
+    void tasks.work({ name: 'worker', run: () => started.resolve(Date.now()) });
+    requests.stall(200);
+    const { latest_ms } = await stage.done(hiddenOf(client).time.read({}));
+    await stage.done(tasks.schedule('soon', null, { at: new Date(latest_ms) }));
+    assert.ok((await stage.done(started.promise)) >= latest_ms);
   }));
