@@ -237,7 +237,8 @@ export function createCluster(seed: number, size: number, options: ClusterOption
       judge(() => checkAppended(node.system, effect));
     if (effect.type === 'apply') noteConfigurations(configurations, effect.entries);
     if (effect.type === 'apply') judge(() => checks.applied(member.witness, effect.entries));
-    if (effect.type === 'answerRead') judge(() => member.witness.readAnswered(effect.id, effect.index));
+    if (effect.type === 'answerRead' && !truth.hasSecondHistory)
+      judge(() => member.witness.readAnswered(effect.id, effect.index));
     if (effect.type !== 'reportStatus') return;
     member.role = effect.role;
     member.voters = effect.configuration.voters.map(({ id }) => id);

@@ -1,6 +1,6 @@
 /**
- * Programs schedule tasks for later and cancel them, also together with a write to their ledger. Each task has a name of
- * its own, and carries its true time in its input. So nothing that is judged here has to be forgotten at a restore.
+ * Programs schedule tasks for later and cancel them, also together with a write to their ledger. Each task has a name
+ * of its own, and carries its true time in its input. So nothing here has to be forgotten at a restore.
  */
 import type { ScheduleOptions, Stm, Task, TaskHold, TaskScheduler } from '../../../../client/index.js';
 import { must } from '../../checks/failure.js';

@@ -3,10 +3,11 @@
  * that has applied it. Times are the true ones.
  */
 import { type AnyEventObject, assign, fromPromise, setup } from 'xstate';
+import { NEVER_MS } from '../program.js';
 
-/** `work` begins an invocation, `back` leaves it, `remind` sets a timer, `poison` throws, and `note` does nothing. */
+/** `work` begins an invocation, `back` leaves it, `remind` sets a timer, and `poison` throws. */
 export interface Sent {
-  readonly type: 'note' | 'work' | 'back' | 'remind' | 'poison';
+  readonly type: 'note' | 'work' | 'back' | 'remind' | 'poison' | 'finish';
   /** Unique in a run. */
   readonly number: number;
   readonly sent_ms: number;
@@ -26,6 +27,12 @@ export interface Result extends Visit {
 }
 
 export const DELAYS = { idle: 500, timeout: 900, ring: 300, end: 4_000 };
+
+/** The `after` timers of every other life never fire. They would hide a letter or an invocation that is forgotten. */
+export const isDormant = (life: number): boolean => life % 2 === 1;
+
+export const delayOf = (kind: keyof typeof DELAYS, life: number): number =>
+  isDormant(life) && kind !== 'ring' ? NEVER_MS : DELAYS[kind];
 
 /** `number` is that of the event, of the `remind` that has set a `ring`, or the visit of a result. */
 export type Entry = readonly [kind: Sent['type'] | keyof typeof DELAYS | 'result', number: number, program: string];
@@ -52,7 +59,12 @@ export function flowMachine(host: Host) {
       events: {} as AnyEventObject,
     },
     actors: { work: fromPromise<Result, Visit>(({ input, self }) => host.invoke(input, self.id)) },
-    delays: DELAYS,
+    delays: {
+      idle: ({ context }) => delayOf('idle', context.life),
+      timeout: ({ context }) => delayOf('timeout', context.life),
+      end: ({ context }) => delayOf('end', context.life),
+      ring: DELAYS.ring,
+    },
   });
   const log = (kind: Entry[0]) =>
     base.enqueueActions(({ context: { life, log }, event, enqueue }) => {
@@ -73,6 +85,7 @@ export function flowMachine(host: Host) {
       remind: { actions: log('remind') },
       ring: { actions: log('ring') },
       work: { target: '.working', actions: log('work') },
+      finish: { target: '.done', actions: log('finish') },
       back: { target: '.idle', actions: log('back') },
     },
     states: {

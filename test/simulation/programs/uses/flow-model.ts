@@ -3,7 +3,7 @@
  * the time only roughly, so every moment is a span, and only those that are apart have an order.
  */
 import { must } from '../../checks/failure.js';
-import { type Context, DELAYS, type Entry, type Result, type Sent, type Visit } from './flow-machine.js';
+import { type Context, delayOf, DELAYS, type Entry, type Result, type Sent, type Visit } from './flow-machine.js';
 
 interface Span {
   readonly earliest_ms: number;
@@ -70,6 +70,10 @@ export const isStale = (model: Model, { kind, life, number }: Letter): boolean =
 
 export const nextLetter = (model: Model): Letter | undefined => model.letters.find((each) => !isStale(model, each));
 
+/** It waits for no letter, no result and no `ring`. */
+export const isAtRest = (model: Model): boolean =>
+  nextLetter(model) === undefined && !model.isWorking && model.timers.every(({ kind }) => kind !== 'ring');
+
 /** Judges the next entry of the instance's log, which is committed at `now_ms`. */
 export function apply(model: Model, entry: Entry, now_ms: number): void {
   const [kind, number] = entry;
@@ -106,5 +110,6 @@ function enter(model: Model, isWorking: boolean): void {
 
 function setTimer(model: Model, kind: Timer['kind'], number = 0): void {
   const { earliest_ms, latest_ms } = model.time;
-  model.timers.push({ kind, number, earliest_ms: earliest_ms + DELAYS[kind], latest_ms: latest_ms + DELAYS[kind] });
+  const delay_ms = delayOf(kind, model.life);
+  model.timers.push({ kind, number, earliest_ms: earliest_ms + delay_ms, latest_ms: latest_ms + delay_ms });
 }

@@ -1,16 +1,24 @@
 /**
  * Programs start instances under few ids, send them events, work on them and retry those that are set aside. Each
- * instance ends by a timer and is removed, so its id is used again. Every commit is held against a model (flow-model.ts).
+ * instance ends and is removed, so its id is used again. Every commit is held against a model (flow-model.ts).
  */
 import type { Workflow } from '../../../../client/index.js';
 import { type Instance, keysOf } from '../../../../client/recipes/workflows/records.js';
 import { QuorateError } from '../../../../common/api/errors.js';
 import { must } from '../../checks/failure.js';
-import type { Change } from '../key-history.js';
+import type { Change, Stored } from '../key-history.js';
 import { allOf, isInDoubt, Mistake, type Program } from '../program.js';
 import { type Scene, trueTime, type Use } from '../scene.js';
-import { type Context, type Entry, flowMachine, type Result, type Sent, type Visit } from './flow-machine.js';
-import { apply, isStale, letterOf, type Model, modelOf, nextLetter } from './flow-model.js';
+import {
+  type Context,
+  type Entry,
+  flowMachine,
+  isDormant,
+  type Result,
+  type Sent,
+  type Visit,
+} from './flow-machine.js';
+import { apply, isAtRest, isStale, letterOf, type Model, modelOf, nextLetter } from './flow-model.js';
 
 type Flow = Workflow<ReturnType<typeof flowMachine>>;
 
@@ -19,6 +27,8 @@ const IDS = ['a', 'q', 'b/%', 'c'];
 const TYPES = ['note', 'work', 'work', 'back', 'remind'] as const;
 /** More events than one turn takes. */
 const FLOOD = 55;
+
+const isSetAside = (record: Stored | undefined): boolean => record?.value.includes('setAside') === true;
 
 export class Workflows implements Use {
   readonly #scene: Scene;
@@ -62,7 +72,7 @@ export class Workflows implements Use {
     );
     this.#programs.set(program.name, program);
     program.serve('flow', (signal) => program.lasting(signal, flow.work({ signal, ttlMs: program.ttlMs, onError })));
-    program.serve('retry', (signal) => this.#retry(program, flow, signal));
+    program.serve('look after', (signal) => this.#lookAfter(program, flow, signal));
     program.loop('workflows', 500, () => this.#tend(program, flow, program.chance.pick(IDS)));
   }
 
@@ -91,15 +101,14 @@ export class Workflows implements Use {
 
   /** Does not wait for the responses in between. */
   async #sendSome(program: Program, flow: Flow, id: string): Promise<void> {
-    const { count, cluster } = this.#scene;
+    const { cluster } = this.#scene;
     const { chance, link } = program;
     const repeated = this.#sent.findLast((each) => each.id === id && each.event.hasId);
     if (repeated !== undefined && program.misbehaves(0.2)) return this.#send(program, flow, id, repeated.event);
     const { mishaps } = link.lanes.requests;
-    const events = Array.from({ length: program.misbehaves(0.01) ? FLOOD : chance.pick([1, 1, 3]) }, (): Sent => {
-      const type = program.misbehaves(0.04) ? 'poison' : chance.pick(TYPES);
-      return { type, number: count('events'), sent_ms: trueTime(this.#scene), hasId: chance.happens(0.5) };
-    });
+    const events = Array.from({ length: program.misbehaves(0.01) ? FLOOD : chance.pick([1, 1, 3]) }, () =>
+      this.#newEvent(program.misbehaves(0.04) ? 'poison' : chance.pick(TYPES), chance.happens(0.5)),
+    );
     await allOf(events.map((event) => this.#send(program, flow, id, event)));
     // Only now may others repeat them, which would change their order.
     this.#sent.push(...events.map((event) => ({ id, event })));
@@ -126,18 +135,28 @@ export class Workflows implements Use {
     if (!isNew) this.#scene.count('repeated event');
   }
 
-  async #retry(program: Program, flow: Flow, signal: AbortSignal): Promise<void> {
+  /** Retries the instances that are set aside, and finishes the dormant ones when they have done all their work. */
+  async #lookAfter(program: Program, flow: Flow, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await program.sleep(1_500, signal);
       for (const [id, model] of this.#models) {
         const record = this.#scene.keys.get(keysOf('flow', id).instance);
-        if (!record?.value.includes('setAside')) continue;
-        const skipEvent = program.misbehaves(0.4);
-        const failed = nextLetter(model);
-        if (failed?.kind === 'poison' && !skipEvent) this.#cured.add(failed.number);
-        await flow.retry(id, { skipEvent });
+        if (isSetAside(record)) await this.#retry(program, flow, id, model);
+        else if (isDormant(model.life) && isAtRest(model))
+          await this.#send(program, flow, id, this.#newEvent('finish', false));
       }
     }
+  }
+
+  async #retry(program: Program, flow: Flow, id: string, model: Model): Promise<void> {
+    const skipEvent = program.misbehaves(0.4);
+    const failed = nextLetter(model);
+    if (failed?.kind === 'poison' && !skipEvent) this.#cured.add(failed.number);
+    await flow.retry(id, { skipEvent });
+  }
+
+  #newEvent(type: Sent['type'], hasId: boolean): Sent {
+    return { type, number: this.#scene.count('events'), sent_ms: trueTime(this.#scene), hasId };
   }
 
   async #invoke(program: Program, { life, visit }: Visit, key: string): Promise<Result> {
@@ -198,7 +217,7 @@ export class Workflows implements Use {
       must(nextLetter(model)?.mayThrow === true, 'only an instance that throws is set aside', { ...facts, model });
       scene.count('set aside');
     }
-    this.#judgeLetters(id, model, before?.value.includes('setAside') === true);
+    this.#judgeLetters(id, model, isSetAside(before));
   }
 
   #judgeOwner(id: string, [, , name]: Entry, revision: number): void {
@@ -208,7 +227,7 @@ export class Workflows implements Use {
     must(isOwner, 'only the owner of an instance commits', { id, name, revision, claims });
   }
 
-  /** After a commit, the store has the letters that are not yet applied. Only a retry may drop the one that has failed. */
+  /** The store keeps the letters that are not yet applied. Only a retry may drop the one that has failed. */
   #judgeLetters(id: string, model: Model, isRetry: boolean): void {
     const { inbox, held } = keysOf('flow', id);
     const stored = [inbox, held].flatMap((prefix) => this.#scene.keys.below(prefix)).map(({ value }) => value);
