@@ -24,7 +24,7 @@ export const JOINING_OPTIONS: OptionKinds<JoiningOptions> = { stm: 'object', ...
 export interface ScheduleOptions extends JoiningOptions {
   /** The maximum number of attempts; default 3. */
   readonly attemptsMax?: number | undefined;
-  /** The wait after the first attempt that throws; default 5,000. It doubles with each further attempt, up to an hour. */
+  /** The wait after the first attempt that throws; default 5,000. It doubles with each attempt, up to an hour. */
   readonly retryDelayMs?: number | undefined;
   /** The wait before the first attempt; default 0. */
   readonly delayMs?: number | undefined;

@@ -81,12 +81,15 @@ test("an event that comes during a worker's slow read does not beat an older tim
     const machine = createMachine({ initial: 'open', states });
     const sender = createWorkflow((await connectTo(stage, 5_000)).client, 'orders', machine);
     void createWorkflow(client, 'orders', machine).work();
-    await stage.pass(3_000);
     await stage.done(sender.start('1'));
     await stage.pass(2_500);
-    // The worker then knows the time, so only its read is held up.
-    await stage.done(hiddenOf(client).time.read({}, 0));
-    requests.stall(1_000);
+    const { txn } = client.kv;
+    const holdUpOnce: typeof txn = (...given) => {
+      Object.assign(client.kv, { txn });
+      requests.stall(1_000);
+      return txn(...given);
+    };
+    Object.assign(client.kv, { txn: holdUpOnce });
     await stage.done(sender.send('1', { type: 'wake' }));
     await stage.pass(700);
     await stage.done(sender.send('1', { type: 'pay' }));
