@@ -4,8 +4,8 @@
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, watch, stalled, leases,
  *                                  election, bulk, big, calls; only if --only names them: headline, kubernetes, crash,
  *                                  start, join, backup, rewind, memory, auth, hop, limits, archive, replica,
- *                                  followers, overload, tasks, jetstream, http2, sites, three-sites, soak, slow-disk;
- *                                  none measures nothing
+ *                                  followers, overload, tasks, workflows, jetstream, http2, sites, three-sites, soak,
+ *                                  slow-disk; none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
@@ -48,6 +48,7 @@ import { benchHttp2 } from './real-work/http2.js';
 import { benchJetStream, jetStreamAsMarkdown } from './real-work/jetstream-kv.js';
 import { benchOverload } from './real-work/overload.js';
 import { benchTasks } from './real-work/task-queues.js';
+import { benchWorkflows } from './real-work/workflows.js';
 import { benchHeadline, headlineAsMarkdown, headlineMethod } from './headline/headline.js';
 import { ETCD, refusalsOf } from './headline/ratios.js';
 import { findJetStream } from './jetstream.js';
@@ -157,6 +158,7 @@ function save(...remarks: readonly string[]): string {
     (report.followers ?? '') +
     (report.overload ?? '') +
     (report.tasks ?? '') +
+    (report.workflows ?? '') +
     (report.jetstream ? jetStreamAsMarkdown(report.jetstream) : '') +
     (report.archive ?? '') +
     (report.sites ?? '') +
@@ -261,6 +263,7 @@ if (options.replica_keys > 0) await part('replica', async () => ({ replica: awai
 if (options.followers) await part('followers', async () => ({ followers: await benchFollowers() }));
 if (options.overload) await part('overload', async () => ({ overload: await benchOverload(systems) }));
 if (options.tasks) await part('tasks', async () => ({ tasks: await benchTasks(systems) }));
+if (options.workflows) await part('workflows', async () => ({ workflows: await benchWorkflows(options.plan.seconds) }));
 if (options.jetstream) await part('jetstream', async () => ({ jetstream: await benchJetStream() }));
 if (options.http2) await part('http2', async () => ({ http2: await benchHttp2() }));
 if (options.hop_cases.length > 0) await part('hop', async () => ({ hop: await benchSecondHop(options) }));

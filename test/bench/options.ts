@@ -30,6 +30,7 @@ const namedParts = [
   'followers',
   'overload',
   'tasks',
+  'workflows',
   'jetstream',
   'http2',
   'limits',
@@ -99,6 +100,7 @@ export interface BenchOptions {
   readonly followers: boolean;
   readonly overload: boolean;
   readonly tasks: boolean;
+  readonly workflows: boolean;
   readonly jetstream: boolean;
   readonly http2: boolean;
   readonly calls: boolean;
@@ -192,6 +194,7 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
     },
     followers: only?.includes('followers') === true,
     tasks: only?.includes('tasks') === true,
+    workflows: only?.includes('workflows') === true,
     jetstream: only?.includes('jetstream') === true,
     overload: only?.includes('overload') === true,
     http2: only?.includes('http2') === true,

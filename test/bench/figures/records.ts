@@ -23,6 +23,7 @@ export interface Run extends Report {
   readonly followers?: string;
   readonly overload?: string;
   readonly tasks?: string;
+  readonly workflows?: string;
   readonly jetstream?: readonly HeadlineRow[];
   readonly limits?: string;
   readonly replica?: string;
