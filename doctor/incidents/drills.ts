@@ -41,8 +41,9 @@ function drillOf(line: PastEvent, later: readonly PastEvent[]): Drill {
   }
   if (!isTimed(name)) return drill;
   const due_ms = at_ms + Number(fieldOf(line, 'for_ms'));
-  // The member logs a line when the time is up.
-  const isEnd = (each: PastEvent): boolean => each.at_ms > due_ms - TIMER_MS || endsProcess(fieldOf(each, 'drill'));
+  // The member logs a line when the time is up. A kill or a stop waits for a pause.
+  const isEnd = (each: PastEvent): boolean =>
+    each.at_ms > due_ms - TIMER_MS || (name === 'isolate' && endsProcess(fieldOf(each, 'drill')));
   const end = later.find((each) => isRestart(each) || (each.member === member && isEnd(each)));
   // A member that has failed logs no end, nor does one of 0.11.0.
   const isOpen = end === undefined && at_ms + line.age_ms < due_ms + SLACK_MS;

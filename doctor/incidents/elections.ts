@@ -229,8 +229,9 @@ function textOf(election: Election, { clause, isSymptom }: Cause): string {
     const time = leaderless_ms === undefined ? 'an unknown time' : lengthText(leaderless_ms);
     return `${change}${unknown}. No leader for ${time}.`;
   }
-  // Members that sent no events may have a leader.
-  const members = [...new Set(events.map(({ member }) => member))].sort();
+  // Members that sent no events, or only passed on the former leader's report, may have a leader.
+  const members = [...new Set(events.filter((each) => !isReport(each)).map(({ member }) => member))].sort();
+  if (members.length === 0) return `${subject} stepped down${unknown}.`;
   const since = `${members.length > 1 ? 'have' : 'has'} had no leader since`;
   if (members.includes(former)) return `${subject} stepped down${unknown}. ${listed(members)} ${since}.`;
   if (hasStart) return `The leader was ${former}${which}${unknown}. ${listed(members)} ${since}.`;

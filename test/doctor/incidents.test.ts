@@ -233,6 +233,14 @@ test('a follower that is cut off does not depose its leader, and each drill is t
   );
 });
 
+test('a member that only logs the report of the former leader is not said to have no leader', () => {
+  const fields = { reason: 'quorum-lost', former_leader: 'n1', term: '5' };
+  const own: Row = [0, 0, 'n1', 'warn', 'leader-lost', '', fields];
+  const report: Row = [5, 0, 'n2', 'info', 'leader-resigned', '', { ...fields, reported_by: 'n1' }];
+  assert.match(told([own, report].map(eventOf)).join(), /stepped down\. n1 has had no leader since\.$/);
+  assert.match(told([report].map(eventOf)).join(), /stepped down\.$/);
+});
+
 test('each change of the members is told, and a leader that hands over to be removed is no warning', () => {
   const changed = ['info', 'membership-changed', 'membership changed'] as const;
   const report = { why: 'n3 is being removed', former_leader: 'n3', term: '6', reported_by: 'n3' };
