@@ -109,8 +109,11 @@ export function createClient(
   return client;
 }
 
-const askTime = async (connection: Connection, timeoutMs: number | undefined): Promise<number> =>
-  (await call(connection, 'kv.timeline', { timeline: 0, revision: 0 }, { timeoutMs })).timeMs;
+/** Concurrent calls share the request, so one call's short timeout must not end it. */
+async function askTime(connection: Connection, wanted_ms = 0): Promise<number> {
+  const timeoutMs = Math.max(wanted_ms, connection.state.timeout_ms);
+  return (await call(connection, 'kv.timeline', { timeline: 0, revision: 0 }, { timeoutMs })).timeMs;
+}
 
 function requirePositive(option: string, value: number): number {
   if (!(value > 0)) throw badRequest(`client: ${option} is ${String(value)}; it must be above 0`);

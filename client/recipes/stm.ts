@@ -21,7 +21,7 @@ export interface StmOptions extends WaitOptions {
   readonly isolation?: Isolation | undefined;
   /** Keys to read at once at the beginning. */
   readonly prefetch?: readonly Bytes[] | undefined;
-  /** Such as `isOwner()`. If it is false at the commit, the call writes nothing and rejects with `FailedPrecondition`. */
+  /** Such as `isOwner()`. If it is false at the commit, it writes nothing and rejects with `FailedPrecondition`. */
   readonly guard?: Comparison | undefined;
 }
 

@@ -3,7 +3,7 @@
  * wrong. The client asks for it now and then, and lets its monotonic clock carry it on.
  */
 import type { Clock } from '../../common/base/clock.js';
-import { unlessAborted, type WaitOptions } from '../connection/wait.js';
+import { onTimeoutOrAbort, type WaitOptions } from '../connection/wait.js';
 
 /** The time in milliseconds since 1970. It lies between the two, because a response takes time to arrive. */
 export interface Time {
@@ -51,9 +51,12 @@ export class ClusterClock {
   }
 
   /** [safety] Concurrent callers go on in the order of their calls, and so their writes keep that order. */
-  async read({ signal, timeoutMs }: WaitOptions, fresh_ms = FRESH_MS): Promise<Time> {
-    if (!this.#isAsking && !this.#isFresh(fresh_ms)) this.#ready = this.#refresh(timeoutMs);
-    await unlessAborted(this.#ready, signal ?? new AbortController().signal);
+  async read(options: WaitOptions, fresh_ms = FRESH_MS): Promise<Time> {
+    if (!this.#isAsking && !this.#isFresh(fresh_ms)) this.#ready = this.#refresh(options.timeoutMs);
+    await new Promise((resolve, reject) => {
+      const unhook = onTimeoutOrAbort(this.clock, "the cluster's time was not read", options, reject);
+      void this.#ready.then(resolve, reject).finally(unhook);
+    });
     return this.estimate();
   }
 

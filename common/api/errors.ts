@@ -115,16 +115,18 @@ export const errors = {
 
 export type ErrorName = keyof typeof errors;
 
-/** Why a request was refused with `ResourceExhausted`, where the caller's next step depends on it. */
-export const ERROR_REASONS = ['limit', 'zero-limit', 'overload', 'watcher-memory', 'busy'] as const;
 /**
+ * Why a request was refused with `ResourceExhausted`, where the caller's next step depends on it.
+ *
  * - `limit`: a rule of the limits file allows no more for now.
  * - `zero-limit`: such a rule allows none at all, so waiting does not help.
  * - `overload`: the member sheds load.
  * - `watcher-memory`: the member has no memory for another watcher.
  * - `busy`: the member has too many watch streams or downloads.
  */
-export type ErrorReason = (typeof ERROR_REASONS)[number];
+export type ErrorReason = 'limit' | 'zero-limit' | 'overload' | 'watcher-memory' | 'busy';
+
+export const ERROR_REASONS: readonly ErrorReason[] = ['limit', 'zero-limit', 'overload', 'watcher-memory', 'busy'];
 
 /**
  * The class of every error that the client and its recipes make. `code` is gRPC's name for the kind of failure. The

@@ -70,8 +70,8 @@ export interface TestCluster extends AsyncDisposable {
   /** Moves the time, and runs all that becomes due. */
   advance(duration: Duration): Promise<void>;
   /**
-   * Moves the date, so that delayed tasks and the timers of workflows become due. Only a few seconds pass for leases and
-   * all other timers, so it is quick however long the duration is.
+   * Moves the date, so that delayed tasks and the timers of workflows become due. Only a few seconds pass for leases
+   * and all other timers, so it is quick however long the duration is.
    */
   skip(duration: Duration): Promise<void>;
   /** Runs all that is under way, such as the delivery of watch events, without moving the time. */

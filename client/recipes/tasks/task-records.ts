@@ -180,7 +180,7 @@ export const timeOf = (client: object): number => hiddenOf(client).time.estimate
 /** A claim that belongs to nobody. It keeps a delayed task from the workers of 0.11.0, which would run it at once. */
 export const delayClaim = (prefix: string, name: string): Op => op.put(claimKey(prefix, name), '');
 
-/** Whether a worker may replace the claim once the task is due. That of 0.11.0 has a lease, and came with the record. */
+/** Whether a worker may replace the claim when it is due. That of 0.11.0 has a lease, and came with the record. */
 export const isDelayClaim = (claim: Entry<unknown>, record: Entry<Task>): boolean =>
   claim.lease === 0n || (claim.modRevision === record.modRevision && startOf(record.value) > 0);
 

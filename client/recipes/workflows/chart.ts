@@ -39,7 +39,7 @@ export function chartOf(name: string, given: AnyStateMachine, options: WorkflowO
   }
   const machine = given.provide({});
   machine.options.maxIterations = Math.min(machine.options.maxIterations ?? Infinity, MICROSTEPS_MAX);
-  checkAction('the context', { collect: machine.config.context });
+  checkAction('the context', { collect: machine.config.context as unknown });
   const { actions, actors } = machine.implementations;
   const states = new Map(nodesFrom(machine.root).map((node) => [node.id, node]));
   const promises = new Map<string, AnyActorLogic>();

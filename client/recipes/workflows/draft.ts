@@ -87,7 +87,8 @@ export class Draft {
       (timer) => isAfter(timer) && !afters.some((each) => each.eventType === timer.id),
     );
     this.#instance.timers = this.#instance.timers.filter((timer) => !old.includes(timer));
-    for (const { eventType: id, delay } of afters) {
+    for (const { eventType, delay } of afters) {
+      const id = eventType as string;
       if (this.#instance.timers.some((timer) => timer.id === id)) continue;
       const delay_ms = Number(evaluate(typeof delay === 'string' ? machine.implementations.delays[delay] : delay));
       this.#setTimer(id, { type: id }, old.shift()?.fromMs ?? now_ms, delay_ms);

@@ -12,7 +12,7 @@ export interface StoredSnapshot {
 
 /** Options of `createWorkflow`. */
 export interface WorkflowOptions {
-  /** Gets an instance's snapshot each time before it is used, and returns it as this version of the machine needs it. */
+  /** Gets an instance's snapshot before each use, and returns it as this version of the machine needs it. */
   readonly migrate?: ((snapshot: StoredSnapshot) => StoredSnapshot) | undefined;
   /** A worker deletes an instance this long after it has finished. By default it stays. */
   readonly removeAfterMs?: number | undefined;
@@ -27,7 +27,7 @@ export type InstanceSnapshot<Machine extends AnyStateMachine = AnyStateMachine> 
   readonly reason?: string;
 } & Pick<SnapshotFrom<Machine>, 'value' | 'context' | 'output' | 'matches'>;
 
-/** Options of a workflow's `send`. An instance accepts only one event with an `eventId`, so the call can be repeated. */
+/** Options of a workflow's `send`. An instance accepts each `eventId` only once, so the call can be repeated. */
 export type SendOptions = CallOptions & { readonly eventId?: string | undefined };
 
 /** Options of a workflow's `retry`. `skipEvent` drops the event that was sent and has failed. */
@@ -44,7 +44,7 @@ export interface InstanceListOptions extends WaitOptions {
 export interface WorkflowWorkerOptions {
   /** Stops the worker after its current invocations. */
   readonly signal?: AbortSignal | undefined;
-  /** Gets every failure, such as why an instance is set aside; default `console.error`. If it throws, the call rejects. */
+  /** Gets every failure, such as why an instance is set aside; default `console.error`. If it throws, `work` ends. */
   readonly onError?: ((error: unknown, id: string | undefined) => unknown) | undefined;
   /** How many invoked promises this worker runs at a time; default 100. */
   readonly concurrency?: number | undefined;

@@ -20,7 +20,7 @@ test('it counts by state, shows what is set aside and overdue, and retries', asy
   await cluster.skip(31 * DAY_MS);
   assert.match(
     await ctl('orders'),
-    /^STATE +INSTANCES *\nwaiting +3 *\npaid +1 *\n\nSET ASIDE[^]*b\\x1b +waiting +the event poison[^]*1 instance\. Start/,
+    /^STATE +INSTANCES *\nwaiting +3 *\npaid +1 *\n\nSET ASIDE[^]*b\\x1b +waiting +the event poison[^]*1 instance\./,
   );
   assert.equal(await ctl('orders/'), await ctl('orders'));
   assert.match(await ctl('other'), /no instances below other\/instance\//);

@@ -35,6 +35,21 @@ for (const ahead_ms of [0, 100 * HOUR_MS, -100 * HOUR_MS]) {
   });
 }
 
+test('calls that wait for the time together each keep their own timeout', async (t) => {
+  const { cluster } = await stage(t);
+  const client = await cluster.client();
+  const tasks = createTaskScheduler(client, 't');
+  cluster.cutOff(client);
+  const calls = [100, undefined, 200].map((timeoutMs, at) => tasks.schedule(`${at}`, null, { delayMs: 1, timeoutMs }));
+  const outcomes = Promise.allSettled(calls);
+  await cluster.advance(300);
+  cluster.heal();
+  assert.deepEqual(
+    (await cluster.until(outcomes)).map(({ status }) => status),
+    ['rejected', 'fulfilled', 'rejected'],
+  );
+});
+
 test('a delay counts on while the cluster is down, also that of 0.11.0', async (t) => {
   const { cluster, client, tasks, work, namesIn } = await stage(t);
   await tasks.schedule('new', null, { delayMs: 700 * HOUR_MS });

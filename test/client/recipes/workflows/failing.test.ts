@@ -90,7 +90,7 @@ test('every other fault of an instance sets it aside with its reason', async (t)
   }
 });
 
-test('a rejection that the machine does not handle sets it aside, and a retry runs the promise under its key', async (t) => {
+test('an unhandled rejection sets it aside, and a retry runs the promise under its key', async (t) => {
   const calls: string[] = [];
   const src = fromPromise(async ({ self }) => (calls.push(self.id) === 1 ? Promise.reject(new Error('down')) : 0));
   const machine = createMachine({ initial: 'a', states: { a: { invoke: { src, onDone: 'b' } }, b: {} } });
@@ -102,7 +102,7 @@ test('a rejection that the machine does not handle sets it aside, and a retry ru
   assert.deepEqual([await stateOf('a'), new Set(calls).size], ['b', 1]);
 });
 
-test('a new version sets aside what does not fit, and after a migration its timers and invocations go on', async (t) => {
+test('a new version sets aside what does not fit, and once migrated its timers and invocations go on', async (t) => {
   const receipts: ((receipt: string) => void)[] = [];
   const charge = () => new Promise<string>((resolve) => receipts.push(resolve));
   const renamed = xstate.setup({ actors: { charge: fromPromise(charge) } }).createMachine({
