@@ -71,6 +71,7 @@ function readPassword(file: string): string {
   try {
     const password = withoutLineEnd(textOfFile(readFileSync(file)));
     if (password === '') throw new Error('it is empty');
+    if (password.includes('\0')) throw new Error('it has a NUL byte, as UTF-16 has; save it as UTF-8');
     return password;
   } catch (error) {
     throw new ConfigError(`--password-file: cannot read a password from ${JSON.stringify(file)}: ${errorText(error)}`);

@@ -1,6 +1,7 @@
 /** Decides which archived revision is restored, and at which revision the new cluster begins. */
 import { MomentError, momentText } from '../../common/text/moments.js';
-import { readMoment } from '../../server/config/spellings.js';
+import { parseTypedMoment } from '../../server/config/local-time.js';
+import { realClock } from '../../server/system/clock.js';
 import { ConfigError } from '../../server/config/config.js';
 import type { TargetMoment } from '../../store/archive/accounts.js';
 import type { Archive } from '../../store/archive/archive.js';
@@ -78,7 +79,7 @@ function refuseLostEnd(survey: ArchiveSurvey): void {
 
 export function readTime(text: string | undefined): number | undefined {
   try {
-    return text === undefined ? undefined : readMoment(text);
+    return text === undefined ? undefined : parseTypedMoment(text, realClock.wall_ms());
   } catch (error) {
     throw error instanceof MomentError ? new ConfigError(`--to-time: ${error.message}`) : error;
   }

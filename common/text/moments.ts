@@ -11,26 +11,20 @@ const MOMENT = new RegExp(
 );
 const WORDS_LENGTH_MAX = 100;
 const NOT_A_TIME = 'is not a time. Examples: 14:05, "2h ago", "yesterday 14:05", 2026-12-25T14:05:11Z';
-const NEEDS_ZONE = 'needs a time zone, because TZ does not hold the name of one. Add Z, +01:00 or Europe/Berlin';
-const UNKNOWN_ZONE = 'has an unknown or ambiguous time zone. Write the zone as Z, +01:00 or Europe/Berlin';
 
 /** The text names no moment, or more than one. */
 export class MomentError extends Error {}
 
 /** How far a zone's clocks are ahead of UTC at a moment, in milliseconds. */
 type Zone = (time_ms: number) => number;
+/** The local zone at a moment, with its abbreviation in lower case. Undefined if the zone is in doubt. */
+export type LocalZone = (time_ms: number) => { readonly offset_ms: number; readonly name?: string } | undefined;
 /** The named groups of `MOMENT`. */
 type Parts = Partial<Record<string, string>>;
 type Refuse = (problem: string) => never;
 
-interface Reading {
-  /** Whether the moment may be still to come. */
-  readonly future?: boolean;
-  /** False refuses a time without a zone. */
-  readonly knowsLocalZone?: boolean;
-}
-
-const localZone: Zone = (time_ms) => -new Date(time_ms).getTimezoneOffset() * MINUTE_MS;
+/** The zone of JavaScript's `Date`. */
+export const runtimeZone: LocalZone = (time_ms) => ({ offset_ms: -new Date(time_ms).getTimezoneOffset() * MINUTE_MS });
 
 /** `2026-12-25 14:05:11.250Z`. It keeps the milliseconds, so that `parseMoment` gets the same moment back. */
 export function momentText(time_ms: number): string {
@@ -44,11 +38,7 @@ export function leadingZeroProblem(text: string): string | undefined {
 }
 
 /** Milliseconds since 1970. A time without a date is today's, and a date without a time is the start of that day. */
-export function parseMoment(
-  text: string,
-  now_ms: number,
-  { future = false, knowsLocalZone = true }: Reading = {},
-): number {
+export function parseMoment(text: string, now_ms: number, { future = false, local = runtimeZone } = {}): number {
   const refuse: Refuse = (problem) => {
     throw new MomentError(`${JSON.stringify(text)} ${problem}`);
   };
@@ -59,7 +49,7 @@ export function parseMoment(
   if (isAge && /\d\s*M(?![A-Za-z])/.test(text)) {
     refuse('is ambiguous: M may be months. Write minutes as m, and a month as 30d');
   }
-  const time_ms = isAge ? now_ms - parseAge(words, refuse) : parseAbsolute(words, now_ms, knowsLocalZone, refuse);
+  const time_ms = isAge ? now_ms - parseAge(words, refuse) : parseAbsolute(words, now_ms, local, refuse);
   if (time_ms < 0) refuse('is before 1970');
   if (time_ms <= now_ms || future) return time_ms;
   const beginsWithHour = /^\d\d?(:| ?[ap]m)/.test(words);
@@ -77,8 +67,9 @@ function parseAge(words: string, refuse: Refuse): number {
   return Math.round(sum_ms);
 }
 
-function parseAbsolute(printed: string, now_ms: number, knowsLocalZone: boolean, refuse: Refuse): number {
-  const { words, weekday, lacksYear } = inIsoOrder(printed, new Date(now_ms).getFullYear());
+function parseAbsolute(printed: string, now_ms: number, local: LocalZone, refuse: Refuse): number {
+  const thisYear = (): number => new Date(now_ms + (local(now_ms)?.offset_ms ?? 0)).getUTCFullYear();
+  const { words, weekday, lacksYear } = inIsoOrder(printed, thisYear);
   // Seconds since 1970, as `date` takes them. The exponent avoids the rounding of a multiplication.
   if (/^@\d{1,11}(\.\d+)?$/.test(words)) return Math.floor(Number(`${words.slice(1)}e3`));
   if (/^-?([\d.]+[smhdw])+$/.test(words)) refuse(`is a duration. Write "${words.replace('-', '')} ago"`);
@@ -87,8 +78,7 @@ function parseAbsolute(printed: string, now_ms: number, knowsLocalZone: boolean,
   if (parts.day === undefined && parts.hour === undefined) refuse(NOT_A_TIME);
   if (parts.hour === undefined && /^[+-]/.test(parts.zone ?? '')) refuse(NOT_A_TIME);
   if (weekday !== undefined && !hasDate(parts)) refuse(NOT_A_TIME);
-  if (parts.zone === undefined && !knowsLocalZone) refuse(NEEDS_ZONE);
-  const zone = zoneOf(parts) ?? refuse(UNKNOWN_ZONE);
+  const zone = zoneOf(parts, local, refuse);
   const day_ms = startOfDay(parts.day ?? 'today', now_ms + zone(now_ms), refuse);
   if (weekday !== undefined && weekday !== new Date(day_ms).getUTCDay()) refuse('has the wrong weekday for its date');
   const time_ms = whenClocksShow(day_ms + timeOfDay(parts, refuse), zone, refuse);
@@ -134,29 +124,47 @@ function timeOfDay(parts: Parts, refuse: Refuse): number {
   return hours * HOUR_MS + minute * MINUTE_MS + second * SECOND_MS + fraction_ms;
 }
 
-/** Undefined for an unknown zone. */
-function zoneOf(parts: Parts): Zone | undefined {
-  const { zone: name, second } = parts;
-  if (name === undefined) return localZone;
-  if (name.includes('/')) return namedZone(name);
-  // An abbreviation counts only in a whole timestamp, as programs print it: people also write CET for summer time.
-  const abbreviated = hasDate(parts) && second !== undefined ? offsetOfName(name) : undefined;
-  const offset_ms = parseOffset(abbreviated ?? name);
-  return offset_ms === undefined ? undefined : () => offset_ms;
+function zoneOf(parts: Parts, local: LocalZone, refuse: Refuse): Zone {
+  const { zone: name } = parts;
+  if (name === undefined) {
+    const inDoubt = 'needs a time zone, because the one in TZ cannot be read. Add Z, +01:00 or Europe/Berlin';
+    return (time_ms) => local(time_ms)?.offset_ms ?? refuse(inDoubt);
+  }
+  const offset = parseOffset(name);
+  if (offset !== undefined) return () => offset;
+  const unknown = 'has an unknown or ambiguous time zone. Write the zone as Z, +01:00 or Europe/Berlin';
+  if (!name.includes('/')) {
+    const named_ms = abbreviatedOffset(parts, local, refuse) ?? refuse(unknown);
+    return () => named_ms;
+  }
+  const named = namedZone(name) ?? refuse(unknown);
+  return (time_ms) => named(time_ms) ?? refuse(unknown);
 }
 
-/** A zone such as Europe/Berlin. This does without `Temporal`, which Safari lacks. */
-function namedZone(name: string): Zone | undefined {
+/** The offsets of a zone such as Europe/Berlin. Undefined if JavaScript does not know the name. */
+export function namedZone(name: string): ((time_ms: number) => number | undefined) | undefined {
   try {
     const format = new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' });
-    return (time_ms) => parseOffset(format.format(time_ms).toLowerCase().replace(/.*\s/, '')) ?? NaN;
+    return (time_ms) => parseOffset(format.format(time_ms).toLowerCase().replace(/.*\s/, ''));
   } catch {
     return undefined;
   }
 }
 
+/**
+ * An abbreviation counts only in a whole timestamp, as programs print it: people also write CET for summer time. An
+ * abbreviation with several meanings, such as CST, counts only if it is the local zone's on that day.
+ */
+function abbreviatedOffset(parts: Parts, local: LocalZone, refuse: Refuse): number | undefined {
+  const { day = '', second, zone = '' } = parts;
+  if (!hasDate(parts) || second === undefined) return undefined;
+  const day_ms = startOfDate(day, refuse);
+  const own = [local(day_ms - DAY_MS), local(day_ms + 2 * DAY_MS)].find((each) => each?.name === zone);
+  return own?.offset_ms ?? parseOffset(offsetOfName(zone) ?? '');
+}
+
 /** The milliseconds of "z", "+01:00" or "gmt-5". Undefined for anything else, such as the name of a place. */
-function parseOffset(zone: string): number | undefined {
+export function parseOffset(zone: string): number | undefined {
   if (['z', 'utc', 'gmt'].includes(zone)) return 0;
   const [, sign, hours, minutes = 0] = /^(?:utc|gmt)?([+-])(\d\d?)(?::?([0-5]\d))?$/.exec(zone) ?? [];
   if (sign === undefined || Number(hours) > 14) return undefined;

@@ -30,7 +30,7 @@ interface Rewritten {
 }
 
 /** `printed` is in lower case, with single spaces. Other texts stay as they are. A missing year is `thisYear`. */
-export function inIsoOrder(printed: string, thisYear: number): Rewritten {
+export function inIsoOrder(printed: string, thisYear: () => number): Rewritten {
   const [start = '', name] = WEEKDAY.exec(printed) ?? [];
   const weekday = name === undefined ? undefined : WEEKDAYS.indexOf(name);
   const words = printed.slice(start.length).replace(COMPACT, '$1-$2-$3 $4:$5:$6z').replace(GO, '$1');
@@ -38,50 +38,36 @@ export function inIsoOrder(printed: string, thisYear: number): Rewritten {
   if (parts === undefined) return { words, weekday, lacksYear: false };
   const { year, day = '', clock, zone = '' } = parts;
   const month = MONTHS.findIndex((each) => day.includes(each)) + 1;
-  const date = `${year ?? thisYear}-${month}-${day.replace(/\D/g, '')}`;
+  const date = `${year ?? thisYear()}-${month}-${day.replace(/\D/g, '')}`;
   return { words: `${date} ${clock}${zone}`, weekday, lacksYear: year === undefined };
 }
 
 /** The abbreviations that have exactly one offset from UTC in the time zone database. CST, IST and PST do not. */
 const ZONE_NAMES: Readonly<Record<string, readonly string[]>> = {
-  '-11': ['sst'],
   '-10': ['hst'],
-  '-9': ['akst', 'hdt'],
+  '-9': ['akst'],
   '-8': ['akdt'],
   '-7': ['mst', 'pdt'],
   '-6': ['mdt'],
   '-5': ['est'],
   '-4': ['ast', 'edt'],
-  '-3:30': ['nst'],
   '-3': ['adt'],
-  '-2:30': ['ndt'],
   '+0': ['wet'],
   '+1': ['bst', 'cet', 'wat', 'west'],
   '+2': ['cat', 'cest', 'eet', 'sast'],
   '+3': ['eat', 'eest', 'idt', 'msk'],
   '+5': ['pkt'],
   '+7': ['wib'],
-  '+8': ['awst', 'hkt', 'wita'],
-  '+9': ['jst', 'kst', 'wit'],
+  '+8': ['awst', 'hkt'],
+  '+9': ['jst', 'kst'],
   '+9:30': ['acst'],
-  '+10': ['aest', 'chst'],
+  '+10': ['aest'],
   '+10:30': ['acdt'],
   '+11': ['aedt'],
   '+12': ['nzst'],
   '+13': ['nzdt'],
 };
 
-/** The abbreviations with several meanings, each by the place where it has that meaning. */
-const LOCAL_NAMES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  cdt: { Central: '-5', Cuba: '-4' },
-  cst: { Central: '-6', Cuba: '-5', China: '+8', Taipei: '+8', Taiwan: '+8' },
-  ist: { Ireland: '+1', Israel: '+2', India: '+5:30' },
-  pst: { Pacific: '-8', Philippine: '+8' },
-};
-
-/** `+1` for `cet`. An abbreviation with several meanings counts only if the local zone has it. */
-export function offsetOfName(name: string): string | undefined {
-  const local = new Intl.DateTimeFormat('en-US', { timeZoneName: 'longGeneric' }).format();
-  const place = / (\w+) (?:Standard )?Time$/.exec(local)?.[1] ?? '';
-  return Object.keys(ZONE_NAMES).find((offset) => ZONE_NAMES[offset]?.includes(name)) ?? LOCAL_NAMES[name]?.[place];
-}
+/** `+1` for `cet`. */
+export const offsetOfName = (name: string): string | undefined =>
+  Object.keys(ZONE_NAMES).find((offset) => ZONE_NAMES[offset]?.includes(name));

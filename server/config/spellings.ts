@@ -1,10 +1,8 @@
-/** Parses the spellings of booleans, numbers, sizes, durations, times and paths that flags accept. */
+/** Parses the spellings of booleans, numbers, sizes, durations and paths that flags accept. */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { durationTerms, roundedToNs, unit_ms } from '../../common/text/durations.js';
-import { parseMoment } from '../../common/text/moments.js';
-import { realClock } from '../system/clock.js';
 
 /** Without the white space around it, and without the quotes that `docker run --env-file` leaves there. */
 export function bare(text: string): string {
@@ -58,20 +56,6 @@ export function readDurationMs(text: string): number | undefined {
   if (terms === undefined) return undefined;
   const sum_ms = terms.reduce((sum, { amount, unit }) => sum + amount * (unit_ms(unit) ?? Number.NaN), 0);
   return Number.isNaN(sum_ms) ? undefined : roundedToNs(sum_ms);
-}
-
-/** Milliseconds since 1970. Throws MomentError. */
-export const readMoment = (text: string, { future = false } = {}): number =>
-  parseMoment(text, realClock.wall_ms(), { future, knowsLocalZone: knowsLocalZone() });
-
-/** [safety] Node.js silently takes UTC or a wrong offset if TZ is misspelled, a path, or a rule such as `CET-1CEST`. */
-function knowsLocalZone(): boolean {
-  const name = process.env['TZ']?.replace(/^:/, '').replace(/^(UTC0)?$/, 'UTC');
-  try {
-    return Temporal.Now.zonedDateTimeISO(name).offset === Temporal.Now.zonedDateTimeISO().offset;
-  } catch {
-    return false;
-  }
 }
 
 /**

@@ -15,6 +15,10 @@ export interface Input {
 export async function readText(input: Input): Promise<string> {
   const line = await input.readLine();
   const bytes = line === undefined ? Buffer.from(await input.readAll()) : Buffer.from(line, 'latin1');
+  if (bytes.includes(0)) {
+    const text = 'the input has a NUL byte, as UTF-16 without a byte order mark has; save it as UTF-8';
+    throw new CommandFailure(exitCodes.invalidInput, text);
+  }
   return bytes.toString().replace(/\r?\n$|\r$/, '');
 }
 

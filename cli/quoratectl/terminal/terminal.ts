@@ -1,6 +1,5 @@
 /** A command's standard streams, signals and child programs. */
-import { createInterface } from 'node:readline';
-import { isatty } from 'node:tty';
+import { isatty, type ReadStream } from 'node:tty';
 import { drained, handleSignals, interruption, onOutputFailure } from '../../../server/process/command-signals.js';
 import { shareStandardStreams, standardInput } from '../../../server/log/command-streams.js';
 import { memorySizeBytes } from '../../../server/memory/memory-size.js';
@@ -62,7 +61,9 @@ export function processTerminal(): Terminal {
   shareStandardStreams();
   handleSignals(exitCodes.interrupted);
   const stdin = standardInput();
-  const input = createInput(async () => (await stdin.next()).value);
+  const next = async (): Promise<Buffer | undefined> => (await stdin.next()).value;
+  const input = createInput(next);
+  let readHidden: ReturnType<typeof hiddenInput> | undefined;
   let promptsOnStderr = false;
   let exitCodeWhenClosed: number | undefined;
   onOutputFailure((error) => {
@@ -116,7 +117,10 @@ export function processTerminal(): Terminal {
         else process.stdout.write(text);
       };
       try {
-        if (isatty(0)) return await readHidden(() => show(prompt));
+        if (isatty(0)) {
+          readHidden ??= hiddenInput(process.stdin, next);
+          return await readHidden(() => show(prompt));
+        }
         show(prompt);
         return await readText(input);
       } finally {
@@ -132,27 +136,49 @@ export function processTerminal(): Terminal {
   };
 }
 
-/** Lines that were pasted ahead of their prompt. */
-const hiddenLines: string[] = [];
+const CTRL_C = '\x03';
+const CTRL_D = '\x04';
+const CTRL_U = '\x15';
+const ERASE = ['\x7f', '\b'];
 
-/** Reads a password at a terminal. Without an output, readline edits the line but does not show it. */
-async function readHidden(showPrompt: () => void): Promise<string> {
-  const editor = createInterface({ input: process.stdin, terminal: true, historySize: 0 });
-  const close = (): void => editor.close();
-  process.once('exit', close);
-  const end = Promise.withResolvers<string>();
-  editor.on('line', (line) => hiddenLines.push(line));
-  for (const event of ['line', 'close', 'SIGINT']) editor.once(event, () => end.resolve(event));
-  showPrompt();
-  const isCtrlC = hiddenLines.length === 0 && (await end.promise) === 'SIGINT';
-  process.off('exit', close);
-  close();
-  return isCtrlC ? interrupt() : (hiddenLines.shift() ?? '');
+/**
+ * Reads a password at a terminal without showing it.
+ * Raw mode turns the terminal's line editing off with its echo, so the usual keys are handled here.
+ */
+function hiddenInput(stdin: ReadStream, next: () => Promise<Buffer | undefined>) {
+  const decoder = new TextDecoder();
+  /** Characters that were typed or pasted ahead. */
+  const ahead: string[] = [];
+  return async (showPrompt: () => void): Promise<string> => {
+    const typed: string[] = [];
+    const restore = (): void => void stdin.setRawMode(false);
+    process.once('exit', restore);
+    stdin.setRawMode(true);
+    try {
+      showPrompt();
+      for (;;) {
+        const character = ahead.shift();
+        if (character === undefined) {
+          const chunk = await next();
+          if (chunk === undefined) return typed.join('');
+          ahead.push(...decoder.decode(chunk, { stream: true }).replaceAll('\r\n', '\n'));
+        } else if (['\r', '\n', CTRL_D].includes(character)) return typed.join('');
+        else if (character === CTRL_C) interrupt();
+        else if (character === CTRL_U) typed.length = 0;
+        else if (ERASE.includes(character)) typed.pop();
+        else typed.push(character);
+      }
+    } finally {
+      process.off('exit', restore);
+      restore();
+    }
+  };
 }
 
 /** Raw mode stops Ctrl-C from raising SIGINT, so this sends it to the process group, including a calling script. */
 function interrupt(): never {
   if (ownProcess()?.isForeground === true) {
+    process.stdin.setRawMode(false);
     process.kill(0, 'SIGINT');
     // The command would finish before the event loop delivers the signal.
     process.emit('SIGINT', 'SIGINT');

@@ -3,8 +3,8 @@
  * rejected it, and in an outage. Each repetition is a call with a request id of its own.
  *
  * [safety] A write is not applied twice, because a call that may have reached a node stays open until it has its
- * outcome. Only after a very long outage, the members may have forgotten that outcome. A write is then repeated unless
- * it `isOnce`, so all other writes of recipes have a comparison that makes their repetition harmless.
+ * outcome. That fails only if the members have forgotten it in a very long outage, or a rate limit refuses the resend.
+ * A write is then repeated unless it `isOnce`, so all other writes of recipes have a comparison that makes it harmless.
  */
 import { errorOf, isOverload, isOverRate, QuorateError } from '../../../common/api/errors.js';
 import type { Clock } from '../../../common/base/clock.js';

@@ -69,3 +69,9 @@ test('a new password with U+FFFD is sent, with a warning', async () => {
   assert.equal(logins.length, 1);
   assert.match(shown, /^Warning: the password contains U\+FFFD/);
 });
+
+test('a password in UTF-16 without a byte order mark is refused', async () => {
+  const { logins, shown } = await run('user add bob --interactive=false', 'p\0w\0\n\0');
+  assert.deepEqual(logins, []);
+  assert.match(shown, /NUL byte.*save it as UTF-8/);
+});

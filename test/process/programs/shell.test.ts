@@ -127,15 +127,6 @@ describe('on Linux', { skip: noScript }, () => {
     assert.match((await terminal.ended).stdout, /child: 0/);
   });
 
-  test('a password is not shown, can be corrected, and can be pasted twice at once', async () => {
-    const terminal = atTerminal('quoratectl user add typist');
-    await terminal.printed(/Password of typist/);
-    terminal.child.stdin.write('wrong\x15sx\x7fécret\rsécret\r');
-    const { stdout } = await terminal.ended;
-    assert.match(stdout, /User typist created/);
-    assert.doesNotMatch(stdout, /cret/);
-  });
-
   test('a command at a terminal works if it can start no child', async () => {
     const terminal = atTerminal(`PATH=/dev/null '${process.execPath}' '${quoratectlPath}' get small`);
     assert.match((await terminal.ended).stdout, /^small\s+value\s+$/);

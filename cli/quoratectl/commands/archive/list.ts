@@ -5,7 +5,8 @@ import { hex16 } from '../../../../common/base/bytes.js';
 import type { ClusterId } from '../../../../common/raft-types.js';
 import { grouped } from '../../../../common/text/amounts.js';
 import { leadingZeroProblem, MomentError, momentText } from '../../../../common/text/moments.js';
-import { readMoment } from '../../../../server/config/spellings.js';
+import { parseTypedMoment } from '../../../../server/config/local-time.js';
+import { realClock } from '../../../../server/system/clock.js';
 import type { Archive } from '../../../../store/archive/archive.js';
 import type { ArchiveSurvey, AuthChange, RevisionRange, Stamp } from '../../../../store/archive/types.js';
 import { eventOfRecord, keyOfRecord } from '../../../../store/state/revision-record.js';
@@ -88,7 +89,7 @@ function boundOf(flag: string, text: string, terminal: Terminal): { revision?: n
   if (ambiguity !== undefined) throw badArguments(`${flag} ${ambiguity}`);
   if (/^\d+$/.test(text)) return { revision: Number(text) };
   try {
-    const time_ms = readMoment(text, { future: flag === '--until' });
+    const time_ms = parseTypedMoment(text, realClock.wall_ms(), { future: flag === '--until' });
     terminal.complain(`${flag} is ${momentText(time_ms)}\n`);
     return { time_ms };
   } catch (error) {

@@ -1,7 +1,8 @@
 /** A flag that takes a revision or a time. */
 import { InvalidArgumentError, type Option } from 'commander';
 import { leadingZeroProblem, MomentError, momentText } from '../../../../common/text/moments.js';
-import { readMoment } from '../../../../server/config/spellings.js';
+import { parseTypedMoment } from '../../../../server/config/local-time.js';
+import { realClock } from '../../../../server/system/clock.js';
 import type { CommandContext } from '../../command-context.js';
 import { countFlag, whatIsWrong } from '../../command-line/flags.js';
 
@@ -15,7 +16,7 @@ export function revisionFlag(flag: string, help: string): Option {
     if (ambiguity !== undefined) throw new InvalidArgumentError(ambiguity);
     if (!LIKE_A_TIME.test(text) || whatIsWrong(count, text) === undefined) return count.parseArg?.(text, 0);
     try {
-      return new Date(readMoment(text));
+      return new Date(parseTypedMoment(text, realClock.wall_ms()));
     } catch (error) {
       throw error instanceof MomentError ? new InvalidArgumentError(error.message) : error;
     }

@@ -5,7 +5,8 @@ import { isLockError, lockError, REGISTERED_AGAIN } from '../../../../client/his
 import { isCompacted } from '../../../../client/history/undo-plan.js';
 import { QuorateError } from '../../../../common/api/errors.js';
 import { MomentError } from '../../../../common/text/moments.js';
-import { readMoment } from '../../../../server/config/spellings.js';
+import { parseTypedMoment } from '../../../../server/config/local-time.js';
+import { realClock } from '../../../../server/system/clock.js';
 import { omitEmpty } from '../../go-format/json.js';
 import { leaseHex } from '../../output/format-lease.js';
 import { type Output, unsupportedFormat } from '../../output/printer.js';
@@ -61,7 +62,7 @@ function targetOf({ to, toTime }: UndoFlags): number | Date {
   }
   if (to !== 0) throw badArguments('--to and --to-time cannot be used together');
   try {
-    return new Date(readMoment(toTime));
+    return new Date(parseTypedMoment(toTime, realClock.wall_ms()));
   } catch (error) {
     throw error instanceof MomentError ? badArguments(`--to-time ${error.message}`) : error;
   }
