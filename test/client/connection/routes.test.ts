@@ -31,7 +31,11 @@ interface Case {
 }
 
 const HEADER = { cluster_id: 1n, member_id: 1n, revision: 1, raft_term: 1, raft_index: 1 };
-const VERDICT = { ok: true, header: HEADER, result: { op: 'kv.timeline', body: { revision: 1, verdict: 'valid' } } };
+const VERDICT = {
+  ok: true,
+  header: HEADER,
+  result: { op: 'kv.timeline', body: { revision: 1, verdict: 'valid', time_ms: 0 } },
+};
 
 /** A request is sent at 0 ms, and reported as overdue at 1,000 ms. */
 async function run({ voters, subject = 'c.batch', served_ms = Infinity, ttl_ms, ...given }: Case) {

@@ -119,7 +119,7 @@ const THINGS: Readonly<Record<string, Thing>> = {
 /** The functions that keep nothing up to date, by the reason. */
 const NOT_LIVE = {
   'it gives one result': `connect diffValues keyExists keyMissing leaderOf planUndo transact
-    createBarrier createDoubleBarrier createPriorityQueue createQueue`,
+    createBarrier createDoubleBarrier createPriorityQueue createQueue createWorkflow`,
   'its signal reports a loss': `openSession createMutex createRwMutex createSemaphore
     exclusively oncePerTick sharePartitions`,
 };
