@@ -209,8 +209,10 @@ export function drillBefore(election: Election, drills: readonly Drill[]): Drill
     return isAbsence(drill) && (own === undefined ? isWitness && !hasStart : REASONS[own.reason].isShared === true);
   };
   const distanceOf = (drill: Drill): number => Math.abs(drill.from_ms - from_ms);
-  const isOwn = (drill: Drill): number => Number(drill.member === former);
-  return drills.filter(isCause).toSorted((a, b) => isOwn(b) - isOwn(a) || distanceOf(a) - distanceOf(b))[0];
+  // If only some members miss the leader, their own drills explain that better than the leader's.
+  const isLeaderGone = hasStart || election.won !== undefined;
+  const fitOf = (drill: Drill): number => Number((drill.member === former) === isLeaderGone);
+  return drills.filter(isCause).toSorted((a, b) => fitOf(b) - fitOf(a) || distanceOf(a) - distanceOf(b))[0];
 }
 
 function textOf(election: Election, { clause, isSymptom }: Cause): string {

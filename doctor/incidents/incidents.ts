@@ -134,7 +134,7 @@ function isSymptom(group: Group, event: PastEvent): boolean {
   // An overload of one member slows all of them.
   if (isAbout(event, ...STRAIN) && problems.some((each) => isDuringOverload(each, span))) return true;
   if (!SYMPTOMS.test(topicOf(event))) return false;
-  if (election === undefined && missesLeader(group, event)) return true;
+  if (election?.won === undefined && missesLeader(group, event)) return true;
   // If no winner is known, the other members may still have a leader, so only members with election events count.
   const hadNoLeader = election?.won !== undefined || election?.events.some(({ member }) => member === event.member);
   return (

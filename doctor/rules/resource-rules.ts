@@ -38,7 +38,7 @@ const slowDisk: Rule = (view) =>
     const what =
       trouble === 'stuck'
         ? `has been stalled for ${durationText(longestWriteMs(vitals))}`
-        : `is slow: an fsync takes ${durationText(vitals.log_sync_p50_ms)}`;
+        : `is slow: an fsync takes ${durationText(Math.max(vitals.log_sync_p50_ms, vitals.store_write_p50_ms))}`;
     const severity = disksThatStopWrites(view).includes(name) ? 'down' : 'warning';
     return finding(severity)('slow-disk', `The disk of ${name} ${what}.`, {
       members: [name],

@@ -167,6 +167,8 @@ export interface Change {
   /** When the change was made and by whom, if an archive has it. */
   readonly stamp?: string;
   readonly what: 'created' | 'changed' | 'deleted' | 'lease expired' | 'lease revoked';
+  /** It has put a program's key in a lock or a similar recipe, which cannot be restored. */
+  readonly isLock?: boolean;
   /** Null for a deletion. */
   readonly value: { readonly bytes: number; readonly preview: string } | null;
 }

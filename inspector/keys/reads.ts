@@ -122,11 +122,13 @@ function stampOf({ time, late, user }: KeyChange): Pick<Change, 'stamp'> {
   return { stamp: `${momentText(time.getTime())}${late ? ' at the latest' : ''}${user ? `, by ${user}` : ''}` };
 }
 
-function changeOf({ type, kv: { modRevision: revision, version, value }, cause }: KeyChange): Change {
+function changeOf({ type, kv: { key, modRevision: revision, version, value, lease }, cause }: KeyChange): Change {
   if (type === 'delete') return { revision, what: cause === 'user' ? 'deleted' : cause, value: null };
   const text = toText(value) ?? hexPairs(value.subarray(0, PREVIEW_LENGTH));
   const preview = text.slice(0, PREVIEW_LENGTH).replace(/\s+/g, ' ');
-  return { revision, what: version === 1 ? 'created' : 'changed', value: { bytes: value.length, preview } };
+  const what = version === 1 ? 'created' : 'changed';
+  const isLock = isContenderKey(toName(key), lease);
+  return { revision, what, ...(isLock && { isLock }), value: { bytes: value.length, preview } };
 }
 
 export async function readDifference(client: Client, body: JsonBody): Promise<ResultOf<'diff'>> {

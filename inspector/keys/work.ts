@@ -112,13 +112,11 @@ export async function retryWork(client: Client, body: JsonBody): Promise<WriteOu
   const name = textIn(body, 'name');
   const seen = revisionIn(body, 'seen', 1);
   const key = kind === 'tasks' ? recordKey(prefix, name) : keysOf(prefix, name).instance;
-  const revisionNow = async () => (await client.kv.get(key, { keysOnly: true })).kvs[0]?.modRevision ?? 0;
-  const retry = (): Promise<boolean> =>
-    kind === 'tasks'
-      ? retryTask(client, prefix, name)
-      : retryInstance(Scope.ofCall(client), prefix, name, body['skipsEvent'] === true);
-  const revision = await revisionNow();
-  return { written: revision === seen && (await retry()), revision, key: keyText(fromText(key)) };
+  const written = await (kind === 'tasks'
+    ? retryTask(client, prefix, name, undefined, seen)
+    : retryInstance(Scope.ofCall(client), prefix, name, body['skipsEvent'] === true, seen));
+  const revision = written ? seen : ((await client.kv.get(key, { keysOnly: true })).kvs[0]?.modRevision ?? 0);
+  return { written, revision, key: keyText(fromText(key)) };
 }
 
 /** The search for work reads this many folders, and this many entries of each. */

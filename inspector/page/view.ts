@@ -1,6 +1,7 @@
 /** The view: everything to draw for one point in time, rebuilt at most ten times a second. */
 import { KILLED } from '../../common/api/inspection.js';
 import { type Drill, drillsIn } from '../../doctor/incidents/drills.js';
+import { type Incident, incidentsIn } from '../../doctor/incidents/incidents.js';
 import type { PastEvent } from '../../doctor/rules/examination.js';
 import type { Caller, MemberShown, ReplicasShown, Trouble } from '../feed.js';
 import { type Card, cardOf, type Situation, situationAfter } from './model/cards.js';
@@ -17,6 +18,7 @@ import type { EventLog, MemberLine } from './model/event-log.js';
 interface Logged {
   readonly events: readonly PastEvent[];
   readonly drills: readonly Drill[];
+  readonly incidents: readonly Incident[];
   /** The reported lines that it was made from. */
   readonly lines: readonly MemberLine[];
 }
@@ -140,7 +142,15 @@ function lookAt(known: Known, version: number, shown: View | undefined): View {
     version,
     recording,
     file: known.file,
-    health: healthOf({ examined, freshness, cards, changed_ms: situation.since_ms, now_ms, trouble }),
+    health: healthOf({
+      examined,
+      freshness,
+      cards,
+      incidents: logged.incidents,
+      changed_ms: situation.since_ms,
+      now_ms,
+      trouble,
+    }),
     situation,
     logged,
     examined,
@@ -171,7 +181,7 @@ function loggedUntil({ members, ages_ms }: Scene, { examined, eventLog: { lines 
     (ages_ms.get(event.member) ?? Infinity) > member_silent_ms ||
     ownTimeOf(event) <= (members.get(event.member)?.at_ms ?? Infinity);
   const events = loggedEvents(examined?.diagnosis?.events?.filter(isDue) ?? [], lines, clockOf);
-  return { events, drills: drillsIn(events), lines };
+  return { events, drills: drillsIn(events), incidents: incidentsIn(events), lines };
 }
 
 /** A node that is not a member has a card only while it reports. */

@@ -70,13 +70,15 @@ interface Seen {
   readonly feed?: Freshness['state'];
   readonly trouble?: Trouble;
   readonly changed_ms?: number;
+  readonly incidents?: readonly { isOpen: boolean; text: string }[];
 }
 
-function healthAt(changes: Changes, { now_ms = 3_000, cards = [], feed = 'live', trouble, changed_ms = -1 }: Seen) {
+function healthAt(changes: Changes, seen: Seen) {
+  const { now_ms = 3_000, cards = [], feed = 'live', trouble, changed_ms = -1, incidents = [] } = seen;
   const message = { kind: 'diagnosis', error: '', isRedacted: false, age_ms: 0 } as const;
   const last = { ...message, diagnosis: diagnose(examined(changes)), at_ms: 0 };
   const freshness = { state: feed, since_ms: 0, ages_ms: new Map<string, number>() };
-  return healthOf({ examined: last, freshness, cards, changed_ms, now_ms, trouble });
+  return healthOf({ examined: last, freshness, cards, incidents, changed_ms, now_ms, trouble });
 }
 
 function card(role: string, kind: Card['status']['kind'] = 'reporting', term = 2): Card {
@@ -105,6 +107,11 @@ test('a card with trouble is a warning, which only a later examination may put i
   for (const changed_ms of [-1, 1]) assert.equal(verdictOf({}, changed_ms), 'warning: n1 has no leader.');
   assert.match(verdictOf(full, -1), /^warning: .*needs attention/);
   assert.equal(verdictOf(full, 1), 'warning: n1 has no leader.');
+});
+
+test('an incident is a warning while it lasts, although the examination has found nothing', () => {
+  const stateOf = (isOpen: boolean) => healthAt({}, { incidents: [{ isOpen, text: 'The disk of n1 is slow.' }] }).state;
+  assert.deepEqual([stateOf(true), stateOf(false)], ['warning', 'healthy']);
 });
 
 test('a new term or trouble is a change, and the leader that the page first finds is none', () => {

@@ -44,12 +44,12 @@ export function readTasks<T>(
   return readOnce(client, 'the tasks were not read', { ...reading, key: recordKey(prefix, ''), prefix: true }, call);
 }
 
-/** False unless the task had failed. */
-export async function retryTask(client: Client, prefix: string, name: string, call?: CallOptions): Promise<boolean> {
+/** False unless the task had failed, and has not changed after the revision `seen`. */
+export async function retryTask(client: Client, prefix: string, name: string, call?: CallOptions, seen = Infinity) {
   const scope = Scope.ofCall(client, call);
   const { earliest_ms } = await scope.time();
-  return change(scope, prefix, name, (task) =>
-    task.state === 'Failed' ? [putRecord(prefix, afterRetry(task, earliest_ms))] : undefined,
+  return change(scope, prefix, name, (task, revision) =>
+    task.state === 'Failed' && revision <= seen ? [putRecord(prefix, afterRetry(task, earliest_ms))] : undefined,
   );
 }
 
@@ -87,11 +87,11 @@ async function change(
   scope: Scope,
   prefix: string,
   name: string,
-  decide: (task: Task) => readonly Op[] | undefined,
+  decide: (task: Task, revision: number) => readonly Op[] | undefined,
 ): Promise<boolean> {
   for (;;) {
     const record = await readTask(scope, prefix, name);
-    const operations = record && decide(record.task);
+    const operations = record && decide(record.task, record.modRevision);
     if (record === undefined || operations === undefined) return false;
     const isUnchanged = compare.modRevision(record.key).equals(record.modRevision);
     if (!(await scope.commit([isUnchanged], operations)).succeeded) continue;

@@ -30,9 +30,10 @@ export function readInstances<T>(
 }
 
 /** False unless the instance is set aside. The same rejection would fail again, so its promise runs anew. */
-export async function retryInstance(scope: Scope, name: string, id: string, skipsEvent = false): Promise<boolean> {
+export async function retryInstance(scope: Scope, name: string, id: string, skipsEvent = false, seen = Infinity) {
   const record = await readInstance(scope, name, id);
-  if (record?.value.setAside === undefined) return false;
+  // [safety] After the revision that the caller has seen, another event may have failed, which must not be dropped.
+  if (record?.value.setAside === undefined || record.modRevision > seen) return false;
   const { keys = [], rerun } = record.value.setAside;
   const changes = changesOf(name, record.value, { ...record.value, setAside: undefined, wakeMs: 0 });
   if (skipsEvent || rerun !== undefined) changes.push(...keys.map((key) => op.delete(key)));

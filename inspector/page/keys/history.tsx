@@ -160,6 +160,7 @@ function OpenedChange({
 }: Props & { readonly change: Change; readonly previous: number; readonly newest: number }) {
   const { revision, value, what } = change;
   const isCurrent = revision === facts.modRevision;
+  const isRestorable = value !== null && !isCurrent && !change.isLock && facts.lock === null;
   const possible = {
     previous: previous > 0 && what !== 'created',
     now: facts.modRevision > 0 && !isCurrent,
@@ -179,7 +180,7 @@ function OpenedChange({
           isPossible={(name) => possible[name]}
         />
         <span className="space" />
-        {putBack !== undefined && value !== null && !isCurrent && (
+        {putBack !== undefined && isRestorable && (
           <ActionButton className="small" onClick={() => putBack(revision, newest)}>
             Restore this revision
           </ActionButton>

@@ -3,6 +3,7 @@
  * healthy. Otherwise the verdict is what the cards say. It includes any problem that keeps the page from seeing more.
  */
 import { listed } from '../../../common/text/amounts.js';
+import type { Incident } from '../../../doctor/incidents/incidents.js';
 import type { Diagnosis, Finding } from '../../../doctor/rules/examination.js';
 import type { DiagnosisMessage, Trouble } from '../../feed.js';
 import { type Card, leaderIn } from './cards.js';
@@ -53,6 +54,8 @@ interface Sight {
   readonly examined: Examined | null;
   readonly freshness: Freshness;
   readonly cards: readonly Card[];
+  /** The rows of Events. */
+  readonly incidents: readonly Pick<Incident, 'isOpen' | 'text'>[];
   /** When the cards' troubles or their leader last changed. */
   readonly changed_ms: number;
   readonly now_ms: number;
@@ -60,7 +63,7 @@ interface Sight {
 }
 
 export function healthOf(sight: Sight): Health {
-  const { freshness, cards, trouble } = sight;
+  const { freshness, cards, incidents, trouble } = sight;
   if (trouble?.isForbidden) return unknown('this page has no access.', trouble.text);
   if (freshness.state === 'broken') {
     const remedy = 'Check that quorate inspect is running. This page will reconnect automatically.';
@@ -76,6 +79,8 @@ export function healthOf(sight: Sight): Health {
   const troubles = troubled.flatMap((card) => card.trouble ?? []);
   if (troubles.length > 0) return { ...health, state: 'warning', verdict: troubles.slice(0, troubles_max).join(' ') };
   if (health.state !== 'healthy') return health;
+  const ongoing = incidents.findLast(({ isOpen }) => isOpen);
+  if (ongoing !== undefined) return { ...health, state: 'warning', verdict: ongoing.text };
   if (freshness.state === 'silent')
     return unknown('the members respond, but send no reports to the inspector.', run_doctor);
   const unheard = cards.filter(({ status }) => status.kind === 'unheard').map(({ name }) => name);

@@ -57,7 +57,7 @@ export function* contradictionsIn({ health, verdict, cards, rows }: Sample): Gen
   const ongoing = rows.filter((row) => row.startsWith('ongoing'));
   if (health === 'healthy') {
     if (!cards.every(isCalm)) yield 'the banner is healthy above a card with trouble';
-    if (ongoing.some((row) => row.startsWith('ongoing drill'))) yield 'the banner is healthy during a drill';
+    if (ongoing.length > 0) yield 'the banner is healthy during an incident';
     const leaders = cards.filter(({ role }) => role === 'leader').map(({ name }) => name);
     const named = /leader (n\d)/.exec(verdict)?.[1];
     if (cards.length > 0 && named !== undefined && named !== leaders.join()) yield 'the banner names another leader';
@@ -79,5 +79,6 @@ export function* contradictionsIn({ health, verdict, cards, rows }: Sample): Gen
     if (role === 'leader' && isCalm(card) && says(`The leader was ${name}`) && cards.filter(isCalm).length > 1)
       yield `${name} leads, but not in Events`;
   }
+  if (rows.some((row) => row.includes('logged: role changed'))) yield 'a change of role belongs to no incident';
   if (rows.some((row) => /^(ongoing )?drill .*cause unknown/.test(row))) yield 'a drill has an unknown cause';
 }

@@ -4,6 +4,8 @@ import { test } from 'node:test';
 import * as xstate from 'xstate';
 import { createWorkflow, type StoredSnapshot } from '../../../../client/index.js';
 import { keysOf } from '../../../../client/recipes/workflows/records.js';
+import { retryInstance } from '../../../../client/recipes/workflows/operations.js';
+import { Scope } from '../../../../client/scope/scope.js';
 import { DAY_MS, orderMachine, stage } from './stage.js';
 
 const { assign, createMachine, fromPromise } = xstate;
@@ -153,4 +155,16 @@ test('an instance that was deleted by hand leaves its partition quiet', async (t
   await work();
   await cluster.skip(31 * DAY_MS);
   assert.deepEqual(await keys(), []);
+});
+
+test('[safety] a retry drops no event that has failed after the revision which its caller has seen', async (t) => {
+  const { client, orders, work, stateOf } = await stage(t);
+  await work();
+  await orders.start('a');
+  for (let count = 0; count < 2; count++) await orders.send('a', { type: 'poison' });
+  assert.equal(await stateOf('a'), 'setAside');
+  const { revision } = (await client.kv.get('x')).header;
+  const retry = () => retryInstance(Scope.ofCall(client), 'orders', 'a', true, revision);
+  assert.deepEqual([await retry(), await stateOf('a')], [true, 'setAside']);
+  assert.deepEqual([await retry(), await stateOf('a')], [false, 'setAside']);
 });
