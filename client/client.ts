@@ -18,7 +18,7 @@ import { createLeaseApi, createTimeToLive } from './lease.js';
 import { createMaintenanceApi } from './maintenance.js';
 import { confineConnection, createNamespace } from './namespace.js';
 import { call } from './operation-call.js';
-import { ClusterClock } from './scope/cluster-clock.js';
+import { ClusterClock, type Told } from './scope/cluster-clock.js';
 import type { Client, ConnectOptions } from './types.js';
 import { withValues } from './values/values.js';
 import { createWatchApi } from './watch.js';
@@ -110,9 +110,9 @@ export function createClient(
 }
 
 /** Concurrent calls share the request, so one call's short timeout must not end it. */
-async function askTime(connection: Connection, wanted_ms = 0): Promise<number> {
+function askTime(connection: Connection, wanted_ms = 0): Promise<Told> {
   const timeoutMs = Math.max(wanted_ms, connection.state.timeout_ms);
-  return (await call(connection, 'kv.timeline', { timeline: 0, revision: 0 }, { timeoutMs })).timeMs;
+  return call(connection, 'kv.timeline', { timeline: 0, revision: 0 }, { timeoutMs });
 }
 
 function requirePositive(option: string, value: number): number {

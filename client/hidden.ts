@@ -80,7 +80,7 @@ const lastTimestamps = new WeakMap<Clock, bigint>();
 /** The parts of a client that is no namespace, and never closes. */
 export const partsOn = (clock: Clock, random: Random = clientRandom): HiddenParts => ({
   clock,
-  time: new ClusterClock(clock, () => Promise.resolve(0)),
+  time: new ClusterClock(clock, () => Promise.resolve({ timeMs: 0, doubtMs: 0 })),
   random,
   shutdown: new Shutdown(clock),
   closed: new AbortController().signal,

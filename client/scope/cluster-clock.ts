@@ -13,8 +13,13 @@ export interface Time {
   readonly latest_ms: number;
 }
 
-interface Sample {
-  readonly time_ms: number;
+/** What a member says. [safety] If two clocks disagree, either may be right, so the time may be `doubtMs` later. */
+export interface Told {
+  readonly timeMs: number;
+  readonly doubtMs: number;
+}
+
+interface Sample extends Told {
   readonly sent_ms: number;
   readonly received_ms: number;
   /** This machine's wall clock, less its monotonic clock. */
@@ -35,18 +40,18 @@ export class ClusterClock {
 
   constructor(
     private readonly clock: Clock,
-    /** Resolves to 0 at a member of 0.11.0. This machine's clock then counts. */
-    private readonly ask: (timeoutMs: number | undefined) => Promise<number>,
+    /** The time is 0 at a member of 0.11.0. This machine's clock then counts. */
+    private readonly ask: (timeoutMs: number | undefined) => Promise<Told>,
   ) {}
 
   /** Makes no request. Before the first `read`, it is this machine's time. */
   estimate(): Time {
     const now_ms = this.clock.now_ms();
-    const own = { time_ms: this.clock.wall_ms(), sent_ms: now_ms, received_ms: now_ms };
-    const { time_ms, sent_ms, received_ms } = this.#sample ?? own;
+    const own = { timeMs: this.clock.wall_ms(), doubtMs: 0, sent_ms: now_ms, received_ms: now_ms };
+    const { timeMs, doubtMs, sent_ms, received_ms } = this.#sample ?? own;
     return {
-      earliest_ms: Math.floor(time_ms + now_ms - received_ms),
-      latest_ms: Math.ceil(time_ms + now_ms - sent_ms),
+      earliest_ms: Math.floor(timeMs + now_ms - received_ms),
+      latest_ms: Math.ceil(timeMs + doubtMs + now_ms - sent_ms),
     };
   }
 
@@ -82,9 +87,9 @@ export class ClusterClock {
 
   async #takeSample(timeoutMs: number | undefined): Promise<Sample> {
     const sent_ms = this.clock.now_ms();
-    const told_ms = await this.ask(timeoutMs);
+    const { timeMs, doubtMs } = await this.ask(timeoutMs);
     const received_ms = this.clock.now_ms();
     const wall_ms = this.clock.wall_ms();
-    return { time_ms: told_ms || wall_ms, sent_ms, received_ms, origin_ms: wall_ms - received_ms };
+    return { timeMs: timeMs || wall_ms, doubtMs, sent_ms, received_ms, origin_ms: wall_ms - received_ms };
   }
 }

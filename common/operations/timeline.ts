@@ -22,7 +22,12 @@ export type Verdict = (typeof VERDICTS)[number];
 export const timelineOperations = [
   operation('kv.timeline', {
     request: { timeline: field.integer, revision: field.integer },
-    response: { revision: field.headerRevision, verdict: field.oneOf(VERDICTS), time_ms: field.integer },
+    response: {
+      revision: field.headerRevision,
+      verdict: field.oneOf(VERDICTS),
+      time_ms: field.integer,
+      doubt_ms: field.integer,
+    },
     // [safety] The read is linearizable, because a lagging member would report a position ahead of it as lost.
     ...linearizableRead,
     needs: 'nothing',

@@ -2,6 +2,7 @@
 import asyncio
 import json
 import sys
+import time
 import uuid
 
 from main import PREFIX, call, connect
@@ -25,6 +26,7 @@ async def send_event(nc, workflow, instance, event, event_id):
     clock, _ = await call(nc, "kv.timeline")
     escaped = instance.replace("%", "%25").replace("/", "%2F")
     inbox = f"{workflow}/queue/{sum(instance.encode()) % 16}/inbox/{escaped}/"
+    key = f"{inbox}{time.time_ns()}-{uuid.uuid4().hex}"
     accepted = f"{workflow}/accepted/{escaped}/{event_id}"
     is_running = {"key": f"{workflow}/instance/{escaped}", "result": "greater", "version": 0}
     letter = json.dumps({"event": event, "atMs": clock["time_ms"]})
@@ -32,7 +34,7 @@ async def send_event(nc, workflow, instance, event, event_id):
         nc,
         "kv.txn",
         compare=[is_running, {"key": accepted, "version": 0}],
-        success=[{"put": {"key": inbox + uuid.uuid4().hex, "value": letter}}, {"put": {"key": accepted}}],
+        success=[{"put": {"key": key, "value": letter}}, {"put": {"key": accepted}}],
         failure=[{"range": {"key": accepted}}],
     )
     if not response["succeeded"] and not response["responses"][0]["range"]["kvs"]:

@@ -44,6 +44,14 @@ for (const days of [-2, 2]) {
   });
 }
 
+test('for a delay, either of two clocks that disagree may be right', () => {
+  const time = new ClusterTime({ now_ms: () => 7, wall_ms: () => DAY_MS });
+  time.receive(memberId(2n), 0);
+  assert.deepEqual(time.middle(), [0, DAY_MS]);
+  time.receive(memberId(3n), DAY_MS + 500);
+  assert.deepEqual(time.middle(), [DAY_MS, DAY_MS]);
+});
+
 test('one other clock changes nothing, and two that agree count until a member is removed', () => {
   for (const wall_ms of [0, 2 * DAY_MS]) {
     const time = new ClusterTime({ now_ms: () => 7, wall_ms: () => DAY_MS });

@@ -156,10 +156,10 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'kv.history': async (query, { ports, system }) => withStamps(archiveNow(system), await ports.kv.keyChanges(query)),
   'kv.revision': ({ time_ms }, { ports, system }) =>
     findRevision(archiveNow(system), time_ms, ports.kv.status.revision),
-  'kv.timeline': (position, { ports, services }) => ({
-    ...ports.kv.judge(position),
-    time_ms: Math.max(0, Math.floor(services.time.wall_ms())),
-  }),
+  'kv.timeline': (position, { ports, services }) => {
+    const [time_ms = 0, later_ms = 0] = services.time.middle().map((each) => Math.max(0, Math.floor(each)));
+    return { ...ports.kv.judge(position), time_ms, doubt_ms: later_ms - time_ms };
+  },
   'lease.keepalive': ({ ids }, { system }) =>
     new Promise((resolve, reject) => post(system, 'leaseTicker', { type: 'renew', ids, resolve, reject })),
   'lease.timetolive': async (body, { ports, system }) => {

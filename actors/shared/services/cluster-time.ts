@@ -14,20 +14,20 @@ export class ClusterTime {
 
   constructor(private readonly clock: Pick<Clock, 'now_ms' | 'wall_ms'>) {}
 
-  /**
-   * The median, or this member's clock if that is close to it. [safety] An even number of clocks has two in the middle.
-   * Of these, the clock nearer to this member's counts, so that no single other member can move the time.
-   */
+  /** [safety] Of two clocks in the middle, the nearer one counts, so that no single other member can move the time. */
   wall_ms(): number {
+    const [earlier_ms, later_ms] = this.middle();
+    return Math.min(Math.max(this.clock.wall_ms(), earlier_ms), later_ms);
+  }
+
+  /** The two clocks in the middle, which are one for an odd number. This member's stands for those close to it. */
+  middle(): readonly [earlier_ms: number, later_ms: number] {
     const local_ms = this.clock.wall_ms();
     const now_ms = this.clock.now_ms();
-    const times = [local_ms];
-    for (const offset_ms of this.#offsets_ms.values()) times.push(now_ms + offset_ms);
+    const others = [...this.#offsets_ms.values()].map((offset_ms) => now_ms + offset_ms);
+    const times = [local_ms, ...others].map((each) => (Math.abs(each - local_ms) < TOLERANCE_MS ? local_ms : each));
     times.sort((a, b) => a - b);
-    const earlier_ms = times[Math.floor((times.length - 1) / 2)] as number;
-    const later_ms = times[Math.floor(times.length / 2)] as number;
-    const median_ms = Math.min(Math.max(local_ms, earlier_ms), later_ms);
-    return Math.abs(median_ms - local_ms) < TOLERANCE_MS ? local_ms : median_ms;
+    return [times[Math.floor((times.length - 1) / 2)] as number, times[Math.floor(times.length / 2)] as number];
   }
 
   receive(from: MemberId, wall_ms: number): void {

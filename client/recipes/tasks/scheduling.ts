@@ -71,14 +71,15 @@ export class Scheduling {
     const { stm } = options;
     const scope = stm ? scopeOfStm(stm, client) : Scope.ofCall(client, options).with({ line: prefix });
     const waits = delay_ms > 0 || at_ms !== undefined;
+    const key = recordKey(prefix, name);
+    // The read comes first, so that `transact` notices a call that its function has not awaited.
+    if (stm !== undefined && (await stm.get(key)) !== undefined) throw existsError(name);
     const now = waits ? await scope.time() : undefined;
     // [safety] A task whose two times are equal starts at once, so `at` must not meet a time that is still ahead.
     const scheduledAtMs = now !== undefined && delay_ms > 0 ? now.latest_ms : timeOf(client);
     const dueAtMs = at_ms ?? scheduledAtMs + delay_ms;
     const record = encodeTask(newTask(name, work, { ...settings, scheduledAtMs, dueAtMs }));
-    const key = recordKey(prefix, name);
     if (stm !== undefined) {
-      if ((await stm.get(key)) !== undefined) throw existsError(name);
       stm.put(key, record);
       if (waits) stm.put(claimKey(prefix, name), '');
       return;

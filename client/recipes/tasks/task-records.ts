@@ -3,7 +3,7 @@ import type { TaskState } from '../../../machines/client/task.machine.js';
 import { limits } from '../../../common/limits.js';
 import { stringOf } from '../../arguments/kinds.js';
 import { PLAUSIBLE_TTL_MS } from '../../convert/requests.js';
-import { keyExists, op } from '../../txn.js';
+import { compare, keyExists, op } from '../../txn.js';
 import type { Op } from '../../types.js';
 import type { Decode } from '../../values/codec.js';
 import type { Entry } from '../../values/types.js';
@@ -193,9 +193,11 @@ export function expiryOf(task: Task): { readonly ttlMs?: number } {
 export const putRecord = (prefix: string, task: Task): Op =>
   op.put(recordKey(prefix, task.name), encodeTask(task), expiryOf(task));
 
-/** Deletes a task unread. If a worker runs it, a canceled record stays for a moment, which aborts its signal. */
-export function dropTask(prefix: string, name: string): Op {
+/** Deletes a task unread, unless it is new. If a worker runs it, a canceled record stays briefly, to abort it. */
+export function dropIfBegun(prefix: string, name: string): Op {
+  const key = recordKey(prefix, name);
   const claim = claimKey(prefix, name);
   const canceled = putRecord(prefix, afterCancel(newTask(name, null, { attemptsMax: 1, removeAfterMs: 0 }), 0));
-  return op.txn([keyExists(claim)], [canceled, op.delete(claim)], [op.delete(recordKey(prefix, name))]);
+  const drop = op.txn([keyExists(claim)], [canceled, op.delete(claim)], [op.delete(key)]);
+  return op.txn([compare.version(key).greater(1)], [drop]);
 }

@@ -2,8 +2,15 @@
 import { createActor, type ExecutableActionObject } from 'xstate';
 import { notify } from '../../arguments/callbacks.js';
 import { actorOptions } from '../session.js';
-import type { Chart } from './chart.js';
+import { type Chart, unfitError } from './chart.js';
 import type { Draft } from './draft.js';
+
+function refuseSelf(): never {
+  throw unfitError('an action', 'self');
+}
+
+/** No actor runs, so what an action sends to it would be lost. */
+const NO_SELF = { send: refuseSelf, getSnapshot: refuseSelf } as never;
 
 export function announce(chart: Chart, { instance, steps }: Draft, report?: (error: unknown) => void): void {
   const sessionId = `${chart.name}/${instance.id}`;
@@ -21,7 +28,7 @@ export function announce(chart: Chart, { instance, steps }: Draft, report?: (err
 }
 
 function run({ type, exec, info, params }: ExecutableActionObject): unknown {
-  if (type !== 'xstate.log') return exec?.(info, params);
+  if (type !== 'xstate.log') return exec?.({ ...info, self: NO_SELF }, params);
   const { label, value } = params as { readonly label?: string; readonly value: unknown };
   return label === undefined ? console.log(value) : console.log('%s', label, value);
 }

@@ -25,8 +25,9 @@ export const UNFIT_ACTIONS: Readonly<Record<string, string>> = {
   'xstate.emit': 'emit',
 };
 
-/** Finds such a call inside a function. One that this misses is refused when it runs. */
-const UNFIT_CALL = /(?:(?<![\w.])spawn|(?<=enqueue\.)(?:spawnChild|stopChild|sendTo|sendParent|emit))(?=\()/;
+/** These find such calls inside a function. One that they miss is refused when it runs. */
+const SPAWN_CALL = /(?<![\w.])spawn(?=\()/;
+const UNFIT_CALL = /(?:self\.(?:send|getSnapshot)|(?<=enqueue\.)(?:spawnChild|stopChild|sendTo|sendParent|emit))(?=\()/;
 
 export const unfitError = (where: string, feature: string): QuorateError =>
   badRequest(`client: ${where} uses ${feature}, which a workflow cannot store; invoke a promise, or raise an event`);
@@ -34,24 +35,24 @@ export const unfitError = (where: string, feature: string): QuorateError =>
 const nodesFrom = (node: AnyStateNode): AnyStateNode[] => [node, ...Object.values(node.states).flatMap(nodesFrom)];
 
 export function chartOf(name: string, given: AnyStateMachine, options: WorkflowOptions): Chart {
-  if (typeof given?.provide !== 'function') {
-    throw badRequest(`client: createWorkflow was given ${describe(given)}; it takes a machine, from createMachine()`);
+  if (typeof given?.provide !== 'function' || given.options === undefined) {
+    throw badRequest(`client: createWorkflow was given ${describe(given)}; it takes a machine of xstate 5.31 or later`);
   }
   const machine = given.provide({});
   machine.options.maxIterations = Math.min(machine.options.maxIterations ?? Infinity, MICROSTEPS_MAX);
-  checkAction('the context', { collect: machine.config.context as unknown });
-  const { actions, actors } = machine.implementations;
+  checkAction('the context', { assignment: { context: machine.config.context as unknown } });
+  const { actions, actors, delays } = machine.implementations;
   const states = new Map(nodesFrom(machine.root).map((node) => [node.id, node]));
   const promises = new Map<string, AnyActorLogic>();
   for (const node of states.values()) {
     const where = `the state ${node.id}`;
     const transitions = [...[...node.transitions.values()].flat(), ...(node.always ?? []), node.initial];
     for (const action of [...node.entry, ...node.exit, ...transitions.flatMap((each) => each.actions)]) {
-      checkAction(
-        where,
-        typeof action === 'function' ? action : actions[(action as BuiltIn).type ?? (action as string)],
-      );
+      const actionName = (action as BuiltIn).type ?? (action as string);
+      checkAction(where, typeof action === 'function' ? action : actions[actionName]);
     }
+    const unknown = node.after.find(({ delay }) => typeof delay === 'string' && !(delay in delays))?.delay as string;
+    if (unknown) throw badRequest(`client: ${where} waits for ${unknown}, which is not among its delays`);
     for (const [at, { src, onSnapshot }] of node.invoke.entries()) {
       const configured: unknown = [node.config.invoke].flat()[at]?.src;
       const logic = (typeof configured === 'string' ? actors[configured] : configured) as AnyActorLogic | undefined;
@@ -71,9 +72,10 @@ type BuiltIn = Readonly<{ type?: string; assignment?: object; collect?: unknown 
 
 function checkAction(where: string, action: unknown): void {
   const { type = '', assignment = {}, collect } = (action ?? {}) as BuiltIn;
-  const parts = [collect, assignment, ...(Object.values(assignment) as unknown[])];
-  const feature =
-    UNFIT_ACTIONS[type] ?? UNFIT_CALL.exec(parts.filter((part) => typeof part === 'function').join())?.[0];
+  const find = (call: RegExp, ...parts: unknown[]) =>
+    call.exec(parts.filter((part) => typeof part === 'function').join())?.[0];
+  const assigners = [assignment, ...(Object.values(assignment) as unknown[])];
+  const feature = UNFIT_ACTIONS[type] ?? find(SPAWN_CALL, ...assigners) ?? find(UNFIT_CALL, action, collect);
   if (feature !== undefined) throw unfitError(where, feature);
 }
 

@@ -11,20 +11,13 @@ import { badRequest } from '../../../common/api/errors.js';
 import { logRejection } from '../../arguments/callbacks.js';
 import { jsonCopy } from '../records.js';
 import { type Chart, UNFIT_ACTIONS, unfitError } from './chart.js';
-import type { Instance, Letter, Timer, Work } from './records.js';
+import { type Instance, type Letter, runs, type Timer, type Work } from './records.js';
 
 /** An event that was applied, with the plain actions to run once it is committed. */
 export type Step = Readonly<{ event: AnyEventObject; snapshot: AnyMachineSnapshot; actions: ExecutableActionObject[] }>;
 
 /** The parameters of XState's own actions. Each has only some of them. */
-type Asked = Readonly<{
-  id: string;
-  sendId: string;
-  event: AnyEventObject;
-  delay?: number;
-  src: string;
-  input: unknown;
-}>;
+type Asked = Record<'id' | 'sendId' | 'src', string> & { event: AnyEventObject; delay?: number; input: unknown };
 
 /** The last moment that a `Date` can hold. */
 const LAST_MS = 8.64e15;
@@ -36,7 +29,7 @@ const activeIn = (snapshot: AnyMachineSnapshot): readonly AnyStateNode[] => snap
 export class Draft {
   readonly steps: Step[] = [];
   /** The invocations that have begun, of which some may have ended since. */
-  readonly begun: Work[] = [];
+  begun: Work[] = [];
   #instance: Instance;
 
   constructor(
@@ -91,15 +84,18 @@ export class Draft {
       const id = eventType as string;
       if (this.#instance.timers.some((timer) => timer.id === id)) continue;
       const delay_ms = Number(evaluate(typeof delay === 'string' ? machine.implementations.delays[delay] : delay));
-      this.#setTimer(id, { type: id }, old.shift()?.fromMs ?? now_ms, delay_ms);
+      const { fromMs = now_ms, dueMs } = old.shift() ?? {};
+      this.#setTimer(id, { type: id }, fromMs, dueMs === null ? null : delay_ms);
     }
     const invokes = activeIn(snapshot).flatMap(({ invoke }) => invoke);
+    const { invocations } = this.#instance;
+    const spare = invocations.filter(({ id, src }) => !invokes.some((each) => each.id === id && each.src === src));
+    this.#instance.invocations = invocations.filter((each) => !spare.includes(each));
     for (const { id, src, input } of invokes) {
-      const { invocations } = this.#instance;
-      if (invocations.some((each) => each.id === id)) continue;
-      const renamed = invocations.find((each) => each.src === src && !invokes.some((other) => other.id === each.id));
-      if (renamed === undefined) this.#begin(id, src as string, evaluate(input));
-      else renamed.id = id;
+      if (this.#instance.invocations.some((each) => each.id === id)) continue;
+      const at = spare.findIndex((each) => each.src === src);
+      if (at < 0) this.#begin(id, src as string, evaluate(input));
+      else this.#instance.invocations.push(...spare.splice(at, 1).map((each) => ({ ...each, id })));
     }
     this.#store(snapshot);
   }
@@ -115,11 +111,12 @@ export class Draft {
     return true;
   }
 
-  receive({ event, work, output, error }: Letter, at_ms: number): void {
+  receive({ event, work, output, error, problem }: Letter, at_ms: number): void {
     if (work === undefined) return this.#apply(requireEvent(event), at_ms);
     // [safety] A result counts only once, and only while the state that has asked for it is active.
     const invocation = this.#instance.invocations.find(({ task }) => task === work.task);
     if (invocation === undefined) return;
+    if (problem !== undefined) throw new Error(problem);
     invocation.task = null;
     const kind = error === undefined ? 'done' : 'error';
     this.#apply({ type: `xstate.${kind}.actor.${invocation.id}`, actorId: invocation.id, output, error }, at_ms);
@@ -135,6 +132,7 @@ export class Draft {
     if (snapshot.status === 'error') throw snapshot.error;
     const instance = this.#instance;
     const actions: ExecutableActionObject[] = [];
+    const earlier = this.begun.length;
     for (const action of asked) {
       const { type } = action;
       const { id, sendId, event: raised, delay, src, input } = (action.params ?? {}) as Asked;
@@ -148,6 +146,8 @@ export class Draft {
     if (!Object.keys(snapshot.children as object).every((id) => this.#isInvoked(id)))
       throw unfitError('the machine', 'spawn');
     this.#store(snapshot);
+    // As in XState, a state that one transition enters and leaves invokes nothing.
+    this.begun = this.begun.filter(({ task }, at) => at < earlier || runs(this.#instance, task));
     this.steps.push({ event, snapshot, actions });
   }
 
@@ -155,8 +155,8 @@ export class Draft {
     return this.chart.states.values().some(({ invoke }) => invoke.some((each) => each.id === id));
   }
 
-  #setTimer(id: string | undefined, event: AnyEventObject, fromMs: number, delay_ms: number): void {
-    const dueMs = Math.min(fromMs + Math.max(0, Math.ceil(delay_ms) || 0), LAST_MS);
+  #setTimer(id: string | undefined, event: AnyEventObject, fromMs: number, delay_ms: number | null): void {
+    const dueMs = delay_ms === null ? null : Math.min(fromMs + Math.max(0, Math.ceil(delay_ms) || 0), LAST_MS);
     this.#instance.timers.push({ id, event, fromMs, dueMs });
   }
 
@@ -194,7 +194,5 @@ export class Draft {
 export function requireEvent(event: unknown): AnyEventObject {
   const { type } = (event ?? {}) as { readonly type?: unknown };
   if (typeof type === 'string' && type !== '*' && !type.startsWith('xstate.')) return event as AnyEventObject;
-  throw badRequest(
-    'client: an event must be an object with a type, which is not "*" and does not begin with "xstate."',
-  );
+  throw badRequest('client: an event must be an object with a type other than "*" and "xstate.…"');
 }

@@ -1,10 +1,7 @@
 /** Reads and retries instances. That needs no machine, so `quoratectl workflows` uses it too. */
-import type { WaitOptions } from '../../connection/wait.js';
 import type { Scope } from '../../scope/scope.js';
 import { compare, op } from '../../txn.js';
-import type { Client } from '../../types.js';
 import { decodeEntry, isInvalid } from '../../values/codec.js';
-import { type MirrorOptions, readOnce } from '../../values/mirror.js';
 import { kvsOf } from '../reads.js';
 import { timeOf } from '../tasks/task-records.js';
 import { changesOf, instanceDecoder, keysOf, taskOf } from './records.js';
@@ -16,17 +13,6 @@ export async function readInstance(scope: Scope, name: string, id: string) {
   const decoded = record && (await decodeEntry(instanceDecoder(name), record));
   if (decoded !== undefined && isInvalid(decoded)) throw decoded;
   return decoded;
-}
-
-/** Reads all records at one revision. It reads in pages, so only what `decode` and `keeps` leave stays in memory. */
-export function readInstances<T>(
-  client: Client,
-  name: string,
-  how: Pick<MirrorOptions<T>, 'decode' | 'keeps'>,
-  wait: WaitOptions,
-) {
-  const source = { ...how, key: `${name}/finished/`, prefix: true, secondPrefix: `${name}/instance/` };
-  return readOnce(client, 'the instances were not read', source, wait);
 }
 
 /** False unless the instance is set aside. The same rejection would fail again, so its promise runs anew. */

@@ -78,5 +78,5 @@ export async function own(ownership: Ownership, queue: string): Promise<void> {
     }
   }
 
-  await Promise.all([followLetters(), fireTimers()]);
+  await Promise.all([followLetters(), fireTimers()]).finally(() => Promise.all(turns.values()));
 }

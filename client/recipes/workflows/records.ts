@@ -13,7 +13,7 @@ import { op } from '../../txn.js';
 import type { Op } from '../../types.js';
 import { escapeName } from '../partitions/roster.js';
 import { recordDecoder, toJson } from '../records.js';
-import { dropTask, newTask, putRecord } from '../tasks/task-records.js';
+import { dropIfBegun, newTask, putRecord } from '../tasks/task-records.js';
 import type { InstanceSnapshot, StoredSnapshot } from './types.js';
 
 export interface Timer {
@@ -41,24 +41,23 @@ export interface Instance extends StoredSnapshot {
   /** The time in its timer key, if it has one. */
   wakeMs?: number | undefined;
   /** Those of the active states. `task` is null once the result is applied. */
-  invocations: { id: string; readonly src: string; task: string | null }[];
+  invocations: { readonly id: string; readonly src: string; task: string | null }[];
   /** How often each invocation has begun, by its id. */
   readonly counts: Record<string, number>;
-  /** If a letter has failed, `keys` are where it may be. If that is a rejection, `rerun` is its invocation. */
+  /** If a letter has failed, `keys` are where it may be. If that has no output, `rerun` is its invocation. */
   readonly setAside?: { readonly reason: string; readonly keys?: string[]; readonly rerun?: Work } | undefined;
 }
 
 export const statusOf = ({ isDone, setAside }: Instance): InstanceSnapshot['status'] =>
   setAside ? 'setAside' : isDone ? 'done' : 'active';
 
+export const runs = ({ invocations }: Instance, task: string) => invocations.some((each) => each.task === task);
+
+/** What a promise has resolved or rejected with, or else the `problem` that keeps the machine from knowing. */
+export type Result = Readonly<{ output?: unknown; error?: unknown; problem?: string }>;
+
 /** An event that was sent, or else the result of an invocation. */
-export type Letter = Readonly<{
-  atMs?: number;
-  event?: AnyEventObject;
-  work?: Work;
-  output?: unknown;
-  error?: unknown;
-}>;
+export type Letter = Result & Readonly<{ atMs?: number; event?: AnyEventObject; work?: Work }>;
 
 export const PARTITIONS = 16;
 
@@ -103,7 +102,7 @@ export const instanceDecoder = (name: string) =>
     return isOwn && isWhole ? (fields as unknown as Instance) : 'it is not the record of the instance in its key';
   });
 
-/** A promise that rejects is not run again. So attempts are used up only by workers that die, or lack its actor. */
+/** A promise that rejects is not run again. So attempts are used up only by workers that die. */
 export const taskOf = (name: string, work: Work, dueAtMs: number): Op =>
   putRecord(tasksOf(name), newTask(work.task, work, { attemptsMax: 10, scheduledAtMs: dueAtMs, dueAtMs }));
 
@@ -116,11 +115,10 @@ export function changesOf(name: string, before: Instance | undefined, after: Ins
     if (before?.wakeMs !== undefined) changes.push(op.delete(keys.timer(before.wakeMs)));
     if (after.wakeMs !== undefined) changes.push(op.put(keys.timer(after.wakeMs), ''));
   }
-  const runs = (task: string): boolean => after.invocations.some((each) => each.task === task);
-  for (const work of begun) if (runs(work.task)) changes.push(taskOf(name, work, after.timeMs));
-  for (const { task } of before?.invocations ?? [])
-    if (task && !runs(task)) changes.push(dropTask(tasksOf(name), task));
-  return changes;
+  // [safety] A promise runs even if its state is left before a worker has got to it.
+  const left = before?.invocations.flatMap(({ task }) => (task && !runs(after, task) ? task : [])) ?? [];
+  const drops = left.map((task) => dropIfBegun(tasksOf(name), task));
+  return [...changes, ...begun.map((work) => taskOf(name, work, after.timeMs)), ...drops];
 }
 
 export const deletions = (...prefixes: string[]): Op[] => prefixes.map((key) => op.delete(key, { prefix: true }));

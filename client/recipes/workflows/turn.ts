@@ -34,18 +34,13 @@ const isTooMuch = (error: unknown): boolean =>
   isTooLarge(error) || isError(error, 'TooManyOps') || isError(error, 'AnswerTooLarge');
 
 /** Resolves with whether the instance needs another turn. `woken_ms` is the time of a timer key that has woken it. */
-export async function takeTurn(
-  ownership: Ownership,
-  id: string,
-  woken_ms?: number,
-  steps_max = STEPS_MAX,
-): Promise<boolean> {
-  const turn = new Turn(ownership, id, woken_ms, steps_max);
+export async function takeTurn(owner: Ownership, id: string, woken_ms?: number, steps = STEPS_MAX): Promise<boolean> {
+  const turn = new Turn(owner, id, woken_ms, steps);
   try {
     return await turn.take();
   } catch (error) {
     if (turn.isRequesting && !isTooMuch(error)) throw error;
-    return steps_max > 1 ? takeTurn(ownership, id, woken_ms, 1) : turn.setAside(error);
+    return steps > 1 ? takeTurn(owner, id, woken_ms, 1) : turn.setAside(error);
   }
 }
 
@@ -127,8 +122,9 @@ class Turn {
     const keys = [textOf(key), this.#keys.heldAs(textOf(key), createRevision)];
     this.#step = { reason: 'an event cannot be read', keys };
     const letter = { ...(parse(textOf(value)) as Letter) };
-    const { event, work, error } = letter;
+    const { event, work, error, problem } = letter;
     if (work === undefined) this.#step = { reason: `the event ${String(event?.type)} has failed`, keys };
+    else if (problem !== undefined) this.#step = { reason: `${work.src} has no result`, keys, rerun: work };
     else if (error === undefined) this.#step = { reason: `the result of ${work.src} has failed` };
     else this.#step = { reason: `${work.src} has rejected`, keys, rerun: work };
     return letter;
@@ -166,8 +162,8 @@ class Turn {
     const isUnchanged = compare
       .modRevision(this.#record?.key ?? this.#keys.instance)
       .equals(this.#record?.modRevision ?? 0);
-    return (
-      all.length === 0 || (await this.ownership.scope.commit([this.ownership.isOwner(), isUnchanged], all)).succeeded
-    );
+    // A commit that a handover cut short would lose its plain actions.
+    const scope = this.ownership.scope.with({ afterAbort: 'timeout' });
+    return all.length === 0 || (await scope.commit([this.ownership.isOwner(), isUnchanged], all)).succeeded;
   }
 }

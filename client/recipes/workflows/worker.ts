@@ -1,6 +1,6 @@
 /** A workflow's worker. It owns a share of the partitions (owner.ts), and runs the invoked promises as tasks. */
 import { createActor, toPromise } from 'xstate';
-import { badRequest } from '../../../common/api/errors.js';
+import { fromText } from '../../../common/base/bytes.js';
 import { logFailure, notify } from '../../arguments/callbacks.js';
 import { isForeign } from '../../connection/errors.js';
 import { unlessAborted } from '../../connection/wait.js';
@@ -12,13 +12,16 @@ import { thisProcess } from '../locks/lock-owner.js';
 import { type OwnedPartition, sharePartitions } from '../partitions/share-partitions.js';
 import { jsonCopy, toJson } from '../records.js';
 import { isNoSpace, SpaceWaiter } from '../space.js';
-import { plainError } from '../tasks/failures.js';
+import { plainError, textOfThrown } from '../tasks/failures.js';
 import { type LastingWorkerOptions, workUntilStopped } from '../tasks/lasting-worker.js';
 import { recordKey, type Task } from '../tasks/task-records.js';
 import type { Chart } from './chart.js';
+import { readInstance } from './operations.js';
 import { own } from './owner.js';
-import { keysOf, type Letter, PARTITIONS, queueOf, tasksOf, type Work } from './records.js';
+import { keysOf, PARTITIONS, queueOf, type Result, runs, tasksOf, type Work } from './records.js';
 import type { WorkflowWorkerOptions } from './types.js';
+
+const OUTPUT_BYTES_MAX = 1024 * 1024;
 
 /** Resolves when `signal` has aborted. Rejects if either of its two parts does, or `onError`. */
 export async function work(client: Client, chart: Chart, options: WorkflowWorkerOptions): Promise<void> {
@@ -38,7 +41,7 @@ export async function work(client: Client, chart: Chart, options: WorkflowWorker
     });
   const worker: LastingWorkerOptions = {
     name: Object.values(thisProcess()).join(':'),
-    run: (task, hold) => invoke(chart, task.work as Work, hold.signal),
+    run: (task, hold) => invoke(Scope.until(client, hold.signal), chart, task.work as Work),
     onError: (error, task) => report(error, (task?.work as Work | undefined)?.instance),
     onFull: report,
   };
@@ -51,23 +54,32 @@ export async function work(client: Client, chart: Chart, options: WorkflowWorker
 }
 
 /** Runs the promise. Its `self.id` is the key for idempotence. A rejection is a result too, and fails no attempt. */
-async function invoke({ name, promises }: Chart, { src, task, input }: Work, signal: AbortSignal): Promise<Letter> {
+async function invoke(scope: Scope, { name, promises }: Chart, { instance, src, task, input }: Work): Promise<Result> {
   const logic = promises.get(src);
-  if (logic === undefined) throw badRequest(`client: this version of ${name} does not invoke ${src}`);
+  if (logic === undefined) return { problem: 'the machine of the worker that got it has no such actor' };
+  const record = await readInstance(scope, name, instance);
   const actor = createActor(logic, { id: `${name}/${task}`, input });
-  const resolved = toPromise(actor).then((output: unknown) => jsonCopy({ output }, `the result of ${src}`));
-  const settled = resolved.catch((error: unknown) => ({ error: plainError(error) }));
+  const settled = toPromise(actor).then(resultOf, (error: unknown) => ({ error: plainError(error) }));
   actor.start();
+  const isLeft = record === undefined || !runs(record.value, task);
   // Stopping the actor aborts the promise's signal, if it still runs.
-  return unlessAborted<Letter>(settled, signal).finally(() => actor.stop());
+  return unlessAborted(isLeft ? Promise.resolve({}) : settled, scope.signal).finally(() => actor.stop());
+}
+
+/** [safety] A promise that has resolved must not reach `onError`, from where the machine may invoke it anew. */
+function resultOf(output: unknown): Result {
+  try {
+    const result = jsonCopy({ output }, 'its output');
+    return fromText(toJson(result)).length > OUTPUT_BYTES_MAX ? { problem: 'its output exceeds 1 MiB' } : result;
+  } catch (error) {
+    return { problem: textOfThrown(error) };
+  }
 }
 
 /** [safety] The task's record turns into a letter in one transaction, so its result arrives once. */
 function deliveryOf(name: string, { name: task, work, result, failures, endedAtMs }: Task): Op[] {
-  const outcome = (result as Letter | null) ?? { error: { name: 'Error', message: failures.at(-1)?.error } };
+  const outcome = (result as Result | null) ?? { problem: String(failures.at(-1)?.error) };
   const letter = toJson({ work, ...outcome, atMs: endedAtMs });
-  return [
-    op.delete(recordKey(tasksOf(name), task)),
-    op.put(keysOf(name, (work as Work).instance).inbox + task, letter),
-  ];
+  const { inbox } = keysOf(name, (work as Work).instance);
+  return [op.delete(recordKey(tasksOf(name), task)), op.put(inbox + task, letter)];
 }

@@ -3,7 +3,7 @@
  * put events into its inbox, and the worker that owns its partition applies them (turn.ts).
  */
 import { type AnyStateMachine, matchesState, type StateValue } from 'xstate';
-import { QuorateError } from '../../../common/api/errors.js';
+import { badRequest, QuorateError } from '../../../common/api/errors.js';
 import { checkClient, stringOf } from '../../arguments/kinds.js';
 import { CALL_OPTIONS, callOptionsOf } from '../../arguments/option-names.js';
 import { optionsOf } from '../../arguments/options.js';
@@ -12,13 +12,14 @@ import { hiddenOf } from '../../hidden.js';
 import { Scope } from '../../scope/scope.js';
 import { keyExists, keyMissing, op } from '../../txn.js';
 import type { CallOptions, Client } from '../../types.js';
+import { readOnce } from '../../values/mirror.js';
 import { kvsOf } from '../reads.js';
 import { jsonCopy, toJson, validOnly } from '../records.js';
 import { durationOf } from '../tasks/scheduling.js';
 import { announce } from './announce.js';
 import { type Chart, chartOf } from './chart.js';
 import { Draft, requireEvent } from './draft.js';
-import { readInstance, readInstances, retryInstance } from './operations.js';
+import { readInstance, retryInstance } from './operations.js';
 import { changesOf, type Instance, instanceDecoder, keysOf, statusOf } from './records.js';
 import type { InstanceSnapshot, Workflow, WorkflowOptions } from './types.js';
 import { work } from './worker.js';
@@ -55,7 +56,9 @@ export function createWorkflow<Machine extends AnyStateMachine>(
       const { state, status, ...wait } = optionsOf('list', given, LIST_OPTIONS);
       const keeps = (each: Instance) =>
         matchesState(state ?? each.value, each.value) && statusOf(each) === (status ?? statusOf(each));
-      const found = await readInstances(client, name, { decode: instanceDecoder(name), keeps }, wait);
+      const { finished: key, instance: secondPrefix } = keysOf(name, '');
+      const source = { key, prefix: true, secondPrefix, decode: instanceDecoder(name), keeps };
+      const found = await readOnce(client, 'the instances were not read', source, wait);
       const instances = found.flatMap((record) => validOnly(record, {})?.value ?? []);
       return instances.sort((a, b) => a.startedAtMs - b.startedAtMs).map(snapshotOf);
     },
@@ -81,13 +84,14 @@ async function send(scope: Scope, name: string, id: string, given: unknown, even
   const event = jsonCopy(requireEvent(given), 'the event');
   const letter = toJson({ event, atMs: (await scope.time()).latest_ms });
   const keys = keysOf(name, id);
+  if (eventId === '') throw badRequest('client: the eventId is empty; give each event its own, or leave it out');
   const marks = eventId === undefined ? [] : [keys.accepted + eventId];
+  const marking = marks.map((mark) => op.put(mark, ''));
+  // After an import, letters are in the order of their keys.
+  const { nextTimestamp, random } = hiddenOf(scope.client);
   const { succeeded, responses } = await scope.commit(
     [keyExists(keys.instance), ...marks.map((mark) => keyMissing(mark))],
-    [
-      op.put(keys.inbox + hiddenOf(scope.client).random.bytes(12).toHex(), letter),
-      ...marks.map((mark) => op.put(mark, '')),
-    ],
+    [op.put(`${keys.inbox}${nextTimestamp()}-${random.bytes(8).toHex()}`, letter), ...marking],
     [keys.finished, ...marks].map((key) => op.get(key, { keysOnly: true })),
   );
   if (succeeded) return true;
@@ -103,14 +107,8 @@ const errorOf = (code: QuorateError['code'], name: string, id: string, what: str
 
 function snapshotOf(instance: Instance): InstanceSnapshot<never> {
   const { id, value, context, output, setAside } = instance;
-  const shown = {
-    id,
-    status: statusOf(instance),
-    value,
-    context,
-    output,
-    ...(setAside && { reason: setAside.reason }),
-  };
+  const reason = setAside && { reason: setAside.reason };
+  const shown = { id, status: statusOf(instance), value, context, output, ...reason };
   // Not enumerable, so that the snapshot prints and compares as data.
   return Object.defineProperty(shown, 'matches', { value: (state: StateValue) => matchesState(state, value) }) as never;
 }

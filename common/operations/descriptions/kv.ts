@@ -149,6 +149,7 @@ export const kvDescriptions: Descriptions<'kv'> = {
     response: {
       verdict: '`valid`, `lost` if the history went back, or `compacted` if it is too old to tell',
       time_ms: "the median of the members' clocks, in milliseconds since 1970",
+      doubt_ms: 'how much later it may be, if the member knows an even number of clocks that disagree',
     },
   },
   'kv.compact': {

@@ -34,7 +34,7 @@ const HEADER = { cluster_id: 1n, member_id: 1n, revision: 1, raft_term: 1, raft_
 const VERDICT = {
   ok: true,
   header: HEADER,
-  result: { op: 'kv.timeline', body: { revision: 1, verdict: 'valid', time_ms: 0 } },
+  result: { op: 'kv.timeline', body: { revision: 1, verdict: 'valid', time_ms: 0, doubt_ms: 0 } },
 };
 
 /** A request is sent at 0 ms, and reported as overdue at 1,000 ms. */

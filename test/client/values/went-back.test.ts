@@ -32,7 +32,8 @@ async function storeAfter(steps: readonly Step[]): Promise<MvccStore> {
 async function answerFrom(kv: MvccStore, request: Request): Promise<Answer> {
   const answer = okAnswer(request);
   if (!answer.ok || (request.op !== 'kv.range' && request.op !== 'kv.timeline')) return answer;
-  const body = request.op === 'kv.range' ? await kv.range(request.body) : { ...kv.judge(request.body), time_ms: 0 };
+  const body =
+    request.op === 'kv.range' ? await kv.range(request.body) : { ...kv.judge(request.body), time_ms: 0, doubt_ms: 0 };
   const header = { ...answer.header, revision: body.revision, timeline: kv.timelineOf(body.revision) };
   return { ok: true, header, result: { op: request.op, body } as Result };
 }

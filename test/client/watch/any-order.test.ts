@@ -57,7 +57,10 @@ function confirm(sent: Sent, { timeline, revision: at }: ModelMember): void {
     const answer = okAnswer(request);
     if (!answer.ok) return answer;
     const header = { ...answer.header, timeline, revision: at };
-    const verdict = { op: 'kv.timeline', body: { revision: revision(at), verdict: 'valid', time_ms: 0 } } as const;
+    const verdict = {
+      op: 'kv.timeline',
+      body: { revision: revision(at), verdict: 'valid', time_ms: 0, doubt_ms: 0 },
+    } as const;
     return request.op === 'kv.timeline' ? { ok: true, header, result: verdict } : { ...answer, header };
   });
 }

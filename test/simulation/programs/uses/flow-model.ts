@@ -55,14 +55,14 @@ export function modelOf({ life, sent_ms }: Context, startedAt_ms: number): Model
 /** A letter's time lies between the call that has sent it, and the later of its stamp and its arrival. */
 export function letterOf(text: string, now_ms: number): Letter {
   type Stored = { atMs: number; event?: Sent; work?: { input: Visit }; output?: Result; error?: Partial<Result> };
-  const { atMs, event, work, output, error } = JSON.parse(text) as Stored;
+  const { atMs, event, work, output, error, problem } = JSON.parse(text) as Stored & { problem?: string };
   const earliest_ms = (event ?? output ?? error)?.sent_ms ?? 0;
   must(atMs >= earliest_ms, 'a letter is not stamped before it was sent', { text });
   const common = { text, earliest_ms, latest_ms: Math.max(atMs, now_ms), hasId: event?.hasId === true };
   if (event !== undefined)
     return { ...common, kind: event.type, number: event.number, mayThrow: event.type === 'poison' };
   const { life, visit } = work?.input as Visit;
-  return { ...common, kind: 'result', number: visit, life, mayThrow: error?.isFatal === true };
+  return { ...common, kind: 'result', number: visit, life, mayThrow: error?.isFatal === true || problem !== undefined };
 }
 
 export const isStale = (model: Model, { kind, life, number }: Letter): boolean =>
@@ -80,8 +80,7 @@ export function apply(model: Model, entry: Entry, now_ms: number): void {
   const facts = { entry, now_ms, model };
   const letter = nextLetter(model);
   const step = kind in DELAYS ? model.timers.find((each) => each.kind === kind && each.number === number) : letter;
-  // Ten deaths of workers fail an invocation with an error that names no visit.
-  const isNext = step?.kind === kind && (step.number === number || step.earliest_ms === 0);
+  const isNext = step?.kind === kind && step.number === number;
   if (kind in DELAYS) must(isNext, 'a timer fires once, and only in its state', facts);
   else if (kind === 'result') must(isNext, 'a result arrives once, and never after its state was left', facts);
   else must(isNext, 'each accepted event is applied once, in order', facts);

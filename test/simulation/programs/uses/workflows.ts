@@ -209,10 +209,10 @@ export class Workflows implements Use {
       this.#actions.set(action, (this.#actions.get(action) ?? 0) + 1);
       this.#judgeOwner(id, entry, revision);
       apply(model, entry, trueTime(scene));
+      if (model.isWorking) this.#keys.getOrInsert(`${model.life} ${model.visit}`, undefined);
       scene.count(`applied ${entry[0]}`);
     }
     if (instance.isDone) return void this.#models.delete(id);
-    if (model.isWorking) this.#keys.getOrInsert(`${model.life} ${model.visit}`, undefined);
     if (instance.setAside !== undefined) {
       must(nextLetter(model)?.mayThrow === true, 'only an instance that throws is set aside', { ...facts, model });
       scene.count('set aside');
