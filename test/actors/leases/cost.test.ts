@@ -42,7 +42,7 @@ for (const members of [1, 3]) {
 test('a leader checkpoints in a hurry only if its predecessor crashed after a short time', async (t) => {
   const cluster = await leaseCluster(t, 3);
   await cluster.ask('lease.grant', { id: 1n, ttl_ms: DAY });
-  const hurriesAfter = async (change: 'moveLeader' | 'crash'): Promise<boolean> => {
+  const hurriesAfter = async (change: 'moveLeader' | 'failOver'): Promise<boolean> => {
     await cluster[change]();
     await cluster.memory.advance(1_000);
     const { entries } = cluster;
@@ -50,9 +50,9 @@ test('a leader checkpoints in a hurry only if its predecessor crashed after a sh
     return cluster.entries > entries;
   };
   assert.equal(await hurriesAfter('moveLeader'), false);
-  assert.equal(await hurriesAfter('crash'), true);
+  assert.equal(await hurriesAfter('failOver'), true);
   await cluster.memory.advance(MINUTE);
-  assert.equal(await hurriesAfter('crash'), false);
+  assert.equal(await hurriesAfter('failOver'), false);
 });
 
 test('a long lease that is renewed rarely logs nothing after its first renewal', async (t) => {

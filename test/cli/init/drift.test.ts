@@ -226,7 +226,7 @@ test('edits are kept or named, in each form that a node takes', async (t) => {
   copyNode(place, 'etc');
   const { 'nats-user': user, 'nats-password': password, ...rest } = flagsOf('n1');
   const edited = { ...rest, servers: DEAD_SERVER.replace('//', `//${user}:${password}@`), quota_backend_bytes: '8GiB' };
-  const lines = Object.entries(edited).map(([flag, text]) => `  QUORATE_${flag.toUpperCase()}:\u00A0'"${text}"'\r\n`);
+  const lines = Object.entries(edited).map(([flag, text]) => `  QUORATE_${flag.toUpperCase()}: '"${text}"'\r\n`);
   write('prod/nodes/n1/n1.yaml', `\uFEFF---\n${lines.join('')}`);
   write('prod/nodes/n1/n1-limits.yaml', 'Prefixes:\n  /*/: &all { BYTES: 500MiB, keys: 1000000 }\n  /old/: *all\n');
   write('prod/apps/orders.json', `\uFEFF${read('prod/apps/orders.json')}`);

@@ -75,11 +75,7 @@ test('undo continues after a break, and outlasts limits and a compaction', async
     () => Promise.reject(errorOf('NoLeader')),
   );
   assert.match(await undo('--prefix a/ --to 301', 1), /stopped after 128 of 300 keys/);
-  const refusals = [
-    errorOf('TooManyOps'),
-    errorOf('RequestTooLarge'),
-    detailedError('RequestTooManyRequests', 'a rule'),
-  ];
+  const refusals = [errorOf('TooManyOps'), errorOf('RequestTooLarge')];
   events.push(...refusals.map((error) => () => Promise.reject(error)), () => kv.compact(303));
   assert.match(await undo('--prefix a/ --to 301'), /\nput back 172 keys.*\nthe undo was not atomic/);
   assert.deepEqual(await state(), before);

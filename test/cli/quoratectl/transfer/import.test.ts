@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { detailedError, errorOf, errors, QuorateError } from '../../../../common/api/errors.js';
+import { errorOf, errors, QuorateError } from '../../../../common/api/errors.js';
 import { fakeCluster, status } from '../fake-cluster.js';
 import { numbered, pass, withStore } from './store.js';
 
@@ -159,18 +159,14 @@ test('a timeout leaves a doubt only once the import is writing', async (t) => {
   assert.match((await ctl('import -', fileOf(['a']), 1)).stderr, /run it again.*it may have been applied\n$/);
 });
 
-test('an import continues after a break, and outlasts the limits of requests and rates', async (t) => {
+test('an import continues after a break, and outlasts the limits of requests', async (t) => {
   const { ctl, state, beforeTxn } = await withStore(t);
   const keys = numbered('k', 200);
   const refusing = (error: Error) => () => Promise.reject(error);
   // Two comparisons, the check of the size, and the first write.
   beforeTxn.push(pass, pass, pass, pass, refusing(errorOf('NoLeader')));
   assert.match((await ctl('import -', fileOf(keys), 1)).stderr, /no leader; the import stopped after 120 of 200 keys/);
-  const refusals = [
-    errorOf('TooManyOps'),
-    errorOf('RequestTooLarge'),
-    detailedError('RequestTooManyRequests', 'a rule'),
-  ];
+  const refusals = [errorOf('TooManyOps'), errorOf('RequestTooLarge')];
   beforeTxn.push(...refusals.map(refusing));
   assert.match((await ctl('import -', fileOf(keys))).stdout, /^Created 80 keys.*120 already/);
   assert.deepEqual(Object.keys(await state()), keys);

@@ -9,6 +9,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { Client } from '../../../../client/index.js';
 import { AT_FOLLOWER, AT_LEADER, AT_NO_MEMBER, type Site } from './site.js';
+import { until } from '../../../support/until.js';
 
 interface Row {
   readonly fault: string;
@@ -117,6 +118,9 @@ async function testRow(site: Site, row: Row, name: string, t: TestContext): Prom
     await events.next();
   });
 
+  // A server that has just been woken lists a connection that it is closing as neither open nor closed.
+  const least = row.client === 'moves' ? row.logins : 0;
+  await until('NATS lists the logins', async () => (await nats.loginsOf(`${name} writer`)) > least);
   const logins = (await nats.loginsOf(`${name} writer`)) - 1;
   const places = await nats.placesOf(`${name} writer`);
   if (row.client === 'moves') {
