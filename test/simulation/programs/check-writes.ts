@@ -115,7 +115,9 @@ function checkComparison(comparison: Compare): void {
   const isOfAny = NAMED.test(key) && result === 'greater' && operand === 0;
   // `transact` writes a task's keys only if they are not newer than its reads.
   const isNotNewer = isNothingNewer(comparison) || (TASK.test(key) && target === 'mod' && result === 'less');
-  const holds = isExact || isNotNewer || isOfAny || UNGUARDED.test(key);
+  // A workflow asks whether a task has begun, in a transaction that its instance's revision guards.
+  const isOfBegun = key.startsWith('flow/invoke/task/') && target === 'version' && operand === 1;
+  const holds = isExact || isNotNewer || isOfAny || isOfBegun || UNGUARDED.test(key);
   must(holds, 'a comparison tells the lives of a key apart', { key, target, result, operand });
 }
 

@@ -18,5 +18,5 @@ test('an import, an export and an undo outlast a limit on rates', async (t) => {
   assert.match(await ctl('import -', JSON.stringify(keys)), /Created 300 keys/);
   assert.ok(cluster.now_ms - began_ms > 2_000, 'the limit has not held it up');
   assert.match(await ctl('export /t/'), /\/t\/299/);
-  assert.match(await ctl('undo --prefix /t/ --to 1 --yes'), /deleted 300 keys/);
+  assert.match(await ctl('undo --prefix /t/ --to 1 --yes'), /and deleted 300,/);
 });
