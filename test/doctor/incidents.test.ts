@@ -217,6 +217,11 @@ test('a follower that is cut off does not depose its leader, and each drill is t
   assert.deepEqual(toldOf(drill(0, 'n2', 'isolate'), lost(1_000, 'n2', 'leader-silent')), [
     `n2 is cut off from n1 and n3 in a drill. ${alone}, and has had no leader since.`,
   ]);
+  const isolated = [drill(0, 'n3', 'pause'), drill(10, 'n2', 'isolate'), lost(1_000, 'n2', 'leader-silent')];
+  assert.deepEqual(toldOf(...isolated), [
+    'n3 is paused in a drill.',
+    `n2 is cut off from n1 and n3 in a drill. ${alone}, and has had no leader since.`,
+  ]);
   assert.deepEqual(
     toldOf(drill(800, 'n2', 'pause'), drill(900, 'n3', 'kill'), lost(1_000, 'n1', 'connection-closed'), won),
     [

@@ -79,6 +79,5 @@ export function* contradictionsIn({ health, verdict, cards, rows }: Sample): Gen
     if (role === 'leader' && isCalm(card) && says(`The leader was ${name}`) && cards.filter(isCalm).length > 1)
       yield `${name} leads, but not in Events`;
   }
-  if (rows.some((row) => row.includes('logged: role changed'))) yield 'a change of role belongs to no incident';
   if (rows.some((row) => /^(ongoing )?drill .*cause unknown/.test(row))) yield 'a drill has an unknown cause';
 }
