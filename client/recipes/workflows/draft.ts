@@ -7,7 +7,7 @@
  */
 import { type AnyEventObject, type AnyMachineSnapshot, type AnyStateNode, type ExecutableActionObject } from 'xstate';
 import { initialTransition, matchesState, transition } from 'xstate';
-import { badRequest } from '../../../common/api/errors.js';
+import { badRequest, QuorateError } from '../../../common/api/errors.js';
 import { logRejection } from '../../arguments/callbacks.js';
 import { jsonCopy } from '../records.js';
 import { type Chart, UNFIT_ACTIONS, unfitError } from './chart.js';
@@ -116,7 +116,7 @@ export class Draft {
     // [safety] A result counts only once, and only while the state that has asked for it is active.
     const invocation = this.#instance.invocations.find(({ task }) => task === work.task);
     if (invocation === undefined) return;
-    if (problem !== undefined) throw new Error(problem);
+    if (problem !== undefined) throw new QuorateError('Unknown', problem);
     invocation.task = null;
     const kind = error === undefined ? 'done' : 'error';
     this.#apply({ type: `xstate.${kind}.actor.${invocation.id}`, actorId: invocation.id, output, error }, at_ms);
