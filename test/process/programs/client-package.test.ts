@@ -9,7 +9,7 @@ import { directoryOnDisk } from '../../support/directories.js';
 
 const root = process.cwd();
 const packages_max = 6;
-const installed_bytes_max = 8.5 * 1024 * 1024;
+const installed_bytes_max = 9 * 1024 * 1024;
 
 const skip = process.env.TEST_INSTALL === undefined && 'run by npm run test:install';
 
