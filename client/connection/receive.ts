@@ -124,13 +124,15 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
   }
   attempt.queue.backoff.reset();
   attempt.queue.reach.note('served');
+  const check = isKnownHistory || call.isInternal ? null : history.check;
+  const isLinearizable = isFromLeader || attempt.queue.destination.type === 'near';
+  const isBehind = header.revision < history.furthest.revision;
   // A member that answers by itself may have no leader to make the check, so it needs a sign of a loss.
-  const isWorthWaiting =
-    isFromLeader || attempt.queue.destination.type === 'near' || header.revision < history.furthest.revision;
-  const check = isKnownHistory || call.isInternal || !isWorthWaiting ? null : history.check;
-  if (check === null) return call.succeed(answer);
-  // [safety] If the check finds that the history went back, it fails the call.
-  void orTimeout(state.clock, CHECK_WAIT_MS, check).then(() => call.succeed(answer));
+  if (check === null || !(isLinearizable || isBehind)) return call.succeed(answer);
+  // [safety] If the check finds that the history went back, it fails the call. A linearizable result that is behind
+  // almost proves such a loss, so it waits however long the check takes.
+  const checked = isLinearizable && isBehind ? check : orTimeout(state.clock, CHECK_WAIT_MS, check);
+  void checked.then(() => call.succeed(answer));
 }
 
 type TermParts = Pick<ConnectionState, 'log' | 'attempts' | 'uplink'>;

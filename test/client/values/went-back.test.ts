@@ -240,3 +240,15 @@ test('[safety] no call gets a result from a history that went back, not even the
   await get();
   assert.equal(await get(), 'new');
 });
+
+test('[safety] a result with a lower revision waits for a slow check', async (t) => {
+  const { client, link, clock, cluster } = await clusterAfter(t, SEEN);
+  await Promise.all([client.text.get('f/a'), clock.pass(100)]);
+  cluster.kv = await storeAfter([...COPIED, beginTimeline(3)]);
+  const answer = link.onSent;
+  link.onSent = (message) => {
+    const isCheck = message.requests.some(({ request }) => request.op === 'kv.timeline');
+    clock.setTimeout(() => answer?.(message), isCheck ? 2_000 : 0);
+  };
+  await Promise.all([assert.rejects(client.text.get('f/a'), /cluster ID mismatch/), clock.pass(4_000)]);
+});
