@@ -9,9 +9,16 @@ import { plainBytes } from '../../../common/base/bytes.js';
 
 type Subscribed = Subscription & Pick<SubscriptionOptions, 'queue'> & Required<Pick<SubscriptionOptions, 'callback'>>;
 
+/** `msgBuf` has the start of a message that goes on in later reads, and `ma` has that message's arguments. */
+interface Parser {
+  readonly ma: { readonly size: number };
+  readonly msgBuf?: { readonly length: number; grow(bytes: number): void };
+  parse(bytes: Uint8Array): void;
+}
+
 /** What we use of a connection's private `protocol`. */
 interface Protocol {
-  readonly parser: { parse(bytes: Uint8Array): void };
+  readonly parser: Parser;
   readonly outbound: { readonly buffers: Uint8Array[]; reset(): void };
   readonly subscriptions: { all(): readonly Subscribed[] };
   sendCommand(command: string | Uint8Array, ...payloads: Uint8Array[]): void;
@@ -24,9 +31,12 @@ const protocolOf = (nats: NatsConnection): Protocol => (nats as unknown as { rea
 export function useSocketDirectly(nats: NatsConnection, socket: Socket): void {
   const protocol = protocolOf(nats);
   socket.removeAllListeners('data').on('data', (bytes: Buffer) => {
+    const { parser } = protocol;
     try {
       // The parser takes several views of each message, and those of a Buffer cost more.
-      protocol.parser.parse(plainBytes(bytes));
+      parser.parse(plainBytes(bytes));
+      // The parser would double its buffer again and again, and copy a large message each time.
+      parser.msgBuf?.grow(parser.ma.size - parser.msgBuf.length);
     } catch (error) {
       socket.destroy(error as Error);
     }
