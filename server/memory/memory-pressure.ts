@@ -10,6 +10,8 @@ const CHECK_EVERY_MS = 1_000;
 /** The least memory that the manual asks for, however small the heap is. */
 const MEMORY_BYTES_MIN = 1024 * 1024 * 1024;
 const SCARCE_SHARE = 0.75;
+/** The most that a small heap grows between full collections. Only its live share counts, so it is usually far less. */
+const GROWTH_BYTES_MAX = 512 * 1024 * 1024;
 /** Shrinking a smaller heap would give too little back. */
 const SHRINKING_BYTES_MIN = 256 * 1024 * 1024;
 /** V8 waits at least 8 s after the start. */
@@ -24,6 +26,9 @@ export const isMemoryScarce = (): boolean =>
 export const messageBudgets = createMessageBudgets(memoryShareBytes(), isMemoryScarce);
 
 export function limitGarbage(): void {
+  // Otherwise only the JavaScript objects set the next limit, and every third large put causes a full collection.
+  // Later versions always count buffers, and lack the flag.
+  if (process.versions.node.startsWith('26.')) setFlagsFromString('--external-memory-accounted-in-global-limit');
   paceCollections();
   const allowShrinkingIfLarge = suspendShrinking();
   every(CHECK_EVERY_MS, () => {
@@ -39,12 +44,14 @@ function usedBytes(): number {
 }
 
 /**
- * With memory to spare, the heap may double between full collections, as in Go: V8's own choice causes two a second
- * under large values. A heap that is half full cannot afford that.
+ * With memory to spare, the heap may double between full collections, as in Go. A small heap may grow further,
+ * because V8 counts the whole young generation against that growth. A heap that is half full cannot afford either.
  */
 function paceCollections(): void {
-  const isHalfFull = usedBytes() > heap_bytes / 2;
-  setFlagsFromString(`--heap-growing-percent=${isHalfFull ? 20 : 100}`);
+  const used_bytes = usedBytes();
+  const spare_bytes = Math.min(heap_bytes / 4, GROWTH_BYTES_MAX);
+  const growth = used_bytes > heap_bytes / 2 ? 0.2 : Math.max(1, spare_bytes / used_bytes);
+  setFlagsFromString(`--heap-growing-percent=${Math.round(100 * growth)}`);
 }
 
 /**
