@@ -8,7 +8,8 @@ import { prepareDirectory } from '../../server/options/data-directory.js';
 import { explainOwner } from '../../server/options/file-owners.js';
 import { replaceFileAt } from '../../store/engine/file-disk.js';
 import { ignoreMissing } from '../../store/engine/ignore-missing.js';
-import { interruption } from '../../server/process/command-signals.js';
+import { interruption, receiveSignals } from '../../server/process/command-signals.js';
+import { exitCodes } from '../../server/errors/exit-codes.js';
 import { checkListenable } from '../../server/listening/listen.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
 import { LOGIN_FLAGS, ownNatsOptions } from '../../server/options/own-nats-options.js';
@@ -82,13 +83,16 @@ async function run(given: Given, values: UpValues, directory: string): Promise<n
   const { names } = plan;
   await checkUrls(values, names.length);
   prepareDirectory(directory, report);
-  const release = await claimDirectory(directory);
   const logs = join(directory, 'logs');
   const showLogs = values['log-format'] !== undefined;
   const cluster = new UpCluster({ restart: values.restart ?? !values.drill, logs, showLogs });
-  interruption('never').addEventListener('abort', () => void cluster.stop());
+  // From here on there is something to clean up, so a signal must not end the process.
+  const interrupted = interruption('never');
+  interrupted.addEventListener('abort', () => void cluster.stop());
+  const release = await claimDirectory(directory);
   try {
     const { servers, ofNodes } = await natsOf(cluster, directory, values);
+    interrupted.throwIfAborted();
     const peerKeyFile = await makePeerKey(directory);
     const nodes = nodeFlags(plan, directory, values, { ...ofNodes, 'peer-key-file': peerKeyFile });
     const shared = forwardedTexts(given);
@@ -109,6 +113,11 @@ async function run(given: Given, values: UpValues, directory: string): Promise<n
     for (const flags of nodes) cluster.startNode(flags, shared, nodeEvents(cluster, address));
     if (await untilReady(cluster, running, address)) process.stderr.write(whatToTry(running, ownShell()));
     return await cluster.ended;
+  } catch (error) {
+    // Ctrl-C makes steps of the start fail: it kills `nats-server -v`, and the stop closes NATS's port.
+    await receiveSignals();
+    if (interrupted.aborted) return exitCodes.stopped;
+    throw error;
   } finally {
     await cluster.stop();
     await release();
