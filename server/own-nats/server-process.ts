@@ -1,12 +1,12 @@
 /** The process of a node's embedded NATS server. It is restarted when it exits, and stopped with the node. */
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import type { Logger } from '../../actors/shared/ports.js';
 import { realClock } from '../system/clock.js';
 import { hasEnded } from '../process/process-control.js';
 import { supervise } from '../process/supervisor.js';
 import { type OwnNatsFiles, writeTransient } from './files.js';
 import type { ServerLog } from './server-log.js';
-import { launchNatsServer } from '../nats-server/launch.js';
+import { launchGuardedNatsServer } from '../nats-server/launch.js';
 
 const FAILED_STARTS_MAX = 5;
 /** The pause after a start that failed. It doubles with each further failure. */
@@ -54,9 +54,8 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger, 
   const supervised = supervise({
     launch: () => {
       const launched_ms = realClock.now_ms();
-      const child = launchNatsServer(program, files.config, (line) => log.add(line));
+      const child = launchGuardedNatsServer(program, files.config, (line) => log.add(line));
       run = { child, launched_ms, isUp: false, mustReload: false, isReplaced: false, missedPings: 0 };
-      endWithNode(child);
       try {
         writeTransient(files.pid, `${child.pid ?? ''}\n`);
       } catch (error) {
@@ -113,16 +112,3 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger, 
 
 const lacksDescriptor = (error: NodeJS.ErrnoException | undefined): boolean =>
   error?.code === 'EMFILE' || error?.code === 'ENFILE';
-
-/** A shell waits until a pipe from the node closes, and then kills the server. That covers `kill -9` of the node. */
-function endWithNode(server: ChildProcess): void {
-  if (server.pid === undefined) return;
-  const script = 'read -r _; kill -KILL "$0"';
-  const guard = spawn('/bin/sh', ['-c', script, String(server.pid)], {
-    stdio: ['pipe', 'ignore', 'ignore'],
-    detached: true,
-  });
-  // Without a shell, the node's next start stops a server that was left behind.
-  guard.on('error', () => undefined);
-  server.once('exit', () => guard.kill('SIGKILL'));
-}

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { exitCodes } from '../../../server/errors/exit-codes.js';
 import { findNatsServer } from '../../../server/nats-server/program.js';
@@ -84,6 +84,28 @@ test('a start kills a leftover NATS server, but not another process that now has
   writeFileSync(n1.files.pid, String(bystander.pid));
   await startAll(n1);
   assert.ok(!hasEnded(bystander));
+});
+
+test('a node that is killed right after it has launched its NATS server takes that server with it', async (t) => {
+  const nodes = new OwnNodes(t);
+  // A real server may also end because nobody reads its log.
+  const quiet = `#!/bin/sh\n[ "$1" = -v ] && exec '${nats}' -v\nexec sleep 600\n`;
+  const n1 = await nodes.add('n1', { 'nats-server-path': nodes.file('nats-server', quiet, 0o700) });
+  const pidFile = `${nodes.directory}/launched`;
+  const dying = `const processes = require('node:child_process');
+    const { spawn } = processes;
+    processes.spawn = (file, words, options) => {
+      const child = spawn(file, words, options);
+      if (!words.includes(${JSON.stringify(n1.files.config)})) return child;
+      require('node:fs').writeFileSync(${JSON.stringify(pidFile)}, String(child.pid));
+      process.kill(process.pid, 'SIGKILL');
+    };
+    require('node:module').syncBuiltinESMExports();`;
+  n1.prefix = ['env', `NODE_OPTIONS=--require=${nodes.file('dying.cjs', dying)}`];
+  assert.equal(await n1.launch().exitCode(), null);
+  const server = Number(readFileSync(pidFile, 'utf8'));
+  t.after(() => isRunning(server) && process.kill(server, 'SIGKILL'));
+  await until('the server ends', () => !isRunning(server));
 });
 
 test('a node whose NATS server never starts exits with that server’s last output', async (t) => {
