@@ -7,8 +7,9 @@ import { recoveries, type RecoveryName } from './faults/recoveries.js';
 
 export interface Plan {
   readonly seed: number;
-  /** No fault begins after this time. */
+  /** No fault begins after this time, except in the first `turns_min` turns of a round. */
   readonly seconds: number;
+  readonly turns_min: number;
   /** In this last part of that time no process is restarted, so that a leak can show. */
   readonly steady_seconds: number;
   /** More than one are a cluster. */
@@ -31,37 +32,26 @@ const STEADY_SECONDS_MIN = 210;
 const steadySecondsOf = (seconds: number): number =>
   seconds < 2 * STEADY_SECONDS_MIN ? 0 : Math.max(STEADY_SECONDS_MIN, seconds / 3);
 
-/** Members alone, under one fault at a time. */
-export const membersAlone = (seed: number, seconds: number): Plan => ({
+/** One round of members alone, in which each of up to ten faults strikes once, however slow the machine is. */
+export const membersAlone = (seed: number, names: readonly FaultName[]): Plan => ({
   seed,
-  seconds,
+  // The round takes longer than this.
+  seconds: 2,
+  turns_min: names.length,
   steady_seconds: 0,
   natsServers: 1,
   round_trip_ms: 0,
   hasReplicas: false,
   callers: ['keys over NATS'],
-  faults: [
-    'kill one',
-    'kill the leader',
-    'kill two',
-    'kill all',
-    'pause the leader',
-    'pause one',
-    'flip a bit',
-    'rolling restart',
-    'kill NATS',
-    'pause NATS',
-  ],
+  faults: names,
   overlap: 0,
   recoveries: [],
 });
 
 /** One round, in which members of the last release are upgraded and go back. */
 export const mixedVersions = (seed: number): Plan => ({
-  // The first fault always begins, and takes longer than this.
-  ...membersAlone(seed, 2),
+  ...membersAlone(seed, ['upgrade and go back']),
   callers: ['keys over NATS', 'documents', 'leases', 'lock'],
-  faults: ['upgrade and go back'],
 });
 
 /** They demand that no call fails, or that all callers succeed at each step. Other faults or a flood prevent that. */
@@ -78,6 +68,7 @@ export function wholeProduct(seed: number, seconds: number): Plan {
   return {
     seed,
     seconds,
+    turns_min: 1,
     steady_seconds: steadySecondsOf(seconds),
     natsServers: 3,
     round_trip_ms: 0,

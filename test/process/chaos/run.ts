@@ -180,7 +180,7 @@ class Run {
   async #strikeInTurns(round: Round): Promise<void> {
     const chance = round.chance.fork();
     for (let turn = 0; turn < TURNS_PER_ROUND; turn++) {
-      if (round.signal.aborted || (turn > 0 && !this.#hasTime)) return;
+      if (round.signal.aborted || (turn >= this.plan.turns_min && !this.#hasTime)) return;
       await round.keyCallers.oneWrites();
       await pause(chance.below(200, 1_500));
       const names = this.#schedule.next(this.#isSteady);
