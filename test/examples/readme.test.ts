@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { connect } from '../../client/index.js';
 import { withNatsServer } from '../process/support/nats-server.js';
 import { freePorts } from '../process/support/ports.js';
 import { projectRoot, temporaryDirectory } from '../support/directories.js';
 import { outputOf, Program } from '../support/programs.js';
-import { eventually, inTime } from '../support/until.js';
+import { eventually, inTime, until } from '../support/until.js';
 import { blocks } from './blocks.js';
 import { conversations, patternOf } from './document-cluster.js';
 import { runNats } from './nats-commands.js';
@@ -27,7 +28,7 @@ const server = `nats://127.0.0.1:${port}`;
 /** A busy machine must neither depose the leader nor let the lock expire. */
 const patience = {
   QUORATE_ELECTION_TIMEOUT: '10s',
-  QUORATE_MIN_LEASE_TTL: '10m',
+  QUORATE_MIN_LEASE_TTL: '60s',
   QUORATECTL_DIAL_TIMEOUT: '60s',
   QUORATECTL_COMMAND_TIMEOUT: '60s',
 };
@@ -62,6 +63,21 @@ function assertShows(output: string, shown: string): void {
   assert.match(unpadded(output), patternOf(unpadded(shown)));
 }
 
+/** While one member leads, only a renewal gives a lease more time. */
+async function untilHolderRenews(): Promise<void> {
+  await using client = await connect({ servers: server, timeoutMs: 60_000 });
+  const { kvs } = await client.kv.get('report/', { prefix: true });
+  const { lease } = kvs.toSorted((a, b) => a.createRevision - b.createRevision)[0] ?? assert.fail('no lock is held');
+  let last = await client.lease.timeToLive(lease);
+  const isRenewed = async (): Promise<boolean> => {
+    const before = last;
+    last = await client.lease.timeToLive(lease);
+    assert.ok(last.ttlMs >= 0, "the holder's lease has expired");
+    return last.header.raftTerm === before.header.raftTerm && last.ttlMs > before.ttlMs + 1_000;
+  };
+  await until('the holder renews its lease at the new leader', isRenewed, { every_ms: 500 });
+}
+
 test('a lock holds while the leader is killed, and then passes to the shell that waits', async () => {
   const [, start = ''] = blocks(readme, 'sh').join('').split('\n');
   const up = npmStart(start, { QUORATE_NATS_PORT: String(port) });
@@ -82,6 +98,7 @@ test('a lock holds while the leader is killed, and then passes to the shell that
   for (const { command, answer } of failover) assertShows(await typeAndWait(command), answer);
   const [, killed] = await up.printed(/(\w+) exited: killed by SIGKILL/);
   assert.ok(readme.includes(`move-leader ${killed}\n`), `${killed} was not the leader`);
+  await untilHolderRenews();
   await showsBoth();
   assert.equal(waiter.output, '');
 
