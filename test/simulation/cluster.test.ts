@@ -12,4 +12,3 @@ import './auth.suite.js';
 import './members/random.suite.js';
 import './members/changes.suite.js';
 import './members/kills.suite.js';
-import './programs/random.suite.js';

@@ -1,4 +1,5 @@
 /** More seeds of whole programs than `npm test` has room for. */
+import '../engine/small-limits.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runPrograms } from './run.js';
