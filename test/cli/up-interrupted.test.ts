@@ -11,7 +11,7 @@ import { quoratePath, run } from '../support/programs.js';
 
 const { path: nats } = findNatsServer();
 
-/** `script` stands in for the NATS server, and `preload` runs in the process of `quorate up`. One of them interrupts. */
+/** `script` stands in for the NATS server, and `preload` runs in the process of `quorate up`. One sends SIGINT. */
 async function assertStops({ script = `exec '${nats}' "$@"`, preload = '' }): Promise<void> {
   const server = temporaryFile('nats-server', `#!/bin/sh\n${script}\n`);
   chmodSync(server, 0o700);
