@@ -1,6 +1,7 @@
 /**
  * Runs test files, each in a process of its own. `selection.mjs` chooses them by the words and flags that are given,
  * and `affected.mjs` by the paths of sources or `--changed`.
+ * `--nats` keeps only the files that start a NATS server.
  * `--set-up` first installs and builds, `--list` only prints the choice, and `--times` lists the slowest files.
  * Node's own flags go to Node.
  * `node --test` is not used, since it sorts the files by name and gives all the same priority.
@@ -13,7 +14,7 @@ import { availableParallelism, constants, getPriority, setPriority } from 'node:
 import { delimiter, dirname, join, relative, resolve } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { clearTimeout, setTimeout } from 'node:timers';
-import { needsPrograms } from '../scripts/setup/needs-programs.mjs';
+import { needsPrograms, reachesAny } from '../scripts/setup/needs-programs.mjs';
 import { root } from '../scripts/setup/sources.mjs';
 import { changedSince, testsOf } from './affected.mjs';
 import { isSelected, needsDeclarations, suites } from './selection.mjs';
@@ -30,7 +31,7 @@ const wanted = words
 const givenFlags = process.argv.slice(2).filter((argument) => argument.startsWith('-') && argument !== '--set-up');
 const suite = givenFlags.findLast((flag) => suites.includes(flag));
 const changedFlag = givenFlags.findLast((flag) => /^--changed(=|$)/.test(flag));
-const flags = givenFlags.filter((flag) => ![...suites, '--times', '--list', changedFlag].includes(flag));
+const flags = givenFlags.filter((flag) => ![...suites, '--nats', '--times', '--list', changedFlag].includes(flag));
 const cores = Math.min(4, availableParallelism());
 
 /** Files with real processes spend much of their time waiting for timeouts and leases, so two share a core. */
@@ -39,7 +40,7 @@ const concurrency = Number(given ?? 2 * cores);
 /** A file that hangs or spins fails by name. One in a debugger gets a day. */
 const isDebugged = flags.some((flag) => flag.startsWith('--inspect'));
 const file_max_ms = (isDebugged ? 24 * 60 : 15) * 60_000;
-/** A test reports when it ends. The longest tests of `npm test` take a tenth of this on an idle machine. */
+/** A test reports when it ends. The longest tests of `npm test` take a fifth of this on an idle machine. */
 const silence_max_ms = Number(process.env.TEST_SILENCE_SECONDS ?? 240) * 1_000;
 const stop_max_ms = 10_000;
 
@@ -73,7 +74,8 @@ const longestFirst = [
 const rankOf = (path) => longestFirst.findIndex((folder) => path.startsWith(folder));
 
 const isByChange = changedFlag !== undefined || words.some(isSource);
-const isStandardRun = words.length === 0 && suite === undefined && !isByChange;
+const isOnlyNats = givenFlags.includes('--nats');
+const isStandardRun = words.length === 0 && suite === undefined && !isByChange && !isOnlyNats;
 
 /** A test's path is the one below dist/test/, where it may not be built yet. */
 const sourceOf = (path) => `test/${path.replace(/\.js$/, '.ts')}`;
@@ -101,10 +103,14 @@ function chooseFiles() {
   return [...new Set([...chosen, ...(wanted.length > 0 ? selected : [])])];
 }
 
-const files = chooseFiles();
+const startsNats = (path) => reachesAny([sourceOf(path)], ['server/nats-server/program.ts']);
+const files = chooseFiles().filter((path) => !isOnlyNats || startsNats(path));
 
 // The last release and the installed packages that tests start look for the clone's NATS server only on PATH.
 const env = { ...process.env, PATH: [process.env.PATH, join(root, '.cache')].join(delimiter) };
+
+/** The files of `npm test` are never shortened. */
+const envOf = (path) => (isSelected(path, undefined, []) ? { ...env, TEST_SIZE: 'full' } : env);
 
 const running = new Set();
 const results = [];
@@ -188,7 +194,7 @@ async function runFile(path, foreground) {
     ...flags,
     join('dist', 'test', path),
   ];
-  const child = spawn(process.execPath, args, { cwd: root, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(process.execPath, args, { cwd: root, env: envOf(path), stdio: ['ignore', 'pipe', 'pipe'] });
   if (isBackground) setPriority(child.pid, Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
   running.add(child);
   let output = '';
@@ -266,8 +272,8 @@ function printSummary(failed) {
 }
 
 const usage =
-  `usage: npm test -- [${suites.join(' | ')}] [--changed[=COMMIT]] [--list] [--times] [--test-concurrency=N] ` +
-  '[flags of Node] [words or paths]';
+  `usage: npm test -- [${suites.join(' | ')}] [--changed[=COMMIT]] [--nats] [--list] [--times] ` +
+  '[--test-concurrency=N] [flags of Node] [words or paths]';
 for (const flag of flags) {
   const isNodeFlag = flag.startsWith('--test-') || process.allowedNodeEnvironmentFlags.has(flag);
   if (!isNodeFlag) refuse(`the runner has no flag ${flag}\n${usage}`);

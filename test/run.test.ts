@@ -186,36 +186,53 @@ test('every path in the selection names a test, so that a renamed file does not 
   );
 });
 
-/** The test files that these parts of `.ci/run` run at full size. */
+/** The test files that these parts of `.ci/run` run at full size, apart from those that `--nats` repeats. */
 function filesOfParts(parts: readonly string[]): string[] {
   const { scripts } = JSON.parse(read('package.json')) as { scripts: { 'test:install': string } };
   const bodies = parts.map((part) => new RegExp(`^run_${part}\\(\\) {$[^]*?^}$`, 'm').exec(read('.ci/run'))?.[0]);
   const commands = bodies.join('\n').replaceAll('npm run test:install', scripts['test:install']);
-  return [...commands.matchAll(/^(.*)npm test(?: -- (--\w+)?(.*))?$/gm)].flatMap(([, before = '', suite, words]) =>
+  return [...commands.matchAll(/^(.*)npm test -- (?!--nats)(--\w+)?(.*)$/gm)].flatMap(([, before = '', suite, words]) =>
     tests
       .filter((path) => path.endsWith('.ts') && isSelected(path, suite, words?.match(/\S+/g) ?? []))
       .filter((path) => before.includes('TEST_INSTALL=') || !/env\.TEST_INSTALL\b/.test(read(`test/${path}`))),
   );
 }
 
-test('every test file runs at full size: in TEST_SIZE=full .ci/run, and in npm test or the nightly workflow', () => {
+test('every test file runs at full size: in TEST_SIZE=full .ci/run, and in the nightly workflow', () => {
   const defaultParts = /set -- (.*)/.exec(read('.ci/run'))?.[1]?.split(' ') ?? [];
   const nightly = read('.github/workflows/nightly.yml');
   assert.ok(nightly.includes('run: TEST_SIZE=full .ci/run ${{ matrix.part }}'));
-  assert.match(read('.ci/run'), /^ {2}TEST_SIZE=full .*npm test$/m);
   const nightlyParts = /part: \[(.*)\]/.exec(nightly)?.[1]?.split(', ') ?? [];
-  for (const parts of [defaultParts, ['test', ...nightlyParts]]) {
+  for (const parts of [defaultParts, nightlyParts]) {
     const ran = new Set(filesOfParts(parts));
     const missed = tests.filter((path) => !ran.has(path));
     assert.deepEqual(missed, [], `the parts ${parts.join(', ')} leave these files out`);
   }
 });
 
-test('the small size leaves a nightly file out of the rest, and a word still finds it', () => {
+test('the small size leaves a nightly file out of the suites, and a word still finds it', () => {
   const soak = 'process/chaos/soak.test.js';
-  assert.equal(isSelected(soak, '--rest', [], 'small'), false);
-  assert.equal(isSelected(soak, '--rest', [], 'full'), true);
+  for (const suite of ['--all', '--rest']) {
+    assert.equal(isSelected(soak, suite, [], 'small'), false);
+    assert.equal(isSelected(soak, suite, [], 'full'), true);
+  }
   assert.equal(isSelected(soak, undefined, ['soak'], 'small'), true);
+});
+
+test('the small size does not shorten the files of npm test', () => {
+  const { root } = run(['store/one', 'cli/two'], `test('size ' + process.env.TEST_SIZE);`, undefined, '--help');
+  const env = { ...process.env, NODE_TEST_CONTEXT: undefined, INIT_CWD: undefined, TEST_SIZE: 'small' };
+  const output = (word: string) => execFileSync(process.execPath, [join(root, 'test/run.mjs'), word], { env });
+  assert.match(String(output('store/one')), /size full/);
+  assert.match(String(output('cli/two')), /size small/);
+});
+
+test('--nats keeps the files of npm test that start a NATS server, and among them those of the guarantees', () => {
+  const listed = execFileSync(process.execPath, ['test/run.mjs', '--nats', '--list'], { encoding: 'utf8' });
+  for (const name of ['faults/kill', 'faults/chaos', 'faults/minority', 'conformance/etcd-api', 'nats/nats']) {
+    assert.ok(listed.includes(`${name}.test.ts\n`), name);
+  }
+  assert.doesNotMatch(listed, /^test\/(machines|interop)\//m);
 });
 
 test('every suite is imported', () => {

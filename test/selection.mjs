@@ -149,7 +149,7 @@ const leftOut = [
   'transport/peers/narrow-link.',
 ];
 
-/** `--rest` leaves these out at the small size (size.ts). */
+/** `--all` and `--rest` leave these out at the small size (size.ts). */
 const nightly = [
   // They check the tests.
   'conformance/etcd.',
@@ -161,9 +161,8 @@ const nightly = [
   // They count what recipes cost among many clients.
   'client/recipes/entries.',
   'client/recipes/partitions/entries.',
-  // The simulations of programs and of whole nodes check their promises too.
+  // The simulations of whole nodes check its promises too.
   'process/edge/linearizable.',
-  'simulation/partitions.',
   // They repeat at length, or mostly drive other programs.
   'cli/doctor/speed.',
   'fuzz/',
@@ -205,8 +204,9 @@ export function isSelected(path, suite, words, size) {
   if (hasWords && !words.some((word) => path.includes(word))) return false;
 
   const isStandard = isIn(standard) && !isIn(leftOut) && !needsDeclarations(path);
-  if (suite === '--all') return true;
-  if (suite === '--rest') return !isStandard && !(size === 'small' && isIn(nightly));
+  const fitsSize = size !== 'small' || !isIn(nightly);
+  if (suite === '--all') return fitsSize;
+  if (suite === '--rest') return fitsSize && !isStandard;
   if (suite === '--quick') return isIn([...quick, 'tidy.']) && !needsDeclarations(path) && (hasWords || !isIn(leftOut));
   return hasWords || isStandard;
 }

@@ -1,4 +1,4 @@
-/** Long repetitions have two sizes. `.ci/run` sets `TEST_SIZE=small`; all other runs are at full size. */
+/** Long repetitions have two sizes. `.ci/run` sets `TEST_SIZE=small`, except for the files of `npm test`. */
 
 const isSmall = process.env['TEST_SIZE'] === 'small';
 

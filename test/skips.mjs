@@ -5,7 +5,7 @@ import { stripVTControlCharacters } from 'node:util';
 const listed = [
   // Debian 12 has etcd 3.4. Quorate itself runs every case.
   ['conformance/etcd.test', 'since 3.'],
-  // Debian 12 has NATS 2.9.10. The part rest runs these on the packaged server.
+  // Debian 12 has NATS 2.9.10. The part all runs these on the packaged server.
   ['deploy/production.test', 'needs NATS 2.9.17'],
   ['examples/partitions.test', 'a subject transform needs NATS 2.10'],
   // They are a later step of the same run.

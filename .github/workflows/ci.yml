@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [test, lint, docs, rest, install]
+        part: [test, lint, docs, all, install]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     # .ci/run installs Debian's etcd, Patroni and Chromium with apt-get, which takes root.
@@ -36,13 +36,13 @@ jobs:
       - run: git config --global --add safe.directory '*'
       # Debian's Go is too old for the NATS server. This also keeps Go's build cache between runs.
       - uses: actions/setup-go@v7
-        if: matrix.part == 'rest' || matrix.part == 'install'
+        if: matrix.part == 'all' || matrix.part == 'install'
         with:
           go-version-file: deploy/nats-package/go.mod
           cache-dependency-path: deploy/nats-package/go.sum
       # For the examples in Python. The builds of actions/setup-python need a newer glibc than Debian 12 has.
       - uses: astral-sh/setup-uv@v10.4.2
-        if: matrix.part == 'rest'
+        if: matrix.part == 'all'
         with:
           python-version: '3.15'
           activate-environment: true

@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [rest, oldest, install]
+        part: [all, oldest, install]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     # ci.yml explains the container and the steps.
@@ -35,7 +35,7 @@ jobs:
           cache-dependency-path: deploy/nats-package/go.sum
       # For the examples in Python. The builds of actions/setup-python need a newer glibc than Debian 12 has.
       - uses: astral-sh/setup-uv@v10.4.2
-        if: matrix.part == 'rest' || matrix.part == 'oldest'
+        if: matrix.part == 'all' || matrix.part == 'oldest'
         with:
           python-version: '3.15'
           activate-environment: true

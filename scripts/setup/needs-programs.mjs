@@ -7,10 +7,13 @@ import { inRoot } from './sources.mjs';
 const gateways = ['node:child_process', 'child_process', 'inspector/inspect.ts'];
 
 /** `tests` are the paths of their sources. */
-export function needsPrograms(tests) {
-  const reached = new Set(tests);
+export const needsPrograms = (tests) => reachesAny(tests, gateways);
+
+/** Whether one of the sources imports one of the targets, directly or through other files. */
+export function reachesAny(sources, targets) {
+  const reached = new Set(sources);
   for (const path of reached) {
-    if (gateways.includes(path)) return true;
+    if (targets.includes(path)) return true;
     for (const imported of importsOf(path)) reached.add(imported);
   }
   return false;
